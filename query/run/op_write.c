@@ -166,76 +166,6 @@ static sluice_status locate_failure(qy_run *run, const qy_update *update, sluice
     return status;
 }
 
-/* Are both the same expression of variables, parameters and literals? The parser bounds the depth.
- * NOLINTNEXTLINE(misc-no-recursion) */
-static bool is_same_expr(const qy_expr *a, const qy_expr *b)
-{
-    if (a->kind != b->kind || a->variant != b->variant)
-        return false;
-    switch (a->kind) {
-    case QY_X_VARIABLE:
-    case QY_X_PARAMETER:
-        return a->slot == b->slot;
-    case QY_X_LITERAL:
-        return qy_order(a->value, b->value) == 0;
-    case QY_X_PROPERTY:
-        return qy_name_equal(&a->name, &b->name) && is_same_expr(a->args.items[0], b->args.items[0]);
-    case QY_X_BINARY:
-        return is_same_expr(a->args.items[0], b->args.items[0]) && is_same_expr(a->args.items[1], b->args.items[1]);
-    default:
-        return false;
-    }
-}
-
-/* NOLINTNEXTLINE(misc-no-recursion) */
-static unsigned count_reads(const qy_expr *e, const qy_expr *target)
-{
-    unsigned count = is_same_expr(e, target);
-    QY_EACH (arg, e->args)
-        count += count_reads(*arg, target);
-    return count;
-}
-
-static bool is_sum(const qy_expr *e)
-{
-    return e->kind == QY_X_BINARY && (e->variant == QY_ADD || e->variant == QY_SUBTRACT);
-}
-
-static bool is_zero(const qy_expr *e)
-{
-    return e->kind == QY_X_LITERAL && qy_order(e->value, qy_integer(0)) == 0;
-}
-
-/* Is the target, or coalesce(target, 0), a term that the expression adds? Each side of a merge would add another default.
- * NOLINTNEXTLINE(misc-no-recursion) */
-static bool has_term(const qy_expr *e, const qy_expr *target)
-{
-    if (is_sum(e))
-        return has_term(e->args.items[0], target) || (e->variant == QY_ADD && has_term(e->args.items[1], target));
-    if (e->kind == QY_X_FUNCTION && e->args.count == 2)
-        return is_same_expr(e->args.items[0], target) && is_zero(e->args.items[1]) && qy_expr_calls(e, "coalesce");
-    return is_same_expr(e, target);
-}
-
-/* Does it add an amount that does not mention the property? */
-static bool is_increment(const qy_update *update)
-{
-    return is_sum(update->value) && has_term(update->value, update->target) &&
-           count_reads(update->value, update->target) == 1;
-}
-
-/* ON CREATE SET x.p = e ON MATCH SET x.p = x.p + e adds `e` in either case. */
-static bool is_amount_on_match(const qy_op *op, const qy_update *update)
-{
-    QY_EACH (other, op->clause->on_match) {
-        if (other->kind != QY_U_SET_PROPERTY || !is_same_expr(other->target, update->target) || !is_increment(other))
-            continue;
-        qy_expr *const *terms = other->value->args.items;
-        return other->value->variant == QY_ADD && !is_sum(terms[0]) && is_same_expr(terms[1], update->value);
-    }
-    return false;
-}
-
 typedef struct assignment {
     qy_value element, value;
     qy_name computed, *name; /* NULL if the element is null */
@@ -259,17 +189,17 @@ static sluice_status eval_assignment(qy_run *run, const qy_update *update, assig
     return qy_eval(run, update->value, &ret->value);
 }
 
-static sluice_status store_assignment(qy_run *run, const qy_op *op, const qy_update *update, const assignment *a)
+static sluice_status store_assignment(qy_run *run, const qy_update *update, const assignment *a)
 {
     const qy_ref element = qy_ref_of(a->element);
     const bool is_number = qy_has_kind(a->value, QY_NUMBERS);
-    if (is_number && (is_increment(update) || (qy_is_new(element) && is_amount_on_match(op, update))))
+    if (is_number && (update->is_increment || (update->is_first_increment && qy_is_new(element))))
         return qy_graph_increment(run->graph, element, a->name, a->value, run->cx.err);
     return qy_graph_set(run->graph, element, a->name, a->value, run->cx.err);
 }
 
 /* All values are computed before the first is stored, so `SET n.a = n.b, n.b = n.a` swaps. */
-static sluice_status assign(qy_run *run, const qy_op *op, const qy_update *updates, size_t count)
+static sluice_status assign(qy_run *run, const qy_update *updates, size_t count)
 {
     assignment only = {0}, *all = &only;
     if (count > 1)
@@ -278,7 +208,7 @@ static sluice_status assign(qy_run *run, const qy_op *op, const qy_update *updat
         PF_TRY(locate_failure(run, &updates[i], eval_assignment(run, &updates[i], &all[i])));
     for (size_t i = 0; i < count; i++) {
         if (all[i].name)
-            PF_TRY(locate_failure(run, &updates[i], store_assignment(run, op, &updates[i], &all[i])));
+            PF_TRY(locate_failure(run, &updates[i], store_assignment(run, &updates[i], &all[i])));
         PF_TRY(qy_tick(run, 1));
     }
     return SLUICE_OK;
@@ -361,7 +291,7 @@ static sluice_status apply_updates(qy_run *run, const qy_op *op, const qy_update
         while (end < updates->count && updates->items[end].continues)
             end++;
         if (update->kind == QY_U_SET_PROPERTY) {
-            PF_TRY(assign(run, op, update, end - first));
+            PF_TRY(assign(run, update, end - first));
         } else {
             PF_TRY(locate_failure(run, update, apply_update(run, op, update)));
             PF_TRY(qy_tick(run, 1));

@@ -129,6 +129,8 @@ enum {
 typedef struct qy_update {
     uint8_t kind;
     bool continues; /* it and the previous item of its SET assign properties of the same expression */
+    /* Bound (bind_increment.c): it adds an amount to the property; it does so if the element is new. */
+    bool is_increment, is_first_increment;
     qy_pattern *pattern;
     qy_expr *target, *value;
     qy_names names;
@@ -196,6 +198,7 @@ typedef struct qy_variable {
     qy_kinds kinds, item_kinds;
     const qy_names *labels; /* of the pattern that declared it, for estimates; may be NULL */
     bool local;             /* to an expression */
+    bool is_input;          /* it is computed only from literals, parameters and LOAD CSV */
 } qy_variable;
 
 typedef struct qy_mention {

@@ -22,7 +22,8 @@ static sluice_status bind_update(qy_binder *b, qy_update *update)
         PF_TRY(qy_bind_typed(b, target->args.items[0], QY_ENTITIES, "SET or REMOVE"));
         if (target->kind == QY_X_BINARY)
             PF_TRY(qy_bind_typed(b, target->args.items[1], QY_IS(QY_STRING), "the name of a property"));
-        return qy_bind_expression(b, update->value);
+        PF_TRY(qy_bind_expression(b, update->value));
+        return qy_find_increment(b, update);
     case QY_U_REPLACE:
     case QY_U_EXTEND:
         PF_TRY(qy_bind_typed(b, target, QY_ENTITIES, "SET"));
@@ -112,6 +113,7 @@ static sluice_status bind_load_csv(qy_binder *b, qy_clause *clause)
     PF_TRY(qy_bind_typed(b, clause->items.items->expr, QY_IS(QY_STRING), "LOAD CSV"));
     b->scope.load = clause;
     PF_TRY(declare_item(b, clause->items.items, QY_IS(clause->has_header ? QY_MAP : QY_LIST)));
+    qy_note_source(b, clause->items.items->slot, clause->items.items->expr);
     PF_TRY(qy_add_slot(b, 0, QY_IS(QY_INTEGER), QY_ANY, &(uint32_t){0}));
     return qy_add_slot(b, 0, QY_IS(QY_STRING), QY_ANY, &(uint32_t){0});
 }
@@ -127,14 +129,17 @@ static sluice_status bind_clause(qy_binder *b, qy_clause *clause)
             return bind_load_csv(b, clause);
         PF_TRY(qy_bind_expression(b, item->expr));
         qy_kinds kinds = item->expr->kinds == QY_IS(QY_LIST) ? item->expr->item_kinds : QY_ANY;
-        return declare_item(b, item, kinds);
+        PF_TRY(declare_item(b, item, kinds));
+        qy_note_source(b, item->slot, item->expr);
+        return SLUICE_OK;
     }
     case QY_C_UPDATE:
         return bind_updates(b, &clause->updates, 0);
     case QY_C_MERGE:
         PF_TRY(qy_bind_match(b, clause));
         PF_TRY(bind_updates(b, &clause->updates, 1));
-        return bind_updates(b, &clause->on_match, 0);
+        PF_TRY(bind_updates(b, &clause->on_match, 0));
+        return qy_find_first_increments(b, clause);
     case QY_C_PROCEDURE:
         return bind_procedure(b, clause);
     case QY_C_SUBQUERY:

@@ -156,7 +156,7 @@ static sluice_status bind_subquery(qy_binder *b, qy_expr *e)
     return QY_PUSH(b, &b->ast->subqueries, e);
 }
 
-sluice_status qy_bind_condition(qy_binder *b, qy_expr *e)
+static sluice_status bind_predicate(qy_binder *b, qy_expr *e)
 {
     if (e->kind != QY_X_SUBQUERY || e->variant != QY_S_PATTERN)
         return qy_bind_typed(b, e, BOOLEAN, "a condition");
@@ -167,6 +167,15 @@ sluice_status qy_bind_condition(qy_binder *b, qy_expr *e)
                                       qy_symbol_name(b, element->symbol)),
                            "a pattern in a condition cannot declare variables; leave it out, or use EXISTS { }");
     return bind_subquery(b, e);
+}
+
+sluice_status qy_bind_condition(qy_binder *b, qy_expr *e)
+{
+    const size_t reads = b->reads.count;
+    PF_TRY(bind_predicate(b, e));
+    if (b->depth == 0) /* the condition of a clause only selects rows */
+        b->reads.count = reads;
+    return SLUICE_OK;
 }
 
 static sluice_status bind_property(qy_binder *b, qy_expr *e)
@@ -180,6 +189,7 @@ static sluice_status bind_property(qy_binder *b, qy_expr *e)
     }
     if (b->scope.load && subject->kind == QY_X_VARIABLE && subject->slot == b->scope.load->items.items->slot)
         PF_TRY(QY_PUSH(b, &b->scope.load->arguments, e));
+    PF_TRY(qy_note_read(b, e));
     return qy_mention_names(b, QY_NAME_PROPERTY, &e->name, !(subject->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL))));
 }
 
@@ -188,7 +198,7 @@ static sluice_status bind_binary(qy_binder *b, qy_expr *e)
     const qy_expr *left = e->args.items[0], *right = e->args.items[1];
     PF_TRY(bind_arguments(b, e));
     if (e->variant == QY_INDEX)
-        return SLUICE_OK;
+        return qy_note_read(b, e);
     e->kinds = qy_apply_kinds(e->variant, left->kinds, right->kinds);
     if (e->kinds)
         return SLUICE_OK;

@@ -109,6 +109,7 @@ static sluice_status rewrite(const rewriter *r, qy_expr **place)
         if (clause->aggregates.count == MAX_COLUMNS)
             return fail_columns(b);
         PF_TRY(qy_add_slot(b, 0, e->kinds, QY_ANY, &aggregate.slot));
+        qy_note_source(b, aggregate.slot, e);
         PF_TRY(QY_PUSH(b, &clause->aggregates, aggregate));
         return qy_read_slot(b, aggregate.slot, e->at, e->end, place);
     }
@@ -172,7 +173,11 @@ static sluice_status assign_slot(qy_binder *b, qy_item *item)
 {
     const qy_expr *e = item->expr;
     item->slot = e->slot;
-    return e->kind == QY_X_VARIABLE ? SLUICE_OK : qy_add_slot(b, item->symbol, e->kinds, e->item_kinds, &item->slot);
+    if (e->kind == QY_X_VARIABLE)
+        return SLUICE_OK;
+    PF_TRY(qy_add_slot(b, item->symbol, e->kinds, e->item_kinds, &item->slot));
+    qy_note_source(b, item->slot, e);
+    return SLUICE_OK;
 }
 
 static sluice_status bind_columns(qy_binder *b, qy_clause *clause)
@@ -243,10 +248,12 @@ sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause)
     uint32_t floor = (uint32_t)b->bindings.count;
     PF_TRY(push_columns(b, clause));
     b->scope.may_aggregate = clause->aggregates.count > 0;
+    const size_t reads = b->reads.count;
     QY_EACH (key, clause->order) {
         PF_TRY(qy_bind_expression(b, key->expr));
         PF_TRY(rewrite(&(rewriter){b, clause, false, key->expr->flags & QY_HAS_AGGREGATE}, &key->expr));
     }
+    b->reads.count = reads; /* the order only selects rows */
     b->scope.may_aggregate = false;
     PF_TRY(qy_bind_count(b, clause->skip, "SKIP"));
     PF_TRY(qy_bind_count(b, clause->limit, "LIMIT"));

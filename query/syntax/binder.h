@@ -34,6 +34,7 @@ typedef struct qy_binder {
     qy_scope scope;
     uint32_t time, depth;
     uint32_t last_random; /* the time of the last clause with a random value */
+    qy_exprs reads;       /* of properties, so far, that may affect an amount (bind_increment.c) */
 } qy_binder;
 
 /* ---- scopes and expressions (bind_expression.c) ---- */
@@ -76,5 +77,14 @@ sluice_status qy_bind_create(qy_binder *b, qy_pattern *pattern);
 /* The number after LIMIT and the like; `e` may be NULL. */
 sluice_status qy_bind_count(qy_binder *b, qy_expr *e, const char *keyword);
 sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause);
+
+/* ---- increments (bind_increment.c); all arguments are bound ---- */
+
+/* For a property or an index expression. */
+sluice_status qy_note_read(qy_binder *b, qy_expr *read);
+/* For a new variable whose value, or whose list of values, is `source`. */
+void qy_note_source(qy_binder *b, uint32_t slot, const qy_expr *source);
+sluice_status qy_find_increment(qy_binder *b, qy_update *update);
+sluice_status qy_find_first_increments(qy_binder *b, const qy_clause *merge);
 
 #endif

@@ -18,6 +18,9 @@ INCREMENTS = [
     "CALL apoc.atomic.add(p, 'n', 5) YIELD newValue RETURN newValue",
     "MATCH (q:P) SET q.n = q.n + 1",  # one of them has no value
     "SET p.n = p.n + 1 CREATE (:P {id: $fresh, n: 7})",
+    "UNWIND [{n: 2}] AS row MATCH (q:P {id: 2}) SET p.n = p.n + row.n * q.id",
+    "WITH p ORDER BY p.n WHERE p.n < 99 WITH p, count(p) AS k SET p.n = p.n + k SET p.n = p.n + k RETURN p.n",
+    "WITH p, p.n AS old SET p.n = p.n + $five RETURN old",
 ]
 ASSIGNMENTS = [
     "SET p.n = 15",
@@ -30,6 +33,13 @@ ASSIGNMENTS = [
     "SET p.n = p.n + 1 SET p.n = 15",
     "SET p.m = coalesce(p.m, 0) + 1, p.n = 15",
     "MATCH (q:P {id: 2}) SET p.n = coalesce(q.n, 0) + 15",
+    "SET p.n = p.n + (15 - p.n)",
+    "WITH p, p.n AS old SET p.n = p.n - old + 15",
+    "WITH p, properties(p) AS old SET p.n = p.n - old[$name] + 15",
+    "SET p.m = p.n SET p.n = p.n - p.m + 15",
+    "CALL (p) { RETURN 15 - p.n AS rest } CALL (p, rest) { SET p.n = p.n + rest }",
+    "SET p.n = p.n + 15 - COLLECT { MATCH (q:P {id: 1}) RETURN q.n }[0]",
+    "CALL apoc.cypher.doIt('WITH p, p.n AS old SET p.n = p.n - old + 15', {p: p}) YIELD value RETURN 1",
 ]
 FIRST_INCREMENTS = [
     "SET p.n = coalesce(p.n, 0) + 5, p.m = 3",
