@@ -7,6 +7,7 @@
 #include "store/read/place.h"
 #include "store/schema/convert.h"
 #include "store/state/assignments.h"
+#include "store/state/commit_edit.h"
 #include "store/state/trailer.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@ typedef struct counter_search { /* in one commit */
     bool only_summed; /* the counters that the plan may have summed, also in inserted rows; else all that are updated */
     bool with_inserted;         /* if not only_summed: also in every inserted row */
     st_assignments assignments; /* of statements or a mutation; else zero */
+    st_snapshot *own;           /* the commit's state, if its first values matter and no side has its schema; or NULL */
     st_snapshot *before, *after;
     const st_type_def *type; /* of the merged schema */
     mrg_room room;
@@ -80,6 +82,22 @@ static bool sums_first_values(const counter_search *search)
     return !search->only_summed || search->job->sums.lack_base;
 }
 
+static bool may_assign_first_in(const counter_search *search, const st_schema *schema, const st_type_def *type,
+                                const char *property)
+{
+    return st_may_assign_first(&search->assignments, mrg_name_in(mrg_schema(search->job), type, property, schema));
+}
+
+/* First values are known by the name that the property had at the commit. */
+static bool may_assign_first(const counter_search *search, const st_type_def *type, const char *property)
+{
+    const st_schema *own = search->own ? st_snapshot_view(search->own)->schema : mrg_schema(search->job);
+    bool may = may_assign_first_in(search, own, type, property);
+    for (uint32_t side = 0; !may && mrg_stored_side(search->job, side); side++)
+        may = may_assign_first_in(search, st_snapshot_view(mrg_stored_side(search->job, side))->schema, type, property);
+    return may;
+}
+
 static bool may_assign_in(const counter_search *search, const st_type_def *type, bool with_spilled)
 {
     const mrg_job *job = search->job;
@@ -89,7 +107,7 @@ static bool may_assign_in(const counter_search *search, const st_type_def *type,
             const char *property = job->rules[origin].items[i].property;
             if (!mrg_may_sum(job, type, property))
                 continue;
-            if (sums_first_values(search) && st_may_assign_first(&search->assignments, property))
+            if (sums_first_values(search) && may_assign_first(search, type, property))
                 return true;
             if (!is_incremented(search, type, property) &&
                 (may_assign_spilled || holds_on_a_side(search, st_may_assign, type, property)))
@@ -132,7 +150,9 @@ static sluice_status compare_counters(counter_search *search, const mrg_element 
         if (!(mrg_rules_of(search->job, search->type, sides, name) & MRG_SETTLEMENT(ST_SETTLE_SUM)))
             continue;
         const bool is_new = !sides[CO_SIDE_OURS].exists;
-        if (is_new ? !st_may_assign_first(&search->assignments, name) : is_incremented(search, search->type, name))
+        if (is_new && !st_may_assign_first(&search->assignments, item->name.bytes))
+            continue;
+        if (!is_new && is_incremented(search, search->type, name))
             continue;
         const mrg_item *counterpart = mrg_element_find(other, MRG_PROPERTY, item->name.bytes);
         PF_TRY(mrg_item_term(&search->room, item, &terms[0], err));
@@ -237,6 +257,23 @@ static bool writes_values(const st_commit *commit)
            !is_of_kind(commit, "index") && !is_of_kind(commit, AD_PURGE_KIND);
 }
 
+/* Sets search->own. If gc has expired it, the sides' names must do. */
+static sluice_status open_own_state(counter_search *search, const st_reach *place, const st_record *record, sluice_error *err)
+{
+    const mrg_job *job = search->job;
+    const st_edit_record *decoded = NULL;
+    PF_TRY(st_manifest_cached(job->graph, record, &decoded, err));
+    const pf_sha256 identity = decoded->generation.schema_identity;
+    for (uint32_t side = 0; mrg_stored_side(job, side); side++)
+        if (pf_sha256_equal(&identity, &st_snapshot_view(mrg_stored_side(job, side))->schema_identity))
+            return SLUICE_OK;
+    const sluice_status status = st_snapshot_open_commit(job->graph, place, &search->own, err);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 /* Statements and mutations are many, and gc expires them early. So their rows are compared only if their metadata leaves a
  * doubt. */
 static sluice_status search_write(counter_search *search, const st_reach *place, const st_record *record,
@@ -247,11 +284,16 @@ static sluice_status search_write(counter_search *search, const st_reach *place,
     if (!is_of_kind(commit, "query") && !is_of_kind(commit, "mutate"))
         return search_commit(search, place, err);
     PF_TRY(st_assignments_read(job->graph, record, commit, place->index, known, &search->assignments, err));
-    if (!may_set_counter(search, commit, true))
-        return SLUICE_OK;
-    PF_TRY(search_commit(search, place, err));
-    if (search->only_summed && !job->sums.has_spilled && !job->aligned)
-        search->has_expired &= may_set_counter(search, commit, false);
+    if (commit->inserted > 0 && sums_first_values(search) && !st_assigns_nothing(&search->assignments))
+        PF_TRY(open_own_state(search, place, record, err));
+    const bool may_sum_spilled = !search->only_summed || job->sums.has_spilled || job->aligned;
+    const bool may_set = may_set_counter(search, commit, true);
+    const bool needs_states = may_set && (may_sum_spilled || may_set_counter(search, commit, false));
+    st_snapshot_close(search->own);
+    search->own = NULL;
+    if (may_set)
+        PF_TRY(search_commit(search, place, err));
+    search->has_expired &= needs_states;
     return SLUICE_OK;
 }
 
