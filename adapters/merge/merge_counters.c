@@ -258,7 +258,8 @@ static bool writes_values(const st_commit *commit)
 }
 
 /* Sets search->own. If gc has expired it, the sides' names must do. */
-static sluice_status open_own_state(counter_search *search, const st_reach *place, const st_record *record, sluice_error *err)
+static sluice_status open_own_state(counter_search *search, const st_reach *place, const st_record *record,
+                                    sluice_error *err)
 {
     const mrg_job *job = search->job;
     const st_edit_record *decoded = NULL;
