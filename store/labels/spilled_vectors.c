@@ -9,7 +9,6 @@
 #include "store/schema/row_properties.h"
 #include "store/state/footprint.h"
 #include "store/value/scalar.h"
-#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -42,9 +41,10 @@ static bool read_number(const st_node *item, double *ret_number)
            isfinite(*ret_number);
 }
 
+/* Does it round to a finite float32? The shortest text of FLT_MAX is slightly greater than FLT_MAX. */
 static bool is_within_float32(double number)
 {
-    return fabs(number) <= (double)FLT_MAX;
+    return fabs(number) < 0x1.ffffffp127;
 }
 
 /* A statement reads a float32 by its shortest text. */

@@ -253,6 +253,18 @@ class MovedVectors(ProgramTest):
             self.graph.query(warning.text[warning.text.index("CALL ") :])
             self.assertEqual((self.load(WIDE, item, mode=mode, strict=True), self.values()), ([], [None, WIDE]))
 
+    def test_the_shortest_text_of_the_greatest_float32_is_not_rounded(self) -> None:
+        greatest = [3.4028235e38, -3.4028235e38]  # as doubles, these lie beyond it
+        self.create(rows=1)
+        self.graph.query(index())
+        self.assertEqual([self.load(greatest, item, dry_run=True) for item in (None, pyarrow.float64())], [[], []])
+        self.put(greatest)
+        self.assertEqual(self.values(), [greatest])
+        self.create(greatest)
+        self.graph.apply_schema(self.declare("vector<2>?"))
+        self.assertEqual(self.values(), [greatest])
+        self.assertEqual(self.column(), [pyarrow.array(greatest, pyarrow.float32()).to_pylist()])
+
     def test_float32_that_was_chosen_causes_no_warning(self) -> None:
         self.create(rows=1)
         self.graph.query(index())
