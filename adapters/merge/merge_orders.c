@@ -44,10 +44,11 @@ sluice_status mrg_seek_other_orders(mrg_matcher *m, sluice_error *err)
 
 sluice_status mrg_judge_order(mrg_matcher *m, const mrg_proposal *proposal, bool *ret_fuses, sluice_error *err)
 {
-    const mrg_ref row = proposal->rows[MRG_TARGET];
+    const mrg_ref rows[MRG_ANCESTORS] = {proposal->rows[0], proposal->rows[1]};
+    const mrg_ref row = rows[MRG_TARGET];
     bool is_certain = matches_both_ways(m, proposal);
     if (!is_certain) /* step 3 leaves opposite edges to step 6 */
-        PF_TRY(mrg_compare_named(m, proposal->rows, &(bool){0}, &is_certain, err));
+        PF_TRY(mrg_compare_named(m, rows, &(bool){0}, &is_certain, err));
     *ret_fuses = is_certain || !m->all->job->options->keeps_apart;
     if (is_certain || !*ret_fuses)
         return SLUICE_OK;

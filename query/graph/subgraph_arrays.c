@@ -286,7 +286,8 @@ static sluice_status read_rows(builder *b, part *p)
     qy_scan scan = {0};
     if (p->table->has_deleted || p->selected || qy_tests_rows(p->table, &sub->types)) {
         PF_TRY(TAKE(sub, dropped, p->base.rows / 64 + 1));
-        p->dropped = memset(dropped, 0xff, (p->base.rows / 64 + 1) * sizeof *dropped);
+        memset(dropped, 0xff, (p->base.rows / 64 + 1) * sizeof *dropped);
+        p->dropped = dropped;
     }
     p->filtered = dropped || p->partial || p->base.rows < p->base.edges;
     if (sub->weight.text)
