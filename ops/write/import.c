@@ -405,7 +405,12 @@ static void add_hints(imp_job *job, sluice_status status, sluice_error *err)
         extend_hint(job, remembered, err);
     if (is_unfit && imp_evolves(job))
         extend_hint(job, "if the value is right, change the property's type with `schema apply`", err);
-    if (status == SLUICE_INVALID_NAME && imp_names_label(job))
+    const op_value *links = imp_option(job, "link");
+    const bool names_label = status == SLUICE_INVALID_NAME && imp_names_label(job);
+    if (names_label && job->recall && links->number > 0)
+        pf_hint(err, "the link %s needs a type for every input; import the label in a command of its own",
+                links->items[0]);
+    else if (names_label)
         pf_hint(err, "%srun `sluice load GRAPH :LABEL=FILE`; or remove the colon to declare a type",
                 job->base ? "to load under a label, "
                           : "a label needs an existing graph: create it with `sluice init GRAPH --open`, then ");

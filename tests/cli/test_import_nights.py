@@ -3,11 +3,12 @@
 
 Each seed makes a dump (support/dumps.py), changes it over several nights, and draws some ways for each night:
 
-    harmless  those of dumps.SYNTAX and dumps.NAMING; "column", a new column; and "late", a file that is imported
-              without flags before the night. The sync must pass --strict, and give the model's graph
+    harmless  those of dumps.SYNTAX and dumps.NAMING; "column", a new column; "titled", a new title; and "late", a
+              file that is imported without flags before the night. The sync must pass --strict, and give the
+              model's graph
     doubtful  "headless", a lost header row; "dangling", a reference without a node, under --omit-dangling;
               "late-order", a late file with its columns in another order; "untitled", a lost line of a title;
-              "header", a new header row; and "all-quoted", quotes around every field, also a null.
+              "header", a new header row; "all-quoted", quotes around every field, also a null; and "null-word".
               The sync must give the model's graph, or fail and commit nothing
 
 SLUICE_WAYS=A,B draws only those ways, and SLUICE_WAYS=none only clean nights. SLUICE_LENIENT=1 omits --strict, to
@@ -29,8 +30,8 @@ from support import dumps
 from support.program import ProgramTest, Result, main, some
 from support.seeds import has_fixed_seed, seeds_of
 
-DOUBTFUL = ("headless", "dangling", "late-order", "untitled", "header", "all-quoted")
-ALL_WAYS = (*dumps.SYNTAX, *dumps.NAMING, "column", "late", *DOUBTFUL)
+DOUBTFUL = ("headless", "dangling", "late-order", "untitled", "header", "all-quoted", "null-word")
+ALL_WAYS = (*dumps.SYNTAX, *dumps.NAMING, "column", "late", "titled", *DOUBTFUL)
 WAYS = [way for way in os.environ.get("SLUICE_WAYS", ",".join(ALL_WAYS)).split(",") if way != "none"]
 STRICT = [] if os.environ.get("SLUICE_LENIENT") else ["--strict"]
 SEEDS = 300 if os.environ.get("SLUICE_LONG") else 16

@@ -34,6 +34,8 @@ FILES = {
     "said-2.csv": '"id","text"\n"1",""\n',
     "hint.csv": '"id","text"\n"1",""\n"2","a"\n',
     "hint-2.csv": '"id","text"\n"1","a"\n"2",""\n',
+    "cites.txt": "# Graph\n# Src Dst\n7 8\n",
+    "cites-2.txt": "# Graph\n# Dst Src\n8 7\n",
     "sells.jsonl": '{"seller": 7, "buyer": 8}\n',
     "sells-2.jsonl": '{"buyer": 7, "seller": 8}\n',
 }
@@ -47,12 +49,14 @@ IMPORTS = (
     "user.csv --no-header --columns id,name",
     "said.csv",
     "hint.csv --quoted-nulls",
+    "cites.txt --endpoints cites=land,land",
     "sells.jsonl --endpoints sells=land,land",
 )
 NIGHT = "--as-before --mode sync --max-deleted 100% --strict"
 LATER = "memo-2.csv shop-2.csv song-2.csv word-2.csv owes-2.csv road-2.csv user-2.csv said-2.csv hint-2.csv"
 ACCEPTED = f"import G {LATER} sells-2.jsonl {NIGHT}"
-REFUSED = f"import G land-2.csv {NIGHT}"  # its values had no spaces before
+REFUSED = (f"import G land-2.csv {NIGHT}",  # its values had no spaces before
+           f"import G cites-2.txt {NIGHT}")  # its names had another order
 SCANS = tuple(f"scan G {name}" for name in "land memo shop IN song word owes road user said hint sells".split())
 
 
@@ -66,9 +70,9 @@ class Freezer(Session):  # type: ignore[misc]
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")
         with open(release / "commands.jsonl", "w") as file:
-            for command in ("imports show G", "verify G", REFUSED, ACCEPTED, *SCANS):
+            for command in ("imports show G", "verify G", *REFUSED, ACCEPTED, *SCANS):
                 result = self.observe(command)
-                self.assertEqual(result["exit"] != 0, command == REFUSED, (command, result))
+                self.assertEqual(result["exit"] != 0, command in REFUSED, (command, result))
                 if command.startswith(("import ", "verify ")):
                     del result["output"]  # other recordings have its shape
                 print(json.dumps({"group": "readings", "command": command, "result": result}), file=file)

@@ -206,7 +206,7 @@ def format_csv(lines: list[list[Any]], ways: set[str], separator: str) -> str:
         if "all-quoted" in ways:
             return f'"{"" if value is None else value}"'
         if value is None:
-            return ""
+            return "NULL" if "null-word" in ways else ""
         is_quoted = separator in str(value) or ("quotes" in ways and isinstance(value, str))
         return f'"{value}"' if is_quoted else str(value)
 
@@ -218,7 +218,7 @@ def save(table: Table, ways: set[str], night: int, generator: random.Random) -> 
     """The names and contents of the table's files.
 
     The way "headless" omits the header row, "untitled" the first line of the title, and "header" gives a bare table
-    a header row with other names.
+    a header row with other names. "titled" puts a new title above a header row, and "null-word" writes NULL for null.
     """
     columns = list(table.columns)
     while "order" in ways and columns == list(table.columns):
@@ -229,6 +229,8 @@ def save(table: Table, ways: set[str], night: int, generator: random.Random) -> 
     has_header = "header" in ways if table.is_bare else "headless" not in ways
     title = "".join(line.format(day=f"2019-03-{night + 1:02}", weekday=WEEKDAYS[night % 7]) + "\n"
                     for line in table.title["untitled" in ways:])
+    if "titled" in ways and has_header:
+        title += f"Report of 2019-03-{night + 1:02}\n"
     lines = [[row[column] for column in columns] for row in table.rows]
     separator = generator.choice(";\t|") if "separator" in ways else ","
     parts = {"-part1": lines[:len(lines) // 2], "-part2": lines[len(lines) // 2:]} if "parts" in ways else {"": lines}

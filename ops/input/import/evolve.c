@@ -122,6 +122,10 @@ typedef struct target { /* a type of the graph that a group's rows may go to */
     st_type_def *type;
     int *properties;   /* per column; -1: none */
     bool *has_rounded; /* per property: a warning has quoted such a value */
+    struct fractions {
+        imp_example grouped; /* the first value such as 1.200, which may be an integer with a thousands separator */
+        bool has_other;      /* a value that no integer type holds, and that is not like that */
+    } *fractions;            /* per column that fills a stored integer property */
     st_converter *scratch;
 } target;
 
@@ -164,6 +168,74 @@ static sluice_status note_rounded(imp_inference *in, const imp_table *table, con
         err);
 }
 
+/* The stored property that a column fills, if it has an integer type; NULL. */
+static const st_property *find_stored_integer(const imp_job *job, const target *to, uint32_t column)
+{
+    const st_type_def *stored = &job->base->types[to->type - job->grown->types];
+    const int at = to->properties[column];
+
+    if (at < 0 || (uint32_t)at >= stored->property_count)
+        return NULL;
+    const st_property *property = &stored->properties[at];
+    return property->type >= ST_INT32 && property->type <= ST_UINT64 ? property : NULL;
+}
+
+/* Up to three digits without a leading zero, the mark, and three more. */
+static bool may_be_grouped(const wk_cell *cell, const char *mark)
+{
+    const char *first = cell->text + (cell->text[0] == '-'), *end = cell->text + cell->length;
+
+    for (const char *at = first; at < end; at++)
+        if (at != mark && (*at < '0' || *at > '9'))
+            return false;
+    return mark > first && mark - first <= 3 && *first != '0' && end - mark == 4;
+}
+
+/* One country's decimal mark is another's thousands separator. */
+static sluice_status note_fraction(imp_inference *in, const imp_group *group, const target *to, uint32_t column,
+                                   sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    const wk_cell *cell = &table->cells[column];
+    struct fractions *found = &to->fractions[column];
+
+    if (found->has_other || to->type->properties[to->properties[column]].type != ST_FLOAT64 ||
+        table->format != WK_FORMAT_CSV || !find_stored_integer(in->job, to, column))
+        return SLUICE_OK;
+    const char *mark = memchr(cell->text, table->dialect.spelling.decimal_comma ? ',' : '.', cell->length);
+    if (!mark || wk_widened_type(&table->dialect.spelling, ST_INT64, cell->text, cell->length, to->scratch) == ST_INT64)
+        return SLUICE_OK;
+    const bool is_grouped = may_be_grouped(cell, mark);
+    if (is_grouped && found->grouped.shown)
+        return SLUICE_OK;
+    PF_TRY(imp_require_caller(in->job, err));
+    if (is_grouped)
+        found->grouped = imp_example_of(in->job, table, cell);
+    else
+        found->has_other = true;
+    return SLUICE_OK;
+}
+
+/* Any other fraction shows that the mark is a decimal one, and a type in the header row says so. */
+static sluice_status warn_of_grouped(imp_inference *in, const imp_group *group, const target *to, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        const imp_example *first = &to->fractions[i].grouped;
+        if (!first->shown || to->fractions[i].has_other || group->fields[i].property->declared)
+            continue;
+        const char *name = group->fields[i].property->name;
+        const char *text = imp_format(
+            in->job,
+            "%s:%llu: %s is read as a fraction, and makes floats of %s.%s, but it may be an integer with a thousands "
+            "separator; if so, export the column without separators, and otherwise name it %s:float64",
+            table->given.path, (unsigned long long)first->line, first->shown, to->type->name, name, name);
+        PF_TRY(imp_add_finding(in, OP_WARN_READING_CHANGED, text, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status fit_cell(imp_inference *in, const imp_group *group, const target *to, uint32_t column,
                               sluice_error *err)
 {
@@ -180,7 +252,10 @@ static sluice_status fit_cell(imp_inference *in, const imp_group *group, const t
         PF_TRY(imp_require_caller(in->job, err));
         PF_TRY(wk_loosen(to->type, (uint32_t)to->properties[column], wanted, allows_null, err));
     }
-    return is_plain ? note_rounded(in, table, to, column, err) : SLUICE_OK;
+    if (!is_plain)
+        return SLUICE_OK;
+    PF_TRY(note_fraction(in, group, to, column, err));
+    return note_rounded(in, table, to, column, err);
 }
 
 static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *err)
@@ -209,6 +284,7 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
     group->work = to;
     IMP_NEW(in->job, to->properties, table->count + 1);
     IMP_NEW(in->job, to->has_rounded, known + 1);
+    IMP_NEW(in->job, to->fractions, table->count + 1);
     for (uint32_t i = 0; i < table->count; i++) {
         const imp_property *property = group->fields[i].property;
         const bool stored = property && property->end < 0 && !property->dropped;
@@ -275,7 +351,11 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
     for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)
         if (has_changed(&job->base->types[i], &job->grown->types[i]))
             status = imp_need_all_rows(job, err); /* later rows may need more */
-    return status;
+    PF_TRY(status);
+    IMP_EACH (const imp_group, group, in->groups)
+        IMP_EACH (const target, to, group->work)
+            PF_TRY(warn_of_grouped(in, group, to, err));
+    return SLUICE_OK;
 }
 
 void imp_put_growth(imp_job *job, st_json *json, bool edges)

@@ -22,18 +22,27 @@ static sluice_status keep_bytes(void *context, const void *bytes, size_t length,
     return h->text.length >= HEAD_BYTES ? SLUICE_CANCELLED : SLUICE_OK;
 }
 
-static sluice_status read_head(imp_job *job, wk_packing packing, imp_head *h, sluice_error *err)
+static sluice_status read_text(wk_packing packing, imp_head *h, sluice_error *err)
 {
     imp_table *table = &h->table;
     const wk_flow flow = {h, table->given.path, take_bytes, keep_bytes};
-    wk_fault fault = {0};
 
+    h->packing = packing;
     const sluice_status status = wk_tidy(packing, table->format, &table->dialect, &flow, err);
     h->is_partial = status == SLUICE_CANCELLED;
     if (!h->is_partial)
         PF_TRY(status);
     while (h->is_partial && h->text.length > 0 && h->text.data[h->text.length - 1] != '\n')
         h->text.length--;
+    return SLUICE_OK;
+}
+
+static sluice_status read_head(imp_job *job, wk_packing packing, imp_head *h, sluice_error *err)
+{
+    imp_table *table = &h->table;
+    wk_fault fault = {0};
+
+    PF_TRY(read_text(packing, h, err));
     h->memory = (wk_memory_source){h->text.data, h->text.length};
     table->input =
         (wk_input){.dialect = &table->dialect, .state = &table->state, .source = wk_source_of_memory(&h->memory)};
@@ -62,6 +71,28 @@ sluice_status imp_head_open_as(imp_job *job, const load_input *file, wk_packing 
     *h = (imp_head){.table = {.given.path = file->path, .dialect = *dialect, .format = WK_FORMAT_CSV},
                     .file = load_file_source(file)};
     return read_head(job, packing, h, err);
+}
+
+sluice_status imp_head_open_lines(const load_input *file, wk_packing packing, const char *encoding, imp_head *h,
+                                  sluice_error *err)
+{
+    *h = (imp_head){.table = {.given.path = file->path, .dialect.encoding = encoding, .format = WK_FORMAT_CSV},
+                    .file = load_file_source(file)};
+    return read_text(packing, h, err);
+}
+
+bool imp_head_next_line(const imp_head *h, size_t *offset, wk_name *ret_line)
+{
+    if (*offset >= h->text.length)
+        return false;
+    const char *start = (const char *)h->text.data + *offset, *end = memchr(start, '\n', h->text.length - *offset);
+    size_t length = end ? (size_t)(end - start) : h->text.length - *offset;
+
+    *offset += length + 1;
+    while (length > 0 && start[length - 1] == '\r')
+        length--;
+    *ret_line = (wk_name){start, length};
+    return true;
 }
 
 void imp_head_close(imp_head *h)

@@ -353,7 +353,14 @@ static sluice_status check_for_new_header(evidence *e, imp_table *table, sluice_
     verdict found;
 
     PF_TRY(weigh_first_row(e, table, &found, err));
-    if (found != IS_DATA && is_all_text(table))
+    const bool is_doubtful = found != IS_DATA && is_all_text(table);
+    const char mark = table->columns[0].heading[0];
+    if (is_doubtful && (mark == '#' || mark == '%'))
+        op_warn(e->job->call, OP_WARN_READING_DOUBTFUL,
+                "warning: %s: the first row is read as data, as before, but it may be a comment; add --comment '%c' if "
+                "it is one, and otherwise --no-header",
+                table->given.path, mark);
+    else if (is_doubtful)
         imp_warn_of_new_header(e->job, table->given.path);
     return set_header(e->job, table, false, err);
 }

@@ -149,18 +149,42 @@ static void recall_name(imp_job *job, co_load_input *input, recalled_input *reca
         recalled->stem = undated;
 }
 
-/* Only an import by type follows links. So a label that stands for one linked type is replaced by that type. */
-static sluice_status recall_linked_type(const imp_record *record, co_load_input *input, sluice_error *err)
+/* The type that a name stands for, if that is all of one type; NULL. */
+static sluice_status find_only_type(const imp_record *record, const char *name, const st_type_def **ret_type,
+                                    sluice_error *err)
 {
     st_source *source = NULL;
 
-    if (!imp_is_label_name(input->type) || record->links.count == 0)
+    *ret_type = NULL;
+    if (!name[0])
         return SLUICE_OK;
-    PF_TRY(st_source_find(record->schema, input->type, ST_WANT_NODES, &source, err));
-    for (size_t i = 0; source && source->part_count == 1 && source->parts[0].whole && i < record->links.count; i++)
-        if (record->links.items[i].node == source->parts[0].type)
-            input->type = source->parts[0].type->name;
+    PF_TRY(st_source_find(record->schema, name, name[0] == '[' ? ST_WANT_EDGES : ST_WANT_NODES, &source, err));
+    if (source && source->part_count == 1 && source->parts[0].whole)
+        *ret_type = source->parts[0].type;
     st_source_close(source);
+    return SLUICE_OK;
+}
+
+/* Only an import by type follows links. So if an input has a link, each label that stands for one type is replaced by it. */
+static sluice_status recall_linked_types(imp_job *job, co_load_input *inputs, sluice_error *err)
+{
+    const imp_record *record = &job->recall->record;
+    const st_type_def *type;
+    bool has_link = false;
+
+    for (uint32_t i = 0; i < job->recall->input_count && record->links.count > 0 && !has_link; i++) {
+        const char *name = inputs[i].type[0] ? inputs[i].type : imp_undated_stem(job, inputs[i].path);
+        PF_TRY(find_only_type(record, name, &type, err));
+        for (size_t link = 0; link < record->links.count; link++)
+            has_link |= record->links.items[link].node == type;
+    }
+    for (uint32_t i = 0; i < job->recall->input_count && has_link; i++) {
+        if (!imp_is_label_name(inputs[i].type))
+            continue;
+        PF_TRY(find_only_type(record, inputs[i].type, &type, err));
+        if (type)
+            inputs[i].type = type->name;
+    }
     return SLUICE_OK;
 }
 
@@ -308,10 +332,11 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
     recall->input_count = (uint32_t)(job->inputs.length / sizeof *inputs);
     IMP_NEW(job, recall->inputs, recall->input_count);
     PF_TRY(read_record(job, job->record = &recall->record, err));
+    for (uint32_t i = 0; i < recall->input_count; i++)
+        recall->inputs[i].type = inputs[i].type;
+    PF_TRY(recall_linked_types(job, inputs, err));
     for (uint32_t i = 0; i < recall->input_count; i++) {
         recalled_input *recalled = &recall->inputs[i];
-        recalled->type = inputs[i].type;
-        PF_TRY(recall_linked_type(&recall->record, &inputs[i], err));
         PF_TRY(find_reading(job, &inputs[i], &recalled->stored, err));
         if (!recalled->stored)
             continue;

@@ -398,6 +398,10 @@ static void observe_signs(const recording *r, const imp_table *first, imp_readin
     }
     if (stated->no_header)
         kept->odd_word = found.odd_word;
+    if (found.names && (found.names != kept->names || imp_states_order(r->job, first, reading->name))) {
+        kept->names = found.names;
+        kept->name_order = found.name_order;
+    }
     if (stated->quote || kept->is_quoted || reading->padding == IMP_PADDING_UNKNOWN)
         kept->is_quoted = found.is_quoted;
 }
@@ -526,6 +530,8 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
     PF_TRY(observe(r, table, earlier, &reading, err));
     if (earlier)
         PF_TRY(imp_readings_agree(&r->record, earlier, &reading, &agrees, err));
+    if (earlier && imp_have_names_moved(&earlier->signs, &reading.signs)) /* a flag has settled what that means */
+        agrees = false;
     if (agrees && same && r->changes_graph)
         PF_TRY(imp_readings_are_equal(&r->record, same, reading, &agrees, err));
     if (agrees && (same || !r->changes_graph))

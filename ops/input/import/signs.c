@@ -335,6 +335,113 @@ static sluice_status check_top(imp_job *job, imp_table *table, imp_signs *signs,
     return has_title ? check_skipped_line(job, table, &shape, signs, err) : SLUICE_OK;
 }
 
+/* ---- names in a comment above the rows ---- */
+
+/* Numbers are no names, since a title may have a date. */
+static void hash_names(wk_name line, uint32_t width, imp_signs *signs)
+{
+    uint32_t count = 0, sum = 0;
+    uint64_t order = 0;
+
+    for (const char *at = line.text, *end = at + line.length; at < end;) {
+        char word[WORD_BYTES];
+        size_t length = 0;
+        for (; at < end && (is_letter(*at) || is_between(*at, '0', '9') || *at == '_'); at++)
+            if (length < WORD_BYTES && *at != '_')
+                word[length++] = (char)(is_between(*at, 'A', 'Z') ? *at - 'A' + 'a' : *at);
+        at += at < end;
+        if (length == 0 || !is_letter(word[0]))
+            continue;
+        count++;
+        sum += hash_word(word, length);
+        order = st_mix(order + hash_word(word, length));
+    }
+    if (count < width)
+        return;
+    signs->names = sum | 1;
+    signs->name_order = (uint32_t)order | 1;
+}
+
+/* The last line with any letter that is skipped above the first row. */
+static wk_name find_line_of_names(const imp_head *head, const wk_dialect *dialect)
+{
+    wk_name line, found = {"", 0};
+    size_t offset = 0;
+
+    for (uint32_t number = 1; imp_head_next_line(head, &offset, &line); number++) {
+        if (number > dialect->skip_lines && line.length > 0 && line.text[0] != dialect->comment)
+            break;
+        for (size_t i = 0; i < line.length; i++)
+            if (is_letter(line.text[i]))
+                found = line;
+    }
+    return found;
+}
+
+bool imp_have_names_moved(const imp_signs *a, const imp_signs *b)
+{
+    return a->names == b->names && a->name_order != b->name_order;
+}
+
+bool imp_states_order(imp_job *job, const imp_table *table, const char *name)
+{
+    return job->options.dialect.columns || imp_requests_endpoint_columns(job, table->stem) ||
+           (name && imp_requests_endpoint_columns(job, name));
+}
+
+static const char *suggest_order(imp_job *job, const imp_table *table, const imp_reading *reading)
+{
+    char words[2][PF_WORD_BYTES];
+
+    if (!reading->type || !reading->type->edge)
+        return "name the columns in their present order with --no-header --columns NAMES";
+    const char *name = imp_reading_name(reading);
+    const imp_stored_endpoints *ends = imp_find_endpoint_columns(reading, name);
+    const char *from = ends ? ends->columns[0] : table->columns[0].name;
+    const char *to = ends ? ends->columns[1] : table->columns[1].name;
+    return imp_format(job, "--endpoints %s keeps the direction of the edges, and --endpoints %s reverses it",
+                      pf_word(words[0], imp_format(job, "%s=:%s,:%s", name, from, to)),
+                      pf_word(words[1], imp_format(job, "%s=:%s,:%s", name, to, from)));
+}
+
+static void compare_names(imp_job *job, const imp_table *table, wk_name line, imp_signs *signs)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+    char shown[WK_SHOWN_ROOM];
+
+    hash_names(line, count_own_columns(table), signs);
+    if (!reading || !imp_have_names_moved(&reading->signs, signs) || imp_states_order(job, table, reading->name))
+        return;
+    op_warn(job->call, OP_WARN_READING_DOUBTFUL,
+            "warning: %s: the columns are read by position, as before, but they may have moved, since the names in %s "
+            "have changed their order; %s",
+            table->given.path, wk_shown(line.text, line.length, shown), suggest_order(job, table, reading));
+}
+
+/* A stream whose comments were only detected has no copy with them. */
+static sluice_status check_names(imp_job *job, const imp_table *table, imp_signs *signs, sluice_error *err)
+{
+    const wk_dialect *dialect = &table->dialect;
+    const load_input *opened = &job->spec.inputs[table->number];
+    co_load_input *input = (co_load_input *)(void *)job->inputs.data + table->number;
+    sluice_error cause = {0};
+    imp_head head = {0};
+    load_input file;
+
+    if (!dialect->no_header || (!dialect->skip_lines && !dialect->comment) || count_own_columns(table) < 2)
+        return SLUICE_OK;
+    if (input->format || input->source || !opened->file || !pf_input_is_regular(opened->file))
+        return SLUICE_OK;
+    sluice_status status = imp_open_for_head(job, input, &file, &cause);
+    if (status == SLUICE_OK && file.file)
+        status = imp_head_open_lines(&file, opened->packing, dialect->encoding, &head, &cause);
+    if (status == SLUICE_OK)
+        compare_names(job, table, find_line_of_names(&head, dialect), signs);
+    imp_head_close(&head);
+    pf_input_close(file.file);
+    return imp_fail_unless_misfit(status, &cause, err);
+}
+
 /* ---- quotes around nulls ---- */
 
 static bool is_bare_null(const wk_cell *cell)
@@ -518,9 +625,11 @@ sluice_status imp_check_signs(imp_job *job, sluice_error *err)
         if (table->format != WK_FORMAT_CSV)
             continue;
         PF_TRY(check_top(job, table, signs, err));
+        PF_TRY(check_names(job, table, signs, err));
         if (!table->dialect.quoted_nulls)
             PF_TRY(scan_first_rows(job, table, examine_quotes, &signs->is_quoted, err));
     }
+    PF_TRY(imp_check_null_words(job, err));
     return check_quoted_nulls(job, job->looks->signs, err);
 }
 
@@ -536,5 +645,9 @@ void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs)
     }
     if (!signs->odd_word)
         signs->odd_word = own->odd_word;
+    if (!signs->names) {
+        signs->names = own->names;
+        signs->name_order = own->name_order;
+    }
     signs->is_quoted |= own->is_quoted;
 }

@@ -7,9 +7,10 @@
  *   | remembered        | now                                                | at risk                |
  *   | --skip-lines      | the last skipped line has the shape of a row       | that row is dropped    |
  *   | --no-header       | the first row is unlike the others, as names are   | a header becomes a row |
+ *   | names above rows  | the last skipped line has them in another order    | edges are reversed     |
  *   | text lacks quotes | all text has quotes, also where it would be null   | null becomes text      |
  *
- * A title often has a date, so lines are compared only by their first word.
+ * A title often has a date, so a title is recognized only by its first word. null_words.c compares a file with the graph instead.
  *
  * Invariants:
  *   1. A sign changes no row.
@@ -25,6 +26,13 @@
 sluice_status imp_keep_skipped_lines(imp_job *job,
                                      sluice_error *err);        /* before the tables are opened: copies streams */
 sluice_status imp_check_signs(imp_job *job, sluice_error *err); /* once the tables have their columns */
+
+sluice_status imp_check_null_words(imp_job *job, sluice_error *err); /* a part of imp_check_signs */
+
+/* Do both have the same names above their rows, but in different orders? */
+bool imp_have_names_moved(const imp_signs *a, const imp_signs *b);
+/* Does the request say what the columns of a file without a header row are? `name` is that of its rows, and may be NULL. */
+bool imp_states_order(imp_job *job, const imp_table *table, const char *name);
 
 /* Adds the table's signs to those of earlier parts, which win. */
 void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs);

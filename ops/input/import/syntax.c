@@ -4,7 +4,9 @@
 #include "ops/input/import/recall.h"
 #include <inttypes.h>
 
-enum { UNREADABLE = -1, PADDED_NAME = 1, CLEAN_NAME = 2 }; /* the parts of a score */
+#define TITLE_LINES_MAX 10u /* as many as detection skips */
+
+enum { UNREADABLE = -1, PADDED_NAME = 1, CLEAN_NAME = 2, TWO_NAMES = 2 * CLEAN_NAME }; /* the parts of a score */
 
 /* ---- how well a dialect fits ---- */
 
@@ -153,6 +155,79 @@ static sluice_status find_best(const syntax_choice *c, wk_dialect *dialect, dial
     }
     return SLUICE_OK;
 }
+
+/* ---- a new title ---- */
+
+/* It has only a first value, or too few fields for a row. */
+static bool is_title(wk_name line, const imp_table *table)
+{
+    uint32_t fields = 1;
+    bool has_later_value = false;
+
+    for (size_t i = 0; i < line.length; i++)
+        if (line.text[i] == table->dialect.delimiter)
+            fields++;
+        else if (fields > 1 && line.text[i] != ' ' && line.text[i] != '"')
+            has_later_value = true;
+    return !has_later_value || (fields < table->count && !table->dialect.short_rows);
+}
+
+/* Of those that the dialect skips, after the first `known`. */
+static sluice_status are_lines_titles(const syntax_choice *c, const wk_dialect *dialect, uint32_t known, bool *ret_are,
+                                      sluice_error *err)
+{
+    sluice_error cause = {0};
+    imp_head rows, lines = {0};
+    size_t offset = 0;
+    wk_name line;
+
+    sluice_status status = imp_head_open(c->job, c->file, dialect, &rows, &cause);
+    if (status == SLUICE_OK)
+        status = imp_head_open_lines(c->file, rows.packing, rows.table.dialect.encoding, &lines, &cause);
+    *ret_are = status == SLUICE_OK;
+    for (uint32_t i = 0; *ret_are && i < dialect->skip_lines && imp_head_next_line(&lines, &offset, &line); i++)
+        *ret_are = i < known || is_title(line, &rows.table);
+    imp_head_close(&rows);
+    imp_head_close(&lines);
+    return imp_fail_unless_misfit(status, &cause, err);
+}
+
+/* The first row lacks the remembered names, so a later line that has them is the header row. The lines above it are skipped only
+ * if none can be a row, since sorting a file also moves its header row. */
+static sluice_status find_later_header(const syntax_choice *c, wk_dialect *dialect, dialect_fit *best,
+                                       sluice_error *err)
+{
+    const uint32_t known = dialect->skip_lines;
+    wk_dialect below = *dialect;
+    dialect_fit found = {0};
+    bool are_titles;
+
+    if (best->is_exact || best->score >= TWO_NAMES || dialect->no_header || imp_option(c->job, "skip-lines")->given)
+        return SLUICE_OK;
+    if (!c->reading->has_stated_delimiter)
+        forget_delimiter(&below);
+    below = with_request(c->job, below);
+    for (below.skip_lines = 1; below.skip_lines <= TITLE_LINES_MAX; below.skip_lines++) {
+        PF_TRY(rate(c, &below, &found, err));
+        if (found.score >= TWO_NAMES)
+            break;
+    }
+    if (found.score < TWO_NAMES)
+        return SLUICE_OK;
+    PF_TRY(are_lines_titles(c, &below, known, &are_titles, err));
+    if (are_titles) {
+        *dialect = below;
+        *best = found;
+        return SLUICE_OK;
+    }
+    op_warn(c->job->call, OP_WARN_READING_DOUBTFUL,
+            "warning: %s:%" PRIu32 ": this line has the remembered names of columns, but it is not read as the header "
+            "row, since a line above it may be a row; if those lines are a title, add --skip-lines %" PRIu32,
+            c->file->path, below.skip_lines + 1, below.skip_lines);
+    return SLUICE_OK;
+}
+
+/* ---- a new header row ---- */
 
 /* Such files had no header row. One that has exactly the remembered names is skipped; any other stays a row. */
 static sluice_status find_new_header(const syntax_choice *c, wk_dialect *dialect, sluice_error *err)
@@ -303,6 +378,7 @@ static sluice_status choose(const syntax_choice *c, wk_dialect *dialect, bool *r
     dialect_fit best;
 
     PF_TRY(find_best(c, dialect, &best, err));
+    PF_TRY(find_later_header(c, dialect, &best, err));
     if (c->may_lack_quote && dialect->quote && !best.uses_quotes)
         PF_TRY(choose_quote(c, dialect, err));
     if (c->reading->has_stated_no_header && dialect->no_header && !c->job->options.dialect.no_header)

@@ -2,7 +2,7 @@
  * Chooses how to read a CSV file under import --as-before.
  *
  * The remembered syntax holds unless detection finds more of the remembered columns in the header row. So a dump that was saved
- * with another separator, with spaces or with quotes gives the same rows. Only the head of the file is read.
+ * with another separator, with spaces, with quotes or below a new title gives the same rows. Only the head of the file is read.
  */
 #ifndef OPS_INPUT_IMPORT_SYNTAX_H
 #define OPS_INPUT_IMPORT_SYNTAX_H
