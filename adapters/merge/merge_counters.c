@@ -6,6 +6,7 @@
 #include "platform/digest.h"
 #include "store/read/place.h"
 #include "store/schema/convert.h"
+#include "store/schema/row_properties.h"
 #include "store/state/assignments.h"
 #include "store/state/commit_edit.h"
 #include "store/state/trailer.h"
@@ -58,6 +59,25 @@ static bool holds_on_a_side(const counter_search *search, key_test *test, const 
     return holds;
 }
 
+static bool may_assign_spilled_in(const st_assignments *assignments, const st_type_def *type)
+{
+    if (!type)
+        return false;
+    const st_properties view = st_properties_of(type);
+    return holds_for_column(assignments, st_may_assign, type, st_properties_holder(&view).name);
+}
+
+/* A side may spill although the merged type does not. */
+static bool may_assign_spilled_on_a_side(const counter_search *search, const st_type_def *type)
+{
+    bool may = may_assign_spilled_in(&search->assignments, type);
+    for (uint32_t side = 0; !may && mrg_stored_side(search->job, side); side++) {
+        const st_schema *schema = st_snapshot_view(mrg_stored_side(search->job, side))->schema;
+        may = may_assign_spilled_in(&search->assignments, st_schema_find_table(schema, type->table));
+    }
+    return may;
+}
+
 static bool is_incremented(const counter_search *search, const st_type_def *type, const char *property)
 {
     const uint64_t without_column = st_property_key(type->table, pf_xxh64_of(property, strlen(property)));
@@ -101,7 +121,7 @@ static bool may_assign_first(const counter_search *search, const st_type_def *ty
 static bool may_assign_in(const counter_search *search, const st_type_def *type, bool with_spilled)
 {
     const mrg_job *job = search->job;
-    const bool may_assign_spilled = with_spilled && holds_on_a_side(search, st_may_assign, type, ST_PROPERTY_EXTRA);
+    const bool may_assign_spilled = with_spilled && may_assign_spilled_on_a_side(search, type);
     for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
         for (uint32_t i = 0; i < job->rules[origin].count; i++) {
             const char *property = job->rules[origin].items[i].property;

@@ -2,6 +2,7 @@
 
 import logging
 import os
+import random
 import uuid
 
 from support.program import ProgramTest, main
@@ -107,8 +108,9 @@ class Increments(ProgramTest):
         """Returns the path of the next one."""
         log = self.path("G/branches/1/log")
         before = set(os.listdir(log))
+        noise = random.Random(len(before))
         while not (added := set(os.listdir(log)) - before):
-            self.graph.query("MERGE (f:Filler) SET f.text = $text", {"text": os.urandom(16000).hex()})
+            self.graph.query("MERGE (f:Filler) SET f.text = $text", {"text": noise.randbytes(16000).hex()})
         return os.path.join(log, added.pop())
 
     def test_a_lineage_remembers_what_was_assigned(self):
