@@ -219,6 +219,22 @@ class ImportHints(ProgramTest):
         self.assertEqual([start for start in excused if not any(text.startswith(start) for _, text in unfollowed)], [],
                          "these no longer belong in WITHOUT_CASE")
 
+    def test_signs_are_found_beyond_the_first_rows(self):
+        def save(null, footer="", last="x"):
+            rows = "".join(f"k{i},{null if i == 2500 else 'x'},{i}\n" for i in range(3000))
+            self.write("t.csv", f"id,home,n\n{rows}z9,{last},0\n{footer}")
+
+        self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK="8192")
+        night = ("import", "G", "t.csv", "--as-before", "--mode", "sync", "--strict")
+        save("")
+        self.done("import", "G", "t.csv")
+        save("NULL")
+        self.assertIn("t.csv:2502: column home: NULL is read as text", self.run_program(*night).err)
+        save("", f"Total,,{sum(range(3000))}\n")
+        self.assertIn("has the sum of column n", self.run_program(*night).err)
+        save("NA", f"Total,,{sum(range(3001))}\n", last="")
+        self.done(*night)
+
     def test_columns_that_share_a_note_have_one(self):
         self.write("t.csv", "id,x,y,version,z,a,b\n1,0.50,1.250,1.10,2.00,NA,NA\n2,1,1,1,1,u,v\n")
         zeros, words = re.findall(".*(?:zeros|keeps).*", self.done("import", "G", "t.csv").err)

@@ -34,6 +34,8 @@ FILES = {
     "said-2.csv": '"id","text"\n"1",""\n',
     "hint.csv": '"id","text"\n"1",""\n"2","a"\n',
     "hint-2.csv": '"id","text"\n"1","a"\n"2",""\n',
+    "sums.csv": "id,n\na,1\nb,2\nAll,3\n",
+    "sums-2.csv": "id,n\na,2\nb,2\nAll,4\n",
     "cites.txt": "# Graph\n# Src Dst\n7 8\n",
     "cites-2.txt": "# Graph\n# Dst Src\n8 7\n",
     "sells.jsonl": '{"seller": 7, "buyer": 8}\n',
@@ -47,14 +49,14 @@ IMPORTS = (
     "owes.csv --endpoints owes=land:payer,land:payee",
     "road.csv --skip-lines 1 --no-header --endpoints road=land,land",
     "user.csv --no-header --columns id,name",
-    "said.csv",
+    "said.csv sums.csv",
     "hint.csv --quoted-nulls",
     "cites.txt --endpoints cites=land,land",
     "sells.jsonl --endpoints sells=land,land",
 )
 NIGHT = "--as-before --mode sync --max-deleted 100% --strict"
 LATER = "memo-2.csv shop-2.csv song-2.csv word-2.csv owes-2.csv road-2.csv user-2.csv said-2.csv hint-2.csv"
-ACCEPTED = f"import G {LATER} sells-2.jsonl {NIGHT}"
+ACCEPTED = f"import G {LATER} sums-2.csv sells-2.jsonl {NIGHT}"
 REFUSED = (f"import G land-2.csv {NIGHT}",  # its values had no spaces before
            f"import G cites-2.txt {NIGHT}")  # its names had another order
 SCANS = tuple(f"scan G {name}" for name in "land memo shop IN song word owes road user said hint sells".split())

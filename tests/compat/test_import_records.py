@@ -9,7 +9,7 @@ from support.trees import members_of
 MEMBERS = (b'"padded":true', b'"padded":false', b'"stated_delimiter":true', b'"stated_quote":true', b'"trim":true',
            b'"stated_no_header":true', b'"omit_dangling":true', b'"stated":true', b'"padded_columns":["text"]',
            b'"skipped_row":true', b'"skipped_word":', b'"odd_word":', b'"quoted":true', b'"quoted_nulls":true',
-           b'"names":', b'"name_order":', b'"from_column":"seller"')
+           b'"total":true', b'"names":', b'"name_order":', b'"from_column":"seller"')
 # The rows of the later files of freeze_notes.py, with other separators and headings, and the columns in another order.
 RESAVED = {
     "land.csv": "CODE;ID\nNO;7\nIT;8\n",

@@ -125,7 +125,7 @@ typedef struct target { /* a type of the graph that a group's rows may go to */
     struct fractions {
         imp_example grouped; /* the first value such as 1.200, which may be an integer with a thousands separator */
         bool has_other;      /* a value that no integer type holds, and that is not like that */
-    } *fractions;            /* per column that fills a stored integer property */
+    } * fractions;           /* per column that fills a stored integer property */
     st_converter *scratch;
 } target;
 

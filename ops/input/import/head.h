@@ -13,7 +13,7 @@ typedef struct imp_head { /* It must not be moved */
     pf_buffer text;
     wk_memory_source memory;
     wk_packing packing; /* of the file */
-    bool is_partial; /* the file goes on */
+    bool is_partial;    /* the file goes on */
 } imp_head;
 
 /* Opens one of job->inputs. A stream is copied first, and `input` then refers to the copy. ret_file->file is NULL for a stream
@@ -26,8 +26,8 @@ sluice_status imp_head_open(imp_job *job, const load_input *file, const wk_diale
 sluice_status imp_head_open_as(imp_job *job, const load_input *file, wk_packing packing, const wk_dialect *dialect,
                                imp_head *h, sluice_error *err);
 /* Only sets h->text, to the decoded lines as they are in the file. imp_head_close follows here too. */
-sluice_status imp_head_open_lines(const load_input *file, wk_packing packing, const char *encoding,
-                                  imp_head *h, sluice_error *err);
+sluice_status imp_head_open_lines(const load_input *file, wk_packing packing, const char *encoding, imp_head *h,
+                                  sluice_error *err);
 /* The line at *offset of that text, without its end. It advances *offset, and returns false if there is no line. */
 bool imp_head_next_line(const imp_head *h, size_t *offset, wk_name *ret_line);
 void imp_head_close(imp_head *h);

@@ -55,8 +55,8 @@ static sluice_status list_types(const imp_reading *reading, word_search *search,
     }
     PF_TRY(st_source_find(imp_recalled_record(search->job)->schema, name, ST_WANT_ANY, &source, err));
     for (uint32_t i = 0; source && i < source->part_count && status == SLUICE_OK; i++)
-        status = imp_stored_types_add(&search->job->arena, &search->types,
-                                      (imp_stored_type){source->parts[i].type, 0}, err);
+        status =
+            imp_stored_types_add(&search->job->arena, &search->types, (imp_stored_type){source->parts[i].type, 0}, err);
     st_source_close(source);
     return status;
 }

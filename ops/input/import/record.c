@@ -223,6 +223,7 @@ static imp_signs read_signs(const st_node *root)
                        .odd_word = (uint32_t)op_member_number(root, "odd_word"),
                        .names = (uint32_t)op_member_number(root, "names"),
                        .name_order = (uint32_t)op_member_number(root, "name_order"),
+                       .has_total = op_member_bool(root, "total"),
                        .is_quoted = op_member_bool(root, "quoted")};
 }
 
@@ -420,6 +421,7 @@ static void put_reading(st_json *json, const void *value)
     put_flag(json, "stated_quote", reading->has_stated_quote);
     put_flag(json, "stated_no_header", reading->has_stated_no_header);
     put_flag(json, "quoted", reading->signs.is_quoted);
+    put_flag(json, "total", reading->signs.has_total);
     put_word(json, "names", reading->signs.names);
     put_word(json, "name_order", reading->signs.name_order);
     if (!reading->signs.is_row_skipped)
