@@ -261,6 +261,29 @@ static sluice_status warn_of_namesake(bind_state *binder, const st_rule *rule, s
     return status;
 }
 
+/* Under a label, names are exact, and the warning of a similar name does not outlast a refusal. */
+static const char *suggest_identity(const bind_state *binder, char *hint, size_t room)
+{
+    const bind_input *input = binder->input;
+
+    for (const st_rule *rule = binder->base->rules; rule < binder->base->rules + binder->base->rule_count; rule++) {
+        if (!st_rule_is_constraint(rule) || !st_scopes_shared(&rule->scope, &input->source->scope))
+            continue;
+        for (uint32_t i = 0; i < rule->count; i++) {
+            const uint32_t column = imp_match_column(input->table, rule->properties[i]);
+            if (column == IMP_NONE || bind_find_field(input, rule->properties[i]) != IMP_NONE)
+                continue;
+            (void)snprintf(hint, room,
+                           "under a label, names are exact: rename column %s to %s if it means that property",
+                           input->table->columns[column].name, rule->properties[i]);
+            return hint;
+        }
+    }
+    if (input->source->part_count == 0 && input->rules.count == 0)
+        return "CREATE CONSTRAINT adds a unique property; a file of relationships needs the columns from and to";
+    return "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one";
+}
+
 static sluice_status search_base(bind_state *binder, sluice_error *err)
 {
     bind_claimant *own = binder->task->claimant;
@@ -276,12 +299,9 @@ static sluice_status search_base(bind_state *binder, sluice_error *err)
         PF_TRY(warn_of_namesake(binder, input->rules.items[0], err));
     if (own->search.by_value || binder->mode == CO_LOAD_OVERWRITE || (named && !st_has_generated_key(named)))
         return SLUICE_OK;
-    return BIND_REFUSE(
-        binder, SLUICE_CONSTRAINT_NULL,
-        input->source->part_count == 0 && input->rules.count == 0
-            ? "CREATE CONSTRAINT adds a unique property; a file of relationships needs the columns from and to"
-            : "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one",
-        "no key or unique value identifies this node of %s", input->name);
+    char hint[sizeof binder->fault.hint];
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_NULL, suggest_identity(binder, hint, sizeof hint),
+                       "no key or unique value identifies this node of %s", input->name);
 }
 
 /* ---- the claim ---- */
