@@ -232,10 +232,11 @@ static bool fits_table(const row_shape *row, const imp_table *table, const table
     return agrees || !contradicts;
 }
 
-/* A title may gain the shape of a row by padding or by another delimiter. Only its word then shows that it is the same. */
+/* Of a line that has the shape of a row. The title had that shape too, or it has only been padded with delimiters. */
 static bool is_known_title(const row_shape *row, const imp_signs *known)
 {
-    return row->word == known->skipped_word && (known->is_row_skipped || row->word != hash_word("", 0));
+    const bool may_be_padded = row->filled == 1 && row->word != hash_word("", 0);
+    return row->word == known->skipped_word && (known->is_row_skipped || may_be_padded);
 }
 
 static sluice_status check_skipped_line(imp_job *job, const imp_table *table, const table_shape *shape,
