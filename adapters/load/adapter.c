@@ -211,6 +211,7 @@ static sluice_status plan_wide_rows(load_job *job, co_write *write, sluice_error
     if (planned)
         return load_scoped_declare(job->spec->options, &job->scoped, write, err);
     load_wide_drop(job);
+    job->respelled[0] = '\0';
     PF_TRY(co_write_begin_plan_again(write, err));
     PF_TRY(stage_rows(job, write, err));
     return plan_staged_rows(job, write, err);

@@ -1,9 +1,11 @@
 /* See load_respelled.h. */
 #include "adapters/load/load_respelled.h"
+#include "adapters/load/load_wide.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/fragment/unpacked.h"
 #include "store/labels/rule_values.h"
 #include "store/read/row_cursor.h"
+#include "store/schema/extra.h"
 #include "store/schema/labels.h"
 #include "store/value/value.h"
 #include "worker/ingest/padding.h"
@@ -21,6 +23,8 @@
 #define PROBED_PLAIN    32u        /* new keys whose usual spellings are looked up, */
 #define PROBED_ODD      256u       /* and further ones that are padded, quoted or not ASCII */
 #define CHANCE_FACTOR   4u         /* times as many pairs as chance would make are no chance */
+#define CHANCE_OF_ONE   0.02       /* from so many expected pairs on, one more is chance too */
+#define KEYLESS_MAX     (1u << 20) /* rows without a key that a load reads before it takes the least samples */
 #define ALL_KEYS        UINT64_MAX
 
 typedef struct kept_text { /* in comparison.texts */
@@ -29,20 +33,29 @@ typedef struct kept_text { /* in comparison.texts */
 
 typedef struct key_pair {
     kept_text added, stored;
-    bool differs_in_case;
-    bool is_in_input; /* the stored key, so it is no pair after all */
+    bool needs_folding; /* their normal forms differ */
+    bool is_in_input;   /* the stored key, so it is no pair after all */
 } key_pair;
 
 typedef struct key_holder { /* a node type, and its columns that hold the keys */
     const st_type_def *type;
-    wk_run_plan key;
+    wk_run_plan key; /* ST_RUN_KEY: just the members; otherwise all columns that the rule's value depends on */
+    uint64_t rows;   /* stored ones */
     st_table_reader *reader;
     const st_row_set *vanished; /* all stored rows that the input lacks; NULL: they are not known */
 } key_holder;
 
-typedef struct comparison { /* of the keys of one node type, or the values of one unique constraint */
+typedef struct comparison { /* of the values of one constraint */
     load_job *job;
-    const char *name;
+    const st_rule *rule;
+    st_snapshot *base;
+    const st_schema *schema;
+    const pf_number_map *wide_types; /* from a table to its position in job->wide->types */
+    uint64_t *keyless;               /* rows that were read and had no key, in all comparisons of the plan */
+    uint64_t stored_rows;            /* of all holders */
+    double credit;                   /* rows that a sample may yet take; it passes from one holder to the next */
+    PF_ARRAY(st_column) layout;      /* of the holder's type; only its key's columns are set */
+    st_elements found;
     PF_ARRAY(key_holder) holders;
     const key_holder *holder; /* whose keys are being read */
     PF_ARRAY(kept_text) added;
@@ -51,7 +64,7 @@ typedef struct comparison { /* of the keys of one node type, or the values of on
     pf_number_map pairs_by_stored; /* the hash of its text */
     pf_number_map stored_forms;    /* of a sample, */
     uint64_t stored_sampled;       /* which has so many keys */
-    pf_buffer texts, text, usual;
+    pf_buffer texts, text, usual, value;
     wk_speller speller;
 } comparison;
 
@@ -68,6 +81,7 @@ static const key_holder *end_of_holders(const comparison *c)
 typedef struct key_cursor {
     wk_side *side;
     const wk_run_plan *plan;
+    const st_rule *rule; /* NULL: the plan's columns are the key */
     wk_key key;
     uint64_t first, end; /* the places of its batch */
 } key_cursor;
@@ -90,42 +104,82 @@ static sluice_status move_cursor(key_cursor *cursor, uint64_t place, sluice_erro
     return SLUICE_OK;
 }
 
-static sluice_status visit_key(comparison *c, key_cursor *cursor, uint64_t place, key_fn *each, sluice_error *err)
+/* These two leave c->text empty if the row has no key. */
+static sluice_status read_members(comparison *c, const wk_key *key, sluice_error *err)
 {
-    const wk_key *key = &cursor->key;
-
-    if (wk_side_is_base(cursor->side) && place >= cursor->end && st_unpacked_is_over_budget())
-        st_reader_drop_unpacked(c->holder->reader);
-    PF_TRY(move_cursor(cursor, place, err));
-    c->text.length = 0;
     for (uint32_t i = 0; i < key->count; i++) {
         const st_column *member = key->columns[i];
-        if (st_column_is_null(member, key->row))
+        if (st_column_is_null(member, key->row)) {
+            c->text.length = 0;
             return SLUICE_OK;
+        }
         if (member->type == ST_STRING) {
             const st_datum value = st_column_datum(member, key->row);
-            if (value.length > KEY_BYTES_MAX)
-                return SLUICE_OK;
             PF_TRY(pf_buffer_append(&c->text, value.bytes, value.length, err));
         } else {
             PF_TRY(st_value_text(member, key->row, &c->text, err));
         }
         PF_TRY(pf_buffer_append(&c->text, "", 1, err));
     }
+    return SLUICE_OK;
+}
+
+static sluice_status read_rule_value(comparison *c, const key_cursor *cursor, sluice_error *err)
+{
+    PF_ASSERT(cursor->key.count == cursor->plan->count);
+    for (uint32_t i = 0; i < cursor->key.count; i++)
+        c->layout.items[cursor->plan->columns[i]] = *cursor->key.columns[i];
+    PF_TRY(
+        st_rule_value_in(cursor->rule, c->schema, c->holder->type, c->layout.items, cursor->key.row, &c->value, err));
+    for (st_datum rest = st_bytes_of(&c->value); rest.length > 0;) {
+        const st_datum member = st_canonical_next(&rest), content = st_canonical_content(member);
+        if (st_canonical_is_string(st_canonical_kind(member)))
+            PF_TRY(pf_buffer_append(&c->text, content.bytes, content.length, err));
+        else
+            PF_TRY(st_canonical_to_json(member, false, &c->text, err));
+        PF_TRY(pf_buffer_append(&c->text, "", 1, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status visit_row(comparison *c, const key_cursor *cursor, key_fn *each, sluice_error *err)
+{
+    c->text.length = 0;
+    PF_TRY(cursor->rule ? read_rule_value(c, cursor, err) : read_members(c, &cursor->key, err));
+    *c->keyless += c->text.length == 0;
+    if (c->text.length == 0 || c->text.length - 1 > KEY_BYTES_MAX)
+        return SLUICE_OK;
     return each(c, (wk_name){(const char *)c->text.data, c->text.length - 1}, err);
+}
+
+static sluice_status visit_key(comparison *c, key_cursor *cursor, uint64_t place, key_fn *each, sluice_error *err)
+{
+    if (wk_side_is_base(cursor->side) && place >= cursor->end && st_unpacked_is_over_budget())
+        st_reader_drop_unpacked(c->holder->reader);
+    PF_TRY(move_cursor(cursor, place, err));
+    return visit_row(c, cursor, each, err);
+}
+
+static const st_rule *rule_of_holder(const comparison *c)
+{
+    return c->holder->key.use == ST_RUN_KEY ? NULL : c->rule;
 }
 
 typedef struct key_source {
     const st_type_def *type;
     const wk_run_plan *plan;
     const wk_catalogue *rows; /* without those that update; NULL: the base */
+    const st_rule *rule;      /* as in key_cursor */
 } key_source;
 
 static sluice_status open_side(const comparison *c, const key_source *source, wk_side **ret_side, sluice_error *err)
 {
     if (!source->rows)
-        return wk_side_of_base(c->job->plan.base, source->type, ret_side, err);
-    return wk_side_of_added(c->job->runner.spool.volume, source->type, source->rows, ret_side, err);
+        return wk_side_of_base(c->base, source->type, ret_side, err);
+    PF_TRY(wk_side_of_added(c->job->runner.spool.volume, source->type, source->rows, ret_side, err));
+    if (source->rows == &c->job->catalogue) /* a sync stages its input as scratch files */
+        wk_side_set_spool(*ret_side, &c->job->runner.spool);
+    return SLUICE_OK;
 }
 
 static uint64_t count_rows(const comparison *c, const key_source *source, const wk_side *side, uint32_t fragment)
@@ -141,7 +195,7 @@ static sluice_status visit_fragment(comparison *c, const key_source *source, wk_
 {
     const uint64_t rows = count_rows(c, source, side, fragment);
     const bool has_dead = most != ALL_KEYS && wk_side_may_have_dead(side, fragment);
-    key_cursor cursor = {side, .plan = source->plan};
+    key_cursor cursor = {side, source->plan, .rule = source->rule};
     sluice_status status = SLUICE_OK;
 
     if (source->rows) /* a side of its own frees the decompressed columns */
@@ -163,9 +217,11 @@ static sluice_status visit_sample(comparison *c, const key_source *source, uint6
 {
     wk_side *side = NULL;
     uint64_t total = 0;
-    double credit = SAMPLE_RUN;
     sluice_status status = SLUICE_OK;
 
+    if (most != ALL_KEYS && most > SAMPLE_RUN &&
+        *c->keyless > KEYLESS_MAX) /* each label of a shared type reads its rows */
+        most = SAMPLE_RUN;
     PF_TRY(open_side(c, source, &side, err));
     for (uint32_t i = 0; i < wk_side_count(side); i++)
         total += count_rows(c, source, side, i);
@@ -176,39 +232,121 @@ static sluice_status visit_sample(comparison *c, const key_source *source, uint6
             continue;
         }
         const double rows = (double)count_rows(c, source, side, i);
-        credit += rows * (double)most / (double)total;
-        if (credit < SAMPLE_RUN)
+        c->credit += rows * (double)most / (double)total;
+        if (c->credit < SAMPLE_RUN)
             continue;
-        const double taken = credit < rows ? credit : rows;
-        credit -= taken;
+        const double taken = c->credit < rows ? c->credit : rows;
+        c->credit -= taken;
         status = visit_fragment(c, source, side, i, (uint64_t)taken, each, err);
     }
     wk_side_close(side);
     return status;
 }
 
+/* The holders share `most` by their rows. */
 static sluice_status visit_stored(comparison *c, uint64_t most, key_fn *each, bool *ret_is_complete, sluice_error *err)
 {
-    return visit_sample(c, &(key_source){c->holder->type, .plan = &c->holder->key}, most, each, ret_is_complete, err);
+    const key_source source = {c->holder->type, &c->holder->key, .rule = rule_of_holder(c)};
+
+    if (c->stored_rows > most)
+        most = (uint64_t)((double)most * (double)c->holder->rows / (double)c->stored_rows);
+    return visit_sample(c, &source, most, each, ret_is_complete, err);
 }
 
-static sluice_status visit_staged(comparison *c, const key_source *source, uint64_t most, key_fn *each,
-                                  sluice_error *err)
+static const load_wide_type *find_records(const comparison *c, const st_type_def *type)
+{
+    const size_t at = pf_number_map_find(c->wide_types, type->table);
+    return at == PF_NO_POSITION ? NULL : &c->job->wide->types.items[at];
+}
+
+static st_datum find_cell(const mut_typed *record, const st_type_def *type, uint32_t column)
+{
+    if (type->edge) /* only its endpoints are read */
+        return *record->ends[column];
+    for (uint32_t i = 0; i < record->set_count; i++)
+        if (record->set[i].property == column)
+            return record->set[i].value;
+    return column == type->key[0] ? *record->key : (st_datum){0};
+}
+
+static sluice_status collect_column(const comparison *c, const st_type_def *type, uint32_t column,
+                                    st_column_builder **ret_builder, st_column *ret_column, sluice_error *err)
+{
+    const load_wide_type *records = find_records(c, type);
+    const st_type_def *node = c->holder->type;
+    const st_property *property = &node->properties[type->edge ? node->key[0] : column];
+
+    PF_TRY(st_column_builder_new(&(st_column_spec){property->name, .type = property->type, .nullable = true},
+                                 ret_builder, err));
+    for (size_t i = records->first; i < records->end; i++)
+        PF_TRY(st_append_datum(*ret_builder, find_cell(&c->job->wide->records.items[i], type, column), err));
+    st_builder_view(*ret_builder, ret_column);
+    return SLUICE_OK;
+}
+
+/* The records of a wide load are few, so all are read. */
+static sluice_status visit_records(comparison *c, const key_source *source, bool only_new, key_fn *each,
+                                   sluice_error *err)
+{
+    const load_wide_type *records = find_records(c, source->type);
+    const uint32_t count = source->plan->count;
+    st_column_builder *builders[ST_KEY_LEAVES_MAX + 1] = {0};
+    key_cursor cursor = {.plan = source->plan, .rule = source->rule, .key.count = count};
+    wk_key *key = &cursor.key;
+    st_column ids;
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < count; i++) {
+        PF_GOTO(status, done,
+                collect_column(c, source->type, source->plan->columns[i], &builders[i], &key->storage[i], err));
+        key->columns[i] = &key->storage[i];
+    }
+    if (only_new)
+        PF_GOTO(status, done, collect_column(c, source->type, source->type->key[0], &builders[count], &ids, err));
+    for (; key->row < records->end - records->first; key->row++) {
+        bool is_stored = false;
+        if (only_new)
+            PF_GOTO(status, done,
+                    st_table_find_key(c->holder->reader, (const st_column *[]){&ids}, 1, key->row, &is_stored,
+                                      &(uint32_t){0}, &(uint64_t){0}, err));
+        if (!is_stored)
+            PF_GOTO(status, done, visit_row(c, &cursor, each, err));
+    }
+done:
+    for (uint32_t i = 0; i <= count; i++)
+        st_column_builder_free(builders[i]);
+    return status;
+}
+
+static bool is_named(const comparison *c, const st_type_def *type)
+{
+    return c->job->wide ? find_records(c, type) != NULL : load_is_named(c->job, type);
+}
+
+/* Either a sample of the input's new keys, or all of its keys. */
+static sluice_status visit_input(comparison *c, key_source source, bool only_new, key_fn *each, sluice_error *err)
 {
     bool is_complete;
 
-    return load_is_named(c->job, source->type) ? visit_sample(c, source, most, each, &is_complete, err) : SLUICE_OK;
+    if (!is_named(c, source.type))
+        return SLUICE_OK;
+    if (c->job->wide)
+        return visit_records(c, &source, only_new, each, err);
+    source.rows = only_new ? c->job->plan.added : &c->job->catalogue;
+    c->credit = SAMPLE_RUN;
+    return visit_sample(c, &source, only_new ? NEW_KEYS_MAX : ALL_KEYS, each, &is_complete, err);
 }
 
 static sluice_status visit_places(comparison *c, const st_row_set *places, key_fn *each, sluice_error *err)
 {
+    const uint64_t most = *c->keyless > KEYLESS_MAX ? STORED_KEYS_MIN : DELETED_MAX;
     st_row_iterator rows = {.set = places};
-    key_cursor cursor = {.plan = &c->holder->key};
+    key_cursor cursor = {.plan = &c->holder->key, .rule = rule_of_holder(c)};
     sluice_status status = SLUICE_OK;
     uint64_t place;
 
-    PF_TRY(wk_side_of_base(c->job->plan.base, c->holder->type, &cursor.side, err));
-    for (uint64_t i = 0; i < DELETED_MAX && status == SLUICE_OK && st_row_next(&rows, &place); i++)
+    PF_TRY(wk_side_of_base(c->base, c->holder->type, &cursor.side, err));
+    for (uint64_t i = 0; i < most && status == SLUICE_OK && st_row_next(&rows, &place); i++)
         status = visit_key(c, &cursor, place, each, err);
     wk_side_close(cursor.side);
     return status;
@@ -260,35 +398,18 @@ static sluice_status match_stored(comparison *c, wk_name key, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(wk_hash_form(&c->speller, key, WK_NORMAL_FORM, &normal[0], err));
     PF_TRY(wk_hash_form(&c->speller, text_of(c, pair.added), WK_NORMAL_FORM, &normal[1], err));
-    pair.differs_in_case = normal[0] != normal[1];
+    pair.needs_folding = normal[0] != normal[1];
     PF_TRY(keep_text(c, key, &pair.stored, err));
     PF_TRY(pf_number_map_add(&c->pairs_by_stored, exact, c->pairs.count, err));
     return PF_ARRAY_PUSH(&c->pairs, err, pair);
 }
 
-static sluice_status note_match(void *found, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
-{
-    (void)fragment, (void)position, (void)err;
-    *stop = *(bool *)found = true;
-    return SLUICE_OK;
-}
-
 static sluice_status probe_spelling(comparison *c, wk_name key, sluice_error *err)
 {
-    const key_holder *holder = c->holder;
-    st_column_builder *builder = NULL;
-    st_column column;
-    bool found = false;
-    sluice_status status;
-
-    PF_TRY(st_column_builder_new(&(st_column_spec){.type = ST_STRING}, &builder, err));
-    PF_GOTO(status, done, st_value_parse(&(st_column_spec){.type = ST_STRING}, key.text, key.length, builder, err));
-    st_builder_view(builder, &column);
-    status = st_table_each_match(holder->reader, holder->key.use, holder->key.unique, (const st_column *[]){&column}, 1,
-                                 0, note_match, &found, err);
-done:
-    st_column_builder_free(builder);
-    return found && status == SLUICE_OK ? match_stored(c, key, err) : status;
+    c->value.length = c->found.count = 0;
+    PF_TRY(st_canonical_datum(ST_STRING, (st_datum){key.text, key.length}, &c->value, err));
+    PF_TRY(st_rule_find_in(c->rule, c->holder->reader, st_bytes_of(&c->value), &c->found, err));
+    return c->found.count > 0 ? match_stored(c, key, err) : SLUICE_OK;
 }
 
 static bool is_odd(wk_name key)
@@ -324,19 +445,26 @@ static sluice_status probe_usual_spellings(comparison *c, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status match_sample(comparison *c, sluice_error *err)
+static uint64_t choose_sample_size(const comparison *c)
 {
     const wk_catalogue *staged = &c->job->catalogue;
     uint64_t most = STORED_KEYS_MIN;
+
+    if (c->job->wide)
+        most += STORED_PER_ROW * c->job->wide->records.count;
+    for (uint32_t i = 0; i < staged->count && most < STORED_KEYS_MAX; i++)
+        for (const key_holder *holder = c->holders.items; holder < end_of_holders(c); holder++)
+            if (staged->items[i].table == holder->type->table)
+                most += STORED_PER_ROW * staged->items[i].add.fragment.rows;
+    return most < STORED_KEYS_MAX ? most : STORED_KEYS_MAX;
+}
+
+static sluice_status match_sample(comparison *c, uint64_t most, sluice_error *err)
+{
     bool is_complete;
 
-    for (uint32_t i = 0; i < staged->count && most < STORED_KEYS_MAX; i++)
-        if (staged->items[i].table == c->holder->type->table)
-            most += STORED_PER_ROW * staged->items[i].add.fragment.rows;
-    if (most > STORED_KEYS_MAX)
-        most = STORED_KEYS_MAX;
     PF_TRY(visit_stored(c, most, match_stored, &is_complete, err));
-    return is_complete || c->holder->key.count > 1 ? SLUICE_OK : probe_usual_spellings(c, err);
+    return is_complete || c->rule->count > 1 ? SLUICE_OK : probe_usual_spellings(c, err);
 }
 
 /* ---- ruling pairs out ---- */
@@ -352,19 +480,22 @@ static sluice_status note_in_input(comparison *c, wk_name key, sluice_error *err
 }
 
 /* An import lists only those endpoints as nodes that the graph lacks, so the edges count too. They name no unique values. */
-static sluice_status search_input(comparison *c, const key_holder *holder, sluice_error *err)
+static sluice_status search_input(comparison *c, sluice_error *err)
 {
-    const st_schema *schema = c->job->payload.schema;
-    const wk_catalogue *staged = &c->job->catalogue;
+    const key_holder *holder = c->holder;
+    st_rule unscoped = *c->rule; /* a row that updates a node need not repeat its labels */
+    const st_schema *schema = c->schema;
 
-    PF_TRY(visit_staged(c, &(key_source){holder->type, &holder->key, staged}, ALL_KEYS, note_in_input, err));
+    unscoped.scope = (st_scope){.type = holder->type->name};
+    const key_source nodes = {holder->type, &holder->key, .rule = rule_of_holder(c) ? &unscoped : NULL};
+    PF_TRY(visit_input(c, nodes, false, note_in_input, err));
     if (holder->key.use != ST_RUN_KEY)
         return SLUICE_OK;
     for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++)
         for (uint32_t end = 0; edge->edge && end < 2; end++) {
             const wk_run_plan endpoint = {.columns = {end}, .count = 1};
             if (&schema->types[end ? edge->to : edge->from] == holder->type)
-                PF_TRY(visit_staged(c, &(key_source){edge, &endpoint, staged}, ALL_KEYS, note_in_input, err));
+                PF_TRY(visit_input(c, (key_source){edge, .plan = &endpoint}, false, note_in_input, err));
         }
     return SLUICE_OK;
 }
@@ -378,26 +509,28 @@ static sluice_status note_stored_form(comparison *c, wk_name key, sluice_error *
     return pf_number_map_add(&c->stored_forms, form, 0, err);
 }
 
-static size_t count_pairs(const comparison *c, bool in_case)
+static size_t count_pairs(const comparison *c, bool folded)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < c->pairs.count; i++)
-        count += c->pairs.items[i].differs_in_case == in_case && !c->pairs.items[i].is_in_input;
+        count += c->pairs.items[i].needs_folding == folded && !c->pairs.items[i].is_in_input;
     return count;
 }
 
 /* A new key meets a stored one by chance about as often as a stored key meets another. */
-static sluice_status is_case_chance(comparison *c, bool *ret_is_chance, sluice_error *err)
+static sluice_status is_folding_chance(comparison *c, bool *ret_is_chance, sluice_error *err)
 {
     const size_t pairs = count_pairs(c, true);
     bool is_complete;
 
+    c->credit = SAMPLE_RUN;
     if (pairs > 0 && c->stored_sampled == 0)
         for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++)
             PF_TRY(visit_stored(c, NEW_KEYS_MAX, note_stored_form, &is_complete, err));
     const uint64_t repeated = c->stored_sampled - c->stored_forms.count;
-    *ret_is_chance = pairs * c->stored_sampled <= CHANCE_FACTOR * c->added.count * repeated;
+    const double expected = repeated ? (double)c->added.count * (double)repeated / (double)c->stored_sampled : 0;
+    *ret_is_chance = (double)pairs <= CHANCE_FACTOR * expected + (expected >= CHANCE_OF_ONE);
     return SLUICE_OK;
 }
 
@@ -405,7 +538,7 @@ static sluice_status count_telling_pairs(comparison *c, size_t *ret_count, sluic
 {
     bool is_chance = false;
 
-    PF_TRY(is_case_chance(c, &is_chance, err));
+    PF_TRY(is_folding_chance(c, &is_chance, err));
     *ret_count = count_pairs(c, false) + (is_chance ? 0 : count_pairs(c, true));
     return SLUICE_OK;
 }
@@ -419,10 +552,10 @@ static sluice_status show_key(comparison *c, const key_pair *pair, kept_text kep
 
     c->text.length = 0;
     PF_TRY(pf_buffer_append(&c->text, text_of(c, kept).text, kept.length + 1, err));
-    for (size_t i = 0; i < kept.length && c->holders.items[0].key.count > 1; i++)
+    for (size_t i = 0; i < kept.length && c->rule->count > 1; i++)
         if (c->text.data[i] == '\0')
             c->text.data[i] = ',';
-    if (pair->differs_in_case)
+    if (pair->needs_folding)
         (void)wk_shown(c->text.data, kept.length, ret_shown);
     else /* they may look alike */
         (void)wk_escape_shown(wk_shown(c->text.data, kept.length, shown), ret_shown);
@@ -439,26 +572,34 @@ static const char *choose_remedy(wk_name added, wk_name stored)
     return "if they are the same, restore the stored spelling in the input";
 }
 
-/* Shows the first pair, and one that differs in case only if there is no other. A line that does not fit is omitted. */
+static const char *name_scope(const st_rule *rule)
+{
+    if (rule->kind == ST_RULE_KEY)
+        return rule->home;
+    return rule->scope.type ? rule->scope.type : rule->scope.labels[0];
+}
+
+/* Shows the first pair, and one that needs folding only if there is no other. A line that does not fit is omitted. */
 static sluice_status report(comparison *c, size_t count, sluice_error *err)
 {
     char added[WK_ESCAPED_ROOM], stored[WK_ESCAPED_ROOM], others[64] = "";
-    const bool in_case = count_pairs(c, false) == 0;
+    const bool folded = count_pairs(c, false) == 0;
     const key_pair *pair = c->pairs.items;
 
-    while (pair->is_in_input || pair->differs_in_case != in_case)
+    while (pair->is_in_input || pair->needs_folding != folded)
         pair++;
     PF_TRY(show_key(c, pair, pair->added, added, err));
     PF_TRY(show_key(c, pair, pair->stored, stored, err));
     if (count > 1)
         (void)snprintf(others, sizeof others, " (likewise at least %zu more)", count - 1);
     const size_t used = strlen(c->job->respelled), room = sizeof c->job->respelled - used;
-    const int length =
-        snprintf(c->job->respelled + used, room,
-                 "%s: the new key %s differs only in spelling from the stored key %s, which the input lacks, but names "
-                 "another node%s; %s\n",
-                 c->name, added, stored, others, choose_remedy(text_of(c, pair->added), text_of(c, pair->stored)));
-    if (length < 0 || (size_t)length >= room)
+    const int length = snprintf(
+        c->job->respelled + used, room,
+        "%s: the new key %s differs only in spelling from the stored key %s, which the input lacks, but names "
+        "another node%s; %s\n",
+        name_scope(c->rule), added, stored, others, choose_remedy(text_of(c, pair->added), text_of(c, pair->stored)));
+    const char *line = c->job->respelled + used; /* a key and a constraint on it find the same pair */
+    if (length < 0 || (size_t)length >= room || strstr(c->job->respelled, line) != line)
         c->job->respelled[used] = '\0';
     return SLUICE_OK;
 }
@@ -470,16 +611,17 @@ static bool may_refuse(load_job *job)
     return load_given(job)->spec->options->review.approve != NULL;
 }
 
-static sluice_status open_holder(const load_job *job, key_holder *holder, uint64_t *lacking, sluice_error *err)
+static sluice_status open_holder(const comparison *c, key_holder *holder, uint64_t *lacking, sluice_error *err)
 {
+    const load_job *job = c->job;
     const co_load_options *options = job->spec->options;
-    uint64_t rows = 0;
 
-    if (options->mode == CO_LOAD_SYNC && !options->where && job->scoped.count == 0 && load_is_named(job, holder->type))
+    const bool syncs_types = options->mode == CO_LOAD_SYNC && !options->where && job->scoped.count == 0;
+    if (syncs_types && !job->wide && load_is_named(job, holder->type))
         holder->vanished = load_sync_of(job, holder->type)->vanished;
-    PF_TRY(st_snapshot_count(job->plan.base, holder->type, &rows, err));
-    *lacking += holder->vanished ? st_row_set_count(holder->vanished) : rows;
-    return st_table_reader_get(job->plan.base, holder->type->table, &holder->reader, err);
+    PF_TRY(st_snapshot_count(c->base, holder->type, &holder->rows, err));
+    *lacking += holder->vanished ? st_row_set_count(holder->vanished) : holder->rows;
+    return st_table_reader_get(c->base, holder->type->table, &holder->reader, err);
 }
 
 static sluice_status add_reads(const key_holder *holder, co_write *write, sluice_error *err)
@@ -505,26 +647,30 @@ static sluice_status compare_keys(comparison *c, co_write *write, sluice_error *
     bool is_sampled = false;
 
     for (size_t i = 0; i < c->holders.count; i++) {
-        PF_TRY(open_holder(job, &c->holders.items[i], &lacking, err));
+        PF_TRY(open_holder(c, &c->holders.items[i], &lacking, err));
         is_sampled |= !c->holders.items[i].vanished;
+        c->stored_rows += c->holders.items[i].rows;
     }
     if (lacking == 0 && !(is_sampled && may_refuse(job))) /* otherwise, that there is none is a read too */
         return SLUICE_OK;
-    for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++)
-        PF_TRY(visit_staged(c, &(key_source){c->holder->type, &c->holder->key, job->plan.added}, NEW_KEYS_MAX,
-                            note_added, err));
+    for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++) {
+        const key_source added = {c->holder->type, &c->holder->key, .rule = rule_of_holder(c)};
+        PF_TRY(visit_input(c, added, true, note_added, err));
+    }
     if (c->added.count == 0)
         return SLUICE_OK;
+    const uint64_t most = choose_sample_size(c);
+    c->credit = SAMPLE_RUN;
     for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++) {
         const st_row_set *vanished = c->holder->vanished;
         if (!vanished && may_refuse(job)) /* a sync of the whole type has read every row */
             PF_TRY(add_reads(c->holder, write, err));
-        PF_TRY(vanished ? visit_places(c, vanished, match_stored, err) : match_sample(c, err));
+        PF_TRY(vanished ? visit_places(c, vanished, match_stored, err) : match_sample(c, most, err));
     }
     PF_TRY(count_telling_pairs(c, &count, err));
     if (count > 0 && is_sampled) {
-        for (size_t i = 0; i < c->holders.count; i++)
-            PF_TRY(search_input(c, &c->holders.items[i], err));
+        for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++)
+            PF_TRY(search_input(c, err));
         PF_TRY(count_telling_pairs(c, &count, err));
     }
     return count > 0 ? report(c, count, err) : SLUICE_OK;
@@ -541,74 +687,85 @@ static void free_comparison(comparison *c)
     pf_buffer_free(&c->texts);
     pf_buffer_free(&c->text);
     pf_buffer_free(&c->usual);
+    pf_buffer_free(&c->value);
+    PF_ARRAY_FREE(&c->layout);
+    PF_ARRAY_FREE(&c->found);
     wk_speller_free(&c->speller);
 }
 
 /* ---- all keys and constraints ---- */
 
-static bool has_text(const st_type_def *type, const wk_run_plan *key)
+/* A property without a column is in `_extra`, where it may be of any kind. */
+static bool may_have_text(const st_rule *rule, const st_type_def *type)
 {
-    for (uint32_t i = 0; i < key->count; i++)
-        if (type->properties[key->columns[i]].type == ST_STRING)
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const int property = st_visible_property(type, rule->properties[i]);
+        if (property < 0 || type->properties[property].type == ST_STRING)
             return true;
+    }
     return false;
 }
 
-static sluice_status examine_key(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+/* False if the rule does not identify the type's nodes, or has a nested column there. */
+static bool choose_columns(const st_rule *rule, const st_type_def *type, wk_run_plan *ret_key)
 {
-    key_holder holder = {type, .key = {ST_RUN_KEY, .count = type->key_count}};
-    comparison c = {job, .name = type->name};
+    const bool is_key = st_rule_is_key(rule, type), has_others = st_rule_extent(rule, type) == ST_SOME_ROWS;
 
-    for (uint32_t i = 0; i < type->key_count; i++)
-        holder.key.columns[i] = type->key[i];
-    if (!has_text(type, &holder.key) || !load_is_named(job, type))
-        return SLUICE_OK;
-    sluice_status status = PF_ARRAY_PUSH(&c.holders, err, holder);
-    if (status == SLUICE_OK)
-        status = compare_keys(&c, write, err);
-    free_comparison(&c);
-    return status;
-}
-
-/* The rows of a shared type, or those that have the label besides their type's, lie among nodes of other labels. */
-static bool is_identified_by(const st_type_def *type, const st_rule *rule)
-{
-    for (uint32_t i = 0; !rule->scope.type && i < rule->scope.count; i++)
-        if (!st_type_has_label(type, rule->scope.labels[i]))
+    if (!is_key && !st_has_generated_key(type))
+        return false;
+    *ret_key = (wk_run_plan){.use = is_key && !has_others ? ST_RUN_KEY : ST_RUN_UNIQUE};
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const int property = st_visible_property(type, rule->properties[i]);
+        if (property < 0)
+            continue;
+        if (st_type_is_nested(type->properties[property].type))
             return false;
-    return !type->shared && st_has_generated_key(type) && st_rule_tuple(rule, type);
+        ret_key->columns[ret_key->count++] = (uint32_t)property;
+    }
+    if (has_others)
+        ret_key->columns[ret_key->count++] = (uint32_t)st_label_column(type);
+    if (!is_key && st_extra_column(type) >= 0)
+        ret_key->columns[ret_key->count++] = (uint32_t)st_extra_column(type);
+    return true;
 }
 
-static sluice_status list_holders(comparison *c, const st_rule *rule, bool *ret_is_named, sluice_error *err)
+/* *ret_matters: the input names a holder, and one may have text. */
+static sluice_status list_holders(comparison *c, bool *ret_matters, sluice_error *err)
 {
-    const st_snapshot *base = c->job->plan.base;
+    const st_snapshot *base = c->base;
     const st_schema *schema = st_snapshot_view(base)->schema;
+    bool has_input = false, has_text = false;
 
-    for (uint32_t t = 0; (t = st_rule_next_type(base, rule, t)) < schema->type_count; t++) {
-        const st_type_def *type = st_schema_find_table(c->job->payload.schema, schema->types[t].table);
-        if (!type || !is_identified_by(type, rule))
+    for (uint32_t t = 0; (t = st_rule_next_type(base, c->rule, t)) < schema->type_count; t++) {
+        key_holder holder = {.type = st_schema_find_table(c->schema, schema->types[t].table)};
+        if (!holder.type || !choose_columns(c->rule, holder.type, &holder.key))
             continue;
-        key_holder holder = {type, .key = {ST_RUN_UNIQUE, st_rule_tuple(rule, type)->id, .count = rule->count}};
-        for (uint32_t i = 0; i < rule->count; i++)
-            holder.key.columns[i] = (uint32_t)st_type_find_property(type, rule->properties[i]);
-        if (!has_text(type, &holder.key))
-            continue;
-        *ret_is_named |= load_is_named(c->job, type);
+        has_input = has_input || is_named(c, holder.type);
+        has_text = has_text || may_have_text(c->rule, holder.type);
         PF_TRY(PF_ARRAY_PUSH(&c->holders, err, holder));
+        while (c->layout.count < holder.type->property_count)
+            PF_TRY(PF_ARRAY_PUSH(&c->layout, err, (st_column){0}));
     }
+    *ret_matters = has_input && has_text;
     return SLUICE_OK;
 }
 
-static sluice_status examine_constraint(load_job *job, const st_rule *rule, co_write *write, sluice_error *err)
+static sluice_status examine_constraint(comparison *c, co_write *write, sluice_error *err)
 {
-    comparison c = {job, .name = rule->scope.type ? rule->scope.type : rule->scope.labels[0]};
-    bool is_named = false;
+    bool matters = false;
 
-    sluice_status status = list_holders(&c, rule, &is_named, err);
-    if (status == SLUICE_OK && is_named)
-        status = compare_keys(&c, write, err);
-    free_comparison(&c);
+    sluice_status status = list_holders(c, &matters, err);
+    if (status == SLUICE_OK && matters)
+        status = compare_keys(c, write, err);
+    free_comparison(c);
     return status;
+}
+
+static bool constrains_nodes(const st_rule *rule)
+{
+    if (rule->kind == ST_RULE_KEY)
+        return true;
+    return rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && (rule->scope.type || rule->scope.count > 0);
 }
 
 static bool checks_spelling(load_job *job)
@@ -617,23 +774,24 @@ static bool checks_spelling(load_job *job)
     return load_given(job)->spec->options->checks_spelling && mode != CO_LOAD_OVERWRITE && mode != CO_LOAD_DELETE;
 }
 
-bool load_may_refuse_respelled(load_job *job)
-{
-    return checks_spelling(job) && may_refuse(job);
-}
-
 sluice_status load_find_respelled(load_job *job, co_write *write, sluice_error *err)
 {
-    const st_schema *schema = job->payload.schema;
+    const st_schema *stored = st_snapshot_view(write->base)->schema;
+    const st_schema *schema = job->wide ? stored : job->payload.schema;
+    pf_number_map wide_types = {0};
+    uint64_t keyless = 0;
+    sluice_status status = SLUICE_OK;
 
-    PF_ASSERT(job->plan.base && !job->wide && !job->respelled[0]);
+    PF_ASSERT((job->wide || write->base == job->plan.base) && !job->respelled[0]);
     if (!checks_spelling(job))
         return SLUICE_OK;
-    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
-        if (!type->edge)
-            PF_TRY(examine_key(job, type, write, err));
-    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
-        if (rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && (rule->scope.type || rule->scope.count > 0))
-            PF_TRY(examine_constraint(job, rule, write, err));
-    return SLUICE_OK;
+    for (size_t i = 0; job->wide && i < job->wide->types.count && status == SLUICE_OK; i++)
+        status = pf_number_map_add(&wide_types, job->wide->types.items[i].table, i, err);
+    for (uint32_t i = 0; i < stored->rule_count && status == SLUICE_OK; i++) {
+        comparison c = {job, &stored->rules[i], write->base, schema, &wide_types, .keyless = &keyless};
+        if (constrains_nodes(c.rule))
+            status = examine_constraint(&c, write, err);
+    }
+    pf_number_map_free(&wide_types);
+    return status;
 }

@@ -1,11 +1,11 @@
 /*
  * Finds keys that an input has respelled, and whose nodes the load would therefore replace or double. It changes no row.
  *
- * A *key* is that of a node type. For the types whose key is generated, it is the value of a unique constraint of their label.
+ * A *key* is the value of a constraint (store/labels/rule_values.h) in a type that has it as its key, or whose key is generated.
  *
  * A *pair* is a text key that the plan adds, and a stored key with the same folded form (worker/load/spelling.h) that the
- * input has neither as a node nor as an endpoint. Where letter case tells the stored keys apart, chance makes some pairs. So
- * those that differ in case count only if they are far more frequent than among the stored keys.
+ * input has neither as a node nor as an endpoint. Where only the folding unites stored keys too, as with aB and ab or
+ * 1.1 and 1.10, chance makes some pairs. So pairs that need it count only if they are far more frequent than among the stored keys.
  *
  * The work follows the input, and is bounded. A plan that adds no text key does none. A sync compares with the keys that it
  * deletes. Other loads compare with a sample of the stored keys, and look up the usual spellings of a few new ones.
@@ -18,9 +18,8 @@
 
 #include "adapters/load/load_job.h"
 
-/* The leader, once a plan of staged rows has its outcome: sets job->respelled, if the options ask for it. */
+/* The leader, once a plan has its outcome, and while the write's base has the load's schema. Sets job->respelled, if the
+ * options ask for it. */
 sluice_status load_find_respelled(load_job *job, co_write *write, sluice_error *err);
-/* Then the load must stage its rows, since the records of a wide load are not examined. */
-bool load_may_refuse_respelled(load_job *job);
 
 #endif

@@ -4,8 +4,7 @@
  * Under a large schema, a load by label is wide if it goes into at least LEAST_TABLES tables, if its bound rows average
  * at most ST_ATTACHED_EDIT_MAX bytes for each, and if they and their records fit the parts of the memory below. Some
  * such loads are staged all the same, for example those that have --where, delete nodes, have composite keys, update by
- * declared keys or violate a constraint. takes_records, here and in load_wide_records.c, has the conditions. A strict import
- * is staged too (load_respelled.h).
+ * declared keys or violate a constraint. takes_records, here and in load_wide_records.c, has the conditions.
  *
  * In builds with failpoints, SLUICE_TEST_WIDE_TABLES replaces LEAST_TABLES.
  */
@@ -83,7 +82,7 @@ sluice_status load_wide_open(load_job *job, st_snapshot *base, sluice_error *err
     const co_load_options *options = job->spec->options;
     const st_schema *schema = load_schema(job->spec, base);
     const wk_executor *executor = job->runner.executor;
-    bool needs_staging = !takes_records(options, schema) || load_may_refuse_respelled(job);
+    bool needs_staging = !takes_records(options, schema);
 
     PF_ASSERT(job->layout && !job->wide);
     if (!needs_staging)
@@ -143,6 +142,7 @@ static sluice_status plan_diff(load_job *job, co_write *write, load_wide_diff *d
     PF_TRY(load_wide_compare(job, write, diff, err));
     PF_TRY(mut_plan_typed(write, diff->records.items, (uint32_t)diff->records.count, &(co_caller){0},
                           (st_watch){load_check_cancelled, job->runner.executor}, err));
+    PF_TRY(load_find_respelled(job, write, err));
     job->outcome = commit->id;
     if (options->mode == CO_LOAD_SYNC)
         PF_TRY(declare_sync(job, write, diff, err));

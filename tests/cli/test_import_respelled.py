@@ -31,6 +31,11 @@ class Respelled(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.night("sync", turnover), "")
         self.assertIn(f'"{keys[-1]}"', self.night("sync", [*turnover, keys[-1].swapcase()]))
 
+    def test_a_number_is_found_among_many(self) -> None:
+        self.write_keys(f"{i:06}" for i in range(ROWS))
+        self.done("import", "G", "t.csv")
+        self.assertIn(f'"0{ROWS - 1}", which', self.night("upsert", [f"{ROWS - 1}.0"]))
+
     def test_a_unique_value_under_a_label_is_found_among_many(self) -> None:
         self.done("init", "G", "--open")
         self.done("query", "G", "CREATE CONSTRAINT FOR (t:T) REQUIRE t.id IS UNIQUE")
@@ -41,7 +46,7 @@ class Respelled(ProgramTest):  # type: ignore[misc]
                                   env={"SLUICE_CHECK_READS": "1"})
         self.assertIn(f'refuses the warning keys-respelled: T: the new key "K{ROWS - 1}"', result.err)
 
-    def test_a_strict_import_that_could_be_wide_is_checked(self) -> None:
+    def test_a_wide_import_is_checked(self) -> None:
         self.environment.update(SLUICE_TEST_LARGE_SCHEMAS="1", SLUICE_TEST_WIDE_TABLES="1")
         self.done("init", "G", "--open")
         self.done("query", "G", "CREATE CONSTRAINT FOR (t:T) REQUIRE t.id IS UNIQUE")
@@ -50,6 +55,11 @@ class Respelled(ProgramTest):  # type: ignore[misc]
         for mode in "upsert", "sync":
             result = self.run_program("import", "G", ":T=t.csv", "--mode", mode, "--strict")
             self.assertIn("refuses the warning keys-respelled", result.err)
+        self.assertIn("only in spelling", self.done("import", "G", ":T=t.csv", "--mode", "upsert", "--dry-run").err)
+        self.write_keys(["A", "a"])
+        self.done("import", "G", ":T=t.csv", "--mode", "upsert", "--strict")
+        self.write_keys(["A"])
+        self.done("import", "G", ":T=t.csv", "--mode", "upsert", "--strict")
 
 
 if __name__ == "__main__":

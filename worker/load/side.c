@@ -292,6 +292,8 @@ static sluice_status open_one(wk_side *side, uint32_t fragment, sluice_error *er
 
     if (side->reader)
         PF_TRY(st_table_reader_fragment(side->reader, fragment, &opened, err));
+    else if (side->spool)
+        PF_TRY(wk_fragment_open(side->spool, side->type->table, info, &opened, err));
     else
         PF_TRY(st_fragment_open(side->volume, side->type->table, info, &opened, err));
     status = st_fragment_is_compressed(opened, &compressed, err);

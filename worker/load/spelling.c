@@ -11,6 +11,7 @@
 void wk_speller_free(wk_speller *speller)
 {
     pf_buffer_free(&speller->text);
+    pf_buffer_free(&speller->restored);
     PF_ARRAY_FREE(&speller->points);
 }
 
@@ -31,13 +32,108 @@ wk_name wk_bare_form(wk_name text)
     }
 }
 
-static bool needs_unicode(wk_name text)
+static bool is_ascii(wk_name text)
 {
     uint8_t bits = 0;
 
     for (size_t i = 0; i < text.length; i++)
         bits |= (uint8_t)text.text[i];
-    return bits >= 0x80 && st_unicode_load(NULL) == SLUICE_OK;
+    return bits < 0x80;
+}
+
+static bool needs_unicode(wk_name text)
+{
+    return !is_ascii(text) && st_unicode_load(NULL) == SLUICE_OK;
+}
+
+/* The byte that Windows-1252 or Latin-1 reads as this character, or -1. */
+static int find_legacy_byte(uint32_t point)
+{
+    static const uint16_t from_0x80[] = {0x20AC, 0x81,   0x201A, 0x192,  0x201E, 0x2026, 0x2020, 0x2021,
+                                         0x2C6,  0x2030, 0x160,  0x2039, 0x152,  0x8D,   0x17D,  0x8F,
+                                         0x90,   0x2018, 0x2019, 0x201C, 0x201D, 0x2022, 0x2013, 0x2014,
+                                         0x2DC,  0x2122, 0x161,  0x203A, 0x153,  0x9D,   0x17E,  0x178};
+
+    if (point <= 0xFF)
+        return (int)point;
+    for (int i = 0; i < (int)(sizeof from_0x80 / sizeof *from_0x80); i++)
+        if (from_0x80[i] == point)
+            return 0x80 + i;
+    return -1;
+}
+
+/* If `text` is UTF-8 that was decoded twice, points it to the original, in speller->restored. */
+static sluice_status restore_encoding(wk_speller *speller, wk_name *text, sluice_error *err)
+{
+    pf_buffer *bytes = &speller->restored;
+
+    if (is_ascii(*text))
+        return SLUICE_OK;
+    bytes->length = 0;
+    PF_TRY(pf_buffer_reserve(bytes, text->length, err));
+    for (size_t at = 0; at < text->length;) {
+        uint32_t point = 0;
+        at += st_utf8_get(text->text + at, text->length - at, &point);
+        const int byte = find_legacy_byte(point);
+        if (byte < 0)
+            return SLUICE_OK;
+        bytes->data[bytes->length++] = (uint8_t)byte;
+    }
+    if (st_utf8_is_valid(bytes->data, bytes->length))
+        *text = (wk_name){(const char *)bytes->data, bytes->length};
+    return SLUICE_OK;
+}
+
+static const char *skip_digits(const char *at, const char *end)
+{
+    while (at < end && *at >= '0' && *at <= '9')
+        at++;
+    return at;
+}
+
+/* A plain decimal number has digits, perhaps a sign, and perhaps a point with more digits. An exponent would admit hex ids.
+ * *ret_digits lacks the sign and all zeros that do not change the value. */
+static bool parse_decimal(wk_name text, bool *ret_is_negative, wk_name *ret_digits)
+{
+    if (text.length == 0)
+        return false;
+    const char *first = text.text + (text.text[0] == '+' || text.text[0] == '-'), *end = text.text + text.length;
+    const char *point = skip_digits(first, end);
+    if (point == first)
+        return false;
+    if (point < end && (*point != '.' || point + 1 == end || skip_digits(point + 1, end) < end))
+        return false;
+    while (*first == '0' && first + 1 < point)
+        first++;
+    while (end > point && (end[-1] == '0' || end[-1] == '.'))
+        end--;
+    *ret_is_negative = text.text[0] == '-';
+    *ret_digits = (wk_name){first, (size_t)(end - first)};
+    return true;
+}
+
+/* Appends nothing unless the text is a plain decimal number. */
+static sluice_status append_decimal(wk_name text, const char *prefix, pf_buffer *out, sluice_error *err)
+{
+    bool is_negative;
+    wk_name digits;
+
+    if (!parse_decimal(text, &is_negative, &digits))
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append(out, "-", is_negative, err));
+    PF_TRY(pf_buffer_append_text(out, prefix, err));
+    return pf_buffer_append(out, digits.text, digits.length, err);
+}
+
+/* Only the block of combining diacritical marks. Those of other scripts are often their vowels. */
+static void drop_accents(st_points *points)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < points->count; i++)
+        if (points->items[i] < 0x300 || points->items[i] > 0x36F)
+            points->items[kept++] = points->items[i];
+    points->count = kept;
 }
 
 static void change_ascii_case(uint8_t *bytes, size_t length, bool to_upper)
@@ -49,7 +145,7 @@ static void change_ascii_case(uint8_t *bytes, size_t length, bool to_upper)
             bytes[i] ^= 'a' ^ 'A';
 }
 
-/* Appends to speller->text. */
+/* Appends to speller->text. Accents are folded together with case. */
 static sluice_status normalize(wk_speller *speller, wk_name text, utf8proc_option_t options, sluice_error *err)
 {
     st_points *points = &speller->points;
@@ -61,6 +157,8 @@ static sluice_status normalize(wk_speller *speller, wk_name text, utf8proc_optio
         at += st_utf8_get(text.text + at, text.length - at, &point);
         PF_TRY(st_unicode_decompose(points, point, options, MARKS_REACH, &unordered, err));
     }
+    if (options & UTF8PROC_CASEFOLD)
+        drop_accents(points);
     if (options & UTF8PROC_COMPOSE)
         points->count =
             (size_t)st_unicode.utf8proc_normalize_utf32(points->items, (utf8proc_ssize_t)points->count, options);
@@ -69,12 +167,16 @@ static sluice_status normalize(wk_speller *speller, wk_name text, utf8proc_optio
 
 static sluice_status append_form(wk_speller *speller, wk_name member, wk_key_form form, sluice_error *err)
 {
-    const wk_name bare = wk_bare_form(member);
     const utf8proc_option_t normal = UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT | UTF8PROC_IGNORE;
+    const size_t start = speller->text.length;
 
+    PF_TRY(restore_encoding(speller, &member, err));
+    const wk_name bare = wk_bare_form(member);
     if (needs_unicode(bare))
         PF_TRY(normalize(speller, bare, form == WK_FOLDED_FORM ? normal | UTF8PROC_CASEFOLD : normal, err));
-    else
+    else if (form == WK_FOLDED_FORM)
+        PF_TRY(append_decimal(bare, "", &speller->text, err));
+    if (speller->text.length == start && !needs_unicode(bare))
         PF_TRY(pf_buffer_append(&speller->text, bare.text, bare.length, err));
     return pf_buffer_append(&speller->text, "", 1, err);
 }
@@ -102,11 +204,16 @@ static void capitalize_words(pf_buffer *text)
 
 sluice_status wk_spell_as_usual(wk_speller *speller, wk_name text, wk_usual usual, pf_buffer *out, sluice_error *err)
 {
+    static const char *const prefixes[WK_USUALS - WK_NUMBER] = {"", "+", "0", "00"};
+
+    out->length = speller->text.length = 0;
+    if (usual >= WK_NUMBER)
+        return append_decimal(wk_bare_form(text), prefixes[usual - WK_NUMBER], out, err);
+    if (usual != WK_BARE)
+        PF_TRY(restore_encoding(speller, &text, err));
     const wk_name bare = wk_bare_form(text);
     const bool is_unicode = usual != WK_BARE && needs_unicode(bare), changes_case = usual >= WK_LOWER;
     st_datum spelled = {bare.text, bare.length};
-
-    out->length = speller->text.length = 0;
     if (is_unicode) {
         PF_TRY(normalize(speller, bare, usual == WK_DECOMPOSED ? UTF8PROC_DECOMPOSE : UTF8PROC_COMPOSE, err));
         spelled = (st_datum){speller->text.data, speller->text.length};
