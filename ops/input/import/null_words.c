@@ -4,7 +4,8 @@
  *
  *   - the column fills a text property that allows nulls;
  *   - it has the word without quotes, and no null;
- *   - the graph does not have the word in that property, as it would have the country NA.
+ *   - the graph does not have the word in that property, as it would have the country NA;
+ *   - the property has nulls that the word may replace, or the file has no null in any column.
  *
  * A program writes all nulls in one way. So unless the first rows raise a doubt, the search ends at the file's first null, and most
  * files are read no further. The invariants of signs.h hold.
@@ -179,6 +180,7 @@ static sluice_status search_files(imp_job *job, word_search *searches, sluice_er
 typedef struct stored_search {
     const char *json; /* of the word */
     pf_buffer value;
+    uint64_t values; /* that were compared */
     bool is_found;
 } stored_search;
 
@@ -187,6 +189,7 @@ static sluice_status compare_stored(void *context, st_element row, st_datum valu
     stored_search *search = context;
 
     (void)row;
+    search->values++;
     if (value.length > CANONICAL_BYTES)
         return SLUICE_OK;
     search->value.length = 0;
@@ -195,12 +198,18 @@ static sluice_status compare_stored(void *context, st_element row, st_datum valu
     return search->is_found ? SLUICE_CANCELLED : SLUICE_OK; /* that ends the scan */
 }
 
+typedef struct stored_facts { /* of a property */
+    bool has_word;
+    bool has_null; /* known only without the word */
+} stored_facts;
+
 static sluice_status find_stored_word(imp_job *job, const st_type_def *remembered, const char *property, size_t word,
-                                      bool *ret_is_found, sluice_error *err)
+                                      stored_facts *facts, sluice_error *err)
 {
     stored_search search = {.json = words[word].json};
     st_table_reader *reader = NULL;
     st_snapshot *seen;
+    uint64_t rows = 0;
 
     PF_TRY(imp_see(job, &seen, err));
     const st_type_def *type = st_schema_find_table(st_snapshot_view(seen)->schema, remembered->table);
@@ -209,25 +218,32 @@ static sluice_status find_stored_word(imp_job *job, const st_type_def *remembere
     const st_rule rule = {
         .kind = ST_RULE_UNIQUE, .scope = {type->edge, .type = type->name}, .properties = &property, .count = 1};
     PF_TRY(imp_record_read_of(job, type->name, property, IMP_FOR_ADVICE, &(uint32_t){0}, err));
+    PF_TRY(st_snapshot_count(seen, type, &rows, err));
     PF_TRY(st_table_reader_get(seen, type->table, &reader, err));
     const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, compare_stored, &search, err);
     pf_buffer_free(&search.value);
-    *ret_is_found = search.is_found;
+    facts->has_word |= search.is_found;
+    facts->has_null |= search.values < rows;
     return search.is_found ? SLUICE_OK : status;
 }
 
-/* The word is a known value, or it is read as null since the property is about to get another type than text. */
+/* The word is a known value; or it is read as null since the property is about to get another type than text; or it replaces no
+ * null, in a file that writes its nulls otherwise. */
 static sluice_status explain_word(const word_search *search, const searched_column *column, size_t word,
                                   bool *ret_is_explained, sluice_error *err)
 {
+    stored_facts facts = {0};
+
     *ret_is_explained = false;
     for (size_t i = 0; i < search->types.count && !*ret_is_explained; i++) {
         const st_type_def *type = search->types.items[i].type;
         if (column->has_typed)
             PF_TRY(imp_may_retype(search->job, type, column->property, ret_is_explained, err));
         if (!*ret_is_explained)
-            PF_TRY(find_stored_word(search->job, type, column->property, word, ret_is_explained, err));
+            PF_TRY(find_stored_word(search->job, type, column->property, word, &facts, err));
+        *ret_is_explained |= facts.has_word;
     }
+    *ret_is_explained |= search->has_null && !facts.has_null;
     return SLUICE_OK;
 }
 
