@@ -34,7 +34,8 @@ typedef struct kept_text { /* in comparison.texts */
 typedef struct key_pair {
     kept_text added, stored;
     bool needs_folding; /* their normal forms differ */
-    bool is_in_input;   /* the stored key, so it is no pair after all */
+    bool are_twins;     /* then `stored` may be a new key too */
+    bool is_in_input;   /* the stored key, so only twins are still a pair */
 } key_pair;
 
 typedef struct key_holder { /* a node type, and its columns that hold the keys */
@@ -59,7 +60,7 @@ typedef struct comparison { /* of the values of one constraint */
     PF_ARRAY(key_holder) holders;
     const key_holder *holder; /* whose keys are being read */
     PF_ARRAY(kept_text) added;
-    pf_number_map added_by_form;
+    pf_number_map added_by_form, added_by_canonical;
     PF_ARRAY(key_pair) pairs;
     pf_number_map pairs_by_stored; /* the hash of its text */
     pf_number_map stored_forms;    /* of a sample, */
@@ -371,29 +372,49 @@ static bool is_same_text(wk_name one, wk_name other)
     return one.length == other.length && (one.length == 0 || memcmp(one.text, other.text, one.length) == 0);
 }
 
+/* *ret_at: the first new key with this canonical form, unless that is `key` itself; otherwise PF_NO_POSITION. */
+static sluice_status find_twin(comparison *c, wk_name key, uint64_t *ret_form, size_t *ret_at, sluice_error *err)
+{
+    PF_TRY(wk_hash_form(&c->speller, key, WK_CANONICAL_FORM, ret_form, err));
+    *ret_at = pf_number_map_find(&c->added_by_canonical, *ret_form);
+    if (*ret_at != PF_NO_POSITION && is_same_text(key, text_of(c, c->added.items[*ret_at])))
+        *ret_at = PF_NO_POSITION;
+    return SLUICE_OK;
+}
+
 static sluice_status note_added(comparison *c, wk_name key, sluice_error *err)
 {
     kept_text kept;
     uint64_t form;
+    size_t twin;
 
     if (c->texts.length > TEXT_BYTES_MAX)
         return SLUICE_OK;
     PF_TRY(wk_hash_form(&c->speller, key, WK_FOLDED_FORM, &form, err));
     PF_TRY(pf_number_map_add(&c->added_by_form, form, c->added.count, err));
+    PF_TRY(find_twin(c, key, &form, &twin, err));
+    PF_TRY(pf_number_map_add(&c->added_by_canonical, form, c->added.count, err));
     PF_TRY(keep_text(c, key, &kept, err));
+    if (twin != PF_NO_POSITION && c->stored_rows > 0) {
+        const key_pair pair = {kept, c->added.items[twin], .are_twins = true, .is_in_input = true};
+        PF_TRY(PF_ARRAY_PUSH(&c->pairs, err, pair));
+    }
     return PF_ARRAY_PUSH(&c->added, err, kept);
 }
 
 static sluice_status match_stored(comparison *c, wk_name key, sluice_error *err)
 {
     uint64_t form, normal[2];
+    size_t twin;
 
     PF_TRY(wk_hash_form(&c->speller, key, WK_FOLDED_FORM, &form, err));
     const size_t at = pf_number_map_find(&c->added_by_form, form);
     if (at == PF_NO_POSITION || c->texts.length > 2 * (size_t)TEXT_BYTES_MAX)
         return SLUICE_OK;
     const uint64_t exact = pf_xxh64_of(key.text, key.length);
-    key_pair pair = {.added = c->added.items[at]};
+    PF_TRY(find_twin(c, key, &form, &twin, err));
+    const bool has_twin = twin != PF_NO_POSITION;
+    key_pair pair = {.added = c->added.items[has_twin ? twin : at], .are_twins = has_twin};
     if (pf_number_map_find(&c->pairs_by_stored, exact) != PF_NO_POSITION || is_same_text(key, text_of(c, pair.added)))
         return SLUICE_OK;
     PF_TRY(wk_hash_form(&c->speller, key, WK_NORMAL_FORM, &normal[0], err));
@@ -410,6 +431,23 @@ static sluice_status probe_spelling(comparison *c, wk_name key, sluice_error *er
     PF_TRY(st_canonical_datum(ST_STRING, (st_datum){key.text, key.length}, &c->value, err));
     PF_TRY(st_rule_find_in(c->rule, c->holder->reader, st_bytes_of(&c->value), &c->found, err));
     return c->found.count > 0 ? match_stored(c, key, err) : SLUICE_OK;
+}
+
+static sluice_status probe_spellings(comparison *c, kept_text added, wk_usual first, wk_usual end, sluice_error *err)
+{
+    uint64_t last = 0;
+
+    for (wk_usual usual = first; usual < end; usual++) {
+        PF_TRY(wk_spell_as_usual(&c->speller, text_of(c, added), usual, &c->usual, err));
+        const wk_name spelled = {(const char *)c->usual.data, c->usual.length};
+        if (spelled.length == 0 || is_same_text(spelled, text_of(c, added)))
+            continue;
+        const uint64_t hash = pf_xxh64_of(spelled.text, spelled.length);
+        if (hash != last)
+            PF_TRY(probe_spelling(c, spelled, err));
+        last = hash;
+    }
+    return SLUICE_OK;
 }
 
 static bool is_odd(wk_name key)
@@ -430,17 +468,7 @@ static sluice_status probe_usual_spellings(comparison *c, sluice_error *err)
         if (i % step != 0 && (odd >= PROBED_ODD || !is_odd(text_of(c, added))))
             continue;
         odd += i % step != 0;
-        uint64_t last = 0;
-        for (wk_usual usual = WK_BARE; usual < WK_USUALS; usual++) {
-            PF_TRY(wk_spell_as_usual(&c->speller, text_of(c, added), usual, &c->usual, err));
-            const wk_name spelled = {(const char *)c->usual.data, c->usual.length};
-            if (spelled.length == 0 || is_same_text(spelled, text_of(c, added)))
-                continue;
-            const uint64_t hash = pf_xxh64_of(spelled.text, spelled.length);
-            if (hash != last)
-                PF_TRY(probe_spelling(c, spelled, err));
-            last = hash;
-        }
+        PF_TRY(probe_spellings(c, added, WK_BARE, WK_USUALS, err));
     }
     return SLUICE_OK;
 }
@@ -465,6 +493,21 @@ static sluice_status match_sample(comparison *c, uint64_t most, sluice_error *er
 
     PF_TRY(visit_stored(c, most, match_stored, &is_complete, err));
     return is_complete || c->rule->count > 1 ? SLUICE_OK : probe_usual_spellings(c, err);
+}
+
+/* The input has every stored key that has not vanished, so only twins matter among those. */
+static sluice_status match_synced(comparison *c, sluice_error *err)
+{
+    PF_TRY(visit_places(c, c->holder->vanished, match_stored, err));
+    const size_t lacked = c->pairs.count;
+    for (size_t i = 0, odd = 0; c->rule->count == 1 && i < c->added.count && odd < PROBED_ODD; i++)
+        if (is_odd(text_of(c, c->added.items[i]))) {
+            PF_TRY(probe_spellings(c, c->added.items[i], WK_COMPOSED, WK_DECOMPOSED + 1, err));
+            odd++;
+        }
+    for (size_t i = lacked; i < c->pairs.count; i++)
+        c->pairs.items[i].is_in_input = true;
+    return SLUICE_OK;
 }
 
 /* ---- ruling pairs out ---- */
@@ -509,12 +552,17 @@ static sluice_status note_stored_form(comparison *c, wk_name key, sluice_error *
     return pf_number_map_add(&c->stored_forms, form, 0, err);
 }
 
+static bool is_pair(const key_pair *pair, bool folded)
+{
+    return pair->needs_folding == folded && (pair->are_twins || !pair->is_in_input);
+}
+
 static size_t count_pairs(const comparison *c, bool folded)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < c->pairs.count; i++)
-        count += c->pairs.items[i].needs_folding == folded && !c->pairs.items[i].is_in_input;
+        count += is_pair(&c->pairs.items[i], folded);
     return count;
 }
 
@@ -586,19 +634,27 @@ static sluice_status report(comparison *c, size_t count, sluice_error *err)
     const bool folded = count_pairs(c, false) == 0;
     const key_pair *pair = c->pairs.items;
 
-    while (pair->is_in_input || pair->needs_folding != folded)
+    while (!is_pair(pair, folded))
         pair++;
     PF_TRY(show_key(c, pair, pair->added, added, err));
     PF_TRY(show_key(c, pair, pair->stored, stored, err));
     if (count > 1)
         (void)snprintf(others, sizeof others, " (likewise at least %zu more)", count - 1);
     const size_t used = strlen(c->job->respelled), room = sizeof c->job->respelled - used;
-    const int length = snprintf(
-        c->job->respelled + used, room,
-        "%s: the new key %s differs only in spelling from the stored key %s, which the input lacks, but names "
-        "another node%s; %s\n",
-        name_scope(c->rule), added, stored, others, choose_remedy(text_of(c, pair->added), text_of(c, pair->stored)));
-    const char *line = c->job->respelled + used; /* a key and a constraint on it find the same pair */
+    char *line = c->job->respelled + used;
+    int length;
+    if (pair->is_in_input)
+        length = snprintf(line, room,
+                          "%s: the new key %s is the same text as the key %s in another Unicode normalization, but "
+                          "names another node%s; if they are the same, use one spelling in the input and the graph\n",
+                          name_scope(c->rule), added, stored, others);
+    else
+        length = snprintf(line, room,
+                          "%s: the new key %s differs only in spelling from the stored key %s, which the input lacks, "
+                          "but names another node%s; %s\n",
+                          name_scope(c->rule), added, stored, others,
+                          choose_remedy(text_of(c, pair->added), text_of(c, pair->stored)));
+    /* A key and a constraint on it find the same pair. */
     if (length < 0 || (size_t)length >= room || strstr(c->job->respelled, line) != line)
         c->job->respelled[used] = '\0';
     return SLUICE_OK;
@@ -611,7 +667,7 @@ static bool may_refuse(load_job *job)
     return load_given(job)->spec->options->review.approve != NULL;
 }
 
-static sluice_status open_holder(const comparison *c, key_holder *holder, uint64_t *lacking, sluice_error *err)
+static sluice_status open_holder(const comparison *c, key_holder *holder, sluice_error *err)
 {
     const load_job *job = c->job;
     const co_load_options *options = job->spec->options;
@@ -620,7 +676,6 @@ static sluice_status open_holder(const comparison *c, key_holder *holder, uint64
     if (syncs_types && !job->wide && load_is_named(job, holder->type))
         holder->vanished = load_sync_of(job, holder->type)->vanished;
     PF_TRY(st_snapshot_count(c->base, holder->type, &holder->rows, err));
-    *lacking += holder->vanished ? st_row_set_count(holder->vanished) : holder->rows;
     return st_table_reader_get(c->base, holder->type->table, &holder->reader, err);
 }
 
@@ -642,16 +697,15 @@ static sluice_status add_reads(const key_holder *holder, co_write *write, sluice
 static sluice_status compare_keys(comparison *c, co_write *write, sluice_error *err)
 {
     load_job *job = c->job;
-    uint64_t lacking = 0; /* stored rows that the input may lack */
     size_t count = 0;
     bool is_sampled = false;
 
     for (size_t i = 0; i < c->holders.count; i++) {
-        PF_TRY(open_holder(c, &c->holders.items[i], &lacking, err));
+        PF_TRY(open_holder(c, &c->holders.items[i], err));
         is_sampled |= !c->holders.items[i].vanished;
         c->stored_rows += c->holders.items[i].rows;
     }
-    if (lacking == 0 && !(is_sampled && may_refuse(job))) /* otherwise, that there is none is a read too */
+    if (c->stored_rows == 0 && !(is_sampled && may_refuse(job))) /* otherwise, that there is none is a read too */
         return SLUICE_OK;
     for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++) {
         const key_source added = {c->holder->type, &c->holder->key, .rule = rule_of_holder(c)};
@@ -665,7 +719,7 @@ static sluice_status compare_keys(comparison *c, co_write *write, sluice_error *
         const st_row_set *vanished = c->holder->vanished;
         if (!vanished && may_refuse(job)) /* a sync of the whole type has read every row */
             PF_TRY(add_reads(c->holder, write, err));
-        PF_TRY(vanished ? visit_places(c, vanished, match_stored, err) : match_sample(c, most, err));
+        PF_TRY(vanished ? match_synced(c, err) : match_sample(c, most, err));
     }
     PF_TRY(count_telling_pairs(c, &count, err));
     if (count > 0 && is_sampled) {
@@ -682,6 +736,7 @@ static void free_comparison(comparison *c)
     PF_ARRAY_FREE(&c->added);
     PF_ARRAY_FREE(&c->pairs);
     pf_number_map_free(&c->added_by_form);
+    pf_number_map_free(&c->added_by_canonical);
     pf_number_map_free(&c->pairs_by_stored);
     pf_number_map_free(&c->stored_forms);
     pf_buffer_free(&c->texts);

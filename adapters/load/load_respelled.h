@@ -7,8 +7,12 @@
  * input has neither as a node nor as an endpoint. Where only the folding unites stored keys too, as with aB and ab or
  * 1.1 and 1.10, chance makes some pairs. So pairs that need it count only if they are far more frequent than among the stored keys.
  *
+ * *Twins* are keys with the same canonical form, such as one in NFC and one in NFD. They are a pair even if the input has both,
+ * as when one row of a list of edges was respelled. A first load does not look for them.
+ *
  * The work follows the input, and is bounded. A plan that adds no text key does none. A sync compares with the keys that it
- * deletes. Other loads compare with a sample of the stored keys, and look up the usual spellings of a few new ones.
+ * deletes, and looks up the twins of a few new ones. Other loads compare with a sample of the stored keys, and look up the usual
+ * spellings of a few new ones.
  *
  * Invariant: if a review may refuse the plan for a pair, the keys of the type are in its read set. Otherwise the read only
  * leads to a message, and is not worth a conflict.

@@ -170,6 +170,13 @@ static sluice_status append_form(wk_speller *speller, wk_name member, wk_key_for
     const utf8proc_option_t normal = UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT | UTF8PROC_IGNORE;
     const size_t start = speller->text.length;
 
+    if (form == WK_CANONICAL_FORM) {
+        if (needs_unicode(member))
+            PF_TRY(normalize(speller, member, UTF8PROC_DECOMPOSE, err));
+        else
+            PF_TRY(pf_buffer_append(&speller->text, member.text, member.length, err));
+        return pf_buffer_append(&speller->text, "", 1, err);
+    }
     PF_TRY(restore_encoding(speller, &member, err));
     const wk_name bare = wk_bare_form(member);
     if (needs_unicode(bare))

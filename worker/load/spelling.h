@@ -2,6 +2,7 @@
  * The spellings of a text key. Programs that save a file may pad a key, put it in quotes, decode it twice, normalize it,
  * change its case, drop its accents or take it for a number.
  *
+ *   canonical    in NFD, and otherwise unchanged; texts with the same one are the same text to Unicode
  *   bare form    without padding (worker/ingest/padding.h) or quotes around it
  *   normal form  that in NFKD, without the characters that Unicode calls ignorable; UTF-8 that was read as Windows-1252 or
  *                Latin-1 is restored first
@@ -25,7 +26,7 @@ void wk_speller_free(wk_speller *speller);
 
 wk_name wk_bare_form(wk_name text);
 
-typedef enum wk_key_form { WK_NORMAL_FORM, WK_FOLDED_FORM } wk_key_form;
+typedef enum wk_key_form { WK_CANONICAL_FORM, WK_NORMAL_FORM, WK_FOLDED_FORM } wk_key_form;
 /* `key` is valid UTF-8, with a zero between the members of a composite one. */
 sluice_status wk_hash_form(wk_speller *speller, wk_name key, wk_key_form form, uint64_t *ret_hash, sluice_error *err);
 
