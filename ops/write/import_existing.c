@@ -3,6 +3,7 @@
  * schema becomes visible only together with its rows, and a wrong guess is never stored.
  */
 #include "ops/input/import/again.h"
+#include "ops/input/import/survey.h"
 #include "ops/input/passes/stored.h"
 #include "ops/table.h"
 #include "ops/write/import_steps.h"
@@ -52,14 +53,27 @@ static sluice_status find_keyless(imp_job *job, const char **ret_filled, sluice_
     return status;
 }
 
+static bool may_trim_endpoints(const imp_job *job)
+{
+    IMP_EACH (const imp_group, group, job->inference->groups) {
+        const imp_table *table = group->source->table;
+        if (group->edge && group->type->has_padded_keys && table->format == WK_FORMAT_CSV && !table->dialect.trim)
+            return true;
+    }
+    return false;
+}
+
 /* The loader's hint does not know the flags of an import. */
 static void offer_to_create_nodes(imp_job *job, sluice_error *err)
 {
-    if (err && job->call->op == &op_import_def && job->inference && !op_given(job->call, "create-nodes") &&
-        pf_error_is(err, PF_REASON_NO_ENDPOINT))
-        pf_hint(err, "%s",
-                imp_format(job, "--create-nodes makes the missing nodes; otherwise %s",
-                           err->hint[0] ? err->hint : "add them to the input"));
+    if (!err || job->call->op != &op_import_def || !job->inference || op_given(job->call, "create-nodes") ||
+        !pf_error_is(err, PF_REASON_NO_ENDPOINT))
+        return;
+    const char *hint = imp_format(job, "--create-nodes makes the missing nodes; otherwise %s",
+                                  err->hint[0] ? err->hint : "add them to the input");
+    if (may_trim_endpoints(job))
+        hint = imp_format(job, "if spaces around the key are the cause, %s; if not, %s", IMP_TRIM_HINT, hint);
+    pf_hint(err, "%s", hint);
 }
 
 sluice_status imp_load_with_schema(imp_job *job, co_load_result *result, sluice_error *err)

@@ -454,6 +454,13 @@ static bool is_detached(imp_inference *in, const imp_group *group)
     return true;
 }
 
+/* Then a new node would probably double the one without padding. */
+static bool is_missing_padded(const imp_group *group, int end)
+{
+    const char *padded = group->fields[group->ends[end]].first_padded.shown;
+    return padded && strcmp(padded, group->endpoints[end].missing.shown) == 0;
+}
+
 /* Creating the missing nodes is suggested only where most endpoints show that they are of this type. */
 static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, int end, sluice_error *err)
 {
@@ -462,10 +469,15 @@ static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, in
     const imp_table *table = group->source->table;
     const imp_type *node = best_candidate(e)->node;
     bool fitting = e->found && (e->found * 2 >= group->rows || e->named || node->known);
+    const bool is_padded = is_missing_padded(group, end) && !keyless_type(in);
+    const bool may_trim = table->format == WK_FORMAT_CSV && !table->dialect.trim;
     const char *hint = missing_hint(in);
 
     if (node->numbered)
         hint = imp_format(job, "edges give positions in its rows: add the missing rows%s", imp_or_skip(job));
+    else if (is_padded)
+        hint = imp_format(job, "the key has spaces around it: %s; if they belong to it, add the missing nodes",
+                          may_trim ? IMP_TRIM_HINT : "remove them in the file");
     else if (!fitting && !job->schema_only && !keyless_type(in))
         hint = imp_format(job,
                           "%s endpoints in this column are keys: add the file of their nodes; or name the types, "
@@ -475,7 +487,7 @@ static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, in
                    "column %s: there is no %s with the key %s (edge type %s)%s", table->columns[group->ends[end]].name,
                    node->name, e->missing.shown, group->type->name,
                    e->count > 1 ? imp_format(job, "; none of %u node types has it", e->count) : ""));
-    if (node->numbered || node->key_count != 1)
+    if (node->numbered || node->key_count != 1 || is_padded)
         return SLUICE_OK;
     return fitting && !keyless_type(in)  ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err)
            : chosen_type(in, group, end) ? SLUICE_OK
