@@ -187,6 +187,9 @@ static sluice_status turn(host_server *host, sluice_error *err)
     host_clients_flush(host);
     host_graphs_sweep(host);
     host_follow_turn(host);
+#if SLUICE_FAILPOINTS
+    host_check_invariants(host);
+#endif
     return SLUICE_OK;
 }
 

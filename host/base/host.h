@@ -20,6 +20,7 @@
 #include "coord/pool/supervisor.h"
 #include "host/base/config.h"
 #include "host/base/durations.h"
+#include "host/base/lifecycle.h"
 #include "host/base/spool.h"
 #include "locks/oslock.h"
 #include "ops/document.h"
@@ -325,9 +326,10 @@ typedef struct host_copy {
 
 struct host_graph {
     host_graph *next, *active_next;
-    pf_id id;            /* from graph.json; nil: not read */
-    bool created;        /* it is the catalog's */
-    host_change *change; /* a job is creating or removing it */
+    pf_id id;     /* from graph.json; nil: not read */
+    bool created; /* it is the catalog's */
+    host_lifecycle state;
+    host_change *change; /* the work of its job while it is CREATING or REMOVING; else NULL */
     int64_t used_ns;
     uint32_t runners;                              /* in any state but NONE */
     uint32_t in_lane[HOST_LANES];                  /* running jobs */
@@ -337,13 +339,8 @@ struct host_graph {
     uint64_t disk_least_bytes;                     /* the lowest so far */
     int64_t disk_measured_ns, disk_due_ns;
     host_graph_config config;
-    uint32_t number; /* for logs, which name nothing */
-    bool listed;     /* in the configuration that is being read */
-    bool leaving;    /* not in the configuration any more: gone when its jobs have ended */
-    bool ready;
-    bool lost;            /* not ready, because its directory went away or was replaced while it was hosted */
-    bool pending;         /* not ready, because it has not been taken over (host/disk/pending.h) */
-    bool deferred;        /* pending, but no attempt has failed: its requests wait (host/socket/park.c) */
+    uint32_t number;      /* for logs, which name nothing */
+    bool listed;          /* in the configuration that is being read */
     bool store_failed;    /* its object store failed or denied the last job that tried it */
     int64_t probe_due_ns; /* when that store is checked next, on the schedule clock */
     sluice_error problem; /* not ready: why */
@@ -391,10 +388,47 @@ struct host_graph {
     host_sample_base sample_base;
 };
 
+static inline bool host_graph_is_served(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_READY;
+}
+
+static inline bool host_graph_is_deferred(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_DEFERRED;
+}
+
+static inline bool host_graph_is_leaving(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_LEAVING || graph->state.now == HOST_GRAPH_REMOVING;
+}
+
+static inline bool host_graph_is_changing(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_CREATING || graph->state.now == HOST_GRAPH_REMOVING;
+}
+
+/* The next four stay true while the graph leaves. */
+static inline bool host_graph_is_ready(const host_graph *graph)
+{
+    return graph->state.staying == HOST_GRAPH_READY;
+}
+
+static inline bool host_graph_is_pending(const host_graph *graph)
+{
+    return graph->state.staying == HOST_GRAPH_DEFERRED || graph->state.staying == HOST_GRAPH_PENDING;
+}
+
+/* Its directory went away while it was hosted, or was or may be replaced. */
+static inline bool host_graph_is_lost(const host_graph *graph)
+{
+    return graph->state.was_ready && !host_graph_is_ready(graph);
+}
+
 /* Such a graph is not ready, but has no fault. A store that fails as a whole leaves no cause in the graph's mark. */
 static inline bool host_awaits_turn(const host_graph *graph)
 {
-    return graph->deferred && !graph->copy.failed;
+    return graph->state.staying == HOST_GRAPH_DEFERRED && !graph->copy.failed;
 }
 
 typedef enum host_runner_state {

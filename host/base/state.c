@@ -39,11 +39,11 @@ host_graph *host_graph_at(const host_server *host, const char *path)
 host_graph *host_graph_named(const host_server *host, const char *name)
 {
     for (host_graph *graph = host->active; graph; graph = graph->active_next) { /* far fewer, and the likely ones */
-        if (!graph->leaving && strcmp(graph->config.name, name) == 0)
+        if (!host_graph_is_leaving(graph) && strcmp(graph->config.name, name) == 0)
             return graph;
     }
     host_graph *graph = host->graphs;
-    while (graph && (graph->leaving || strcmp(graph->config.name, name) != 0))
+    while (graph && (host_graph_is_leaving(graph) || strcmp(graph->config.name, name) != 0))
         graph = graph->next;
     return graph;
 }

@@ -53,13 +53,17 @@ static void change_ended(host_server *host, host_job *job)
     note_purge(host, graph->change->keep_until);
     host_change_free(graph->change);
     graph->change = NULL;
-    host_graph_set_leaving(host, graph, !exists);
-    if (exists && !graph->ready)
+    host_graph_set_state(host, graph, creates ? HOST_GRAPH_CLOSED : HOST_GRAPH_LEAVING);
+    if (exists) {
+        host_graph_stay(host, graph);
         host_graph_open(host, graph);
+    } else {
+        host_graph_leave(host, graph);
+    }
     host_status_forget(host);
 }
 
-/* Takes `change` over. The graph is leaving, or not ready. */
+/* Takes `change` over. The graph is CLOSED before a creation, and LEAVING before a removal. */
 static sluice_status begin_change(host_server *host, host_graph *graph, host_change *change, host_job **ret_job,
                                   sluice_error *err)
 {
@@ -71,6 +75,7 @@ static sluice_status begin_change(host_server *host, host_graph *graph, host_cha
         return pf_fail_memory(err);
     }
     graph->change = change;
+    host_graph_set_state(host, graph, change->schema ? HOST_GRAPH_CREATING : HOST_GRAPH_REMOVING);
     job->tell_maker = change_ended;
     job->keep_until = change->keep_until;
     *ret_job = job;
@@ -96,7 +101,7 @@ static host_graph *add_unusable(host_server *host, const char *path, const sluic
 static bool name_is_taken(const host_server *host, const char *name)
 {
     const host_graph *graph = host->graphs;
-    while (graph && (!graph->listed || graph->leaving || strcmp(graph->config.name, name) != 0))
+    while (graph && (!graph->listed || host_graph_is_leaving(graph) || strcmp(graph->config.name, name) != 0))
         graph = graph->next;
     return graph != NULL;
 }
@@ -123,12 +128,13 @@ static void list_entry(host_server *host, const char *id, const char *path, host
     } else if (status == SLUICE_OK) {
         graph = host_graph_list(host, &entry.config);
     } else {
-        if (taken && graph && graph->ready) { /* it drains, and is listed as failed from the next reload on */
-            host_graph_set_leaving(host, graph, true);
+        if (taken && graph &&
+            host_graph_is_ready(graph)) { /* it drains, and is listed as failed from the next reload on */
+            host_graph_leave(host, graph);
         } else if (!graph) {
             graph = add_unusable(host, path, &error);
         }
-        host->stale_entries += graph && graph->ready;
+        host->stale_entries += graph && host_graph_is_ready(graph);
         host_log("error", "entry-not-read", "graph=%u code=%s", graph ? graph->number : 0, sluice_status_name(status));
     }
     host_document_free(&entry);
@@ -147,7 +153,7 @@ static void remove_garbage(host_server *host, const char *path)
     host_graph *graph = add_unusable(host, path, &problem);
     if (!graph)
         return;
-    host_graph_set_leaving(host, graph, true);
+    host_graph_leave(host, graph);
     (void)begin_change(host, graph, calloc(1, sizeof(host_change)), &job, NULL); /* else at the next reload */
 }
 
@@ -160,7 +166,7 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
         return pf_fail_memory(err);
     host_graph *graph = host_graph_at(host, path);
     if (entry->unsettled && host->role == HOST_PRIMARY &&
-        !(graph && graph->pending))                              /* else a copier may be writing it */
+        !(graph && host_graph_is_pending(graph)))                /* else a copier may be writing it */
         (void)host_entry_settle(host->catalog, entry->id, NULL); /* else the next writer does */
     if (entry->live) {                                           /* beside it, an editor's copy is no garbage */
         if (!graph || !graph->listed)
@@ -289,8 +295,8 @@ void host_catalog_read(host_server *host)
         host_log("error", "directory-not-read", "code=%s", sluice_status_name(status));
     /* A lost graph remains a fault until it is restored or removed. */
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        graph->listed |=
-            graph->created && (status != SLUICE_OK || (graph->lost && !name_is_taken(host, graph->config.name)));
+        graph->listed |= graph->created && (status != SLUICE_OK ||
+                                            (host_graph_is_lost(graph) && !name_is_taken(host, graph->config.name)));
 }
 
 sluice_status host_catalog_open(host_server *host, sluice_error *err)
@@ -364,7 +370,7 @@ sluice_status host_catalog_admit(const host_server *host, const char *name, slui
     if (host->draining)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
-        if (graph->change && strcmp(graph->config.name, name) == 0)
+        if (host_graph_is_changing(graph) && strcmp(graph->config.name, name) == 0)
             return pf_fail(err, SLUICE_WRITER_BUSY, "a graph of this name is being created or removed");
     }
     if (host->active_count >= 2 * host_open_limit(host))
@@ -397,9 +403,9 @@ sluice_status host_catalog_adopt(host_server *host, const char *id, host_graph *
         PF_TRY(count_orphans(host, err));
     if (!graph)
         return pf_fail_memory(err);
-    if (!graph->ready)
+    if (!host_graph_is_ready(graph))
         *err = graph->problem;
-    return graph->ready ? SLUICE_OK : err->code;
+    return host_graph_is_ready(graph) ? SLUICE_OK : err->code;
 }
 
 static sluice_status read_schema(const st_node *schema, st_schema **ret_schema, sluice_error *err)
@@ -482,7 +488,8 @@ sluice_status host_catalog_create(host_server *host, const st_node *params, host
     graph->listed = graph->created = true;
     pf_fail(&graph->problem, SLUICE_WRITER_BUSY, "the graph is being created");
     status = begin_change(host, graph, change, ret_job, err);
-    host_graph_set_leaving(host, graph, status != SLUICE_OK);
+    if (status != SLUICE_OK)
+        host_graph_leave(host, graph);
     return status;
 failed:
     host_graph_config_free(&config);
@@ -495,12 +502,13 @@ sluice_status host_catalog_remove(host_server *host, host_graph *graph, uint64_t
 {
     PF_TRY(host_entry_settle(host->catalog, host_catalog_id(graph), err));
     host_change *change = calloc(1, sizeof *change);
-    if (change && keep > 0 && !(graph->lost && pf_folder_is_missing(graph->config.path)))
+    if (change && keep > 0 && !(host_graph_is_lost(graph) && pf_folder_is_missing(graph->config.path)))
         change->keep_until = (uint64_t)(pf_wall_us() / 1000000) + 1 + keep;
-    host_graph_set_leaving(host, graph, true);
+    host_graph_leave(host, graph);
     host_jobs_abort(host, graph);
     sluice_status status = begin_change(host, graph, change, ret_job, err);
-    host_graph_set_leaving(host, graph, status == SLUICE_OK);
+    if (status != SLUICE_OK)
+        host_graph_stay(host, graph);
     host_status_forget(host);
     return status;
 }

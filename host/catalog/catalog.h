@@ -6,6 +6,13 @@
 
 #include "host/base/host.h"
 
+/* ---- state.c ---- */
+
+void host_graph_set_state(host_server *host, host_graph *graph, host_graph_state next);
+/* Neither affects a graph that is being created or removed, since the end of that job decides. */
+void host_graph_leave(host_server *host, host_graph *graph);
+void host_graph_stay(host_server *host, host_graph *graph);
+
 /* ---- graph.c ---- */
 
 /* Those that have left, with nothing of theirs at work any more. */
@@ -18,10 +25,10 @@ host_graph *host_graph_add(host_server *host, host_graph_config *config);
 host_graph *host_graph_list(host_server *host, host_graph_config *config);
 /* Takes `defaults` over, and applies them to every graph, even one whose entry has become invalid. */
 void host_graphs_set_defaults(host_server *host, host_graph_config *defaults);
-void host_graph_open(host_server *host, host_graph *graph); /* makes it ready, or sets its problem */
-void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving);
-/* Applies the graph's mark (host/disk/pending.h), and returns whether it has one. A mark that cannot be read counts. */
-bool host_graph_apply_mark(host_server *host, host_graph *graph);
+void host_graph_open(host_server *host, host_graph *graph); /* makes a CLOSED one ready, or sets its problem */
+/* The state that the graph's mark (host/disk/pending.h) asks for, or CLOSED without a mark. One that cannot be read counts.
+ * A mark becomes the graph's problem. */
+host_graph_state host_graph_read_mark(const host_server *host, host_graph *graph);
 
 /* ---- takeover.c ---- */
 

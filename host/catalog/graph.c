@@ -37,17 +37,6 @@ static void leave_hint(const host_server *host, const host_graph *graph)
 
 /* ---- pending graphs ---- */
 
-static void set_deferred(host_server *host, host_graph *graph, bool deferred)
-{
-    if (graph->deferred == deferred)
-        return;
-    graph->deferred = deferred;
-    host->deferred = deferred ? host->deferred + 1 : host->deferred - 1;
-    for (uint32_t i = 0; host->pending > 0 && i < host->config.connections; i++)
-        if (host->clients[i] && host->clients[i]->parked_on == graph->number)
-            host->clients[i]->parked_on = 0;
-}
-
 /* No round of a pending graph succeeds, so the replies to its revocations wait only for its record. */
 static void release_revocations(const host_server *host, const host_graph *graph)
 {
@@ -56,7 +45,7 @@ static void release_revocations(const host_server *host, const host_graph *graph
             job->hold.awaited = 0;
 }
 
-bool host_graph_apply_mark(host_server *host, host_graph *graph)
+host_graph_state host_graph_read_mark(const host_server *host, host_graph *graph)
 {
     char key[PF_ID_TEXT];
     host_pending pending = {0};
@@ -68,25 +57,28 @@ bool host_graph_apply_mark(host_server *host, host_graph *graph)
             host_pending_read(host->catalog, graph->created ? host_catalog_id(graph) : key, &pending, &graph->problem);
     }
     const bool marked = status == SLUICE_OK && pending.marked;
-    set_deferred(host, graph, marked && pending.cause.code == SLUICE_OK && host->config.backup.lag_ms > 0);
     if (marked)
         (void)host_pending_refuse(&pending, &graph->problem);
     if (marked && !pending.revoked)
         release_revocations(host, graph);
-    return marked || status != SLUICE_OK;
+    if (marked && pending.cause.code == SLUICE_OK && host->config.backup.lag_ms > 0)
+        return HOST_GRAPH_DEFERRED;
+    return marked || status != SLUICE_OK ? HOST_GRAPH_PENDING : HOST_GRAPH_CLOSED;
 }
 
 /* ---- coming and going ---- */
 
 void host_graph_open(host_server *host, host_graph *graph)
 {
-    /* Only a review ends the state, because the entry must be read after the mark. */
-    if (graph->pending || (graph->pending = host_graph_apply_mark(host, graph)))
+    /* Only a review opens a pending graph, because the entry must be read after the mark. */
+    if (graph->state.now != HOST_GRAPH_CLOSED)
+        return;
+    host_graph_set_state(host, graph, host_graph_read_mark(host, graph));
+    if (host_graph_is_pending(graph))
         return;
     graph->problem = (sluice_error){0};
-    graph->ready = true;
-    if (host_graph_activate(host, graph, HOST_ALWAYS, &graph->problem) != SLUICE_OK) {
-        graph->ready = false;
+    if (host_graph_activate(host, graph, HOST_ALWAYS, &graph->problem) != SLUICE_OK ||
+        host_graph_open_files(host, graph, &graph->problem) != SLUICE_OK) {
         if (graph->problem.code == SLUICE_NOT_FOUND) {
             pf_fail_for(&graph->problem, SLUICE_NOT_FOUND, PF_REASON_NO_GRAPH,
                         "the graph's directory is missing or holds no graph");
@@ -97,7 +89,7 @@ void host_graph_open(host_server *host, host_graph *graph)
         return;
     }
     char id[PF_ID_TEXT];
-    graph->lost = false;
+    host_graph_set_state(host, graph, HOST_GRAPH_READY);
     pf_id_text(&graph->id, id);
     if (!host_is_guest(host))
         leave_hint(host, graph);
@@ -125,24 +117,10 @@ host_graph *host_graph_add(host_server *host, host_graph_config *config)
     return graph;
 }
 
-void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving)
-{
-    if (graph->leaving == leaving)
-        return;
-    graph->leaving = leaving;
-    host->leaving = leaving ? host->leaving + 1 : host->leaving - 1;
-    host->weights = leaving ? host->weights - graph->config.weight : host->weights + graph->config.weight;
-    if (!leaving)
-        return;
-    host_maintenance_stop(host, graph);
-    host_runners_dismiss(host, graph);
-    host_log("info", "graph-leaves", "graph=%u", graph->number);
-}
-
 /* An inactive graph holds nothing of its directory, so another one in its place does no harm. */
 static bool has_lost_directory(const host_graph *graph)
 {
-    if (!graph->ready || graph->leaving || graph->change || pf_is_s3_url(graph->config.path))
+    if (!host_graph_is_served(graph) || pf_is_s3_url(graph->config.path))
         return false;
     return graph->volume ? pf_volume_check_identity(graph->volume, NULL) != SLUICE_OK
                          : pf_folder_is_missing(graph->config.path);
@@ -169,11 +147,10 @@ void host_graphs_check(host_server *host)
         if (!has_lost_directory(graph))
             continue;
         if (was_removed_by_copier(host, graph)) {
-            host_graph_set_leaving(host, graph, true);
+            host_graph_leave(host, graph);
             continue;
         }
-        graph->ready = false;
-        graph->lost = true;
+        host_graph_set_state(host, graph, HOST_GRAPH_CLOSED);
         pf_fail_for(&graph->problem, SLUICE_NOT_FOUND, PF_REASON_NO_GRAPH,
                     "the graph's directory is gone or was replaced");
         pf_hint(&graph->problem, LOST_HINT);
@@ -193,7 +170,7 @@ static void prepare_settings(host_server *host, host_graph *graph, host_graph_co
     /* A runner keeps the credentials and the memory limit that it began with. */
     if (strcmp(old ? old : "", new ? new : "") != 0 || graph->config.memory != next->memory)
         host_runners_retire(host, graph);
-    if (!graph->leaving)
+    if (!host_graph_is_leaving(graph))
         host->weights = host->weights - graph->config.weight + next->weight;
     host_maintenance_reconfigure(host, graph, next);
 }
@@ -215,7 +192,7 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
 {
     host_graph *graph = host_graph_at(host, config->path);
     if (graph) {
-        host_graph_set_leaving(host, graph, false);
+        host_graph_stay(host, graph);
         prepare_settings(host, graph, config);
         host_graph_config_free(&graph->config);
         graph->config = *config;
@@ -225,7 +202,7 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
         return NULL;
     }
     graph->listed = true;
-    if (!graph->ready)
+    if (!host_graph_is_ready(graph))
         host_graph_open(host, graph);
     else if (graph->volume)
         host_graph_read_info(graph);
@@ -238,9 +215,9 @@ static void free_graph(host_server *host, host_graph *graph)
         if (job->graph == graph)
             job->graph = NULL; /* it has ended */
     }
-    if (graph->ready && !host_is_guest(host) && (graph->volume || host_graph_open_home(graph, NULL) == SLUICE_OK))
+    if (host_graph_is_ready(graph) && !host_is_guest(host) &&
+        (graph->volume || host_graph_open_home(graph, NULL) == SLUICE_OK))
         (void)pf_remove(graph->volume, HINT_FILE, NULL);
-    set_deferred(host, graph, false);
     host_graph_deactivate(host, graph);
     host_graph_replace_shared(graph, NULL);
     host_usage_forget(host, graph);
@@ -256,7 +233,7 @@ void host_graphs_sweep(host_server *host)
     host_graphs_evict(host, host_open_limit(host));
     for (host_graph **at = &host->graphs; host->leaving > 0 && *at;) {
         host_graph *graph = *at;
-        if (!graph->leaving || host_graph_is_in_use(graph)) {
+        if (!host_graph_is_leaving(graph) || host_graph_is_in_use(graph)) {
             at = &graph->next;
             continue;
         }

@@ -16,19 +16,19 @@ void host_graphs_apply(host_server *host, host_config *config)
     host_backups_apply(host, &config->backup);
     host_graphs_check(host);
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        graph->listed = graph->change != NULL;
+        graph->listed = host_graph_is_changing(graph);
     for (uint32_t i = 0; i < config->graph_count; i++) {
         host_graph *graph = host_graph_at(host, config->graphs[i].path);
-        if (!graph || !graph->change)
+        if (!graph || !host_graph_is_changing(graph))
             graph = host_graph_list(host, &config->graphs[i]);
-        if (graph && !graph->change)
+        if (graph && !host_graph_is_changing(graph))
             graph->created = false;
     }
     host_catalog_read(host);
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
         if (!graph->listed)
-            host_graph_set_leaving(host, graph, true);
-        else if (graph->volume && !graph->leaving)
+            host_graph_leave(host, graph);
+        else if (graph->volume && !host_graph_is_leaving(graph))
             host_runner_ahead(host, graph);
     }
 }

@@ -245,7 +245,7 @@ static host_graph *find_next_graph(const host_server *host, const host_job *job)
     host_graph *next = NULL;
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
         const uint32_t distance = graph->number - pass->origin;
-        if (graph == job->graph || !graph->ready || graph->leaving || graph->change || graph->store_failed)
+        if (graph == job->graph || !host_graph_is_served(graph) || graph->store_failed)
             continue;
         if ((graph->copy.copied_ns ? graph->copy.copied_ns >= pass->since_ns : pass->is_first) &&
             distance >= pass->covered && (!next || distance < next->number - pass->origin))
@@ -364,9 +364,10 @@ static void advance_wait(host_server *host, host_job *job)
     PF_ASSERT(job->state == HOST_WAITING && job->attempts == 0);
     if (wait->is_searching) /* on a busy host that takes as long as any job, which is no reason to fail */
         return;
-    if (job->graph->pending) { /* it was admitted by the standby, and the copy may still have more than the directory */
+    /* It was admitted by the standby, and the copy may still have more than the directory. */
+    if (host_graph_is_pending(job->graph)) {
         wait->has_searched = false;
-        if (!job->graph->deferred || host->draining || !host_follow_request_takeover(host, job->graph) ||
+        if (!host_graph_is_deferred(job->graph) || host->draining || !host_follow_request_takeover(host, job->graph) ||
             (pf_monotonic_ns() - job->submitted_ns) / MS >= pf_test_switch("SLUICE_TEST_BOOKMARK_WAIT", WAIT_MS))
             host_job_end(host, job, 0, &job->graph->problem);
         return;

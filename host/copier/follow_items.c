@@ -59,7 +59,7 @@ static void link_graph(host_server *host, host_graph *graph)
         return;
     graph->copy.followed = item;
     item->graph = graph;
-    if (!graph->leaving)
+    if (!host_graph_is_leaving(graph))
         item->name = pf_xxh64_of(graph->config.name, strlen(graph->config.name));
 }
 

@@ -121,7 +121,7 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
     if (failed)
         return;
     item->fingerprint = result->fingerprint;
-    if (slot->removes && (!item->graph || item->graph->leaving))
+    if (slot->removes && (!item->graph || host_graph_is_leaving(item->graph)))
         item->name = 0;
     if (slot->tidies)
         item->tidy_ns = NEVER;

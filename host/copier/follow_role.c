@@ -36,18 +36,19 @@ void host_follow_relist(host_server *host)
 {
     pf_buffer text = {0};
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
-        if (!graph->created || graph->change)
+        if (!graph->created || host_graph_is_changing(graph))
             continue;
         graph->listed = false;
         text.length = 0;
         if (host_entry_read(host->catalog, host_catalog_id(graph), HOST_ENTRY_MAX, &text, NULL) == SLUICE_NOT_FOUND)
-            host_graph_set_leaving(host, graph, true);
+            host_graph_leave(host, graph);
     }
     pf_buffer_free(&text);
     host_graphs_check(host);
     host_catalog_read(host);
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        if (!graph->created && !graph->ready && !graph->leaving && !pf_folder_is_missing(graph->config.path))
+        if (!graph->created && !host_graph_is_ready(graph) && !host_graph_is_leaving(graph) &&
+            !pf_folder_is_missing(graph->config.path))
             host_graph_open(host, graph);
     host_access_revoke(host);
     host_census_request(host);

@@ -8,9 +8,9 @@
 /* The archive must not hold two live graphs of one name. */
 static bool awaits_removal(const host_follow *follow, const host_followed *item)
 {
-    for (size_t i = 0; item->graph && !item->graph->leaving && i < follow->items.count; i++) {
+    for (size_t i = 0; item->graph && !host_graph_is_leaving(item->graph) && i < follow->items.count; i++) {
         const host_followed *other = follow->items.items[i];
-        if ((!other->graph || other->graph->leaving) && (other->running || is_behind(other)) &&
+        if ((!other->graph || host_graph_is_leaving(other->graph)) && (other->running || is_behind(other)) &&
             (other->name ? other->name == item->name : other->ended_ns == 0))
             return true;
     }
@@ -20,13 +20,13 @@ static bool awaits_removal(const host_follow *follow, const host_followed *item)
 static int64_t due_at(const host_server *host, const host_followed *item)
 {
     const bool is_head = item == &host->follow->head;
-    if (item->running || (item->graph && item->graph->change))
+    if (item->running || (item->graph && host_graph_is_changing(item->graph)))
         return NEVER;
     if (host->role == HOST_FENCED ? !is_head && (!item->wanted || !item->graph || item->graph->writing > 0)
                                   : !is_head && !host->follow->connected)
         return NEVER;
-    if (item->failures > 2 && item->graph && item->graph->pending &&
-        !item->graph->leaving) /* a retry may download much */
+    if (item->failures > 2 && item->graph && host_graph_is_pending(item->graph) &&
+        !host_graph_is_leaving(item->graph)) /* a retry may download much */
         return item->ended_ns + (100 * MS << earlier(item->failures, 6)) +
                earlier(4 * (item->ended_ns - item->began_ns), HOST_OWNER_CHECK_NS);
     if (item->failures > 0)
@@ -116,7 +116,7 @@ void host_follow_try_start(host_server *host, host_followed *item, int64_t now)
                           .withdraws = task.withdraws,
                           .was_awaited = task.awaited,
                           .was_wanted = item->wanted,
-                          .removes = !item->graph || item->graph->leaving};
+                          .removes = !item->graph || host_graph_is_leaving(item->graph)};
     item->running = true;
     item->wanted = false;
     item->home = number;
@@ -174,7 +174,8 @@ static void pass(host_server *host, int64_t now)
         /* A revocation is stored before the files are fetched, and must not wait for them. */
         follow->relists |= host->role == HOST_STANDBY && item->graph && item->running &&
                            is_long_task(item->began_ns, now) && now - follow->relist_ns > 2 * HOST_LONG_TASK_NS;
-        if (!item->graph || !item->graph->pending || item->graph->leaving) /* else it has nothing to copy */
+        if (!item->graph || !host_graph_is_pending(item->graph) ||
+            host_graph_is_leaving(item->graph)) /* else it has nothing to copy */
             busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
         item->due_ns = due_at(host, item);
         if (item->due_ns <= now)

@@ -42,7 +42,7 @@ void host_lag_note_round(const char *path, int64_t time_us)
 static unsigned urgency_of(const host_server *host, const host_graph *graph, int64_t now)
 {
     const host_copy *copy = &graph->copy;
-    if (!copy->followed || !copy->behind_since_ns || !graph->ready || graph->leaving)
+    if (!copy->followed || !copy->behind_since_ns || !host_graph_is_served(graph))
         return ON_TIME;
     if (copy->failed || (host->copy_error.code != SLUICE_OK && copy->copied == 0))
         return FAILING;

@@ -54,7 +54,7 @@ static uint64_t count_local_graphs(const host_server *host)
 {
     uint64_t count = !host->graphs && host->listener >= 0 && host->config.backup.acknowledge != HOST_ACK_COPIED;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        count += !graph->leaving && !graph->config.read_only && !pf_is_s3_url(graph->config.path) &&
+        count += !host_graph_is_leaving(graph) && !graph->config.read_only && !pf_is_s3_url(graph->config.path) &&
                  !host_acknowledges_copied(host, graph);
     return count;
 }
@@ -217,7 +217,7 @@ static void rejoin_if_idle(host_server *host)
         now_ms() < host->presence->rejoin_ms)
         return;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        if (graph->writing > 0 || graph->change)
+        if (graph->writing > 0 || host_graph_is_changing(graph))
             return;
     if (host_follow_rejoin(host, &error) == SLUICE_OK)
         return;

@@ -61,8 +61,7 @@ static host_graph *find_graph(const host_server *host, const pf_id *key, bool in
     host_graph *found = NULL;
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
         const pf_id *own = host_follow_key(graph);
-        if (!own || !graph->ready || graph->leaving ||
-            (!graph->copy.failed && (only_failing || graph->copy.copied == 0)))
+        if (!own || !host_graph_is_served(graph) || (!graph->copy.failed && (only_failing || graph->copy.copied == 0)))
             continue;
         if (memcmp(own, key, sizeof *key) >= (includes_key ? 0 : 1) &&
             (!found || memcmp(own, host_follow_key(found), sizeof *key) < 0))

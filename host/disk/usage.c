@@ -67,7 +67,8 @@ static host_graph *most_overdue(const host_server *host, int64_t now)
 {
     host_graph *found = NULL;
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
-        if (graph->disk_due_ns <= now && graph->ready && (!found || graph->disk_due_ns < found->disk_due_ns))
+        if (graph->disk_due_ns <= now && host_graph_is_ready(graph) &&
+            (!found || graph->disk_due_ns < found->disk_due_ns))
             found = graph;
     }
     return found;

@@ -35,7 +35,7 @@ static void put_graph(st_json *json, const host_graph *graph)
     op_put_text(json, "graph", graph->config.name);
     op_put_id(json, "graph_id", &graph->id);
     op_put_text(json, "entry", graph->created ? host_catalog_id(graph) : NULL);
-    op_put_text(json, "state", host_graph_state(graph, pf_monotonic_ns()));
+    op_put_text(json, "state", host_graph_state_name(graph, pf_monotonic_ns()));
     put_size(json, "disk_bytes", graph->disk_bytes);
     put_size(json, "quota_bytes", graph->config.quota);
     op_put_number(json, "queued", graph->queued);
@@ -45,7 +45,7 @@ static void put_graph(st_json *json, const host_graph *graph)
     op_put_number(json, "refused", graph->refused);
     op_put_number(json, "commits", graph->shared->tallies.counts[PF_TALLY_COMMITS]);
     op_put_number(json, "job_milliseconds", (uint64_t)(graph->took.sum * 1000));
-    if (graph->pending)
+    if (host_graph_is_pending(graph))
         op_put_text(json, "problem", graph->problem.message);
     if (host_grows_without_retention(graph))
         op_put_bool(json, "retention_missing", true);
@@ -60,7 +60,7 @@ static sluice_status show_graph(host_managing *request, sluice_error *err)
     host_put_tokens(&request->json, graph);
     host_put_effective(&request->json, &graph->config);
     /* A restore needs the tokens of a graph whose entry is lost or invalid. */
-    if (!graph->created || graph->change || op_member_bool(request->params, "restoring")) {
+    if (!graph->created || host_graph_is_changing(graph) || op_member_bool(request->params, "restoring")) {
         op_put_json(&request->json, "settings", NULL);
         return SLUICE_OK;
     }
@@ -130,7 +130,7 @@ static sluice_status give_up_takeover(host_managing *request, sluice_error *err)
 {
     pf_file *lock = NULL;
     sluice_status status = stop_takeover(request, &lock, err);
-    if (status == SLUICE_OK && request->graph->pending)
+    if (status == SLUICE_OK && host_graph_is_pending(request->graph))
         status = host_pending_set_removed(request->host->catalog, host_catalog_id(request->graph), true, err);
     (void)pf_close(lock, NULL); /* only locked */
     return status;
@@ -141,8 +141,8 @@ static sluice_status revoke_token(host_managing *request, sluice_error *err)
 {
     pf_file *lock = NULL;
     PF_TRY(host_managed_graph(request, true, err));
-    sluice_status status = request->graph->pending ? stop_takeover(request, &lock, err) : SLUICE_OK;
-    if (status == SLUICE_OK && request->graph->pending)
+    sluice_status status = host_graph_is_pending(request->graph) ? stop_takeover(request, &lock, err) : SLUICE_OK;
+    if (status == SLUICE_OK && host_graph_is_pending(request->graph))
         status = host_pending_set_revoked(request->host->catalog, host_catalog_id(request->graph), true, err);
     if (status == SLUICE_OK)
         status = host_revoke_token(request, err);
@@ -160,7 +160,7 @@ static sluice_status remove_graph(host_managing *request, sluice_error *err)
     if (!host_graph_named(request->host, request->name))
         PF_TRY(host_follow_check_removed(request->host, request->name, err));
     PF_TRY(host_managed_graph(request, true, err));
-    if (request->graph->pending)
+    if (host_graph_is_pending(request->graph))
         PF_TRY(give_up_takeover(request, err));
     return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
 }
@@ -207,7 +207,7 @@ static sluice_status list_graphs(host_managing *request, sluice_error *err)
 {
     op_put_array(&request->json, "graphs");
     for (const host_graph *graph = request->host->graphs; graph; graph = graph->next) {
-        if (graph->leaving)
+        if (host_graph_is_leaving(graph))
             continue;
         st_json_object(&request->json);
         put_graph(&request->json, graph);
@@ -313,7 +313,7 @@ static sluice_status adopt_graph(host_managing *request, sluice_error *err)
         return host_catalog_adopt(request->host, id, &request->graph, err);
     }
     PF_TRY(host_managed_graph(request, false, err));
-    if (!request->graph->ready && !request->graph->created)
+    if (!host_graph_is_ready(request->graph) && !request->graph->created)
         host_graph_open(request->host, request->graph);
     return SLUICE_OK;
 }
@@ -477,7 +477,7 @@ sluice_status host_manage(const host_management *method, host_managing *request,
         status = st_json_end(&request->json, false, err);
     }
     if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || is_local ||
-        (request->graph->pending && method->run != revoke_token))
+        (host_graph_is_pending(request->graph) && method->run != revoke_token))
         return status;
     host_copy_changed(request->graph);
     return waits_for_copy(method, request) ? hold_reply(request, status, result, err) : status;

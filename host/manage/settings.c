@@ -21,7 +21,7 @@ sluice_status host_managed_graph(host_managing *request, bool created, sluice_er
         return pf_fail(err, SLUICE_NOT_FOUND, "no graph of this name is hosted here");
     if (!created)
         return SLUICE_OK;
-    if (request->graph->change)
+    if (host_graph_is_changing(request->graph))
         return pf_fail(err, SLUICE_WRITER_BUSY, "a graph of this name is being created or removed");
     if (request->graph->created)
         return SLUICE_OK;
@@ -36,7 +36,7 @@ sluice_status host_managed_graph(host_managing *request, bool created, sluice_er
 static sluice_status require_taken_over(host_managing *request, sluice_error *err)
 {
     PF_TRY(host_managed_graph(request, true, err));
-    if (!request->graph->pending)
+    if (!host_graph_is_pending(request->graph))
         return SLUICE_OK;
     *err = request->graph->problem;
     return err->code;

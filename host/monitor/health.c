@@ -52,7 +52,7 @@ static double measure_lag(const host_server *host, const host_graph *only, bool 
     int64_t oldest_ns = only ? INT64_MAX : host_follow_behind_since(host);
     for (const host_graph *graph = only ? only : host->graphs; graph; graph = only ? NULL : graph->next)
         if (graph->copy.behind_since_ns && graph->copy.behind_since_ns < oldest_ns &&
-            !pf_is_s3_url(graph->config.path) && !(skips_pending && graph->pending))
+            !pf_is_s3_url(graph->config.path) && !(skips_pending && host_graph_is_pending(graph)))
             oldest_ns = graph->copy.behind_since_ns;
     const int64_t lag_ms =
         host_has_copy(host) && oldest_ns < INT64_MAX ? (pf_monotonic_ns() - oldest_ns) / 1000000 + 1 : 0;
@@ -97,11 +97,12 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     counts[HOST_FAULT_SCRUB] = 0;
     uint32_t graphs = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        graphs += !graph->leaving;
-        counts[HOST_FAULT_GRAPH] += !graph->leaving && !graph->ready && !graph->change && !host_awaits_turn(graph);
-        counts[HOST_FAULT_STORE] += !graph->leaving && graph->store_failed;
+        graphs += !host_graph_is_leaving(graph);
+        counts[HOST_FAULT_GRAPH] += !host_graph_is_leaving(graph) && !host_graph_is_ready(graph) &&
+                                    !host_graph_is_changing(graph) && !host_awaits_turn(graph);
+        counts[HOST_FAULT_STORE] += !host_graph_is_leaving(graph) && graph->store_failed;
         counts[HOST_FAULT_COPY] += is_behind(host, graph);
-        counts[HOST_FAULT_SCRUB] += !graph->leaving && graph->copy.damage.files > 0;
+        counts[HOST_FAULT_SCRUB] += !host_graph_is_leaving(graph) && graph->copy.damage.files > 0;
     }
     if (counts[HOST_FAULT_COPY] == 0)
         counts[HOST_FAULT_COPY] = is_behind(host, NULL);
@@ -143,7 +144,7 @@ void host_stores_tick(host_server *host, int64_t now)
 {
     host_graph *due = NULL;
     for (host_graph *graph = host->graphs; graph && !host->probe && !host->draining; graph = graph->next)
-        if (graph->probe_due_ns <= pf_schedule_at(now) && graph->ready && !graph->leaving &&
+        if (graph->probe_due_ns <= pf_schedule_at(now) && host_graph_is_served(graph) &&
             pf_is_s3_url(graph->config.path) && (!due || graph->probe_due_ns < due->probe_due_ns))
             due = graph;
     if (!due)

@@ -24,7 +24,7 @@ void host_lineage_ask(host_server *host, host_graph *graph, const char *branch, 
 {
     host_lineage *known = &graph->lineage;
     op_call call = {.op = &op_log_def};
-    if (known->job || host->draining || !graph->ready || graph->leaving || host_lineage_is_known(graph, branch))
+    if (known->job || host->draining || !host_graph_is_served(graph) || host_lineage_is_known(graph, branch))
         return;
     if (host_graph_activate(host, graph, HOST_IF_ROOM, NULL) != SLUICE_OK)
         return;

@@ -94,7 +94,8 @@ static void put_inventory(pf_buffer *page, const host_server *host)
     put_head(page, "sluice_graph_up", "gauge", "One while the graph is hosted and its object store, if any, works.");
     for (graph = host->graphs; graph; graph = graph->next)
         put_value(page, host, "sluice_graph_up", graph, NULL, NULL,
-                  (graph->ready || graph->change || host_awaits_turn(graph)) && !graph->store_failed);
+                  (host_graph_is_ready(graph) || host_graph_is_changing(graph) || host_awaits_turn(graph)) &&
+                      !graph->store_failed);
     put_head(page, "sluice_graph_info", "gauge", "The permanent id of each graph number.");
     for (graph = host->graphs; graph; graph = graph->next)
         PUT("sluice_graph_info{%s} 1\n", graph_labels(graph, true));

@@ -22,7 +22,7 @@ typedef struct host_runner_view {
 void host_status_put(st_json *json, const host_server *host, const host_client *client, bool detail);
 bool host_runner_look(const host_server *host, uint32_t number, int64_t now, host_runner_view *ret_view);
 const char *host_server_state(const host_server *host);
-const char *host_graph_state(const host_graph *graph, int64_t now);
+const char *host_graph_state_name(const host_graph *graph, int64_t now);
 
 /* ---- kept.c ---- */
 
@@ -99,5 +99,9 @@ void host_put_id(pf_buffer *page, const pf_id *id);
 void host_page_put(pf_buffer *page, const host_server *host);
 void host_page_put_graph(pf_buffer *page, const host_server *host, const host_graph *graph, const char *branch);
 extern const char host_page_style[], host_page_script[], host_page_icon[];
+
+/* ---- invariants.c ---- */
+
+void host_check_invariants(const host_server *host); /* only in builds with failpoints */
 
 #endif

@@ -150,9 +150,9 @@ static void put_graphs(pf_buffer *page, const host_server *host)
     PUT("<h2>Graphs</h2>\n");
     put_heads(page, heads, "lllrrrrrrrrrrrl", sizeof heads / sizeof heads[0]);
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        const char *state = host_graph_state(graph, now), *maintenance = host_maintenance_state(graph, now);
+        const char *state = host_graph_state_name(graph, now), *maintenance = host_maintenance_state(graph, now);
         if (!host_graph_is_detailed(host, graph) &&
-            ((graph->ready && !is_nearly_full(graph)) || shown++ >= HOST_DETAILED_MAX)) {
+            ((host_graph_is_ready(graph) && !is_nearly_full(graph)) || shown++ >= HOST_DETAILED_MAX)) {
             hidden++;
             continue;
         }
@@ -338,7 +338,7 @@ static void put_lineage(pf_buffer *page, const host_server *host, const host_gra
 
 void host_page_put_graph(pf_buffer *page, const host_server *host, const host_graph *graph, const char *branch)
 {
-    const char *state = host_graph_state(graph, pf_monotonic_ns());
+    const char *state = host_graph_state_name(graph, pf_monotonic_ns());
     put_head(page, "Sluice: a graph");
     PUT("<header><h1>Graph ");
     put_graph_name(page, host, graph);

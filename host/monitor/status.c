@@ -37,15 +37,15 @@ const char *host_server_state(const host_server *host)
     return host->draining ? "draining" : host->role == HOST_PRIMARY ? "serving" : host_server_role_names[host->role];
 }
 
-const char *host_graph_state(const host_graph *graph, int64_t now)
+const char *host_graph_state_name(const host_graph *graph, int64_t now)
 {
-    return graph->leaving                              ? "leaving"
-           : graph->change                             ? "creating"
-           : !graph->ready && !host_awaits_turn(graph) ? "failed"
-           : graph->crashes >= HOST_CRASHES_MAX        ? "crash-loop" /* until a job comes through */
-           : graph->not_before_ns > now                ? "backing-off"
-           : graph->running > 0                        ? "working"
-                                                       : "idle";
+    return host_graph_is_leaving(graph)                              ? "leaving"
+           : host_graph_is_changing(graph)                           ? "creating"
+           : !host_graph_is_ready(graph) && !host_awaits_turn(graph) ? "failed"
+           : graph->crashes >= HOST_CRASHES_MAX                      ? "crash-loop" /* until a job comes through */
+           : graph->not_before_ns > now                              ? "backing-off"
+           : graph->running > 0                                      ? "working"
+                                                                     : "idle";
 }
 
 /* ---- graphs ---- */
@@ -100,9 +100,9 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
     st_json_object(json);
     put_number(json, "number", graph->number);
     put_text(json, "name", graph->config.name);
-    put_text(json, "state", host_graph_state(graph, now));
+    put_text(json, "state", host_graph_state_name(graph, now));
     op_put_id(json, "graph_id", &graph->id);
-    if (!graph->ready && !host_awaits_turn(graph)) {
+    if (!host_graph_is_ready(graph) && !host_awaits_turn(graph)) {
         put_text(json, "problem", sluice_status_name(graph->problem.code));
         st_json_name(json, "message");
         st_json_lossy_text(json, graph->problem.message, strlen(graph->problem.message));

@@ -169,6 +169,17 @@ static sluice_status renew_home(host_server *host, host_graph *graph, sluice_err
     return SLUICE_OK;
 }
 
+sluice_status host_graph_open_files(host_server *host, host_graph *graph, sluice_error *err)
+{
+    if (host_is_guest(host))
+        return SLUICE_OK;
+    if (graph->volume)
+        return host_graph_is_lost(graph) || has_lost_home(graph) ? renew_home(host, graph, err) : SLUICE_OK;
+    PF_TRY(open_files(host, graph, err));
+    host_ledger_recover(host, graph);
+    return SLUICE_OK;
+}
+
 sluice_status host_graph_activate(host_server *host, host_graph *graph, host_need need, sluice_error *err)
 {
     uint32_t limit = host_open_limit(host);
@@ -189,11 +200,5 @@ sluice_status host_graph_activate(host_server *host, host_graph *graph, host_nee
         *at = graph;
         host->active_count++;
     }
-    if (!graph->ready || graph->leaving || host_is_guest(host))
-        return SLUICE_OK;
-    if (graph->volume)
-        return graph->lost || has_lost_home(graph) ? renew_home(host, graph, err) : SLUICE_OK;
-    PF_TRY(open_files(host, graph, err));
-    host_ledger_recover(host, graph);
-    return SLUICE_OK;
+    return host_graph_is_served(graph) ? host_graph_open_files(host, graph, err) : SLUICE_OK;
 }

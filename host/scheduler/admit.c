@@ -69,7 +69,7 @@ static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     if (!job->reads)
         PF_TRY(admit_write(host, job->graph, err));
-    if (!job->graph->ready) {
+    if (!host_graph_is_ready(job->graph)) {
         *err = job->graph->problem;
         return job->graph->problem.code;
     }

@@ -100,8 +100,8 @@ static void take_answer(host_server *host, host_runner *runner)
     }
     runner->kept_for = answer.exit == 0 ? runner->kept_for : NULL;
     if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 || runner->retires ||
-        job->cancelled /* its signal may be pending */ || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving ||
-        host->draining || answer.exit == HOST_EXIT_CROWDED)
+        job->cancelled /* its signal may be pending */ || runner->jobs >= HOST_RUNNER_JOBS ||
+        host_graph_is_leaving(runner->graph) || host->draining || answer.exit == HOST_EXIT_CROWDED)
         host_runner_dismiss(host, runner);
     host_runners_trim(host, runner);
     if (answer.exit == HOST_EXIT_LONG && !job->reads) {

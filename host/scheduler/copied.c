@@ -99,7 +99,7 @@ static bool release_output(host_server *host, host_job *job)
 
 static bool is_overdue(const host_job *job)
 {
-    if (job->graph->change && job->graph->leaving && !host_is_change(job->command))
+    if (job->graph->state.now == HOST_GRAPH_REMOVING && !host_is_change(job->command))
         return true;
     const int64_t waited_ms = (pf_monotonic_ns() - job->ended_ns) / 1000000;
     const int64_t worked_ms = job->started_ns ? (job->ended_ns - job->started_ns) / 1000000 : 0;

@@ -86,7 +86,7 @@ static host_job *first_of_lane(const host_graph *graph, host_lane lane, int64_t 
 static host_job *eligible(const host_server *host, const host_graph *graph, host_lane lane, int64_t now)
 {
     if (!graph->queue || graph->not_before_ns > now || !has_memory(host, graph) ||
-        (graph->change && graph->runners > 0) ||
+        (host_graph_is_changing(graph) && graph->runners > 0) ||
         (lane == HOST_SMALL && (graph->throttled || !host_runner_can_start(host, graph))))
         return NULL;
     host_job *job = first_of_lane(graph, lane, now);

@@ -31,8 +31,8 @@ static void note_end(host_server *host, host_job *job)
 void host_expire_loads(host_server *host, host_graph *graph, int64_t now)
 {
     host_held_loads *loads = &graph->loads;
-    if (loads->expires_us == 0 || now < loads->not_before_ns || loads->expires_us > pf_wall_us() || !graph->ready ||
-        graph->leaving || graph->config.read_only)
+    if (loads->expires_us == 0 || now < loads->not_before_ns || loads->expires_us > pf_wall_us() ||
+        !host_graph_is_served(graph) || graph->config.read_only)
         return;
     host_job *job = host_graph_activate(host, graph, HOST_IF_ROOM, NULL) == SLUICE_OK
                         ? host_job_make_own(graph, &(op_call){.op = &op_parts_expire_def})

@@ -383,7 +383,7 @@ static bool open_if_due(host_server *host, host_graph *graph, int64_t now)
     const bool scheduled = has_schedule(&graph->config);
     own->full_ns = !is_full(graph) ? 0 : own->full_ns ? own->full_ns : now;
     yield_to_user(host, graph);
-    if (own->job || !graph->ready || graph->leaving)
+    if (own->job || !host_graph_is_served(graph))
         return true;
     if (!has_tasks(&graph->config) || !(scheduled || own->changed || own->failures > 0)) {
         own->in_round = own->round_failed = false;

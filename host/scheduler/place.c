@@ -16,7 +16,7 @@ bool host_is_serial(const host_graph *graph)
 
 uint64_t host_job_memory(const host_server *host, const host_graph *graph)
 {
-    uint64_t weights = host->weights + (graph->leaving ? graph->config.weight : 0);
+    uint64_t weights = host->weights + (host_graph_is_leaving(graph) ? graph->config.weight : 0);
     if (graph->config.memory)
         return graph->config.memory;
     if (weights > (uint64_t)SHARES_MAX * graph->config.weight)

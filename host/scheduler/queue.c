@@ -33,7 +33,8 @@ void host_job_dequeue(host_job *job)
 /* The workers that a job with a pool may have: its graph's share of them. */
 static uint32_t share_of(const host_server *host, const host_graph *graph)
 {
-    uint64_t share = graph->leaving ? 1 : (uint64_t)host->config.workers * graph->config.weight / host->weights;
+    uint64_t share =
+        host_graph_is_leaving(graph) ? 1 : (uint64_t)host->config.workers * graph->config.weight / host->weights;
     return share > 0 ? (uint32_t)share : 1;
 }
 

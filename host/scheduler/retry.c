@@ -111,7 +111,7 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
         host_job_enqueue(job, true);
         return;
     }
-    bool removed = job->cancelled && graph->leaving && graph->change && !host_is_change(job->command);
+    bool removed = job->cancelled && graph->state.now == HOST_GRAPH_REMOVING && !host_is_change(job->command);
     if (removed)
         host_fail_removed(&error);
     else if (job->cancelled && job->reads && host->draining)

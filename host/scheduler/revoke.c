@@ -24,8 +24,9 @@ static void review_jobs(host_server *host, bool changed)
             host_is_change(job->command))
             continue;
         sluice_error error = {0};
-        const host_token *token =
-            job->graph->leaving && job->reads ? NULL : host_token_find(&job->graph->config.tokens, &job->token);
+        const host_token *token = host_graph_is_leaving(job->graph) && job->reads
+                                      ? NULL
+                                      : host_token_find(&job->graph->config.tokens, &job->token);
         if (host_token_check_valid(token, &error) == SLUICE_OK &&
             (!changed || check_again(job, token, &error) == SLUICE_OK))
             continue;

@@ -217,7 +217,8 @@ void host_runner_ahead(host_server *host, host_graph *graph)
 {
     const host_runner *oldest;
     host_runner *runner = find_free(host);
-    if (!runner || !graph->ready || count_idle(host, &oldest) >= host->config.workers || find_idle(host, graph))
+    if (!runner || !host_graph_is_ready(graph) || count_idle(host, &oldest) >= host->config.workers ||
+        find_idle(host, graph))
         return;
     (void)fork_runner(host, graph, true, runner, NULL); /* the first job tries again and reports the error */
 }

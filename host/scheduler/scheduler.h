@@ -96,6 +96,8 @@ extern host_shared host_no_shared; /* of graphs that never had a runner; never w
 /* How many graphs may be active afterwards: the limit, twice the limit, any number. */
 typedef enum host_need { HOST_IF_ROOM, HOST_FOR_USER, HOST_ALWAYS } host_need;
 sluice_status host_graph_share(host_graph *graph, sluice_error *err); /* before a runner is forked */
+/* Of an active graph; host_graph_activate does this for one that is served. */
+sluice_status host_graph_open_files(host_server *host, host_graph *graph, sluice_error *err);
 /* Before the graph gets a job. QUEUE_FULL: too many others have one. */
 sluice_status host_graph_activate(host_server *host, host_graph *graph, host_need need, sluice_error *err);
 /* The configured mode wins over the graph's own. A graph.json that cannot be read is for jobs to report. */

@@ -28,7 +28,7 @@ static sluice_status find_only_graph(const host_server *host, const pf_sha256 *d
     const host_graph *best = NULL;
     bool tied = false, unrelated = false;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        host_token *token = graph->leaving ? NULL : host_token_find(&graph->config.tokens, digest);
+        host_token *token = host_graph_is_leaving(graph) ? NULL : host_token_find(&graph->config.tokens, digest);
         if (!token || (best && host_token_has_expired(token)))
             continue;
         unrelated |= best && !pf_id_equal(&best->id, &graph->id);
@@ -80,7 +80,7 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
     host_token *token = graph ? host_token_find(&graph->config.tokens, &digest) : NULL;
     const bool searches = !token && strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph");
     const bool may_be_outdated =
-        host->role == HOST_PRIMARY && (searches ? host->deferred > 0 : graph && graph->deferred);
+        host->role == HOST_PRIMARY && (searches ? host->deferred > 0 : graph && host_graph_is_deferred(graph));
     if (searches)
         PF_TRY(find_only_graph(host, &digest, &graph, &token, err));
     if (!token) {

@@ -34,7 +34,8 @@ static host_graph *find_graph(const rpc_request *request)
     uint64_t inode = host_rpc_number_of(request, "inode");
     host_graph *graph = inode == 0 && name ? host_graph_named(request->host, name->text) : NULL;
     for (host_graph *other = request->host->graphs; inode != 0 && other && !graph; other = other->next) {
-        if (other->inode == inode && other->device == device && !other->leaving && host_may_use(request->client, other))
+        if (other->inode == inode && other->device == device && !host_graph_is_leaving(other) &&
+            host_may_use(request->client, other))
             graph = other;
     }
     return graph && host_may_use(request->client, graph) ? graph : NULL;

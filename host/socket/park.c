@@ -35,7 +35,7 @@ static host_graph *find_target(const rpc_request *request) /* or NULL */
     if (inode == 0)
         return name ? host_graph_named(request->host, name->text) : NULL;
     host_graph *graph = request->host->graphs;
-    while (graph && (graph->inode != inode || graph->device != device || graph->leaving))
+    while (graph && (graph->inode != inode || graph->device != device || host_graph_is_leaving(graph)))
         graph = graph->next;
     return graph;
 }
@@ -64,7 +64,7 @@ bool host_rpc_park(const rpc_request *request, const char *method)
 {
     host_client *client = request->client;
     host_graph *graph = request->host->deferred > 0 ? find_target(request) : NULL;
-    if (!graph || !graph->deferred)
+    if (!graph || !host_graph_is_deferred(graph))
         return false;
     if (!host_follow_request_takeover(request->host, graph) || !host_awaits_turn(graph))
         return false;

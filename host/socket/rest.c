@@ -30,7 +30,7 @@ static bool has_jobs(const host_server *host)
         if (job->state != HOST_ENDED && !is_follower(job))
             return true;
     for (const host_graph *graph = host->graphs; graph && host->role == HOST_PRIMARY; graph = graph->next)
-        if (graph->ready && graph->maintenance.in_round)
+        if (host_graph_is_ready(graph) && graph->maintenance.in_round)
             return true;
     return false;
 }

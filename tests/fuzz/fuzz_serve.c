@@ -57,7 +57,7 @@ static void fuzz_requests(const char *text, size_t size)
     static char no_volume; /* an open graph is not opened again, and nothing here uses its files */
     host_client client = {.fd = -1, .peer = {.user = pf_user()}};
     graph = (host_graph){.config = {.path = path, .name = name, .weight = 1, .max_jobs = 1, .queue = 2},
-                         .ready = true,
+                         .state = {.now = HOST_GRAPH_READY, .staying = HOST_GRAPH_READY},
                          .shared = &shared,
                          .samples = samples,
                          .volume = (void *)&no_volume};
