@@ -19,6 +19,7 @@
 #include "host/disk/bucket.h"
 #include "host/disk/space.h"
 #include "host/disk/usage.h"
+#include "host/manage/edits.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "host/serve.h"
@@ -110,6 +111,9 @@ static sluice_status take_event(host_server *host, const pf_event *event, sluice
         case HOST_TAG_COPIER:
             host_follow_event(host, number);
             break;
+        case HOST_TAG_EDITOR:
+            host_edit_event(host, number);
+            break;
         case HOST_TAG_GATEWAY:
             break;
         }
@@ -157,8 +161,8 @@ static void tick(host_server *host)
 
 static bool is_done(const host_server *host)
 {
-    return host->over ||
-           (host->draining && !host_runners_left(host) && host->copying == 0 && host_follow_is_drained(host));
+    return host->over || (host->draining && !host->edits && !host_runners_left(host) && host->copying == 0 &&
+                          host_follow_is_drained(host));
 }
 
 static sluice_status turn(host_server *host, sluice_error *err)
@@ -253,8 +257,10 @@ static void send_last_words(host_server *host)
 static void close_host(host_server *host)
 {
     const bool has_drained = host->draining && !host->over;
+    host->over |= has_drained; /* no editor starts any more */
     if (has_drained)
         host_clients_end_input(host);
+    host_edits_close(host);
     if (host->watch)
         send_last_words(host);
     for (uint32_t i = 0; i < HOST_CONNECTIONS_MAX; i++) {

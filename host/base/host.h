@@ -329,7 +329,8 @@ struct host_graph {
     pf_id id;     /* from graph.json; nil: not read */
     bool created; /* it is the catalog's */
     host_lifecycle state;
-    host_change *change; /* the work of its job while it is CREATING or REMOVING; else NULL */
+    host_change *change;   /* the work of its job while it is CREATING or REMOVING; else NULL */
+    int64_t edit_began_ns; /* of its editor (host/manage/edits.h); 0: it has none */
     int64_t used_ns;
     uint32_t runners;                              /* in any state but NONE */
     uint32_t in_lane[HOST_LANES];                  /* running jobs */
@@ -408,6 +409,11 @@ static inline bool host_graph_is_changing(const host_graph *graph)
     return graph->state.now == HOST_GRAPH_CREATING || graph->state.now == HOST_GRAPH_REMOVING;
 }
 
+static inline bool host_graph_has_editor(const host_graph *graph)
+{
+    return graph->edit_began_ns != 0;
+}
+
 /* The next four stay true while the graph leaves. */
 static inline bool host_graph_is_ready(const host_graph *graph)
 {
@@ -484,13 +490,14 @@ struct host_client {
     uint32_t descriptor_count;
     uint32_t newest_descriptors; /* how many came with the last read */
     uint32_t waits;
-    bool closed;        /* nothing more comes from it; it goes when everything is answered */
-    bool broken;        /* goes at once */
-    bool dirty;         /* in host->dirty */
-    bool pending;       /* whole lines are left for its next turn; nothing more is read before */
-    uint64_t told;      /* of host->changes: what it was told last */
-    bool reads, writes; /* what it is watched for */
-    int64_t tokens_ns;  /* rate: the time at which its allowance was full */
+    struct host_asker *asker; /* of its edit, for which its next line waits (host/manage/edits.h); or NULL */
+    bool closed;              /* nothing more comes from it; it goes when everything is answered */
+    bool broken;              /* goes at once */
+    bool dirty;               /* in host->dirty */
+    bool pending;             /* whole lines are left for its next turn; nothing more is read before */
+    uint64_t told;            /* of host->changes: what it was told last */
+    bool reads, writes;       /* what it is watched for */
+    int64_t tokens_ns;        /* rate: the time at which its allowance was full */
     int64_t stalled_since_ns;
     int64_t begun_ns;   /* the line that has not ended yet; 0: none */
     int64_t parked_ns;  /* since when its next line waits for a takeover (host/socket/park.c); 0: it does not */
@@ -595,6 +602,8 @@ struct host_server {
     uint32_t orphans;      /* directories of created graphs that have no entry */
     int64_t next_check_ns; /* of all these directories */
     uint64_t next_purge; /* when the first removed graph is due for deletion, in seconds since 1970; 0: there is none */
+    struct host_edit *edits; /* host/manage/edits.c: oldest first */
+    uint32_t editors;
     host_backups backups;
     struct host_sweeps *sweeps; /* host/copier/sweeps.c; NULL until the first request */
     struct host_census *census; /* host/copier/census.c; NULL until the first tick */
@@ -663,6 +672,7 @@ typedef enum host_tag {
     HOST_TAG_ERRORS,
     HOST_TAG_HTTP,
     HOST_TAG_GATEWAY,
+    HOST_TAG_EDITOR,
     HOST_TAG_COPIER
 } host_tag;
 #define HOST_TAG(kind, number) ((uint32_t)(kind) << 16 | (uint32_t)(number))

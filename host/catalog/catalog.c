@@ -9,13 +9,14 @@
  *   .pending/  the graphs that a promotion has not taken over (host/disk/pending.h)
  *   term.json  its role towards the backup (host/backup/term.c)
  *
- * Creating and removing are jobs, because they wait for the disk.
+ * Creating and removing are jobs, because they wait for the disk. Other changes have an editor (host/manage/edits.h).
  */
 #include "host/catalog/catalog.h"
 #include "host/disk/change.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/check.h"
 #include "store/schema/property_rules.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,9 +42,7 @@ static void change_ended(host_server *host, host_job *job)
 {
     host_graph *graph = job->graph;
     bool creates = graph->change->schema != NULL, exists = false;
-    host_entry_name entry;
-    bool known = pf_is_there(host->catalog, host_entry_file(host_catalog_id(graph), HOST_LIVE, entry), &exists, NULL) ==
-                 SLUICE_OK;
+    bool known = host_entry_exists(host->catalog, host_catalog_id(graph), &exists, NULL) == SLUICE_OK;
     if (job->failed.code == SLUICE_OK && job->exit != 0)
         pf_fail(&job->failed, job->code, "%s", job->reason);
     if (job->failed.code != SLUICE_OK) {
@@ -157,6 +156,14 @@ static void remove_garbage(host_server *host, const char *path)
     (void)begin_change(host, graph, calloc(1, sizeof(host_change)), &job, NULL); /* else at the next reload */
 }
 
+/* Of the graph's entry: a copier, an editor or a job. `graph` may be NULL. */
+static bool may_have_writer(const host_server *host, const host_graph *graph)
+{
+    if (host->role != HOST_PRIMARY)
+        return true;
+    return graph && (host_graph_is_pending(graph) || host_graph_has_editor(graph) || host_graph_is_changing(graph));
+}
+
 static sluice_status take_entry(void *context, const host_entry *entry, sluice_error *err)
 {
     host_server *host = context;
@@ -165,10 +172,9 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
     if (!path)
         return pf_fail_memory(err);
     host_graph *graph = host_graph_at(host, path);
-    if (entry->unsettled && host->role == HOST_PRIMARY &&
-        !(graph && host_graph_is_pending(graph)))                /* else a copier may be writing it */
+    if (entry->unsettled && !may_have_writer(host, graph))
         (void)host_entry_settle(host->catalog, entry->id, NULL); /* else the next writer does */
-    if (entry->live) {                                           /* beside it, an editor's copy is no garbage */
+    if (entry->live) {                                           /* beside it, a text editor's copy is no garbage */
         if (!graph || !graph->listed)
             list_entry(host, entry->id, path, graph);
     } else if (entry->removed_until) {
@@ -185,7 +191,6 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
 static sluice_status purge_if_due(void *context, const host_entry *entry, sluice_error *err)
 {
     host_server *host = context;
-    host_entry_name suffix;
     if (entry->live || entry->removed_until == 0)
         return SLUICE_OK;
     char *path = path_of(host->config.directory, entry->id, "");
@@ -193,8 +198,7 @@ static sluice_status purge_if_due(void *context, const host_entry *entry, sluice
     if (!path || entry->removed_until > (uint64_t)(pf_wall_us() / 1000000) || host_graph_at(host, path) ||
         host->active_count > host_open_limit(host))
         note_purge(host, entry->removed_until);
-    else if ((status = host_entry_move(host->catalog, entry->id, host_removed_suffix(entry->removed_until, suffix),
-                                       HOST_GONE, err)) == SLUICE_OK)
+    else if ((status = host_entry_expire(host->catalog, entry->id, entry->removed_until, err)) == SLUICE_OK)
         remove_garbage(host, path);
     free(path);
     return status;
@@ -267,7 +271,7 @@ static sluice_status count_orphan(void *context, const host_entry *entry, sluice
     if (!path)
         return pf_fail_memory(err);
     const host_graph *graph = host_graph_at(host, path);
-    host->orphans += !graph || !graph->listed;
+    host->orphans += !graph || !(graph->listed || host_graph_has_editor(graph));
     free(path);
     return SLUICE_OK;
 }
@@ -293,9 +297,9 @@ void host_catalog_read(host_server *host)
         status = count_orphans(host, &error);
     if (status != SLUICE_OK)
         host_log("error", "directory-not-read", "code=%s", sluice_status_name(status));
-    /* A lost graph remains a fault until it is restored or removed. */
+    /* A lost graph remains a fault until it is restored or removed. A listing can miss an entry that is being replaced. */
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        graph->listed |= graph->created && (status != SLUICE_OK ||
+        graph->listed |= graph->created && (status != SLUICE_OK || host_graph_has_editor(graph) ||
                                             (host_graph_is_lost(graph) && !name_is_taken(host, graph->config.name)));
 }
 
@@ -439,7 +443,7 @@ static sluice_status bind_id(const st_node *params, pf_id *id, sluice_error *err
     return status;
 }
 
-/* The answer is a job that has ended already. */
+/* The answer is a job that has ended already. The caller has flushed the catalog. */
 static sluice_status repeat_creation(host_server *host, host_graph *graph, const st_node *params, host_job **ret_job,
                                      sluice_error *err)
 {
@@ -447,7 +451,6 @@ static sluice_status repeat_creation(host_server *host, host_graph *graph, const
     if (!graph->created || !op_member(params, "operation_id") || bind_id(params, &id, NULL) != SLUICE_OK ||
         !pf_id_equal(&id, &graph->id))
         return pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
-    PF_TRY(pf_sync_dir(host->catalog, "", err)); /* the first attempt may have failed there */
     *ret_job = host_job_make(graph, &host_create_def);
     if (!*ret_job)
         return pf_fail_memory(err);
@@ -500,7 +503,7 @@ failed:
 sluice_status host_catalog_remove(host_server *host, host_graph *graph, uint64_t keep, host_job **ret_job,
                                   sluice_error *err)
 {
-    PF_TRY(host_entry_settle(host->catalog, host_catalog_id(graph), err));
+    PF_ALWAYS(!host_graph_has_editor(graph));
     host_change *change = calloc(1, sizeof *change);
     if (change && keep > 0 && !(host_graph_is_lost(graph) && pf_folder_is_missing(graph->config.path)))
         change->keep_until = (uint64_t)(pf_wall_us() / 1000000) + 1 + keep;

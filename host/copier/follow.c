@@ -177,10 +177,9 @@ void host_follow_interrupt(host_server *host, const host_graph *graph)
     for (copier_slot *slot = host->follow->slots; slot < host->follow->slots + SLOTS; slot++) {
         if (slot->item != item)
             continue;
-        host_copier_stop(host, &slot->copier);
-        slot->item = NULL;
+        pf_child_kill(&slot->copier.child);
+        slot->interrupted = slot->outdated = true;
     }
-    item->running = false;
     item->wanted = true;
     item->failures = 0;
 }

@@ -33,7 +33,8 @@ void host_follow_recopy(host_graph *graph);
 uint32_t host_follow_count_failures(const host_server *host);
 /* Puts them as the member "unfetched", if the host is a standby that has tried each key. */
 void host_follow_put_failures(st_json *json, const host_server *host);
-void host_follow_interrupt(host_server *host, const host_graph *graph); /* kills its task, and makes the next one due */
+/* Kills its task without waiting for that, and makes the next one due. */
+void host_follow_interrupt(host_server *host, const host_graph *graph);
 /* Makes the task of a pending graph due at once. False if this host takes no graph over by itself. */
 bool host_follow_request_takeover(host_server *host, host_graph *graph);
 bool host_follow_allows_backup(const host_server *host);

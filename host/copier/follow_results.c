@@ -155,7 +155,7 @@ void host_follow_end_task(host_server *host, copier_slot *slot, const host_copy_
     PF_ALWAYS(item->running);
     slot->item = NULL;
     item->running = false;
-    if (slot->withdraws) { /* the fetch reads the same record, and reports any failure */
+    if (slot->withdraws || slot->interrupted) { /* the next task reads the same record, and reports any failure */
         item->wanted = true;
         host->follow->relists |= result->relists;
         host->follow->pass_ns = pf_monotonic_ns();

@@ -48,7 +48,8 @@ typedef struct copier_slot {
     uint32_t number;  /* of the item's graph when the task began, */
     uint64_t changes; /* and its changes */
     bool checks, tidies, removes, was_wanted, was_awaited, withdraws;
-    bool outdated; /* it has an old configuration */
+    bool interrupted; /* its copier was killed on purpose, which is no failure */
+    bool outdated;    /* it has an old configuration */
 } copier_slot;
 
 typedef struct host_follow {

@@ -17,10 +17,18 @@ static bool awaits_removal(const host_follow *follow, const host_followed *item)
     return false;
 }
 
+/* A takeover writes the entry of its graph, and the tasks of a replaced primary may write any entry. */
+static bool yields_to_editor(const host_server *host, const host_followed *item)
+{
+    if (host->role != HOST_PRIMARY)
+        return host->editors > 0;
+    return item->graph && host_graph_is_pending(item->graph) && host_graph_has_editor(item->graph);
+}
+
 static int64_t due_at(const host_server *host, const host_followed *item)
 {
     const bool is_head = item == &host->follow->head;
-    if (item->running || (item->graph && host_graph_is_changing(item->graph)))
+    if (item->running || yields_to_editor(host, item) || (item->graph && host_graph_is_changing(item->graph)))
         return NEVER;
     if (host->role == HOST_FENCED ? !is_head && (!item->wanted || !item->graph || item->graph->writing > 0)
                                   : !is_head && !host->follow->connected)
@@ -211,7 +219,7 @@ void host_follow_turn(host_server *host)
         host_follow_relist(host);
     if (follow->relinks || follow->graphs_ever != host->graphs_ever || follow->graph_count != host->graph_count)
         host_follow_link_graphs(host, now);
-    const bool is_last = host->draining && !follow->drain_ns && !host_runners_left(host);
+    const bool is_last = host->draining && !follow->drain_ns && !host->edits && !host_runners_left(host);
     if (is_last)
         follow->drain_ns = follow->pass_ns = now;
     if (host->role == HOST_PRIMARY && (is_last || (now >= follow->poll_ns && !follow->drain_ns)))

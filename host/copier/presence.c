@@ -213,7 +213,7 @@ static void promote_if_due(host_server *host)
 static void rejoin_if_idle(host_server *host)
 {
     sluice_error error = {0};
-    if (host->copying > 0 || host->backups.child.is_running || host->presence->promoter.is_running ||
+    if (host->copying > 0 || host->edits || host->backups.child.is_running || host->presence->promoter.is_running ||
         now_ms() < host->presence->rejoin_ms)
         return;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)

@@ -32,18 +32,24 @@ static sluice_status init_graph(const void *context, sluice_error *err)
     return st_graph_init_compact(graph->config.path, graph->change->schema, graph->id, err);
 }
 
+static sluice_status remove_graph(pf_volume *catalog, const char *id, uint64_t keep_until, sluice_error *err)
+{
+    host_entry_name removed;
+    PF_TRY(host_entry_settle(catalog, id, err));
+    if (keep_until == 0)
+        return host_entry_remove(catalog, id, err);
+    return host_entry_move(catalog, id, HOST_LIVE, host_removed_suffix(keep_until, removed), err);
+}
+
 sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err)
 {
     pf_volume *catalog = NULL;
     const host_change *change = graph->change;
     const char *id = host_catalog_id(graph);
-    host_entry_name removed;
     PF_TRY(pf_failpoints_init(err));
     PF_TRY(pf_volume_open(directory, PF_WRITE, &catalog, err));
-    sluice_status status = change->schema       ? host_entry_create(catalog, id, &change->entry, init_graph, graph, err)
-                           : change->keep_until ? host_entry_move(catalog, id, HOST_LIVE,
-                                                                  host_removed_suffix(change->keep_until, removed), err)
-                                                : host_entry_remove(catalog, id, err);
+    sluice_status status = change->schema ? host_entry_create(catalog, id, &change->entry, init_graph, graph, err)
+                                          : remove_graph(catalog, id, change->keep_until, err);
     pf_volume_close(catalog);
     return status;
 }

@@ -221,6 +221,21 @@ sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *fr
     return pf_sync_dir(catalog, "", err);
 }
 
+sluice_status host_entry_expire(pf_volume *catalog, const char *id, uint64_t removed_until, sluice_error *err)
+{
+    host_entry_name suffix, source, target;
+    PF_TRY(pf_publish(catalog, host_entry_file(id, host_removed_suffix(removed_until, suffix), source),
+                      host_entry_file(id, HOST_GONE, target), err));
+    return PF_FAILPOINT(CATALOG_AFTER_MOVE, err);
+}
+
+sluice_status host_entry_exists(pf_volume *catalog, const char *id, bool *ret_exists, sluice_error *err)
+{
+    host_entry_name name;
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_LIVE, name), ret_exists, err));
+    return *ret_exists ? SLUICE_OK : pf_is_there(catalog, host_entry_file(id, NEXT, name), ret_exists, err);
+}
+
 /* ---- replacing ---- */
 
 /* Returns the name below the folder. */

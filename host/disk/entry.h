@@ -50,6 +50,10 @@ sluice_status host_entry_create(pf_volume *catalog, const char *id, const pf_buf
 sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error *err);
 /* Gives the entry another suffix, durably. It can be repeated. */
 sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *from, const char *to, sluice_error *err);
+/* Makes a removed graph garbage. It flushes nothing, since host_entry_remove does before it deletes anything. */
+sluice_status host_entry_expire(pf_volume *catalog, const char *id, uint64_t removed_until, sluice_error *err);
+/* Has it ID.json or ID.next? The entry must have no writer. */
+sluice_status host_entry_exists(pf_volume *catalog, const char *id, bool *ret_exists, sluice_error *err);
 /* Is a removal of the graph recorded, by its entry or a tombstone? */
 sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err);
 /* The entry of a graph that exists (*ret_live), is removed or was deleted; else NOT_FOUND. `listed`: an earlier listing

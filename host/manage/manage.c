@@ -2,7 +2,6 @@
  * The operator's methods (host/manage/manage.h), and those of them that list graphs or restore removed ones.
  */
 #include "host/manage/manage.h"
-#include "host/backup/archive.h"
 #include "host/base/audit.h"
 #include "host/catalog/catalog.h"
 #include "host/copier/follow.h"
@@ -11,14 +10,10 @@
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
 #include "host/disk/usage.h"
-#include "host/failover/withdraw.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/operation.h"
 #include <string.h>
-
-/* Outlasts a brief holder, such as the credential process of a killed copier. No client is served meanwhile. */
-#define KEY_LOCK_MS 50
 
 /* ---- graphs ---- */
 
@@ -78,10 +73,17 @@ static sluice_status show_graph(host_managing *request, sluice_error *err)
     return status;
 }
 
+static sluice_status apply_settings(host_managing *request, sluice_status status, sluice_error *err)
+{
+    PF_TRY(host_apply_entry(request, status, err));
+    return show_graph(request, err);
+}
+
 static sluice_status update_graph(host_managing *request, sluice_error *err)
 {
     PF_TRY(host_update_settings(request, err));
-    return show_graph(request, err);
+    request->apply = apply_settings;
+    return SLUICE_OK;
 }
 
 void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool shares)
@@ -103,66 +105,74 @@ void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool 
     st_json_object_end(json);
 }
 
-static sluice_status create_graph(host_managing *request, sluice_error *err)
+static sluice_status flush_catalog(host_managing *request, sluice_error *err)
 {
+    return pf_sync_dir(request->host->catalog, "", err);
+}
+
+static sluice_status apply_creation(host_managing *request, sluice_status status, sluice_error *err)
+{
+    PF_TRY(status);
     return host_catalog_create(request->host, request->params, &request->job, err);
 }
 
-/* Keeps takeovers away from the request's graph, which may turn out to be pending no longer. The caller closes *ret_lock. */
-static sluice_status stop_takeover(host_managing *request, pf_file **ret_lock, sluice_error *err)
+static sluice_status create_graph(host_managing *request, sluice_error *err)
 {
-    host_follow_interrupt(request->host, request->graph);
-    PF_TRY(host_lock_open(request->host->catalog, HOST_BACKUP_LOCK, ret_lock, err));
-    const sluice_status status = pf_lock(*ret_lock, host_lock_byte(host_catalog_id(request->graph)), 1,
-                                         PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(KEY_LOCK_MS), err);
-    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
-        pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
-        pf_hint(err, "nothing has changed; repeat the request");
-        return SLUICE_WRITER_BUSY;
-    }
-    PF_TRY(status);
-    host_graph_review_pending(request->host, request->graph);
-    return host_managed_graph(request, true, err);
+    if (!op_member(request->params, "operation_id") || !host_graph_named(request->host, request->name))
+        return host_catalog_create(request->host, request->params, &request->job, err);
+    PF_TRY(host_catalog_admit(request->host, request->name, err));
+    request->store = flush_catalog; /* this may be a retry, and the first attempt may have failed there */
+    request->apply = apply_creation;
+    return SLUICE_OK;
 }
 
-/* A takeover must neither run during the removal, nor undo it later. */
+static sluice_status read_keep(const host_managing *request, uint64_t *ret_keep, sluice_error *err)
+{
+    const char *given = op_text(&request->call, "keep");
+    *ret_keep = request->host->config.keep_removed;
+    if (given && !host_parse_duration(given, ret_keep))
+        return pf_fail(err, SLUICE_USAGE, "--keep must be a duration: a number and s, m, h, d or w, like 30d");
+    return SLUICE_OK;
+}
+
+/* A takeover must not undo the removal later. */
 static sluice_status give_up_takeover(host_managing *request, sluice_error *err)
 {
     pf_file *lock = NULL;
-    sluice_status status = stop_takeover(request, &lock, err);
-    if (status == SLUICE_OK && host_graph_is_pending(request->graph))
+    bool is_marked = false;
+    sluice_status status = host_lock_out_takeover(request, &lock, &is_marked, err);
+    request->stored.attempted = is_marked;
+    if (status == SLUICE_OK && is_marked)
         status = host_pending_set_removed(request->host->catalog, host_catalog_id(request->graph), true, err);
     (void)pf_close(lock, NULL); /* only locked */
     return status;
 }
 
-/* The same holds for a revocation. */
-static sluice_status revoke_token(host_managing *request, sluice_error *err)
+static sluice_status apply_removal(host_managing *request, sluice_status status, sluice_error *err)
 {
-    pf_file *lock = NULL;
+    uint64_t keep = 0;
+    if (status != SLUICE_OK && request->stored.attempted)
+        err->committed = SLUICE_UNKNOWN;
+    PF_TRY(status);
+    host_graph_review_pending(request->host, request->graph); /* its takeover may have come first */
     PF_TRY(host_managed_graph(request, true, err));
-    sluice_status status = host_graph_is_pending(request->graph) ? stop_takeover(request, &lock, err) : SLUICE_OK;
-    if (status == SLUICE_OK && host_graph_is_pending(request->graph))
-        status = host_pending_set_revoked(request->host->catalog, host_catalog_id(request->graph), true, err);
-    if (status == SLUICE_OK)
-        status = host_revoke_token(request, err);
-    (void)pf_close(lock, NULL); /* only locked */
-    return status;
+    PF_TRY(read_keep(request, &keep, err));
+    return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
 }
 
 static sluice_status remove_graph(host_managing *request, sluice_error *err)
 {
-    const char *given = op_text(&request->call, "keep");
-    uint64_t keep = request->host->config.keep_removed;
-    if (given && !host_parse_duration(given, &keep))
-        return pf_fail(err, SLUICE_USAGE, "--keep must be a duration: a number and s, m, h, d or w, like 30d");
+    uint64_t keep = 0;
+    PF_TRY(read_keep(request, &keep, err));
     PF_TRY(host_catalog_admit(request->host, request->name, err));
     if (!host_graph_named(request->host, request->name))
         PF_TRY(host_follow_check_removed(request->host, request->name, err));
     PF_TRY(host_managed_graph(request, true, err));
-    if (host_graph_is_pending(request->graph))
-        PF_TRY(give_up_takeover(request, err));
-    return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
+    if (!host_graph_is_pending(request->graph))
+        return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
+    request->store = give_up_takeover;
+    request->apply = apply_removal;
+    return SLUICE_OK;
 }
 
 /* ---- removed graphs ---- */
@@ -238,11 +248,10 @@ static sluice_status match_removed(void *context, const host_entry *entry, sluic
     return SLUICE_OK;
 }
 
-/* After an error the rename may have happened. */
-static sluice_status move_removed(host_managing *request, const char *to, host_entry *ret_entry, sluice_error *err)
+/* Sets request->removed. */
+static sluice_status find_removed(host_managing *request, sluice_error *err)
 {
     removed_walk walk = {.request = request};
-    host_entry_name from;
     PF_TRY(host_catalog_admit(request->host, request->name, err));
     PF_TRY(host_entries_each(request->host->catalog, match_removed, &walk, err));
     if (walk.count == 0)
@@ -252,53 +261,80 @@ static sluice_status move_removed(host_managing *request, const char *to, host_e
         pf_hint(err, "choose one with --entry; the list of graphs shows them");
         return SLUICE_USAGE;
     }
-    *ret_entry = walk.found;
-    sluice_status status = host_entry_move(request->host->catalog, walk.found.id,
-                                           host_removed_suffix(walk.found.removed_until, from), to, err);
-    if (status != SLUICE_OK)
-        err->committed = SLUICE_UNKNOWN;
-    return status;
+    request->removed = walk.found;
+    return SLUICE_OK;
 }
 
-static sluice_status restore_graph(host_managing *request, sluice_error *err)
+/* After an error the rename may have happened. */
+static sluice_status move_removed(host_managing *request, const char *to, sluice_error *err)
 {
-    host_entry entry = {0};
-    host_entry_name live;
+    host_entry_name from;
+    request->stored.attempted = true;
+    return host_entry_move(request->host->catalog, request->removed.id,
+                           host_removed_suffix(request->removed.removed_until, from), to, err);
+}
+
+static sluice_status store_restoration(host_managing *request, sluice_error *err)
+{
+    return move_removed(request, HOST_LIVE, err);
+}
+
+static sluice_status apply_restoration(host_managing *request, sluice_status status, sluice_error *err)
+{
+    const char *id = request->removed.id;
     bool exists = false;
-    if (host_graph_named(request->host, request->name)) {
-        pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
-        pf_hint(err, "remove that one first");
-        return SLUICE_ALREADY_EXISTS;
+    if (status != SLUICE_OK && request->stored.attempted) {
+        err->committed = SLUICE_UNKNOWN;
+        if (host_entry_exists(request->host->catalog, id, &exists, NULL) == SLUICE_OK && exists)
+            (void)host_catalog_adopt(request->host, id, &request->graph,
+                                     &(sluice_error){0}); /* the first error counts */
     }
-    sluice_error unused = {0};
-    sluice_status status = move_removed(request, HOST_LIVE, &entry, err);
-    if (status == SLUICE_NOT_FOUND && request->host->config.backup.destination && !request->host->catalog_lost)
-        pf_hint(err, "the backup may have it: run `sluice host restore --config FILE --graph NAME`");
-    if (status != SLUICE_OK) {
-        if (entry.id[0] &&
-            pf_is_there(request->host->catalog, host_entry_file(entry.id, HOST_LIVE, live), &exists, NULL) ==
-                SLUICE_OK &&
-            exists)
-            (void)host_catalog_adopt(request->host, entry.id, &request->graph, &unused); /* the first error counts */
-        return status;
-    }
-    status = host_catalog_adopt(request->host, entry.id, &request->graph, err);
+    PF_TRY(status);
+    status = host_catalog_adopt(request->host, id, &request->graph, err);
     if (status != SLUICE_OK)
         err->committed = SLUICE_TRUE;
     return status == SLUICE_OK ? show_graph(request, err) : status;
 }
 
+static sluice_status restore_graph(host_managing *request, sluice_error *err)
+{
+    if (host_graph_named(request->host, request->name)) {
+        pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
+        pf_hint(err, "remove that one first");
+        return SLUICE_ALREADY_EXISTS;
+    }
+    const sluice_status status = find_removed(request, err);
+    if (status == SLUICE_NOT_FOUND && request->host->config.backup.destination && !request->host->catalog_lost)
+        pf_hint(err, "the backup may have it: run `sluice host restore --config FILE --graph NAME`");
+    PF_TRY(status);
+    request->store = store_restoration;
+    request->apply = apply_restoration;
+    return SLUICE_OK;
+}
+
 /* Its time is over from here on, and the next tick deletes it. */
+static sluice_status store_purge(host_managing *request, sluice_error *err)
+{
+    host_entry_name over;
+    return move_removed(request, host_removed_suffix(1, over), err);
+}
+
+static sluice_status apply_purge(host_managing *request, sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_OK && request->stored.attempted)
+        err->committed = SLUICE_UNKNOWN;
+    request->host->next_purge = 1;
+    op_put_text(&request->json, "graph", request->name);
+    op_put_text(&request->json, "entry", request->removed.id);
+    return status;
+}
+
 static sluice_status purge_graph(host_managing *request, sluice_error *err)
 {
-    host_entry entry = {0};
-    host_entry_name over;
-    sluice_status status = move_removed(request, host_removed_suffix(1, over), &entry, err);
-    if (entry.id[0])
-        request->host->next_purge = 1;
-    op_put_text(&request->json, "graph", request->name);
-    op_put_text(&request->json, "entry", entry.id);
-    return status;
+    PF_TRY(find_removed(request, err));
+    request->store = store_purge;
+    request->apply = apply_purge;
+    return SLUICE_OK;
 }
 
 /* `sluice host restore` has written a graph: with "entry" into the directory, else to its path in the configuration. */
@@ -384,7 +420,7 @@ const host_management host_managements[] = {
     {WRITE("purge_graph", entry_fields), "purge", "POST", "purge", false, purge_graph},
     {WRITE("create_token", token_fields), "grant", "POST", "token_create", false, host_create_token},
     {WRITE("expire_token", expire_fields), "expire", "POST", "token_expire", false, host_expire_token},
-    {WRITE("revoke_token", revoke_fields), "revoke", "POST", "token_revoke", false, revoke_token},
+    {WRITE("revoke_token", revoke_fields), "revoke", "POST", "token_revoke", false, host_revoke_token},
     {WRITE("start_backup", op_no_fields), NULL, "POST", "/v1/backup", false, start_backup},
     {READ("show_backup", op_no_fields), NULL, "GET", "/v1/backup", false, show_backup},
     {WRITE("adopt_graph", entry_fields), NULL, NULL, "", false, adopt_graph},
@@ -425,13 +461,13 @@ static sluice_status read_request(const host_management *method, host_managing *
 static bool waits_for_copy(const host_management *method, const host_managing *request)
 {
     const bool withdraws =
-        method->run == revoke_token || method->run == host_expire_token || method->run == update_graph;
+        method->run == host_revoke_token || method->run == host_expire_token || method->run == update_graph;
     return request->host->config.backup.lag_ms > 0 && request->graph->created && method->run != adopt_graph &&
            (withdraws || host_acknowledges_copied(request->host, request->graph));
 }
 
 /* Moves the result or the error into a job. NOT_FOUND waits too, since the retry of a revocation gets that. */
-static sluice_status hold_reply(host_managing *request, sluice_status status, pf_buffer *result, sluice_error *err)
+static sluice_status hold_reply(host_managing *request, sluice_status status, sluice_error *err)
 {
     host_job *job = request->job = host_job_make(request->graph, request->call.op);
     if (!job) {
@@ -443,32 +479,54 @@ static sluice_status hold_reply(host_managing *request, sluice_status status, pf
     job->code = status;
     if (status != SLUICE_OK)
         job->failed = *err;
-    job->output[0] = *result;
-    *result = (pf_buffer){0};
+    job->output[0] = request->result;
+    request->result = (pf_buffer){0};
     host_job_add_repeated(request->host, job);
     return SLUICE_OK;
 }
 
-sluice_status host_manage(const host_management *method, host_managing *request, pf_buffer *result, sluice_error *err)
+sluice_status host_manage_begin(host_managing *request, sluice_error *err)
+{
+    const host_management *method = request->method;
+    request->call.op = &method->op;
+    st_json_begin(&request->json, &request->result);
+    st_json_object(&request->json);
+    /* A fenced host still serves reads, and may be cut off from the revocations in the copy. */
+    request->is_local = request->host->role == HOST_FENCED && method->run == host_revoke_token;
+    PF_TRY(read_request(method, request, err));
+    if (method->op.traits & OP_WRITES && method->run != adopt_graph && !request->is_local)
+        PF_TRY(host_require_primary(request->host, err));
+    return method->run(request, err);
+}
+
+/* The host may have lost its role during the store step. The change is then in force here, but not on the new primary. */
+static sluice_status apply_stored(host_managing *request, sluice_status status, sluice_error *err)
+{
+    if (request->stored.attempted && !request->is_local && request->host->role != HOST_PRIMARY) {
+        status = host_require_primary(request->host, err);
+        (void)request->apply(request, status, &(sluice_error){.code = status}); /* it only reads what is on disk */
+        err->committed = SLUICE_UNKNOWN;
+        return status;
+    }
+    return request->apply(request, status, err);
+}
+
+void host_managing_free(host_managing *request)
+{
+    op_request_free(&request->call);
+    pf_buffer_free(&request->result);
+    pf_buffer_free(&request->stored.entry);
+    pf_buffer_free(&request->stored.tokens);
+}
+
+sluice_status host_manage_end(host_managing *request, sluice_status status, sluice_error *err)
 {
     static const pf_sha256 none;
-    request->call.op = &method->op;
-    st_json_begin(&request->json, result);
-    st_json_object(&request->json);
-    sluice_status status = read_request(method, request, err);
-    /* A fenced host still serves reads, and may be cut off from the revocations in the copy. */
-    const bool is_local = request->host->role == HOST_FENCED && method->run == revoke_token;
-    if (status == SLUICE_OK && method->op.traits & OP_WRITES && method->run != adopt_graph && !is_local)
-        status = host_require_primary(request->host, err);
-    pf_file *lock = NULL;
-    if (status == SLUICE_OK && is_local)
-        status = host_withdraw_lock(request->host->catalog, &lock, err);
-    if (status == SLUICE_OK)
-        status = method->run(request, err);
-    (void)pf_close(lock, NULL); /* only locked */
-    op_request_free(&request->call);
+    const host_management *method = request->method;
+    if (request->apply)
+        status = apply_stored(request, status, err);
     if (method->op.traits & OP_WRITES && !request->job) { /* a job is logged when it ends */
-        host_audit(host_client_caller(request->client), method->op.name, request->graph,
+        host_audit(request->caller, method->op.name, request->graph,
                    pf_sha256_equal(&request->subject, &none) ? NULL : &request->subject, status);
         host_status_forget(request->host);
     }
@@ -476,11 +534,11 @@ sluice_status host_manage(const host_management *method, host_managing *request,
         st_json_object_end(&request->json);
         status = st_json_end(&request->json, false, err);
     }
-    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || is_local ||
-        (host_graph_is_pending(request->graph) && method->run != revoke_token))
+    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || request->is_local ||
+        (host_graph_is_pending(request->graph) && method->run != host_revoke_token))
         return status;
     host_copy_changed(request->graph);
-    return waits_for_copy(method, request) ? hold_reply(request, status, result, err) : status;
+    return waits_for_copy(method, request) ? hold_reply(request, status, err) : status;
 }
 
 void host_put_managed(st_json *json, const st_node *result, const char *graph, const char *secret)

@@ -8,25 +8,42 @@
 #ifndef HOST_MANAGE_MANAGE_H
 #define HOST_MANAGE_MANAGE_H
 
-#include "host/base/host.h"
+#include "host/base/audit.h"
+#include "host/disk/entry.h"
 
-typedef struct host_managing {
+typedef struct host_managing host_managing;
+typedef sluice_status host_manage_fn(host_managing *request, sluice_error *err);
+/* `status` and *err are those of the store step. Returns the request's status. */
+typedef sluice_status host_apply_fn(host_managing *request, sluice_status status, sluice_error *err);
+
+typedef struct host_stored { /* all that a store step passes on, besides `subject` and its error */
+    bool attempted;          /* it may have changed something, even if it failed */
+    pf_buffer entry;         /* the graph's new one */
+    pf_buffer tokens;        /* the member of the result, as JSON; empty: none */
+} host_stored;
+
+struct host_managing {
     host_server *host;
-    const host_client *client;
+    const struct host_management *method;
+    host_caller caller;
     const st_node *params;
 
-    /* Set by host_manage */
+    /* Set by host_manage_begin */
     const char *name; /* of the graph */
     op_call call;     /* only its fields */
-    st_json json;     /* the result, an open object */
+    st_json json;     /* an open object in `result` */
+    pf_buffer result;
+    bool is_local; /* a revocation on a fenced host */
 
     /* Set by the method */
-    host_job *job;     /* whose end is the result; NULL: `json` is */
-    host_graph *graph; /* for the log, */
-    pf_sha256 subject; /* and the token; zero: none */
-} host_managing;
-
-typedef sluice_status host_manage_fn(host_managing *request, sluice_error *err);
+    host_job *job;         /* whose end is the result; NULL: `json` is */
+    host_graph *graph;     /* for the log, */
+    pf_sha256 subject;     /* and the token; zero: none */
+    host_manage_fn *store; /* its other two steps (host/manage/edits.h); NULL: it has none */
+    host_apply_fn *apply;
+    host_entry removed; /* that it restores or purges */
+    host_stored stored;
+};
 
 typedef struct host_management {
     op_def op;           /* the method's name and fields; OP_WRITES: it is logged */
@@ -41,8 +58,11 @@ typedef struct host_management {
 extern const host_management host_managements[HOST_MANAGEMENTS];
 const host_management *host_management_find(const char *method); /* NULL: unknown */
 
-/* In the supervisor, for a client that is its operator. Appends the result unless it sets request->job. */
-sluice_status host_manage(const host_management *method, host_managing *request, pf_buffer *result, sluice_error *err);
+/* The steps in the supervisor. The second follows the first or the store step, whose outcome it takes, and completes the
+ * result unless it sets request->job. */
+sluice_status host_manage_begin(host_managing *request, sluice_error *err);
+sluice_status host_manage_end(host_managing *request, sluice_status status, sluice_error *err);
+void host_managing_free(host_managing *request);
 /* USAGE for an empty list in a request (NULL allowed). Decoding would take it for an absent one, which is no limit. */
 sluice_status host_check_lists(const st_node *request, sluice_error *err);
 /* What a user sees of a method's result. `secret` is that of a new token, or "". */
@@ -57,6 +77,11 @@ void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool 
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err);
 void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tokens" */
 host_manage_fn host_update_settings, host_create_token, host_expire_token, host_revoke_token;
+host_apply_fn host_apply_entry; /* the apply step of host_update_settings */
+/* In an editor: keeps takeovers away from the request's pending graph, and finds whether it still has its mark. The caller
+ * closes *ret_lock, also after an error. */
+sluice_status host_lock_out_takeover(const host_managing *request, pf_file **ret_lock, bool *ret_marked,
+                                     sluice_error *err);
 
 /* ---- effective.c ---- */
 

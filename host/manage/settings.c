@@ -1,18 +1,22 @@
 /*
  * Changes to the settings and tokens of a created graph (host/manage/manage.h).
  *
- * Each is a merge patch of the entry as it is on disk. The supervisor writes the entry itself, between two events, so
- * changes cannot interleave and no request is authorized by a token that is durably revoked. Other clients wait for
- * three flushes. Whatever the write returns, the graph then gets the settings that are on disk.
+ * Each is a merge patch of the entry as it is on disk, which an editor reads and writes (host/manage/edits.h). The
+ * supervisor then takes the new entry before it replies, so no request is authorized by a token whose revocation was
+ * acknowledged. If the write fails, the graph gets the settings that are on disk.
  */
+#include "host/backup/reduce.h"
 #include "host/base/audit.h"
 #include "host/catalog/catalog.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "host/manage/manage.h"
 #include "host/scheduler/scheduler.h"
 #include "store/value/scalar.h"
 #include <string.h>
+
+#define KEY_LOCK_MS 2000 /* for a killed copier to exit, with its credential process */
 
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err)
 {
@@ -23,6 +27,8 @@ sluice_status host_managed_graph(host_managing *request, bool created, sluice_er
         return SLUICE_OK;
     if (host_graph_is_changing(request->graph))
         return pf_fail(err, SLUICE_WRITER_BUSY, "a graph of this name is being created or removed");
+    if (host_graph_has_editor(request->graph)) /* which began before a reload renamed the graph */
+        return pf_fail(err, SLUICE_WRITER_BUSY, "another change of the graph is being stored");
     if (request->graph->created)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "the graph is listed in the supervisor's configuration");
@@ -42,12 +48,18 @@ static sluice_status require_taken_over(host_managing *request, sluice_error *er
     return err->code;
 }
 
+static sluice_status plan_steps(host_managing *request, host_manage_fn *store, host_apply_fn *apply, sluice_error *err)
+{
+    PF_TRY(host_catalog_require(request->host, err));
+    request->store = store;
+    request->apply = apply;
+    return SLUICE_OK;
+}
+
 /* The caller frees *ret_entry, also on failure. */
 static sluice_status read_entry(host_managing *request, host_document *ret_entry, sluice_error *err)
 {
     *ret_entry = (host_document){0};
-    PF_TRY(host_managed_graph(request, true, err));
-    PF_TRY(host_catalog_require(request->host, err));
     PF_TRY(host_document_read(request->host->catalog, host_catalog_id(request->graph), NULL, ret_entry, err));
     if (strcmp(ret_entry->config.name, request->name) == 0)
         return SLUICE_OK;
@@ -59,44 +71,66 @@ static sluice_status read_entry(host_managing *request, host_document *ret_entry
 static sluice_status write_entry(host_managing *request, const host_document *old, const st_node *patch,
                                  sluice_error *err)
 {
-    host_server *host = request->host;
+    pf_buffer *text = &request->stored.entry;
     host_document checked = {0};
+    PF_TRY(host_document_encode(request->name, old->settings, patch, text, err));
+    const sluice_status status = host_document_parse(NULL, text, &checked, err);
+    host_document_free(&checked);
+    PF_TRY(status);
+    request->stored.attempted = true;
+    return host_entry_write(request->host->catalog, host_catalog_id(request->graph), text, err);
+}
+
+static sluice_status take_stored_entry(host_managing *request, sluice_error *err)
+{
+    host_document entry = {0};
+    sluice_status status = host_document_parse(NULL, &request->stored.entry, &entry, err);
+    if (status == SLUICE_OK && !(entry.config.path = strdup(request->graph->config.path)))
+        status = pf_fail_memory(err);
+    if (status == SLUICE_OK)
+        (void)host_graph_list(request->host, &entry.config); /* it finds the graph, so it allocates nothing */
+    host_document_free(&entry);
+    return status;
+}
+
+sluice_status host_apply_entry(host_managing *request, sluice_status status, sluice_error *err)
+{
+    /* A reload may have dropped the graph meanwhile, or found it in the configuration. */
+    const bool uses_entry = request->graph->created && !host_graph_is_leaving(request->graph);
     host_entry_name id;
-    pf_buffer text = {0};
-    sluice_error unhosted = {0};
-    sluice_status status;
-    (void)host_entry_file(host_catalog_id(request->graph), "", id); /* the graph's path is about to be replaced */
-    PF_GOTO(status, done, host_document_encode(request->name, old->settings, patch, &text, err));
-    PF_GOTO(status, done, host_document_parse(NULL, &text, &checked, err));
-    checked.config.path = strdup(request->graph->config.path);
-    PF_GOTO(status, done, checked.config.path ? SLUICE_OK : pf_fail_memory(err));
-    status = host_entry_write(host->catalog, id, &text, err);
-    if (status == SLUICE_OK) {
-        (void)host_graph_list(host, &checked.config); /* it finds the graph, so it allocates nothing */
-    } else {
+    if (!request->stored.attempted)
+        return status;
+    if (status == SLUICE_OK && uses_entry)
+        status = take_stored_entry(request, err);
+    if (status != SLUICE_OK) {
         err->committed = SLUICE_UNKNOWN;
         pf_hint(err, "the graph has its old or its new settings: repeat the request");
-        (void)host_catalog_adopt(host, id, &request->graph, &unhosted); /* the first error counts */
     }
-    host_access_revoke(host);
-done:
-    host_document_free(&checked);
-    pf_buffer_free(&text);
+    if (status != SLUICE_OK && uses_entry) {
+        (void)host_entry_file(host_catalog_id(request->graph), "", id); /* the graph's path is about to be replaced */
+        (void)host_catalog_adopt(request->host, id, &request->graph, &(sluice_error){0}); /* the first error counts */
+    }
+    host_access_revoke(request->host);
+    return status;
+}
+
+static sluice_status store_settings(host_managing *request, sluice_error *err)
+{
+    host_document entry;
+    sluice_status status = read_entry(request, &entry, err);
+    if (status == SLUICE_OK)
+        status = write_entry(request, &entry, op_member(request->params, "settings"), err);
+    host_document_free(&entry);
     return status;
 }
 
 sluice_status host_update_settings(host_managing *request, sluice_error *err)
 {
     const st_node *patch = op_member(request->params, "settings");
-    host_document entry;
     if (!patch || patch->kind != ST_NODE_OBJECT)
         return pf_fail(err, SLUICE_USAGE, "\"settings\" must be an object");
     PF_TRY(require_taken_over(request, err));
-    sluice_status status = read_entry(request, &entry, err);
-    if (status == SLUICE_OK)
-        status = write_entry(request, &entry, patch, err);
-    host_document_free(&entry);
-    return status;
+    return plan_steps(request, store_settings, host_apply_entry, err);
 }
 
 /* ---- tokens ---- */
@@ -227,15 +261,25 @@ static sluice_status add_token(token_change *change, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status host_create_token(host_managing *request, sluice_error *err)
+static sluice_status store_grant(host_managing *request, sluice_error *err)
 {
-    PF_TRY(require_taken_over(request, err));
-    PF_TRY(change_tokens(request, add_token, err));
+    return change_tokens(request, add_token, err);
+}
+
+static sluice_status apply_grant(host_managing *request, sluice_status status, sluice_error *err)
+{
+    PF_TRY(host_apply_entry(request, status, err));
     const host_tokens *tokens = &request->graph->config.tokens;
     for (uint32_t i = 0; i < tokens->count; i++)
         if (pf_sha256_equal(&tokens->items[i].digest, &request->subject))
             put_token(&request->json, &tokens->items[i], false);
     return SLUICE_OK;
+}
+
+sluice_status host_create_token(host_managing *request, sluice_error *err)
+{
+    PF_TRY(require_taken_over(request, err));
+    return plan_steps(request, store_grant, apply_grant, err);
 }
 
 static bool is_meant(const host_token *token, const char *text)
@@ -253,9 +297,11 @@ static sluice_status limit_tokens(token_change *change, bool keeps, sluice_error
     const host_tokens *tokens = &change->entry.config.tokens;
     int64_t expires_us = 0;
     bool found = false;
+    st_json result;
     if (keeps)
         PF_TRY(read_expiry(&request->call, &expires_us, err));
-    op_put_array(&request->json, "tokens");
+    st_json_begin(&result, &request->stored.tokens);
+    st_json_array(&result);
     for (uint32_t i = 0; i < tokens->count; i++) {
         host_token token = tokens->items[i];
         bool meant = is_meant(&token, op_text(&request->call, "name"));
@@ -265,12 +311,16 @@ static sluice_status limit_tokens(token_change *change, bool keeps, sluice_error
             put_item(&change->patch, &token, true);
         if (!meant)
             continue;
-        put_item(&request->json, &token, false);
+        put_item(&result, &token, false);
         request->subject = token.digest;
         found = true;
     }
-    st_json_array_end(&request->json);
-    return found ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "the graph has no token with this name or id");
+    st_json_array_end(&result);
+    if (found)
+        return st_json_end(&result, false, err);
+    /* A retry takes this error for success, and the first attempt may have died before its last flush. */
+    PF_TRY(pf_sync_dir(request->host->catalog, "", err));
+    return pf_fail(err, SLUICE_NOT_FOUND, "the graph has no token with this name or id");
 }
 
 static sluice_status expire_tokens(token_change *change, sluice_error *err)
@@ -283,13 +333,75 @@ static sluice_status drop_tokens(token_change *change, sluice_error *err)
     return limit_tokens(change, false, err);
 }
 
+static sluice_status store_expiry(host_managing *request, sluice_error *err)
+{
+    return change_tokens(request, expire_tokens, err);
+}
+
+static sluice_status apply_limits(host_managing *request, sluice_status status, sluice_error *err)
+{
+    PF_TRY(host_apply_entry(request, status, err));
+    st_json_name(&request->json, "tokens");
+    st_json_raw(&request->json, (const char *)request->stored.tokens.data, request->stored.tokens.length);
+    return SLUICE_OK;
+}
+
 sluice_status host_expire_token(host_managing *request, sluice_error *err)
 {
     PF_TRY(require_taken_over(request, err));
-    return change_tokens(request, expire_tokens, err);
+    return plan_steps(request, store_expiry, apply_limits, err);
+}
+
+/* ---- revocations ---- */
+
+sluice_status host_lock_out_takeover(const host_managing *request, pf_file **ret_lock, bool *ret_marked,
+                                     sluice_error *err)
+{
+    const char *id = host_catalog_id(request->graph);
+    host_pending pending = {0};
+    PF_TRY(host_lock_open(request->host->catalog, HOST_BACKUP_LOCK, ret_lock, err));
+    const sluice_status status =
+        pf_lock(*ret_lock, host_lock_byte(id), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(KEY_LOCK_MS), err);
+    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
+        pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
+        pf_hint(err, "nothing has changed; repeat the request");
+        return SLUICE_WRITER_BUSY;
+    }
+    PF_TRY(status);
+    /* A mark that cannot be read counts. */
+    *ret_marked = host_pending_read(request->host->catalog, id, &pending, NULL) != SLUICE_OK || pending.marked;
+    return SLUICE_OK;
+}
+
+/* A takeover must neither run during the revocation, nor undo it later. */
+static sluice_status store_revocation(host_managing *request, sluice_error *err)
+{
+    pf_volume *catalog = request->host->catalog;
+    pf_file *key_lock = NULL, *withdrawal_lock = NULL;
+    bool is_marked = false;
+    sluice_status status;
+    if (host_graph_is_pending(request->graph))
+        PF_GOTO(status, done, host_lock_out_takeover(request, &key_lock, &is_marked, err));
+    if (request->is_local)
+        PF_GOTO(status, done, host_withdraw_lock(catalog, &withdrawal_lock, err));
+    if (is_marked)
+        PF_GOTO(status, done, host_pending_set_revoked(catalog, host_catalog_id(request->graph), true, err));
+    status = change_tokens(request, drop_tokens, err);
+done:
+    (void)pf_close(withdrawal_lock, NULL); /* only locked */
+    (void)pf_close(key_lock, NULL);
+    return status;
+}
+
+static sluice_status apply_revocation(host_managing *request, sluice_status status, sluice_error *err)
+{
+    status = apply_limits(request, status, err);
+    host_graph_review_pending(request->host, request->graph); /* its takeover may have come first */
+    return status;
 }
 
 sluice_status host_revoke_token(host_managing *request, sluice_error *err)
 {
-    return change_tokens(request, drop_tokens, err);
+    PF_TRY(host_managed_graph(request, true, err));
+    return plan_steps(request, store_revocation, apply_revocation, err);
 }

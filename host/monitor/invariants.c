@@ -16,23 +16,26 @@ static void check_state(const host_graph *graph)
     PF_ALWAYS(host_graph_is_ready(graph) || host_graph_is_leaving(graph) || graph->problem.code != SLUICE_OK);
     PF_ALWAYS(!host_graph_is_changing(graph) || graph->queued + graph->running > 0);
     PF_ALWAYS(graph->samples || graph->queued + graph->running + graph->runners == 0);
+    PF_ALWAYS(!host_graph_is_changing(graph) || !host_graph_has_editor(graph));
     PF_ALWAYS(graph->copy.copied <= graph->copy.changes);
 }
 
 static void check_all_graphs(const host_server *host)
 {
-    uint32_t count = 0, leaving = 0, deferred = 0;
+    uint32_t count = 0, leaving = 0, deferred = 0, editors = 0;
     uint64_t weights = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         check_state(graph);
         count++;
         leaving += host_graph_is_leaving(graph);
         deferred += host_graph_is_deferred(graph);
+        editors += host_graph_has_editor(graph);
         weights += host_graph_is_leaving(graph) ? 0 : graph->config.weight;
     }
     PF_ALWAYS(count == host->graph_count);
     PF_ALWAYS(leaving == host->leaving);
     PF_ALWAYS(deferred == host->deferred);
+    PF_ALWAYS(editors <= host->editors);
     PF_ALWAYS(weights == host->weights);
 }
 
@@ -102,6 +105,7 @@ void host_check_invariants(const host_server *host)
 {
     if (host->graph_count <= ALL_GRAPHS_MAX)
         check_all_graphs(host);
+    PF_ALWAYS((host->edits != NULL) == (host->editors > 0)); /* an edit waits only for an editor */
     const totals of_graphs = check_active_graphs(host);
     check_jobs(host, of_graphs);
     check_runners(host, of_graphs);

@@ -109,7 +109,7 @@ static bool unshare_counters(host_graph *graph)
 
 bool host_graph_is_in_use(const host_graph *graph)
 {
-    return graph->queued + graph->running + graph->runners + graph->copy.waiting > 0;
+    return graph->queued + graph->running + graph->runners + graph->copy.waiting > 0 || host_graph_has_editor(graph);
 }
 
 void host_graph_deactivate(host_server *host, host_graph *graph)

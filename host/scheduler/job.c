@@ -137,6 +137,8 @@ uint32_t host_jobs_stuck(const host_server *host, int64_t now)
         int64_t halted_ns = runner->killed_ns ? runner->killed_ns : runner->stopped_since_ns;
         stuck += runner->job && halted_ns != 0 && halted_ns < since;
     }
+    for (const host_graph *graph = host->graphs; graph && host->editors > 0; graph = graph->next)
+        stuck += host_graph_has_editor(graph) && graph->edit_began_ns < since;
     return stuck;
 }
 

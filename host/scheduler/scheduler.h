@@ -11,7 +11,7 @@
 
 host_job *host_job_find(host_server *host, const pf_id *id);
 void host_job_free(host_job *job);
-/* Jobs that could not start, or whose process has been stopped or dying, for stuck_seconds. */
+/* Jobs that could not start, or whose process has been stopped or dying, for stuck_seconds; also editors as old as that. */
 uint32_t host_jobs_stuck(const host_server *host, int64_t now);
 host_job *host_job_make(host_graph *graph, const op_def *op); /* without a request; NULL: no memory */
 const char *host_state_name(const host_job *job);

@@ -5,6 +5,7 @@
  * writes go on; reads that it waited for are cancelled.
  * Descriptors that came wait for the line that names them (descriptors.c).
  */
+#include "host/manage/edits.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
 #include "platform/net/connection.h"
@@ -110,6 +111,8 @@ static void set_pending(host_server *host, host_client *client, bool pending)
 void host_client_close(host_server *host, host_client *client)
 {
     forget_waiters(host, client);
+    if (client->asker)
+        client->asker->client = NULL;
     set_pending(host, client, false);
     pf_watch_descriptor_forget(host->watch, client->fd);
     pf_descriptor_close(&client->fd);
@@ -143,7 +146,7 @@ static void take_lines(host_server *host, host_client *client)
         const uint8_t *end = memchr(from, '\n', client->in.length - start);
         if (!end)
             break;
-        pending = lines == HOST_TURN_LINES || client->out.length - unsent > HOST_TURN_BYTES;
+        pending = client->asker || lines == HOST_TURN_LINES || client->out.length - unsent > HOST_TURN_BYTES;
         if (pending)
             break;
         if (!client->parked_ns && !take_token(host, client)) {
@@ -181,7 +184,8 @@ static host_client *find_pending(const host_server *host)
 {
     for (uint32_t i = 1; host->pending > 0 && i <= host->config.connections; i++) {
         host_client *client = host->clients[(host->turn + i) % host->config.connections];
-        if (client && client->pending && !client->parked_on && !client->broken && !host_client_is_slow(client))
+        if (client && client->pending && !client->parked_on && !client->asker && !client->broken &&
+            !host_client_is_slow(client))
             return client;
     }
     return NULL;
@@ -305,7 +309,8 @@ static void flush(host_server *host, host_client *client)
         for (host_job *job = host->oldest; job; job = job->next)
             host_runner_pace(host, job);
     }
-    bool finished = client->closed && !client->pending && client->waits == 0 && client->out.length == client->sent;
+    bool finished = client->closed && !client->pending && !client->asker && client->waits == 0 &&
+                    client->out.length == client->sent;
     if (client->broken || finished)
         host_client_close(host, client);
     else

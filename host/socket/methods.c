@@ -10,7 +10,7 @@
 #include "host/base/audit.h"
 #include "host/control/control.h"
 #include "host/copier/bookmarks.h"
-#include "host/manage/manage.h"
+#include "host/manage/edits.h"
 #include "host/monitor/monitor.h"
 #include "host/request/bookmark.h"
 #include "host/request/operation.h"
@@ -148,10 +148,9 @@ static bool read_order(const rpc_request *request, rpc_order *order)
     return enough && order->command && (!inputs || host_words_are_good(inputs)) && (!given || *given);
 }
 
-static void set_submitter(host_job *job, const host_client *client)
+static void set_submitter(host_job *job, const host_token *token, uint32_t user)
 {
-    const host_token *token = client->grant.token;
-    job->user = token ? HOST_TOKEN_USER : client->peer.user;
+    job->user = token ? HOST_TOKEN_USER : user;
     if (token) {
         memcpy(job->actor, token->name, sizeof job->actor);
         job->token = token->digest;
@@ -213,7 +212,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->lane = lane_of(order->command, request->params);
     job->reads = !(order->command->traits & OP_WRITES);
     job->graph = graph;
-    set_submitter(job, request->client);
+    set_submitter(job, request->client->grant.token, request->client->peer.user);
     job->inputs = order->descriptor_count > 0;
     job->attached = request->id.length > 0 && host_rpc_is_true(request, "wait", true);
     job->once = host_rpc_is_true(request, "once", false) || host_rpc_is_true(request, "output", false);
@@ -453,35 +452,43 @@ static void authorize(const rpc_request *request)
     host_rpc_end(request->host, request->client, &json);
 }
 
-static sluice_status await_change(const rpc_request *request, host_job *job, sluice_error *err)
+static void answer_managed(const host_asker *asker, const host_managing *managed, const sluice_error *error)
 {
-    const char *given = op_member_text(request->params, "operation_id");
-    set_submitter(job, request->client);
-    if (given)
+    const rpc_request request = {
+        .host = managed->host, .client = asker->client, .params = managed->params, .id = asker->id};
+    const char *given = op_member_text(managed->params, "operation_id");
+    host_job *job = error ? NULL : managed->job;
+    sluice_error refusal = {0};
+    st_json json;
+    if (job)
+        set_submitter(job, asker->has_token ? &asker->token : NULL, asker->user);
+    if (job && given)
         job->operation = op_id_of_text(given);
-    return host_rpc_wait_for(request, job, false, err);
+    if (!asker->client)
+        return;
+    if (job && host_rpc_wait_for(&request, job, false, &refusal) != SLUICE_OK)
+        error = &refusal;
+    if (error) {
+        host_rpc_answer_error(&request, error);
+    } else if (!job && request.id.length > 0) {
+        host_rpc_begin(&json, request.client, &request.id);
+        st_json_name(&json, "result");
+        st_json_raw(&json, (const char *)managed->result.data, managed->result.length);
+        host_rpc_end(request.host, request.client, &json);
+    }
 }
 
 static void manage(const rpc_request *request, const host_management *method)
 {
-    host_managing managing = {.host = request->host, .client = request->client, .params = request->params};
-    pf_buffer result = {0};
     sluice_error error = {0};
-    st_json json;
-    sluice_status status = host_is_owner(request->client)
-                               ? host_manage(method, &managing, &result, &error)
-                               : pf_fail(&error, SLUICE_PERMISSION, "only the host's operator manages graphs");
-    if (status == SLUICE_OK && managing.job)
-        status = await_change(request, managing.job, &error);
-    if (status != SLUICE_OK) {
+    sluice_status status;
+    if (host_is_owner(request->client))
+        status = host_edit_submit(request->host, request->client, method, request->line, request->length, &request->id,
+                                  answer_managed, &error);
+    else
+        status = pf_fail(&error, SLUICE_PERMISSION, "only the host's operator manages graphs");
+    if (status != SLUICE_OK)
         host_rpc_answer_error(request, &error);
-    } else if (!managing.job && request->id.length > 0) {
-        host_rpc_begin(&json, request->client, &request->id);
-        st_json_name(&json, "result");
-        st_json_raw(&json, (const char *)result.data, result.length);
-        host_rpc_end(request->host, request->client, &json);
-    }
-    pf_buffer_free(&result);
 }
 
 static void reload(const rpc_request *request)

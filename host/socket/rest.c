@@ -48,7 +48,7 @@ static bool has_exiting_runners(const host_server *host)
 
 static bool has_background_work(const host_server *host)
 {
-    if (host->backups.child.is_running || host->walk || host_follow_is_busy(host))
+    if (host->edits || host->backups.child.is_running || host->walk || host_follow_is_busy(host))
         return true;
     return host_scrubs_are_busy(host) || host_sweeps_are_busy(host) || host_census_is_busy(host) ||
            host_lag_is_busy(host);

@@ -112,7 +112,7 @@ class FullDisk(CopyTest):
         host.kill()
         host.environment["SLUICE_TEST_TIGHT_BYTES"] = "-1"
         for point, accepted in ("catalog.before_exchange", True), ("catalog.after_exchange", False):
-            host.boot(failpoint=point + "=kill")
+            host.boot(failpoint=point + "=killpool")
             self.assertRaises(sluice.SluiceError, host.operator.revoke, "t", "leaked")
             host.reap(-9)
             host.boot()

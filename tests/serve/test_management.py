@@ -148,10 +148,10 @@ class Management(ManagedTest):
         spare = self.operator.grant("a", "spare")["token"]
         self.end()
         for rule, change, exists, accepted in (
-            ("catalog.before_replace=kill", lambda: self.operator.revoke("a", "spare"), True, True),
-            ("catalog.during_replace=kill", lambda: self.operator.revoke("a", "spare"), True, False),
+            ("catalog.before_replace=killpool", lambda: self.operator.revoke("a", "spare"), True, True),
+            ("catalog.during_replace=killpool", lambda: self.operator.revoke("a", "spare"), True, False),
             ("catalog.after_move=killpool", lambda: self.operator.remove("a"), False, False),
-            ("catalog.after_move=kill", lambda: self.operator.restore("a"), True, False),
+            ("catalog.after_move=killpool", lambda: self.operator.restore("a"), True, False),
         ):
             self.restart(rule)
             self.assertRaises(sluice.SluiceError, change)
@@ -163,7 +163,7 @@ class Management(ManagedTest):
             if exists:
                 self.assertEqual(self.ids("a", token), [1])
             self.end()
-        self.restart("catalog.during_replace=error,catalog.after_move=kill@2")
+        self.restart("catalog.during_replace=error,catalog.after_move=killpool@2")
         self.assertIsNone(self.fails("IO", self.operator.revoke, "a", "app").committed)
         self.assertFalse(self.accepts("a", token))
         self.operator.remove("a")

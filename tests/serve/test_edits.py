@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+"""A tenant's changes are stored outside the main loop, one at a time, and are in force before they are acknowledged."""
+
+import json
+import os
+import select
+import signal
+
+from managed import ManagedTest
+from serving import Connection, insert
+from support.program import main
+
+
+class Edits(ManagedTest):
+    def begin(self, failpoint):
+        """The tenants a and b, with the tokens app and spare."""
+        self.manage(keep_removed="1h")
+        self.app = {name: self.tenant(name, 1) for name in "ab"}
+        self.spare = {name: self.operator.grant(name, "spare")["token"] for name in "ab"}
+        self.end()
+        self.restart(failpoint)
+
+    def connect_to_host(self):
+        connection = Connection(self.socket_path)
+        self.addCleanup(connection.close)
+        return connection
+
+    def request(self, method, graph, **params):
+        """Returns the connection once the host has read the request, which shares a message with one that is answered."""
+        connection = self.connect_to_host()
+        requests = ({"method": "status"}, {"method": method, "params": {"graph": graph, **params}})
+        connection.socket.sendall("".join(json.dumps({"jsonrpc": "2.0", "id": 1, **each}) + "\n" for each in requests).encode())
+        self.assertIn("result", connection.receive())
+        return connection
+
+    def test_a_stalled_change_delays_only_the_later_changes_of_its_tenant(self):
+        self.begin("catalog.during_replace=stop")
+        first = self.request("revoke_token", "a", request={"name": "spare"})
+        editor = self.stopped()
+        first.send("show_graph", graph="a")
+        second = self.request("update_graph", "a", settings={"weight": 3})
+        self.request("update_graph", "a", settings={"quota": "8M"}).close()
+        self.operator.revoke("b", "spare")
+        self.assertFalse(self.accepts("b", self.spare["b"]))
+        self.assertIn("result", self.connect_to_host().ask("reload"))
+        self.ok("POST", "mutate", insert(2), graph="a", token=self.app["a"])
+        self.assertEqual((self.operator.show("a")["settings"], self.files().count(".next")), ({}, 1))
+        self.assertEqual(select.select([first.socket, second.socket], [], [], 0)[0], [])
+        os.kill(editor, signal.SIGCONT)
+        self.assertEqual([token["name"] for token in first.receive()["result"]["tokens"]], ["spare"])
+        self.assertFalse(self.accepts("a", self.spare["a"]))
+        self.assertEqual([token["name"] for token in first.receive()["result"]["tokens"]], ["app"])
+        self.assertEqual(second.receive()["result"]["settings"]["weight"], 3)
+        self.assertEqual(self.operator.update("a", queue=9)["settings"], {"weight": 3, "quota": "8M", "queue": 9})
+        self.end()
+
+    def test_a_removal_and_an_exit_wait_for_the_change_before_them(self):
+        self.begin("catalog.before_replace=stop@*")
+        change = self.request("revoke_token", "a", request={"name": "spare"})
+        editor = self.stopped()
+        removal = self.request("remove_graph", "a")
+        self.assertEqual(self.names(), ["a", "b"])
+        os.kill(editor, signal.SIGCONT)
+        self.assertEqual(("result" in change.receive(), removal.receive()["result"]["state"]), (True, "done"))
+        self.assertEqual([token["name"] for token in self.operator.restore("a")["tokens"]], ["app"])
+        change = self.request("revoke_token", "b", request={"name": "spare"})
+        editor = self.stopped()
+        self.server.send_signal(signal.SIGTERM)
+        self.until("it drains", lambda: "draining" in self.read("log").rsplit("serving", 1)[1])
+        os.kill(editor, signal.SIGCONT)
+        self.assertIn("result", change.receive())
+        self.assertEqual(self.finish(self.server).code, 0)
+
+    def test_after_a_killed_editor_the_entry_on_disk_is_in_force(self):
+        self.begin("catalog.before_replace=kill,catalog.during_replace=kill,catalog.after_move=kill@2")
+        for accepted in True, False:
+            self.assertIsNone(self.fails("INTERNAL", self.operator.revoke, "a", "spare").committed)
+            self.assertEqual(self.accepts("a", self.spare["a"]), accepted)
+        self.fails("NOT_FOUND", self.operator.revoke, "a", "spare")
+        self.operator.remove("a")  # whose entry is still ID.next
+        self.assertIsNone(self.fails("INTERNAL", self.operator.restore, "a").committed)
+        self.assertEqual((self.ids("a", self.app["a"]), self.accepts("a", self.spare["a"])), ([1], False))
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
