@@ -2,6 +2,7 @@
 #include "host/failover/contact.h"
 #include "host/failover/silence.h"
 #include "platform/s3/s3.h"
+#include "platform/s3/s3_stall.h"
 
 static sluice_status check_deadline(void *context, sluice_error *err)
 {
@@ -20,8 +21,10 @@ sluice_status host_contact_prepare(host_contact *contact, uint64_t interval_ms, 
         host_archive_close(archive);
         PF_TRY(host_archive_attach(contact->path, contact->access, archive, err));
     }
-    if (archive->objects)
+    if (archive->objects) {
         pf_objects_while_waiting(archive->objects, check_deadline, contact);
+        pf_s3_wait_out_stalls(archive->objects);
+    }
     contact->deadline = pf_deadline_in_ms(host_silence_request_limit_ms((int64_t)interval_ms));
     return SLUICE_OK;
 }

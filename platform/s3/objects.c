@@ -147,21 +147,20 @@ sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object
 {
     pf_object_page page = {.each = each, .context = context};
     sluice_status status;
-    unsigned failures = 0;
     do {
         sluice_error failure;
         pf_fail_store(&failure, SLUICE_TIMEOUT, "the object store did not answer");
         objects->counts.tries++;
-        objects->counts.retries += failures > 0;
+        objects->counts.retries += page.failures > 0;
         status = objects->methods->list(objects, prefix, &page, &failure);
-        failures = pf_reply_is_transient(page.reply) ? failures + 1 : 0;
-        if (status != SLUICE_OK || !pf_objects_may_retry(objects, failures)) {
+        page.failures = pf_reply_is_transient(page.reply) ? page.failures + 1 : 0;
+        if (status != SLUICE_OK || !pf_objects_may_retry(objects, page.failures)) {
             report(err, &failure);
             status = status != SLUICE_OK ? status : failure.code;
-        } else if (failures > 0) {
-            status = pf_objects_pause(objects, failures, err);
+        } else if (page.failures > 0) {
+            status = pf_objects_pause(objects, page.failures, err);
         }
-    } while (status == SLUICE_OK && (failures > 0 || page.token.length > 0));
+    } while (status == SLUICE_OK && (page.failures > 0 || page.token.length > 0));
     pf_buffer_free(&page.token);
     return status;
 }

@@ -28,6 +28,7 @@ typedef struct pf_object_page {
     pf_buffer token; /* where to continue, as text with its zero; empty before the first page and after the last */
     pf_object_fn *each;
     void *context;
+    unsigned failures;     /* of the earlier tries of this page */
     pf_object_reply reply; /* DONE; or BUSY or LOST, with `each` not called and `token` unchanged */
 } pf_object_page;
 

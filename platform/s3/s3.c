@@ -142,6 +142,7 @@ static sluice_status exchange(pf_objects *objects, pf_object_try *tries, size_t 
     for (size_t i = 0; i < count; i++)
         calls[i] = (pf_s3_call){.method = methods[tries[i].request->verb],
                                 .request = tries[i].request,
+                                .failures = tries[i].failures,
                                 .reply = tries[i].reply == PF_REPLY_NONE ? PF_REPLY_NONE : PF_REPLY_DONE};
     sluice_status status = pf_s3_perform(s3, calls, count, err);
     for (size_t i = 0; i < count; i++) {
@@ -227,7 +228,7 @@ static sluice_status list(pf_objects *objects, const char *prefix, pf_object_pag
     pf_s3 *s3 = (pf_s3 *)objects;
     pf_buffer query = {0};
     pf_object_request request = {.verb = PF_OBJECT_GET};
-    pf_s3_call call = {.method = "GET", .request = &request};
+    pf_s3_call call = {.method = "GET", .request = &request, .failures = page->failures};
     sluice_status status;
     if (page->token.length > 0) {
         PF_GOTO(status, done, pf_buffer_append_text(&query, "continuation-token=", err));

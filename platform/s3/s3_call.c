@@ -26,7 +26,6 @@
 
 #define PARALLEL           16
 #define CONNECT_SECONDS    10L
-#define SILENT_MS          60000
 #define ROUNDS             3u /* of one batch: a new region, new keys, and the last */
 #define POLL_MS            200
 #define ADDRESSES_MS       60000
@@ -50,8 +49,10 @@ typedef struct transfer {
     bool connected, bare_etag;
     long quoted_status; /* with which the quoted ETag was refused, if this is the second form */
     uint64_t sent, received;
-    curl_off_t moved; /* bytes in both directions, when `silent_at` was set */
-    pf_deadline silent_at;
+    curl_off_t moved;           /* bytes of the bodies, in both directions */
+    int64_t moved_ms;           /* when a byte last moved; 0 until libcurl begins the transfer */
+    int64_t longest_silence_ms; /* that has ended */
+    int64_t stall_limit_ms;
     uint64_t signed_keys; /* their fingerprint */
     char signed_region[64];
     pf_buffer block;                      /* the end of what was received, not yet written */
@@ -153,6 +154,19 @@ static size_t send_body(char *bytes, size_t size, size_t count, void *context)
     return own->status == SLUICE_OK ? length : CURL_READFUNC_ABORT;
 }
 
+static int64_t measure_silence_ms(const transfer *own)
+{
+    return own->moved_ms ? pf_monotonic_ns() / 1000000 - own->moved_ms : 0;
+}
+
+static void end_silence(transfer *own)
+{
+    const int64_t silence_ms = measure_silence_ms(own);
+    if (silence_ms > own->longest_silence_ms)
+        own->longest_silence_ms = silence_ms;
+    own->moved_ms = pf_monotonic_ns() / 1000000;
+}
+
 /* libcurl sends a request again by itself if a reused connection closes without a reply. */
 static int note_sending(void *context, char *server, char *local, int server_port, int local_port) // NOLINT: its type
 {
@@ -160,6 +174,7 @@ static int note_sending(void *context, char *server, char *local, int server_por
     (void)server, (void)local, (void)server_port, (void)local_port;
     own->call->in_doubt |= own->connected;
     own->connected = true;
+    end_silence(own);
     return CURL_PREREQFUNC_OK;
 }
 
@@ -168,10 +183,10 @@ static int note_progress(void *context, curl_off_t to_receive, curl_off_t receiv
 {
     transfer *own = context;
     (void)to_receive, (void)to_send;
-    if (received + sent != own->moved)
-        own->silent_at = pf_deadline_in_ms(SILENT_MS);
+    if (received + sent != own->moved || !own->moved_ms)
+        end_silence(own);
     own->moved = received + sent;
-    return pf_deadline_passed(own->silent_at);
+    return measure_silence_ms(own) >= own->stall_limit_ms;
 }
 
 static int rewind_body(void *context, curl_off_t offset, int origin)
@@ -238,6 +253,7 @@ static void copy_header(const char *line, size_t length, const char *name, char 
 static size_t receive_header(char *line, size_t size, size_t count, void *context)
 {
     transfer *own = context;
+    end_silence(own);
     if (http_status(own) == 412) /* MinIO closes the connection without saying so, and a resend would be in doubt */
         (void)own->s3->curl.easy_setopt(own->easy, CURLOPT_FORBID_REUSE, 1L);
     own->s3->has_versions |=
@@ -351,6 +367,15 @@ static bool set_options(transfer *own, const char *url)
 #undef SET
 }
 
+/* A POST can make the server work on many objects, so its size says nothing about its time. */
+static int64_t choose_stall_limit_ms(const pf_s3 *s3, const pf_s3_call *call)
+{
+    const pf_object_request *request = call->request;
+    if (strcmp(call->method, "POST") == 0 || !pf_objects_may_retry(&s3->port, call->failures + 1))
+        return PF_S3_SILENT_MS;
+    return pf_s3_stall_limit_ms(&s3->stalls, request->verb == PF_OBJECT_PUT ? request->length : 0, call->failures);
+}
+
 static sluice_status start(transfer *own, sluice_error *err)
 {
     pf_s3 *s3 = own->s3;
@@ -360,7 +385,7 @@ static sluice_status start(transfer *own, sluice_error *err)
     PF_GOTO(status, done, pf_s3_credentials_renew(&s3->credentials, s3->profile, false, err));
     own->signed_keys = s3->credentials.fingerprint;
     memcpy(own->signed_region, s3->region, sizeof own->signed_region);
-    own->moved = -1;
+    own->stall_limit_ms = choose_stall_limit_ms(s3, own->call);
     PF_GOTO(status, done, make_url(s3, own->call, &url, err));
     PF_GOTO(status, done, make_headers(own, (const char *)url.data, err));
     own->easy = s3->curl.easy_init();
@@ -592,7 +617,10 @@ static sluice_status advance(batch *own, sluice_error *err)
             PF_TRY(start(slot, err));
             continue;
         }
-        own->failing |= pf_reply_is_transient(slot->call->reply);
+        if (pf_reply_is_transient(slot->call->reply))
+            own->failing = true;
+        else
+            pf_s3_stall_note_answer(&s3->stalls, slot->longest_silence_ms);
         release(slot);
         own->running--;
     }
@@ -653,6 +681,8 @@ sluice_status pf_s3_perform_all(pf_s3 *s3, pf_s3_call *calls, size_t count, slui
     size_t left = count;
     for (unsigned failures = 0;;) {
         size_t before = left;
+        for (size_t i = 0; i < count; i++)
+            calls[i].failures = failures;
         PF_TRY(pf_s3_perform(s3, calls, count, err));
         left = 0;
         for (size_t i = 0; i < count; i++)

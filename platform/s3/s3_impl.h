@@ -9,6 +9,7 @@
 #include "platform/net/libcurl.h"
 #include "platform/s3/objects_impl.h"
 #include "platform/s3/s3_credentials.h"
+#include "platform/s3/s3_stall.h"
 #include <sys/types.h>
 
 typedef enum pf_s3_etag_form { PF_S3_ETAG_UNKNOWN, PF_S3_ETAG_QUOTED, PF_S3_ETAG_BARE } pf_s3_etag_form;
@@ -29,6 +30,7 @@ typedef struct pf_s3 {
     char *profile;     /* of pf_s3_use_profile, or NULL */
     uint64_t part_bytes;
     pf_s3_credentials credentials;
+    pf_s3_stalls stalls;
 
     char server[16];           /* as it last named itself */
     bool lacks_crc;            /* it has failed to check a CRC-32C */
@@ -82,6 +84,7 @@ typedef struct pf_s3_call {
     pf_object_request *request; /* the key (NULL: the bucket), conditions, and the body to send or receive */
     uint64_t body_offset;       /* of the request's source */
     bool may_be_denied;         /* a denial is the reply PF_REPLY_REFUSED, and the other calls go on */
+    unsigned failures;          /* of its earlier tries */
 
     pf_object_reply reply;
     bool in_doubt;

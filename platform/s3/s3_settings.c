@@ -132,7 +132,7 @@ static sluice_status apply_settings(pf_s3 *s3, const pf_s3_profile *profile, slu
     const char *authorities = pf_s3_setting(profile, "AWS_CA_BUNDLE", NULL, "ca_bundle");
     const char *endpoint = pf_s3_endpoint(profile, "AWS_ENDPOINT_URL_S3", "services.s3.endpoint_url");
     const char *style = pf_s3_profile_value(profile, "s3.addressing_style");
-    uint64_t tries = 0;
+    uint64_t tries = 0, stall_seconds = PF_S3_STALL_SECONDS;
     char region[64];
 
     PF_TRY(read_region(profile, region, &s3->variant, err));
@@ -150,6 +150,9 @@ static sluice_status apply_settings(pf_s3 *s3, const pf_s3_profile *profile, slu
     PF_TRY(parse_number("AWS_MAX_ATTEMPTS", pf_s3_setting(profile, "AWS_MAX_ATTEMPTS", NULL, "max_attempts"), 1, 1000,
                         &tries, err));
     s3->port.max_tries = (unsigned)tries;
+    PF_TRY(parse_number("SLUICE_S3_STALL_SECONDS", pf_s3_variable("SLUICE_S3_STALL_SECONDS"), 1, PF_S3_SILENT_MS / 1000,
+                        &stall_seconds, err));
+    s3->stalls.first_ms = (int64_t)stall_seconds * 1000;
     if (endpoint)
         PF_TRY(set_own_server(s3, endpoint, style, err));
     return pf_s3_set_region(s3, region, err);

@@ -9,9 +9,11 @@ import subprocess
 import time
 from pathlib import Path
 
+from support.clock import Clock
 from support.program import main
 from support.s3 import KEY_ID, SECRET, Minio, S3Test, environment, sign
 from support.s3_proxy import in_turn
+from support.waiting import until
 
 DRIVER = Path(os.environ["SLUICE_BUILD_DIR"]) / "tests/s3_driver"
 NO_KEYS = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}
@@ -97,6 +99,49 @@ class Client(S3Test):
         self.connect(AWS_MAX_ATTEMPTS="2")
         self.ask("put", "late", "in", "*", outcome="unknown", retries=1)
         self.assertEqual(proxy.deliver_late(), [200, 412])
+
+    def delay_in_turn(self, proxy, clock, *delays):
+        """Each delay has the seconds that pass during a request, and its fault."""
+        left = iter(delays)
+
+        def rule(request):
+            seconds, fault = next(left, (0, None))
+            clock.skip(seconds)
+            time.sleep(0.3 if seconds and not fault else 0)  # lets the client check its limit
+            return fault
+
+        proxy.rule = rule
+
+    def test_a_stalled_request_is_repeated_and_its_first_try_may_land_at_any_time(self):
+        def land_first(request):
+            if len(proxy.requests) > 1:
+                return None
+            proxy.forward(request)
+            clock.skip(3)
+            return "stall"
+
+        proxy, clock = self.use_proxy(land_first), Clock(self.path("clock"))
+        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="")
+        self.ask("put", "k", self.write("in", "one"), "*", outcome="unknown")
+        self.delay_in_turn(proxy, clock, (3, "stall"))
+        self.assertGreater((reply := self.ask("get", "k", "out", outcome="done"))["retries"], 0)
+        self.delay_in_turn(proxy, clock, (3, "stall"))
+        self.assertGreater(self.ask("list", "")["retries"], 0)
+        self.delay_in_turn(proxy, clock, (3, "stall"))
+        self.ask("put", "k", self.write("in", "two"), reply["etag"], outcome="done")
+        self.ask("put", "k", self.write("in", "three"), self.ask("head", "k")["etag"], outcome="done")
+        until("all four have been abandoned", lambda: len(proxy.late) == 4)
+        self.assertEqual((sorted(proxy.deliver_late()), self.stored("k")), ([200, 200, 412, 412], b"three"))
+
+    def test_a_slow_store_gets_more_time(self):
+        proxy, clock = self.use_proxy(), Clock(self.path("clock"))
+        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="20")
+        self.delay_in_turn(proxy, clock, (25, "stall"), (25, None), (0, None), (25, None))
+        for retries in 1, 0, 0:
+            self.ask("head", "k", retries=retries)
+        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="", AWS_MAX_ATTEMPTS="1")
+        self.delay_in_turn(proxy, clock, (25, None))
+        self.ask("head", "k", outcome="missing")
 
     def test_transient_failures_are_retried_and_others_are_not(self):
         proxy = self.use_proxy()
@@ -211,6 +256,7 @@ class Client(S3Test):
             ({"AWS_SESSION_TOKEN": TOKEN + "\r\nX: y"}, "PERMISSION", "control character"),
             ({"AWS_PROFILE": "absent"}, "USAGE", "no profile absent"),
             ({"AWS_REGION": "a/b"}, "USAGE", "AWS_REGION"),
+            ({"SLUICE_S3_STALL_SECONDS": "61"}, "USAGE", "from 1 to 60"),
             ({"AWS_MAX_ATTEMPTS": "0"}, "USAGE", "AWS_MAX_ATTEMPTS"),
             ({"AWS_ENDPOINT_URL_S3": self.server.endpoint[7:]}, "USAGE", "AWS_ENDPOINT_URL"),
             (

@@ -45,6 +45,7 @@ def environment(endpoint):
         "AWS_CONFIG_FILE": os.devnull,
         "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
         "AWS_EC2_METADATA_DISABLED": "true",
+        "SLUICE_S3_STALL_SECONDS": "60",  # tests hold and count requests, also on a starved machine
     }
 
 

@@ -8,17 +8,23 @@
     "cut-reply"          forward it, and close the connection in the middle of the reply's body
     "flip-reply"         forward it, and invert every byte of the reply's body
     "late"               close the connection, and keep the request until deliver_late()
+    "stall"              the same, but wait for the client to close it. One that waits for 30 s gets its answer
+    "stall-and-land"     wait likewise, and then forward it at about the time of the client's next try
     "repeat"             forward it twice, and return the second reply
     "ignore-conditions"  forward it without If-Match and If-None-Match
     "ignore-token"       forward it without its session token
     (status, code)       answer with this S3 error; the server sees nothing. A third item is a dict of headers
+
+`proxy.background` is a second rule, for the requests that the first would forward.
 """
 
 import http.client
 import http.server
+import select
 import ssl
 import sys
 import threading
+import time
 from dataclasses import dataclass
 from urllib.parse import unquote
 
@@ -50,6 +56,21 @@ def in_turn(*faults, when=lambda request: True):
     return lambda request: next(left, None) if when(request) else None
 
 
+def unwell(dice):
+    """A rule that fails 5% of the requests, and stalls one in 200, but none within five seconds of another."""
+    failures = ((503, "SlowDown"), (503, "SlowDown"), (500, "InternalError"), "drop-request", "drop-reply")
+    next_stall = 0
+
+    def rule(request):
+        nonlocal next_stall
+        if dice.random() < 0.005 and time.monotonic() >= next_stall:
+            next_stall = time.monotonic() + 5
+            return dice.choice(("stall", "stall-and-land"))
+        return dice.choice(failures) if dice.random() < 0.05 else None
+
+    return rule
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -63,6 +84,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return
         proxy.requests.append(Request(request.method, request.target, headers, b""))
         fault = proxy.rule(request) if proxy.rule else None
+        if fault is None and proxy.background:
+            fault = proxy.background(request)
+        if fault in ("stall", "stall-and-land") and select.select([self.connection], [], [], 30)[0]:
+            if fault == "stall":
+                proxy.late.append(request)
+            else:
+                time.sleep(0.025)  # the mean of the client's random pause
+                proxy.forward(request)
+            return
         if fault == "late":
             proxy.late.append(request)
         if fault in ("late", "drop-request"):
@@ -110,6 +140,7 @@ class FaultProxy(http.server.ThreadingHTTPServer):
     def __init__(self, server, rule=None, certificate=None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.upstream, self.rule, self.requests, self.late = server.port, rule, [], []
+        self.background = None
         self.reply_sizes = []  # of the bodies
         self.endpoint = f"{'https://localhost' if certificate else 'http://127.0.0.1'}:{self.server_address[1]}"
         self.environment = environment(self.endpoint)
