@@ -11,12 +11,13 @@
 #include "platform/check.h"
 #include "platform/s3/s3.h"
 
-#define RESTART_MS    1000 /* between two starts of a sentinel */
-#define LEAVE_MS      3000 /* for its last heartbeat */
-#define FRESH_MS      1000 /* older findings start no promotion */
-#define SLACK_MS      1000 /* for a slow heartbeat, before the primary is reported as silent */
-#define REJOIN_MS     5000 /* between two attempts */
-#define MAX_DOUBLINGS 4u   /* of the pause after a failed promotion */
+#define RESTART_MS    1000  /* between two starts of a sentinel */
+#define LEAVE_MS      3000  /* for its last heartbeat */
+#define FRESH_MS      1000  /* older findings start no promotion */
+#define SLACK_MS      1000  /* for a slow heartbeat, before the primary is reported as silent */
+#define OVERDUE_MS    20000 /* no check with an answering store takes so long */
+#define REJOIN_MS     5000  /* between two attempts */
+#define MAX_DOUBLINGS 4u    /* of the pause after a failed promotion */
 
 typedef enum promoter_outcome {
     PROMOTER_DIED,
@@ -97,6 +98,9 @@ static const char *find_obstacle(const host_server *host)
     if ((own->local_graphs || found->beat.local_graphs) && !host->config.backup.accept_loss && !found->resumes)
         return "a promotion could lose acknowledged writes: set acknowledge to copied for every tenant, or set "
                "backup.accept_loss";
+    if (found->is_hindered || now_ms() - found->time_ms > OVERDUE_MS)
+        return "its checks of the copy fail or lag too often to prove a silence: check the store, or raise "
+               "--promote-after";
     if (own->failures > 0 && now_ms() < own->retry_ms)
         return "its last promotion failed, so other standbys may try first";
     return found->yields ? "it is late or cannot fetch every tenant, and yields to a standby that has more" : NULL;

@@ -20,6 +20,8 @@ typedef struct sentinel {
     pf_volume *catalog;
     host_findings findings;
     host_silence silence;
+    int64_t round_began_ms;
+    uint64_t earlier_retries; /* of requests, before this round */
     host_roster roster;
     sluice_status roster_status;
     uint64_t owned_term;    /* 0: the directory is not the primary */
@@ -161,8 +163,16 @@ static bool is_heartbeat_due(const sentinel *self)
     const bool is_unread = found->heard_ms && now_ms() - found->heard_ms > UNREAD_BEATS * (int64_t)found->interval_ms;
     if (!self->report.promote_after_ms)
         return !is_unread && (found->write_status != SLUICE_PERMISSION || since_ms >= READ_ONLY_MS);
+    if (found->write_status != SLUICE_OK && self->silence.trial_proven_ms + self->silence.proven_ms > 0)
+        return true; /* or the one failure would count twice, as an outage */
+    const bool may_promote = self->report.is_armed || found->is_hindered;
     return since_ms >= choose_standby_interval(self) * 3 / 4 ||
-           (self->report.is_armed && self->silence.proven_ms > (int64_t)found->interval_ms);
+           (may_promote && self->silence.proven_ms > (int64_t)found->interval_ms);
+}
+
+static uint64_t count_retries(const sentinel *self)
+{
+    return host_contact_count_retries(&self->reader) + host_contact_count_retries(&self->writer);
 }
 
 static void judge_silence(sentinel *self, const host_standing *standing)
@@ -172,8 +182,15 @@ static void judge_silence(sentinel *self, const host_standing *standing)
     const int64_t least_ms = HOST_MISSED_BEATS * (int64_t)found->interval_ms;
     const int64_t asked_ms = (int64_t)self->report.promote_after_ms;
     found->wait_ms = asked_ms > least_ms ? asked_ms : least_ms;
-    host_silence_observe(&self->silence, &(host_silence_check){found->term, found->beat.nonce, now_ms(),
-                                                               (int64_t)found->interval_ms, found->wait_ms});
+    host_silence_check check = {.term = found->term,
+                                .nonce = found->beat.nonce,
+                                .now_ms = now_ms(),
+                                .interval_ms = (int64_t)found->interval_ms,
+                                .wait_ms = found->wait_ms,
+                                .cannot_write = found->write_status != SLUICE_OK};
+    if (count_retries(self) != self->earlier_retries)
+        check.doubtful_ms = check.now_ms - self->round_began_ms;
+    host_silence_observe(&self->silence, &check);
     /* A disk image of the primary is held too, but it hears the original. */
     found->resumes =
         standing->held && host_standing_owns(standing, &self->reader.archive.owner) && !silence->has_changed;
@@ -182,6 +199,7 @@ static void judge_silence(sentinel *self, const host_standing *standing)
                                                                        : least_ms;
     const bool is_crashing = !standing->held && host_heartbeat_shows_crash_loop(&found->beat);
     found->is_due = asked_ms && found->interval_ms && (is_crashing || silence->proven_ms >= needed_ms);
+    found->is_hindered = silence->is_hindered && !found->is_due;
     found->heard_ms = silence->heard_ms;
     /* Only the owner's clock can date a silence that began before this process. */
     const int64_t dated_ms = now_ms() - (pf_wall_us() - found->beat.time_us) / 1000;
@@ -221,19 +239,16 @@ static sluice_status act_as_standby(sentinel *self, const host_standing *standin
 
 /* ---- rounds ---- */
 
-static uint64_t count_retries(const sentinel *self)
-{
-    return host_contact_count_retries(&self->reader) + host_contact_count_retries(&self->writer);
-}
-
 /* Returns the time of the next one. */
 static int64_t run_round(sentinel *self)
 {
     host_findings *found = &self->findings;
     const int64_t began_ms = now_ms();
-    const uint64_t retries = count_retries(self), last_interval_ms = choose_owner_interval(self);
+    const uint64_t last_interval_ms = choose_owner_interval(self);
     host_standing standing = {0};
     sluice_error error = {0};
+    self->round_began_ms = began_ms;
+    self->earlier_retries = count_retries(self);
     found->is_due = found->is_replaced = false;
     sluice_status status = read_owner(self, &standing, &error);
     const bool is_standby = !self->owned_term && self->report.role == HOST_STANDBY;
@@ -246,10 +261,12 @@ static int64_t run_round(sentinel *self)
     if (status != SLUICE_NOT_FOUND || found->term) /* else the archive is yet to be made */
         note_status(&found->read_status, status, "heartbeats-not-read");
     const bool failed = status != SLUICE_OK || found->write_status != SLUICE_OK;
-    if (failed || count_retries(self) != retries || !found->interval_ms || !self->sent_ms) {
-        host_silence_interrupt(&self->silence);
-        found->is_due = false;
-    }
+    const bool can_prove = found->interval_ms && self->sent_ms;
+    if (status != SLUICE_OK)
+        host_silence_fail(&self->silence, now_ms());
+    if (!can_prove)
+        host_silence_reset(&self->silence);
+    found->is_due &= can_prove && !failed;
     found->time_ms = now_ms();
     found->role = self->owned_term ? HOST_PRIMARY : self->report.role;
     if (!is_standby) {

@@ -38,10 +38,11 @@ typedef struct host_findings {
     host_heartbeat beat;  /* of the owner */
     uint64_t interval_ms; /* of the owner; 0: it promises no heartbeats */
     int64_t heard_ms;
-    int64_t wait_ms; /* of proven silence, before a promotion */
-    bool resumes;    /* the owner is this directory, from before a restart */
-    bool is_due;     /* the wait is over */
-    bool yields;     /* to a standby that lacks fewer graphs */
+    int64_t wait_ms;  /* of proven silence, before a promotion */
+    bool resumes;     /* the owner is this directory, from before a restart */
+    bool is_due;      /* the wait is over */
+    bool is_hindered; /* the checks fail or lag so often that the wait would not end in time */
+    bool yields;      /* to a standby that lacks fewer graphs */
 } host_findings;
 
 _Noreturn void host_sentinel_run(const host_config *config, const host_sentinel_report *first, int channel);

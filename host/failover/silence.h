@@ -2,11 +2,16 @@
  * Measures for how long the owner of an archive has sent no heartbeat (host/backup/heartbeat.h).
  *
  * All times are of the observer's monotonic clock, so the clocks of other machines do not matter. Silence is *proven* only
- * over an unbroken series of checks in which the observer could read and write the store:
+ * for the time between checks in which the observer could read and write the store:
  *
- *   - A failed check, or a long gap between two, starts the proof again. The store may have been down, or the observer frozen.
- *   - The new proof starts after a pause, in which the owner abandons a request that the outage has left hanging.
+ *   - A check that had to repeat a request proves nothing for its own duration.
+ *   - A failed check suspends the proof. It resumes after a pause, in which the owner abandons a request that hangs.
+ *   - Two failed checks in a row, or a long gap between two checks, also discard the proof. The store may have been down,
+ *     or the observer frozen.
  *   - One check proves at most a third of the wait, so a single slow reply decides nothing.
+ *
+ * A store can be so slow or unsteady that no proof ever ends. To notice that while the owner still lives, the observer
+ * keeps making *trial* proofs, which follow the same rules but ignore heartbeats.
  */
 #ifndef HOST_FAILOVER_SILENCE_H
 #define HOST_FAILOVER_SILENCE_H
@@ -21,8 +26,11 @@ typedef struct host_silence { /* zero: nothing has been checked */
     int64_t heard_ms;         /* when that was first seen */
     bool has_changed;         /* since the first check, so heard_ms is about when it was sent */
     bool is_unbroken;
-    int64_t checked_ms, proof_starts_ms;
-    int64_t proven_ms;
+    bool has_failed;               /* the last check */
+    int64_t checked_ms, failed_ms; /* the ends of the last successful and the last failed check */
+    int64_t proof_starts_ms, proven_ms;
+    int64_t trial_proven_ms, trial_spent_ms;
+    bool is_hindered; /* the trial has taken longer than a single outage can explain */
 } host_silence;
 
 typedef struct host_silence_check {
@@ -30,10 +38,14 @@ typedef struct host_silence_check {
     int64_t now_ms;
     int64_t interval_ms; /* of the owner */
     int64_t wait_ms;     /* the silence that is to be proven */
+    int64_t doubtful_ms; /* the check's duration, if it repeated a request */
+    bool cannot_write;   /* so the check has failed, although it has read the heartbeat */
 } host_silence_check;
 
 void host_silence_observe(host_silence *silence, const host_silence_check *check);
-void host_silence_interrupt(host_silence *silence);
+void host_silence_fail(host_silence *silence, int64_t now_ms); /* a check could not read the heartbeat */
+void host_silence_interrupt(host_silence *silence);            /* discards the proof */
+void host_silence_reset(host_silence *silence);                /* also the trial, since no proof is expected */
 /* After this time, a sender with that interval abandons a request. */
 int64_t host_silence_request_limit_ms(int64_t interval_ms);
 int64_t host_silence_check_interval_ms(int64_t wait_ms);

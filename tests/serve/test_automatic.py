@@ -2,6 +2,7 @@
 """Hosts learn of each other by heartbeats, and an armed standby replaces a primary only if that is silent."""
 
 import ctypes
+import itertools
 import json
 import os
 import re
@@ -206,6 +207,15 @@ class Promotion(Hosts):
         winner.boot(*ARMED)
         self.expect(winner, "role=primary term=3")
         self.assertEqual(write(winner, self.token, 3), "ok")
+
+    def test_a_standby_is_unarmed_while_its_checks_lag_but_takes_over_despite_retries(self) -> None:
+        a, b, numbers = self.primary(), self.standby(("--standby", "--promote-after", "2")), itertools.count()
+        # Each request is within its limit, but a check has at least two.
+        b.proxy.rule = lambda request: self.clock.skip(0.6) if request.key.startswith("backup/host") else None
+        a.kill()
+        self.expect(b, "fail or lag too often")
+        b.proxy.rule = lambda request: (503, "SlowDown") if "hosts/" in request.key and next(numbers) % 5 == 0 else None
+        self.expect(b, "role=primary")
 
     def test_a_store_that_refuses_writes_starts_no_promotion(self) -> None:
         a, b = self.primary(), self.make()

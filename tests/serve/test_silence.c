@@ -78,11 +78,88 @@ static void one_slow_check_decides_nothing(void **state)
     assert_int_equal(self.silence.proven_ms, 100);
 }
 
+static void a_retried_request_costs_only_the_time_of_its_check(void **state)
+{
+    observer self = prove_silence();
+    (void)state;
+    self.check.nonce++;
+    self.check.doubtful_ms = STEP_MS / 5;
+    assert_int_equal(count_checks_until_proven(&self), 1 + CHECKS_TO_PROVE * 5 / 4);
+}
+
+static void fail_after(observer *self, int64_t gap_ms, bool has_read)
+{
+    self->check.now_ms += gap_ms;
+    self->check.cannot_write = true;
+    if (has_read)
+        host_silence_observe(&self->silence, &self->check);
+    else
+        host_silence_fail(&self->silence, self->check.now_ms);
+    self->check.cannot_write = false;
+}
+
+static void one_failed_check_suspends_the_proof_and_an_outage_discards_it(void **state)
+{
+    const struct {
+        int failures, each_ms, kept_checks;
+    } cases[] = {{1, 4000, 5}, {2, STEP_MS, 0}, {1, 60000, 0}};
+    (void)state;
+    for (size_t i = 0; i < 2 * sizeof cases / sizeof *cases; i++) {
+        observer self = prove_silence();
+        self.check.nonce++;
+        for (int checks = 0; checks <= 5; checks++)
+            check_after(&self, STEP_MS);
+        for (int failures = 0; failures < cases[i / 2].failures; failures++)
+            fail_after(&self, cases[i / 2].each_ms, i % 2);
+        assert_int_equal(count_checks_until_proven(&self),
+                         CHECKS_TO_START + CHECKS_TO_PROVE - cases[i / 2].kept_checks);
+    }
+}
+
+static void a_single_outage_hinders_no_trial(void **state)
+{
+    (void)state;
+    for (int before = 0; before < 2 * CHECKS_TO_PROVE; before++) {
+        observer self = {.check = prove_silence().check};
+        for (int step = 0; step < 200; step++) {
+            if (step >= before && step < before + 100)
+                fail_after(&self, STEP_MS, step % 2);
+            else
+                check_after(&self, STEP_MS);
+            assert_false(self.silence.is_hindered);
+        }
+    }
+}
+
+static void a_store_that_allows_no_proof_is_noticed_while_the_owner_lives(void **state)
+{
+    enum { SLOW, RETRYING, FLAPPING, KINDS };
+    (void)state;
+    for (int kind = 0; kind < KINDS; kind++) {
+        observer self = prove_silence();
+        for (int step = 0; step < 50; step++) {
+            self.check.nonce++;
+            self.check.doubtful_ms = kind == RETRYING ? STEP_MS : 0;
+            if (kind == FLAPPING && step % 3 == 0)
+                fail_after(&self, STEP_MS, false);
+            check_after(&self, kind == SLOW ? 4000 : STEP_MS);
+        }
+        assert_true(self.silence.is_hindered);
+        self.check.doubtful_ms = 0;
+        assert_true(count_checks_until_proven(&self) <= CHECKS_TO_START + CHECKS_TO_PROVE);
+        assert_false(self.silence.is_hindered);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_heartbeat_or_a_new_term_starts_the_proof_again),
                                        cmocka_unit_test(a_pause_follows_an_outage),
                                        cmocka_unit_test(a_frozen_observer_starts_again_but_reports_the_entire_silence),
-                                       cmocka_unit_test(one_slow_check_decides_nothing)};
+                                       cmocka_unit_test(one_slow_check_decides_nothing),
+                                       cmocka_unit_test(a_retried_request_costs_only_the_time_of_its_check),
+                                       cmocka_unit_test(one_failed_check_suspends_the_proof_and_an_outage_discards_it),
+                                       cmocka_unit_test(a_single_outage_hinders_no_trial),
+                                       cmocka_unit_test(a_store_that_allows_no_proof_is_noticed_while_the_owner_lives)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
