@@ -25,7 +25,7 @@ from support.clock import ClockTest
 from support.ports import free_port
 from support.program import descendants, end_of_orphans, process_state
 from support.s3 import S3Test, send, sign, without_aws
-from support.s3_proxy import FaultProxy
+from support.s3_proxy import FaultProxy, unwell
 from support.waiting import until
 
 
@@ -90,6 +90,11 @@ class Machine(managed.ManagedTest):
     def cut(self):
         """Cuts the machine off from the store, until `proxy.rule` is set again."""
         self.proxy.rule = lambda request: (403, "AccessDenied")
+
+    def use_unwell_store(self, dice):
+        """From now on some requests fail or stall. Call it before boot(), for the default limit on stalls."""
+        self.proxy.background = unwell(dice)
+        del self.environment["SLUICE_S3_STALL_SECONDS"]
 
     def await_role(self, role):
         self.until(f"its role is {role}", lambda: self.status()["role"] == role)

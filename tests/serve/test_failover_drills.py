@@ -8,6 +8,7 @@
 
 A seed fixes the scenario and each client's writes, but not their timing. These drills promote by command, and those
 of unattended_drills.py leave it to the standbys. Two and one run, or 100 of each with SLUICE_LONG=1.
+In that form the store also fails 5% of all requests, and stalls a few.
 SLUICE_DRILLS="7 8" selects seeds, and the argument Drills or Unattended one kind.
 """
 
@@ -64,6 +65,8 @@ class Drills(MachinesTest):
         machine = self.machine(lag_seconds=0.2, acknowledge="copied" if self.copied else "local", **self.backup)
         dice = random.Random(self.random.random())
         machine.proxy.rule = lambda request: dice.choice(FAULTS) if dice.random() < self.fault_rate else None
+        if LONG:
+            machine.use_unwell_store(random.Random(dice.random()))
         self.machines.append(machine)
         return machine
 

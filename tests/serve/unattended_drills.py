@@ -9,6 +9,7 @@ Each write appends its number to its client's row, so a lost or doubled one show
 
 An outage of the store must also leave the term unchanged. At other times a starved primary may be replaced, which is
 one more failover and fails nothing. After a series, the hosts' graphs and the copy pass `verify`.
+With SLUICE_LONG, the store fails 5% of the requests throughout, and stalls a few.
 """
 
 from __future__ import annotations
@@ -318,6 +319,8 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             self.disks[machine] = disk.SmallDisk(machine.path("image"), machine.path("tenants"), 128)
             self.addCleanup(self.disks[machine].unmount)
             self.addCleanup(machine.leave_nobody)
+        for machine in self.machines if LONG else ():
+            machine.use_unwell_store(random.Random(self.random.random()))
         first, *others = self.machines
         first.boot("--promote-after", str(PROMOTE_AFTER))
         for tenant in TENANTS:
