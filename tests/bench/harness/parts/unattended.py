@@ -7,6 +7,8 @@ That has no target, because starting so many workers takes almost as long withou
 The successor then loads rows, and the old primary rejoins. The bytes that differ are those that this adds to its logs
 and data files, since the successor also has files that it compacted before they were copied. The fetched bytes are all
 replies of the store, with their headers. They include a cost for each tenant, which a second start shows by itself.
+
+Finally the successor is killed too, while the store answers 5% of the requests with 503.
 """
 
 from __future__ import annotations
@@ -30,9 +32,13 @@ from harness.parts.failover import CLIENTS, DELAY, Host, Part, run_on_store, unt
 PROMOTE_AFTER, LOADED_ROWS = 3, 20_000
 CASE, AUTOMATIC, REJOIN = "a killed primary", f"--promote-after {PROMOTE_AFTER}", "rejoining"
 IDLE, BUSY, ALL = "an idle tenant has written", "every busy tenant has written", "every tenant has written"
+FAILING = 0.05
+UNWELL = f"{AUTOMATIC}, {FAILING:.0%} of requests failing"
 BARS = [
     *(Bar(f"from the kill until {figure}, {AUTOMATIC}", "",
           ("unattended", CASE, AUTOMATIC, figure), None, PROMOTE_AFTER + 5, unit=" s") for figure in (IDLE, BUSY)),
+    *(Bar(f"from the kill until {figure}, {UNWELL}", "",
+          ("unattended", CASE, UNWELL, figure), None, 1.5 * PROMOTE_AFTER + 5, unit=" s") for figure in (IDLE, BUSY)),
     Bar("bytes that rejoining fetches", "the bytes that differ",
         ("unattended", CASE, REJOIN, "fetched"), ("unattended", CASE, REJOIN, "differing"), 1.2),
 ]
@@ -65,7 +71,12 @@ def write_each(host: Host, names: list[str], began: float) -> list[float]:
         return list(threads.map(write, names))
 
 
-def fail_over(part: Part, old: Host, new: Host) -> None:
+def await_arming(standby: Host) -> None:
+    until("the standby is armed", lambda: not standby.lag() and standby.client.ask("status")["failover"] == "armed")
+
+
+def kill_under_load(part: Part, subject: str, old: Host, new: Host) -> float:
+    """Measures until writes resume, and returns the time of the kill."""
     part.relay.seconds.value = DELAY
     old.write(part.writers, part.seconds / 3)
     if new.client.ask("status")["role"] != "standby":
@@ -73,8 +84,14 @@ def fail_over(part: Part, old: Host, new: Host) -> None:
     killed = time.monotonic()
     old.kill()
     idle, *busy = write_each(new, [part.tenants[-1], *part.writers], killed)
-    for figure, seconds in (IDLE, idle), (BUSY, max(busy)), (ALL, max(write_each(new, part.tenants, killed))):
-        add_figure(part, AUTOMATIC, figure, "s", seconds)
+    add_figure(part, subject, IDLE, "s", idle)
+    add_figure(part, subject, BUSY, "s", max(busy))
+    return killed
+
+
+def fail_over(part: Part, old: Host, new: Host) -> None:
+    killed = kill_under_load(part, AUTOMATIC, old, new)
+    add_figure(part, AUTOMATIC, ALL, "s", max(write_each(new, part.tenants, killed)))
     until("the copy is current", lambda: not new.lag())
     add_figure(part, AUTOMATIC, "the copy is current", "s", time.monotonic() - killed)
     add_figure(part, "without a failover", ALL, "s", max(write_each(new, part.tenants, time.monotonic())))
@@ -104,6 +121,14 @@ def rejoin(part: Part, old: Host, new: Host) -> None:
     add_figure(part, REJOIN, "fetched when nothing differs", "B", catch_up(part, old, new))
 
 
+def fail_back(part: Part, primary: Host, standby: Host) -> None:
+    standby.variables = part.variables
+    with standby.running("--standby", "--promote-after", str(PROMOTE_AFTER)):
+        await_arming(standby)
+        part.relay.failing.value = FAILING
+        kill_under_load(part, UNWELL, primary, standby)
+
+
 def measure_hosts(part: Part) -> None:
     backup = {**part.backup, "heartbeat_seconds": 1, "accept_loss": True}
     old, new = Host(part, "old", backup=backup), Host(part, "new", backup=backup)
@@ -114,9 +139,10 @@ def measure_hosts(part: Part) -> None:
         old.load(part.writers, LOADED_ROWS)  # which rejoining must not fetch again
         until("all tenants are copied", lambda: not old.lag())
         with new.running("--standby", "--promote-after", str(PROMOTE_AFTER)):
-            until("the standby is armed", lambda: not new.lag() and new.client.ask("status")["failover"] == "armed")
+            await_arming(new)
             fail_over(part, old, new)
             rejoin(part, old, new)
+            fail_back(part, new, old)
 
 
 def run(bench: Any) -> None:
