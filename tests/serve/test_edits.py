@@ -26,10 +26,11 @@ class Edits(ManagedTest):
         return connection
 
     def request(self, method, graph, **params):
-        """Returns the connection once the host has read the request, which shares a message with one that is answered."""
+        """Returns the connection once the host has read the request, which it gets together with a `status`."""
         connection = self.connect_to_host()
         requests = ({"method": "status"}, {"method": method, "params": {"graph": graph, **params}})
-        connection.socket.sendall("".join(json.dumps({"jsonrpc": "2.0", "id": 1, **each}) + "\n" for each in requests).encode())
+        lines = [json.dumps({"jsonrpc": "2.0", "id": 1, **each}) + "\n" for each in requests]
+        connection.socket.sendall("".join(lines).encode())
         self.assertIn("result", connection.receive())
         return connection
 
