@@ -4,6 +4,7 @@
 #include "cli/error.h"
 #include "cli/output.h"
 #include "ops/advice.h"
+#include "ops/unchecked.h"
 #include "platform/process/terminal.h"
 #include "platform/reason.h"
 #include <stdarg.h>
@@ -208,6 +209,14 @@ static void print_failure(const sluice_error *error, const char *text, const cha
             print_line("", lines[i], "");
 }
 
+/* `stated`: the error's `committed` or `acknowledged`. */
+static sluice_truth outcome_for_user(const cli_run *run, const sluice_error *error, sluice_truth stated)
+{
+    const bool has_own_id = run && run->call.op && run->call.op->fields && op_field_index(run->call.op, "op-id") >= 0 &&
+                            op_is_idempotent(&run->call);
+    return has_own_id && op_is_unchecked(error) ? SLUICE_UNKNOWN : stated;
+}
+
 void cli_print_error(const cli_run *run, const sluice_error *error)
 {
     char suffix[64];
@@ -229,7 +238,8 @@ void cli_print_error(const cli_run *run, const sluice_error *error)
         print_hint(run, safe_hint(error));
     if (error->operation_id[0] && !reads) {
         char line[160];
-        (void)snprintf(line, sizeof line, "%s: committed: %s%s%s%s", error->operation_id, truth_word(error->committed),
+        (void)snprintf(line, sizeof line, "%s: committed: %s%s%s%s", error->operation_id,
+                       truth_word(outcome_for_user(run, error, error->committed)),
                        error->committed == SLUICE_TRUE && error->acknowledged != SLUICE_TRUE ? ", not acknowledged"
                                                                                              : "",
                        error->commit_id[0] ? ", commit " : "", error->commit_id);
@@ -249,8 +259,8 @@ void cli_print_error_document(cli_run *run, const sluice_error *error)
     st_json_named_text(json, "code", sluice_status_name(error->code));
     st_json_named_text(json, "message", error->message);
     st_json_named_text(json, "hint", advice.hint ? advice.hint : safe_hint(error));
-    st_json_named_truth(json, "committed", error->committed);
-    st_json_named_truth(json, "acknowledged", error->acknowledged);
+    st_json_named_truth(json, "committed", outcome_for_user(run, error, error->committed));
+    st_json_named_truth(json, "acknowledged", outcome_for_user(run, error, error->acknowledged));
     st_json_named_text(json, "operation_id", error->operation_id);
     st_json_named_text(json, "commit_id", error->commit_id);
     st_json_named_text(json, "phase", error->phase == SLUICE_PHASE_NONE ? NULL : sluice_phase_name(error->phase));

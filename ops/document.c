@@ -1,5 +1,6 @@
 #include "ops/document.h"
 #include "ops/advice.h"
+#include "ops/unchecked.h"
 #include "platform/reason.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,15 +123,17 @@ void op_put_error(st_json *json, const sluice_error *error)
     op_put_advised_error(json, error, false);
 }
 
-void op_put_advised_error(st_json *json, const sluice_error *error, bool idempotent)
+static void put_error(st_json *json, const sluice_error *error, bool idempotent, bool is_unknown)
 {
     const op_advice advice = op_advise(error, idempotent);
     op_put_text(json, "code", sluice_status_name(error->code));
     op_put_text(json, "message", error->message);
     st_json_named_text(json, "text", error->text);
     st_json_named_text(json, "hint", error->hint);
-    st_json_named_truth(json, "committed", error->committed);
-    st_json_named_truth(json, "acknowledged", error->acknowledged);
+    st_json_named_truth(json, "committed", is_unknown ? SLUICE_UNKNOWN : error->committed);
+    st_json_named_truth(json, "acknowledged", is_unknown ? SLUICE_UNKNOWN : error->acknowledged);
+    if (is_unknown)
+        op_put_bool(json, "attempt_committed", false);
     st_json_named_text(json, "operation_id", error->operation_id);
     st_json_named_text(json, "commit_id", error->commit_id);
     op_put_text(json, "phase", error->phase == SLUICE_PHASE_NONE ? NULL : sluice_phase_name(error->phase));
@@ -138,6 +141,16 @@ void op_put_advised_error(st_json *json, const sluice_error *error, bool idempot
     op_put_text(json, "action", sluice_action_name(advice.action));
     op_put_json(json, "details", error->details[0] ? error->details : NULL);
     op_put_text(json, "reason", pf_reason_name(pf_reason_of(error)));
+}
+
+void op_put_advised_error(st_json *json, const sluice_error *error, bool idempotent)
+{
+    put_error(json, error, idempotent, false);
+}
+
+void op_put_callers_error(st_json *json, const sluice_error *error, bool idempotent)
+{
+    put_error(json, error, idempotent, op_is_unchecked(error));
 }
 
 static const char *text_of(const st_node *object, const char *name)
@@ -208,6 +221,8 @@ sluice_status op_read_error(const st_node *object, sluice_error *ret_error)
     pf_hint(ret_error, "%s", text_of(object, "hint"));
     ret_error->committed = truth_of(object, "committed");
     ret_error->acknowledged = truth_of(object, "acknowledged");
+    if (truth_of(object, "attempt_committed") == SLUICE_FALSE) /* see ops/unchecked.h */
+        ret_error->committed = ret_error->acknowledged = SLUICE_FALSE;
     (void)snprintf(ret_error->operation_id, sizeof ret_error->operation_id, "%s", text_of(object, "operation_id"));
     (void)snprintf(ret_error->commit_id, sizeof ret_error->commit_id, "%s", text_of(object, "commit_id"));
     for (sluice_phase phase = SLUICE_PHASE_NONE; phase <= SLUICE_PHASE_RECOVER; phase++)

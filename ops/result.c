@@ -4,6 +4,7 @@
 #include "ops/advice.h"
 #include "ops/operation.h"
 #include "ops/output/text.h"
+#include "ops/unchecked.h"
 #include "ops/waiting.h"
 #include <inttypes.h>
 #include <stdarg.h>
@@ -279,12 +280,22 @@ st_watch op_watch_rows(op_call *call)
     return (st_watch){on_rows, call};
 }
 
-void op_send_error(op_call *call, const sluice_error *error)
+static void send_error(op_call *call, const sluice_error *error, void (*put)(st_json *, const sluice_error *, bool))
 {
     op_event event;
-    op_put_advised_error(begin_event(&event, "error"), error, op_is_idempotent(call));
+    put(begin_event(&event, "error"), error, op_is_idempotent(call));
     op_put_bool(&event.json, "explained", call->explained);
     send_event(call, &event);
+}
+
+void op_send_error(op_call *call, const sluice_error *error)
+{
+    send_error(call, error, op_put_advised_error);
+}
+
+void op_send_callers_error(op_call *call, const sluice_error *error)
+{
+    send_error(call, error, op_put_callers_error);
 }
 
 void op_send_receipt(op_call *call)

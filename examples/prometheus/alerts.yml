@@ -33,6 +33,13 @@ groups:
         annotations:
           summary: Jobs make no progress. `sluice top` shows them.
 
+      - alert: SluiceConnectionsNearLimit
+        expr: sluice_client_connections / sluice_client_connections_limit > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: New clients will soon be refused. Raise `connections` in `api` or `bolt`, and the limit on descriptors.
+
       - alert: SluiceDiskLow
         expr: sluice_disk_free_bytes / sluice_disk_size_bytes < 0.1
         for: 5m

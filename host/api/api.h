@@ -203,6 +203,11 @@ enum MHD_Result api_add_cors(const api_request *request, struct MHD_Response *re
 /* Responds with the error or the result of a request, streaming it if the job is still running. */
 enum MHD_Result api_reply(api_request *request);
 
+/* ---- outcome.c ---- */
+
+void api_mark_refusal(api_request *request); /* of the gateway itself, which has looked up no operation id */
+void api_put_error(api_request *request, st_json *json); /* the members of its error */
+
 /* ---- http.c ---- */
 
 const char *api_header(const api_request *request, const char *name); /* NULL: absent */

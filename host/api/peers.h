@@ -2,10 +2,13 @@
  * The connections of a gateway process, HTTP or Bolt, and their limits. Thread-safe.
  *
  * A connection is anonymous until it has shown a valid token, and only then counts against the limit. Anonymous ones
- * have a limit of the same size, at which a new one evicts an old one. So clients without a token cannot keep tenants out.
+ * have a limit of their own, at which a new one evicts an old one. So clients without a token cannot keep tenants out.
  *
- * One lock guards the list, and each peer's `anonymous_until_ns`, `graph`, `held` and `converts`; only the peer's own thread writes
- * the last three. It is never held across a wait.
+ * An idle connection costs the supervisor nothing, because its link is closed until its next request. Bolt's threads close their
+ * own. The HTTP library does not call an idle connection's thread, so there the tick closes the links of resting peers.
+ *
+ * One lock guards the lists, and each peer's `anonymous_until_ns`, `graph`, `held` and `converts`; only the peer's own thread writes
+ * the last three. It also guards the link of a resting peer. It is never held across a wait.
  *
  * A large statement is received into a file, and is in memory only while it is converted. A graph converts one at a
  * time, which bounds its memory. A thread that converts waits for no client and no job.
@@ -28,7 +31,8 @@ typedef struct api_peer {
     char graph[API_NAME_BYTES];  /* that it counts for; "": none yet */
     uint64_t held[API_HOLDINGS]; /* bytes of temporary files */
     bool converts;
-    co_call *link; /* to the supervisor; NULL: none */
+    int64_t resting_since_ns; /* 0: its thread may use the link */
+    co_call *link;            /* to the supervisor; NULL: none */
 } api_peer;
 
 /* `peer` is zeroed, and must not move. The caller closes `socket`, after api_peer_remove. */
@@ -36,6 +40,8 @@ void api_peer_add(api_peer *peer, int socket, uint32_t limit);
 void api_peer_remove(api_peer *peer);
 /* Opens peer->link unless it is open. */
 sluice_status api_peer_link(api_peer *peer, const char *control_socket, sluice_error *err);
+/* While a peer rests, its thread must not use the link. */
+void api_peer_set_resting(api_peer *peer, bool rests);
 /* For the status of a call that has started nothing, such as a failed send: a lost link becomes WRITER_BUSY. */
 sluice_status api_explain_unsent(sluice_status status, sluice_error *err);
 /* Counts the peer for a graph. QUEUE_FULL beyond the graph's share, or with *ret_full beyond the limit. */
@@ -46,5 +52,7 @@ uint64_t api_peer_hold(api_peer *peer, api_holding kind, uint64_t bytes);
 void api_peer_set_converting(api_peer *peer, bool converts);
 /* Evicts those that have shown no token in time, however slowly they send. Are anonymous ones left? */
 bool api_peers_tick(void);
+void api_peers_unlink_resting(void);
+uint32_t api_peers_count(void); /* that count against the limit */
 
 #endif

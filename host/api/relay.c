@@ -4,7 +4,6 @@
  */
 #include "host/api/api.h"
 #include "host/request/bookmark.h"
-#include "ops/advice.h"
 #include "ops/summary.h"
 #include "ops/table.h"
 #include "platform/check.h"
@@ -374,8 +373,7 @@ void api_put_end(api_request *request)
     if (request->bookmark[0] && strstr(api_header(request, "Accept"), "bookmark=true"))
         op_put_text(&json, "bookmark", request->bookmark);
     if (request->error.code != SLUICE_OK) {
-        api_spell_error(request);
-        op_put_advised_error(&json, &request->error, op_is_idempotent(&request->call));
+        api_put_error(request, &json);
         op_put_bool(&json, "explained", request->explained);
     }
     st_json_object_end(&json);

@@ -3,7 +3,6 @@
  * error drops the connection before the last chunk, which every HTTP/1.1 client reports.
  */
 #include "host/api/api.h"
-#include "ops/advice.h"
 #include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include <stdio.h>
@@ -90,11 +89,10 @@ static sluice_status put_envelope(api_request *request)
     st_json json;
     request->pending = (pf_buffer){0};
     request->media = API_JSON;
-    api_spell_error(request);
     st_json_begin(&json, &request->pending);
     st_json_object(&json);
     op_put_object(&json, "error");
-    op_put_advised_error(&json, &request->error, op_is_idempotent(&request->call));
+    api_put_error(request, &json);
     st_json_object_end(&json);
     bool explained = request->explained || request->error.code == SLUICE_MERGE_CONFLICT;
     if (explained && request->route.one_document && result.length > 0) {

@@ -167,6 +167,8 @@ static sluice_status begin_request(api_request *request, const char *verb, const
 static enum MHD_Result reply(api_request *request)
 {
     request->closes |= !request->connection->peer.graph[0];
+    if (!request->running)
+        api_mark_refusal(request);
     return api_reply(request);
 }
 
@@ -179,6 +181,7 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     if (!request)
         return MHD_NO;
     *own = request;
+    api_peer_set_resting(&connection->peer, false);
     request->connection = connection;
     request->http = http;
     request->began_ns = pf_monotonic_ns();
@@ -281,6 +284,7 @@ static void on_completed(void *context, struct MHD_Connection *http, void **own,
     api_body_free(request);
     op_request_free(&request->call);
     (void)api_peer_hold(&request->connection->peer, API_HOLDS_DATA, 0);
+    api_peer_set_resting(&request->connection->peer, true);
     lock();
     server.request_count--;
     unlock();
@@ -351,6 +355,9 @@ sluice_status api_check_tls(const host_api_config *config, sluice_error *err)
 static bool tick(bool interrupted)
 {
     bool fresh = api_peers_tick();
+    api_peers_unlink_resting();
+    if (!server.stopping)
+        server.shared->connections = api_peers_count();
     host_audit_tick();
     lock();
     bool goes_on = !server.stopping || server.request_count > 0 || fresh;

@@ -52,7 +52,8 @@ static const struct {
      ",set?:Row,if?:Row,equals?:Row,detach?:bool,present?:bool,absent?:bool}", "One record of mutate"},
     {"Failure", "",
      "{code:text,message:text,text?:?text,hint?:?text,committed:?bool,acknowledged:?bool,operation_id?:?text,"
-     "commit_id?:?text,phase?:?text,retryable:bool,action:text,details?:?Object,reason?:?text}", NULL},
+     "commit_id?:?text,phase?:?text,retryable:bool,action:text,details?:?Object,reason?:?text,"
+     "attempt_committed?:bool}", NULL},
     {"Error", "", "{error:Failure,result?:<MergeConflicts|Verification>}", NULL},
     {"MergeConflicts", "",
      "{outcome:text,commit:?CommitRef,conflicts_found:int,conflicts:[{kind:text,type:?text,key:any,property:?text,"

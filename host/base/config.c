@@ -6,6 +6,7 @@
 #include "platform/files/user_file.h"
 #include "platform/net/local_socket.h"
 #include "platform/process/process.h"
+#include "platform/process/watch.h"
 #include "platform/s3/s3.h"
 #include "platform/test_switch.h"
 #include "store/value/scalar.h"
@@ -133,8 +134,7 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
     static const char *const names[] = {
         "listen",      "tls",          "proxy",      "tokens",  "max_body", "requests_per_second",
         "connections", "idle_seconds", "access_log", "origins", NULL};
-    *api = (host_api_config){
-        .max_body = UINT64_C(4) << 30, .connections = 256, .requests_per_second = 20000, .idle_seconds = 30};
+    *api = (host_api_config){.max_body = UINT64_C(4) << 30, .requests_per_second = 20000, .idle_seconds = 30};
     if (!object)
         return SLUICE_OK;
     PF_TRY(config_expect_members(parser, object, names));
@@ -367,6 +367,7 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
         return config_fault(parser, log, "\"%s\" is neither logfmt nor json", log->text);
     PF_TRY(config_read_u32(parser, root, "workers", 1, HOST_WORKERS_MAX, &config->workers));
     PF_TRY(config_read_u32(parser, root, "connections", 1, HOST_CONNECTIONS_MAX, &config->connections));
+    config_choose_connections(config, pf_raise_descriptors());
     PF_TRY(config_read_u32(parser, root, "requests_per_second", 1, 1000000, &config->requests_per_second));
     PF_TRY(config_read_u32(parser, root, "stopped_seconds", 0, 86400, &config->stopped_seconds));
     PF_TRY(config_read_u32(parser, root, "stuck_seconds", 1, 86400, &config->stuck_seconds));
@@ -384,7 +385,6 @@ sluice_status host_config_parse(const char *file, const char *folder, const char
     unsigned processors = pf_processors();
     *ret_config = (host_config){.socket_mode = 0600,
                                 .workers = processors < HOST_WORKERS_MAX ? processors : HOST_WORKERS_MAX,
-                                .connections = 1024,
                                 .requests_per_second = 10000,
                                 .stopped_seconds = 30,
                                 .stuck_seconds = 60,

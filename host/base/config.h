@@ -15,7 +15,7 @@
 
 #define HOST_WORKERS_MAX     256u
 #define HOST_GRAPHS_MAX      4096u
-#define HOST_CONNECTIONS_MAX 4096u
+#define HOST_CONNECTIONS_MAX 16384u
 #define HOST_UIDS_MAX        64u
 #define HOST_WEIGHT_MAX      1000u
 #define HOST_JOBS_MAX        64u   /* of one graph at a time */

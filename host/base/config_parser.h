@@ -59,4 +59,7 @@ extern const host_graph_config config_built_in; /* for settings that are stated 
 sluice_status config_read_inheritable(const config_parser *parser, const st_node *object, host_graph_config *graph);
 sluice_status config_read_defaults(const config_parser *parser, const st_node *object, host_graph_config *defaults);
 
+/* Sets the limits on connections that are still 0 (config_connections.c). */
+void config_choose_connections(host_config *config, uint64_t descriptor_limit);
+
 #endif

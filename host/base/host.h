@@ -186,6 +186,7 @@ struct host_job {
     bool repeatable; /* a mutation or statement that its runner can return to the queue */
     pf_id id, operation;
     bool operation_given;
+    bool wants_attempt_outcome; /* its submitter (host/request/operation.h) */
     const op_def *command;
     host_lane lane;
     host_graph *graph; /* NULL once it is not hosted any more; then the job has ended */
@@ -488,7 +489,6 @@ struct host_client {
     size_t sent; /* of `out` */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
-    uint32_t newest_descriptors; /* how many came with the last read */
     uint32_t waits;
     struct host_asker *asker; /* of its edit, for which its next line waits (host/manage/edits.h); or NULL */
     bool closed;              /* nothing more comes from it; it goes when everything is answered */
@@ -528,7 +528,8 @@ typedef struct api_shared { /* by the supervisor, which sets the flags, and its 
     _Atomic bool may_fail_over; /* the host writes or follows a continuous copy */
     _Atomic unsigned role;      /* a host_server_role */
     _Atomic uint64_t term;
-    _Atomic int64_t turn_ns; /* of the supervisor's last turn, which shows that it is not frozen */
+    _Atomic int64_t turn_ns;      /* of the supervisor's last turn, which shows that it is not frozen */
+    _Atomic uint32_t connections; /* of the current gateway, that count against its limit */
     _Atomic uint64_t responses[API_STATUSES];
 } api_shared;
 
@@ -628,6 +629,7 @@ struct host_server {
     host_runner runners[HOST_RUNNERS_MAX];
     host_client *clients[HOST_CONNECTIONS_MAX];
     uint32_t client_count;
+    uint32_t client_end;                      /* no slot from here on is taken */
     host_client *dirty[HOST_CONNECTIONS_MAX]; /* to be flushed, at the end of a turn: nobody is closed before */
     uint32_t dirty_count;
     uint32_t used[HOST_LANES];

@@ -3,6 +3,7 @@
  *
  * Drivers keep connections in a pool and fail on one that was closed, so a connection at rest has no time limit.
  * Instead its token is checked again every `idle_seconds`, and TCP's keepalive finds a client that has vanished.
+ * It gives up its buffers and its link to the supervisor, and so costs only a socket and a sleeping thread.
  */
 #include "host/bolt/server.h"
 #include "host/access/access.h"
@@ -19,7 +20,7 @@
 #define READ_STEP    16384u
 #define AHEAD_MAX    (UINT32_C(64) << 10) /* of input that is read while a job runs, and of the job's standard error */
 #define TICK_MS      200
-#define REST_MS      20 /* without input, after which a connection releases its memory: most of a driver's pool is idle */
+#define REST_MS      20  /* without input, after which a connection releases its memory and its link */
 #define BUSY_MS      500 /* how often a connection with a transaction checks the time */
 #define FETCH_FACTOR 20  /* times `idle_seconds` between fetches: a driver's caller first works through 1,000 rows */
 #define HEARTBEATS   4   /* per `idle_seconds`, while a job runs */
@@ -367,9 +368,12 @@ static bool take_turn(connection *c)
     const bool busy = bolt_session_is_busy(session);
     const int descriptors[] = {c->peer.socket, busy ? -1 : server.stop[0]};
     bool ready[2];
-    const int idle_ms = session->in.capacity ? REST_MS : (int)server.config->idle_seconds * 1000;
-    if (!pf_await_input(descriptors, -1, busy ? BUSY_MS : idle_ms, ready))
+    const bool may_release = c->peer.link || (!busy && session->in.capacity);
+    const int rested_ms = busy ? BUSY_MS : (int)server.config->idle_seconds * 1000;
+    if (!pf_await_input(descriptors, -1, may_release ? REST_MS : rested_ms, ready))
         return false;
+    if (!ready[0])
+        drop_link(c);
     if (!busy && !ready[0]) {
         bolt_session_free_buffers(session);
         pf_heap_flush_thread();
@@ -462,6 +466,8 @@ void bolt_serve(void)
             pf_descriptor_close(&server.stop[1]);
         }
         (void)api_peers_tick();
+        if (!server.stopping)
+            server.shared->connections = api_peers_count();
         host_audit_tick();
     }
 }

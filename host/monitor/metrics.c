@@ -453,6 +453,21 @@ static void put_copy(pf_buffer *page, const host_server *host)
 }
 
 /* Refusals are there from the start, so that the first one is seen as an increase. */
+static void put_client_connections(pf_buffer *page, const host_server *host)
+{
+    static const char *const protocols[] = {[HOST_HTTP] = "http", [HOST_BOLT] = "bolt"};
+    const host_api_config *const configs[] = {[HOST_HTTP] = &host->config.api, [HOST_BOLT] = &host->config.bolt};
+    put_head(page, "sluice_client_connections", "gauge", "Authenticated connections, by protocol.");
+    for (unsigned i = 0; i < HOST_PROTOCOLS; i++) {
+        const api_shared *shared = host->gateways[i].shared.address;
+        const uint32_t count = shared && configs[i]->listen ? shared->connections : 0;
+        PUT("sluice_client_connections{protocol=\"%s\"} %u\n", protocols[i], count);
+    }
+    put_head(page, "sluice_client_connections_limit", "gauge", "Limit on those connections.");
+    for (unsigned i = 0; i < HOST_PROTOCOLS; i++)
+        PUT("sluice_client_connections_limit{protocol=\"%s\"} %u\n", protocols[i], configs[i]->connections);
+}
+
 static void put_responses(pf_buffer *page, const host_server *host)
 {
     api_shared *shared = host->gateways[HOST_HTTP].shared.address;
@@ -478,6 +493,7 @@ void host_metrics_put(pf_buffer *page, const host_server *host)
     put_supervisor(page, host);
     put_health(page, host);
     put_copy(page, host);
+    put_client_connections(page, host);
     put_responses(page, host);
     put_processes(page, host);
     put_heaps(page, host);

@@ -64,3 +64,8 @@ const op_def *host_find_operation(const char *command, const st_node *params)
         return find_statement(params);
     return op && !(op->traits & OP_LOCAL) ? op : NULL;
 }
+
+bool host_wants_attempt_outcome(const st_node *params)
+{
+    return op_member_bool(params, "stream") && op_member_bool(params, "binary") && op_member_bool(params, "progress");
+}

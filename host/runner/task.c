@@ -6,11 +6,14 @@
 #include "coord/stages/protect.h"
 #include "host/base/host.h"
 #include "host/request/files.h"
+#include "host/request/operation.h"
 #include "host/runner/quota.h"
 #include "ops/cypher/statement.h"
 #include "ops/document.h"
 #include "ops/operation.h"
+#include "ops/outcome.h"
 #include "ops/table.h"
+#include "ops/unchecked.h"
 #include "platform/failpoint.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
@@ -147,6 +150,17 @@ static void note_outcome(co_host_task *task, const op_call *call, const sluice_e
     task->commit = call->receipt.commit;
 }
 
+/* An error has an operation id once its write has begun, and so has looked that id up. Loads look for themselves (ops/outcome.c). */
+static bool has_failed_before_lookup(const op_call *call, const sluice_error *error)
+{
+    if (!(call->op->traits & OP_WRITES) || !has_field(call, "op-id") || call->has_generated_id ||
+        error->operation_id[0])
+        return false;
+    if (error->code == SLUICE_CANCELLED || error->code == SLUICE_CORRUPT || pf_is_store_failure(error))
+        return true;
+    return op_may_be_transient(error->code) && call->op != &op_load_def && call->op != &op_import_def;
+}
+
 sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err)
 {
     apply_task(task, call);
@@ -190,6 +204,8 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
         pf_id_text(&task->operation, err->operation_id);
     }
+    if (status != SLUICE_OK && has_failed_before_lookup(call, err))
+        op_mark_unchecked(err);
     note_outcome(task, call, status == SLUICE_OK ? NULL : err);
     if (status != SLUICE_OK && task->foreign)
         host_hide_path(task->graph_path, err);
@@ -270,7 +286,10 @@ done:
                             : CO_HOST_OUTCOME_UNKNOWN;
     (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
     if (status != SLUICE_OK && !task->looks && !returns) {
-        op_send_error(&call, &error);
+        if (host_wants_attempt_outcome(task->params))
+            op_send_error(&call, &error);
+        else
+            op_send_callers_error(&call, &error);
         task->failure = error;
     }
     op_request_free(&call);

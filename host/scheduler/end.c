@@ -9,6 +9,7 @@
 #include "host/runner/task.h"
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
+#include "ops/unchecked.h"
 #include "platform/check.h"
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
@@ -63,6 +64,8 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
         } else if (job->in_doubt) {
             job->failed.committed = job->failed.acknowledged = SLUICE_UNKNOWN;
             pf_hint(&job->failed, "retry with this operation id to learn the outcome");
+        } else if (job->operation_given && !job->reads && job->outcome_checks == 0 && !host_is_change(job->command)) {
+            op_mark_unchecked(&job->failed);
         }
         if (job->failed.operation_id[0] == '\0')
             pf_id_text(&job->operation, job->failed.operation_id);

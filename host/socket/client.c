@@ -3,7 +3,7 @@
  *
  * A client is closed when it has closed its own side and everything is answered, and at once when it breaks a rule. Its
  * writes go on; reads that it waited for are cancelled.
- * Descriptors that came wait for the line that names them (descriptors.c).
+ * Each descriptor that it sends belongs to one request (descriptors.c).
  */
 #include "host/manage/edits.h"
 #include "host/scheduler/scheduler.h"
@@ -39,7 +39,7 @@ static bool has_place(const host_server *host, uint32_t user)
     uint32_t own = 0;
     if (user == 0 || user == pf_user())
         return true;
-    for (uint32_t i = 0; i < host->config.connections; i++)
+    for (uint32_t i = 0; i < host->client_end; i++)
         own += host->clients[i] && host->clients[i]->peer.user == user;
     return own < (host->config.connections - (host->client_count - own)) / 2;
 }
@@ -76,6 +76,8 @@ sluice_status host_clients_accept(host_server *host, sluice_error *err)
                             .told = host->changes};
     host->clients[slot] = client;
     host->client_count++;
+    if (slot >= host->client_end)
+        host->client_end = slot + 1;
     status = pf_watch_descriptor(host->watch, fd, tag_of(client), true, false, err);
     if (status != SLUICE_OK)
         host_client_close(host, client);
@@ -121,6 +123,8 @@ void host_client_close(host_server *host, host_client *client)
     pf_buffer_free(&client->out);
     host->clients[client->slot] = NULL;
     host->client_count--;
+    while (host->client_end > 0 && !host->clients[host->client_end - 1])
+        host->client_end--;
     free(client);
 }
 
@@ -156,11 +160,10 @@ static void take_lines(host_server *host, host_client *client)
         host->requests += !client->parked_ns;
         client->parked_on = 0;
         const bool is_parsed = host_rpc(host, client, (const char *)from, (size_t)(end - from));
-        if (!is_parsed && end > from) /* an empty line may only carry the next one's descriptors */
-            host_client_close_unnamed(client, end);
         pending = client->parked_on != 0;
         if (pending)
             break;
+        host_client_end_line(client, from, end, is_parsed);
         client->parked_ns = 0;
         start += (size_t)(end - from) + 1;
     }
@@ -182,8 +185,8 @@ static void take_lines(host_server *host, host_client *client)
 /* The next one that has lines left and takes its answers; NULL: none. */
 static host_client *find_pending(const host_server *host)
 {
-    for (uint32_t i = 1; host->pending > 0 && i <= host->config.connections; i++) {
-        host_client *client = host->clients[(host->turn + i) % host->config.connections];
+    for (uint32_t i = 1; host->pending > 0 && i <= host->client_end; i++) {
+        host_client *client = host->clients[(host->turn + i) % host->client_end];
         if (client && client->pending && !client->parked_on && !client->asker && !client->broken &&
             !host_client_is_slow(client))
             return client;
@@ -211,7 +214,7 @@ void host_clients_go_on(host_server *host)
 static bool holds_too_much(const host_server *host, const host_client *client)
 {
     uint64_t bytes = 0, descriptors = 0;
-    for (uint32_t i = 0; i < host->config.connections; i++) {
+    for (uint32_t i = 0; i < host->client_end; i++) {
         const host_client *other = host->clients[i];
         if (!other || other->peer.user != client->peer.user)
             continue;
@@ -223,27 +226,14 @@ static bool holds_too_much(const host_server *host, const host_client *client)
 
 static void read_some(host_server *host, host_client *client)
 {
-    size_t got = 0;
-    bool again = false, lost = false;
-    uint32_t count = 0;
-    if (pf_buffer_reserve(&client->in, READ_STEP, NULL) != SLUICE_OK) {
-        client->broken = true;
-        return;
-    }
-    uint32_t room = PF_SOCKET_DESCRIPTORS_MAX - client->descriptor_count;
-    sluice_status status =
-        pf_socket_receive(client->fd, client->in.data + client->in.length, READ_STEP,
-                          client->descriptors + client->descriptor_count, room, &count, &lost, &got, &again, NULL);
-    client->descriptor_count += status == SLUICE_OK ? count : 0;
-    client->broken |= status != SLUICE_OK || lost;
-    if (count > 0 || client->in.length + client->out.length > READ_STEP)
+    const uint32_t held = client->descriptor_count;
+    const bool is_large = client->in.length + client->out.length > READ_STEP;
+    bool again = false;
+    client->broken |= host_client_receive(client, READ_STEP, &again) != SLUICE_OK;
+    if (client->descriptor_count > held || is_large)
         client->broken |= holds_too_much(host, client);
-    if (again || client->broken)
-        return;
-    client->newest_descriptors = count;
-    client->closed |= got == 0;
-    client->in.length += got;
-    take_lines(host, client);
+    if (!again && !client->broken)
+        take_lines(host, client);
 }
 
 void host_client_event(host_server *host, uint32_t slot, bool readable, bool writable)
@@ -260,9 +250,24 @@ void host_client_event(host_server *host, uint32_t slot, bool readable, bool wri
     host_client_touch(host, client);
 }
 
+/* A gateway connects for a request, and must be refused rather than left in the listener's backlog. */
+static void stop_listening(host_server *host)
+{
+    uint64_t accepted;
+    if (host->listener < 0)
+        return;
+    pf_socket_remove(host->config.socket);
+    do {
+        accepted = host->connections;
+    } while (host_clients_accept(host, NULL) == SLUICE_OK && host->connections > accepted);
+    pf_watch_descriptor_forget(host->watch, host->listener);
+    pf_descriptor_close(&host->listener);
+}
+
 void host_clients_end_input(host_server *host)
 {
-    for (uint32_t i = 0; i < host->config.connections; i++) {
+    stop_listening(host);
+    for (uint32_t i = 0; i < host->client_end; i++) {
         host_client *client = host->clients[i];
         if (!client)
             continue;
@@ -334,7 +339,7 @@ void host_clients_tick(host_server *host, int64_t now)
         host->deaf = false;
         pf_watch_descriptor_change(host->watch, host->listener, HOST_TAG(HOST_TAG_LISTENER, 0), true, false);
     }
-    for (uint32_t i = 0; i < host->config.connections; i++) {
+    for (uint32_t i = 0; i < host->client_end; i++) {
         host_client *client = host->clients[i];
         if (!client)
             continue;

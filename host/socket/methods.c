@@ -208,6 +208,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->id = pf_id_new();
     job->operation = order->has_operation ? order->operation : pf_id_new();
     job->operation_given = order->has_operation;
+    job->wants_attempt_outcome = host_wants_attempt_outcome(request->params);
     job->command = order->command;
     job->lane = lane_of(order->command, request->params);
     job->reads = !(order->command->traits & OP_WRITES);

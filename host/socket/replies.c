@@ -106,7 +106,8 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
     host_rpc_begin(&json, client, id);
     if (job->state == HOST_ENDED && job->failed.code != SLUICE_OK) {
         host_rpc_put_error(&json, &job->failed,
-                           job->operation_given || op_is_idempotent(&(op_call){.op = job->command}));
+                           job->operation_given || op_is_idempotent(&(op_call){.op = job->command}),
+                           job->wants_attempt_outcome);
     } else if (job->hold.manages) {
         PF_ASSERT(job->state == HOST_ENDED);
         st_json_name(&json, "result");
@@ -115,13 +116,13 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
         sluice_error error = {0};
         (void)pf_fail(&error, SLUICE_USAGE, "the result is binary, and this client accepts only text");
         pf_hint(&error, "choose a text format, or submit it with \"binary\": true to receive base64");
-        host_rpc_put_error(&json, &error, false);
+        host_rpc_put_error(&json, &error, false, false);
     } else if (with_output && host_rpc_result_is_lost(job)) {
         sluice_error error = {0};
         (void)pf_fail(&error, SLUICE_RESOURCE_LIMIT, "the result exceeds the %u bytes that the host keeps for a job",
                       HOST_OUTPUT_KEPT);
         pf_hint(&error, "submit it with \"stream\": true");
-        host_rpc_put_error(&json, &error, false);
+        host_rpc_put_error(&json, &error, false, false);
     } else {
         st_json_name(&json, "result");
         st_json_object(&json);

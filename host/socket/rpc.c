@@ -3,7 +3,9 @@
  */
 #include "host/socket/rpc.h"
 #include "host/base/audit.h"
+#include "host/request/operation.h"
 #include "ops/advice.h"
+#include "ops/unchecked.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,7 +33,7 @@ void host_rpc_end(host_server *host, host_client *client, st_json *json)
 }
 
 /* `text` and `hint` are for the terminal of the client, whose own request they speak of. */
-void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempotent)
+void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempotent, bool of_attempt)
 {
     st_json_name(json, "error");
     st_json_object(json);
@@ -41,9 +43,20 @@ void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempoten
     st_json_lossy_text(json, error->message, strlen(error->message));
     st_json_name(json, "data");
     st_json_object(json);
-    op_put_advised_error(json, error, idempotent);
+    if (of_attempt)
+        op_put_advised_error(json, error, idempotent);
+    else
+        op_put_callers_error(json, error, idempotent);
     st_json_object_end(json);
     st_json_object_end(json);
+}
+
+static bool is_write_with_id(const st_node *params)
+{
+    if (!op_member_text(op_member(params, "request"), "op_id") && !op_member_text(params, "operation_id"))
+        return false;
+    const op_def *op = host_find_operation(op_member_text(params, "command"), params);
+    return op && op->traits & OP_WRITES;
 }
 
 void host_rpc_answer_error(const rpc_request *request, const sluice_error *error)
@@ -56,8 +69,11 @@ void host_rpc_answer_error(const rpc_request *request, const sluice_error *error
     }
     if (request->id.length == 0)
         return;
+    sluice_error refusal = *error; /* no job has run */
+    if (is_write_with_id(request->params))
+        op_mark_unchecked(&refusal);
     host_rpc_begin(&json, request->client, &request->id);
-    host_rpc_put_error(&json, error, true); /* no job has run */
+    host_rpc_put_error(&json, &refusal, true, host_wants_attempt_outcome(request->params));
     host_rpc_end(request->host, request->client, &json);
 }
 

@@ -26,7 +26,8 @@ typedef struct rpc_request {
 /* A reply is an object between these two calls. A client whose reply cannot be buffered is disconnected. */
 void host_rpc_begin(st_json *json, host_client *client, const pf_buffer *id);
 void host_rpc_end(host_server *host, host_client *client, st_json *json);
-void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempotent);
+/* `of_attempt`: `committed` describes this attempt alone (ops/unchecked.h). */
+void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempotent, bool of_attempt);
 /* Complete replies. Those that take a request send nothing for a notification. */
 void host_rpc_answer_error(const rpc_request *request, const sluice_error *error);
 void host_rpc_answer_protocol(host_server *host, host_client *client, const pf_buffer *id, int code,

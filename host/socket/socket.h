@@ -25,8 +25,10 @@ void host_clients_go_on(host_server *host);
 
 /* Closes the `count` oldest, or all if the client has fewer. */
 void host_client_close_descriptors(host_client *client, uint32_t count);
-/* Closes those of a line that cannot be parsed. `line_end` points to its line feed in client->in. */
-void host_client_close_unnamed(host_client *client, const uint8_t *line_end);
+/* Appends up to `most` bytes to client->in, and sets `closed` at the end of input. After a failure the client is unusable. */
+sluice_status host_client_receive(host_client *client, size_t most, bool *ret_again);
+/* Closes the descriptors that a consumed line has left. `line` and its line feed `line_end` point into client->in. */
+void host_client_end_line(host_client *client, const uint8_t *line, const uint8_t *line_end, bool is_parsed);
 
 /* ---- grant.c ---- */
 

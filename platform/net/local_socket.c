@@ -368,6 +368,16 @@ sluice_status pf_socket_receive(int fd, void *bytes, size_t room, int *ret_descr
     return SLUICE_OK;
 }
 
+bool pf_socket_peek(int fd, void *bytes, size_t room, size_t *ret_got)
+{
+    struct iovec part = {.iov_base = bytes, .iov_len = room};
+    struct msghdr message = {.msg_iov = &part, .msg_iovlen = 1};
+    const ssize_t got = recvmsg(fd, &message, MSG_PEEK | MSG_DONTWAIT);
+
+    *ret_got = got > 0 ? (size_t)got : 0;
+    return got > 0 && (message.msg_flags & MSG_CTRUNC);
+}
+
 sluice_status pf_pipe_read(int fd, void *bytes, size_t room, size_t *ret_got, bool *ret_again, sluice_error *err)
 {
     ssize_t got;

@@ -74,6 +74,9 @@ sluice_status pf_descriptor_copy(int fd, int *ret_copy, sluice_error *err);
 /* `fd` under the number `target`, which is not closed on exec; `fd` stays. */
 sluice_status pf_descriptor_become(int fd, int target, sluice_error *err);
 
+/* Copies the bytes that pf_socket_receive would return, without consuming them or waiting. *ret_got is 0 if there are none,
+ * for whatever reason. True if descriptors would come with them: the bytes then end within the message that carries those. */
+bool pf_socket_peek(int fd, void *bytes, size_t room, size_t *ret_got);
 /* pf_socket_receive waits at most so long on this socket, and has got nothing then. */
 sluice_status pf_socket_bound(int fd, unsigned milliseconds, sluice_error *err);
 /* Effective user of this process. */

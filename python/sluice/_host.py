@@ -16,7 +16,7 @@ from ._local import rows_in_files
 from ._operation import WITH_ID, Operation, new_operation_id
 from ._sources import Input, upload_name
 from ._values import Document
-from .errors import SluiceError, advise, from_document, refusal
+from .errors import SluiceError, admit_doubt, advise, from_document, refusal
 from .results import CodedWarning
 
 
@@ -156,6 +156,8 @@ class Host(abc.ABC):
                 raise from_document(last)
         except SluiceError as error:
             advise(error, operation.idempotent)
+            if operation.idempotent:
+                admit_doubt(error)
             raise
 
     def run(self, operation: Operation) -> Operation:

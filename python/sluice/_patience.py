@@ -11,7 +11,7 @@ import time
 from typing import Callable, TypeVar
 
 from ._cancel import requested
-from .errors import SluiceError
+from .errors import SluiceError, attempt_has_failed
 
 _T = TypeVar("_T")
 BUSY_SECONDS = 900.0
@@ -39,6 +39,6 @@ def repeat(request: Callable[[], _T], limit_seconds: float = math.inf) -> _T:
                 if in_doubt and error.committed is False:
                     error.committed = error.acknowledged = None
                 raise
-            in_doubt |= error.committed is not False
+            in_doubt |= not attempt_has_failed(error)
         time.sleep(pause * (0.5 + random.SystemRandom().random()))  # leaves a seeded generator alone
         pause = min(2 * pause, _LONGEST_PAUSE_SECONDS)

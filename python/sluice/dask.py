@@ -19,7 +19,7 @@ from ._arguments import LoadMode, OnError
 from ._dask_read import read as read
 from ._location import Location
 from ._values import Document
-from .errors import SluiceError, refusal
+from .errors import SluiceError, attempt_has_failed, refusal
 from .graph import Graph
 from .parts import DistributedLoad, check_flags, check_graph, mode_fields, stage
 from .remote import RemoteGraph
@@ -137,7 +137,7 @@ def _spread(client: Any, name: str, function: Callable[[str], str], tasks: list[
 def _blames_workers(error: Exception, failures: list[Exception]) -> bool:
     """Whether a commit in this process may still succeed: workers may have another release, or too little room."""
     if isinstance(error, SluiceError):
-        return error.committed is False and error.code in ("UNSUPPORTED_FORMAT", "RESOURCE_LIMIT", "NO_SPACE", "IO")
+        return attempt_has_failed(error) and error.code in ("UNSUPPORTED_FORMAT", "RESOURCE_LIMIT", "NO_SPACE", "IO")
     return error in failures and not isinstance(error, concurrent.futures.CancelledError)
 
 

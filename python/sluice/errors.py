@@ -71,7 +71,8 @@ class SluiceError(Exception):
         self.phase: str = err.get("phase") or "none"
         self.retryable: bool = retryable
         self.action: str = action
-        self.details: Document = err.get("details") or {}
+        self.details: Document = dict(err.get("details") or {})
+        self._unchecked = self.details.pop("looked_up", None) is False  # until admit_doubt()
         self.report: Document = {}
         advise(self, idempotent=False)
         head, *excerpt = self.text.rsplit("\n", 2 if "class" in self.details and "line" in self.details else 0)
@@ -92,6 +93,18 @@ def advise(error: SluiceError, idempotent: bool) -> None:
         error.action = "retry" if error.retryable else "fix"
     elif fenced and error.reason == "other_owner":
         error.action = "fix"
+
+
+def admit_doubt(error: SluiceError) -> None:
+    """After advise(), if the caller chose the operation id: an earlier attempt may have committed (ops/unchecked.h)."""
+    if error._unchecked and error.committed is False:
+        error.committed = error.acknowledged = None
+        error.details["looked_up"] = False
+
+
+def attempt_has_failed(error: SluiceError) -> bool:
+    """Whether this attempt has certainly committed nothing."""
+    return error.committed is False or error.details.get("looked_up") is False
 
 
 def _unpickled(kind: type[SluiceError], args: tuple[Any, ...]) -> SluiceError:

@@ -1,7 +1,9 @@
 """What no driver does: other versions, broken messages, abandoned transactions, floods; and the gateway's life."""
 
+import functools
 import os
 import re
+import resource
 import select
 import signal
 
@@ -146,6 +148,28 @@ class Connections(BoltTest):
         for client in (*tenants, self.bare("F-read")):
             self.assertEqual(client.ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
         self.end()
+
+    def test_idle_connections_keep_nobody_out_and_leave_the_supervisor(self) -> None:
+        self.host("G", "F")
+        pool = [self.bare() for _ in range(260)]
+        self.assertEqual([pool[0].ask(BEGIN, {})[0], pool[0].ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
+        self.assertEqual(self.bare("F-read").ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
+        self.until("only this request is connected", lambda: self.status()["connections"] == 1)
+        counted = 'sluice_client_connections{protocol="bolt"} 261\n'
+        self.until("they are counted", lambda: counted in self.fetch("/metrics")[1])
+        self.assertEqual([pool[0].ask(COMMIT)[0], pool[1].ask(RUN, "RETURN 1", {}, {})[0]], [SUCCESS] * 2)
+        self.assertEqual(self.command("query", "G", "MATCH (n) RETURN count(n) AS n"), [{"n": 1}])
+        for client in pool:
+            client.close()
+        self.until("they are gone", lambda: counted.replace("261", "1") in self.fetch("/metrics")[1])
+
+    def test_the_default_limit_follows_from_the_descriptors(self) -> None:
+        self.assertEqual(self.say(self.start("init", "G", "--open")).code, 0)
+        for descriptors, host, limit in ((512, {}, 256), (1024, {}, 384), (1024, {"connections": 1424}, 300)):
+            self.configure_bolt("G", host=host)
+            self.serve(preexec_fn=functools.partial(resource.setrlimit, resource.RLIMIT_NOFILE, (descriptors,) * 2))
+            self.assertIn(f'sluice_client_connections_limit{{protocol="bolt"}} {limit}\n', self.fetch("/metrics")[1])
+            self.end()
 
     def gateway(self) -> int:
         return int(re.findall(r"event=bolt-serving pid=(\d+)", self.read("log"))[-1])

@@ -22,6 +22,8 @@ CASES = [
     ('sluice_degraded{reason="copy"}', "0x29 1", "1x30", "Degraded"),
     ('sluice_degraded{reason="disk"}', "0x30", "1x30", "Degraded DiskFull"),
     ("sluice_jobs_stuck", "0x30", "1x30", "JobsStuck"),
+    ("sluice_client_connections", "80x30", "81x30", "ConnectionsNearLimit"),
+    ("sluice_client_connections_limit", "100x30", "90x30", "ConnectionsNearLimit"),
     ("sluice_disk_free_bytes", "11x30", "9x30", "DiskLow"),
     ("sluice_disk_size_bytes", "100x30", "200x30", "DiskLow"),
     ("sluice_copy_lag_seconds", "5x30", "0+60x30", "CopyBehind"),

@@ -203,6 +203,14 @@ class Access(ApiTest):
         self.assertEqual(self.ask("GET", "jobs", graph="H", token="H-read").outcome, (503, "QUEUE_FULL"))
         self.end()
 
+    def test_an_idle_connection_leaves_the_supervisor(self):
+        self.host("G", idle_seconds=TIMEOUT)
+        kept = self.http()
+        self.assertEqual(self.count(connection=kept), 0)
+        self.until("only this request is connected", lambda: self.status()["connections"] == 1)
+        self.assertEqual(self.count(connection=kept), 0)
+        self.end()
+
     def test_connections_without_a_token_make_way(self):
         self.host("G", connections=4)
         early = self.http()

@@ -180,7 +180,7 @@ class Metrics(ServeTest):
         allowed = {"graph": r"\d+", "runner": r"\d+", "exit": r"\d+", "code": "[A-Z_]+", "le": r"[0-9.e+-]+|\+Inf", "lane": "small|pool",
                    "stage": "[a-z]+", "outcome": "[a-z]+", "kind": "file|folder|allocated|active|resident", "process": "runner|worker", "state": "[a-z]+",
                    "version": r"[0-9a-z.+-]+", "task": "[a-z]+", "graph_id": "[0-9a-f-]{36}", "reason": "[a-z]+", "status": r"\d+",
-                   "role": "primary|standby|fenced"}
+                   "role": "primary|standby|fenced", "protocol": "http|bolt"}
         for name, labels in self.metrics():
             for label, value in labels:
                 self.assertRegex(value, "^(%s)$" % allowed[label], name)

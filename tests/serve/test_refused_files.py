@@ -54,6 +54,37 @@ class RefusedFiles(ApiTest):
         self.assertEqual(sorted("error" in client.receive() for _ in range(4)), [False, False, True, True])
         self.assertEqual(self.keys(), [1, 2])
 
+    def test_a_file_stays_with_its_request_whatever_the_requests_name(self):
+        client = self.client
+        client.socket.setblocking(True)
+        self.server.send_signal(signal.SIGSTOP)  # so that the kernel may join the messages
+        try:
+            self.send_load(client, 100, inputs=[], request={})
+            self.send_load(client, 1)
+            self.send_load(client, 101, method="status", note="x" * 50000)
+            client.send_params("submit", LOAD, 1, [])
+            self.send_load(client, 2)
+            with self.rows(3) as named, self.rows(102) as surplus:
+                client.send_params("submit", LOAD, 1, [named.fileno(), surplus.fileno()])
+            self.send_load(client, 4)
+        finally:
+            self.server.send_signal(signal.SIGCONT)
+            client.socket.settimeout(TIMEOUT)
+        codes = [client.receive().get("error", {}).get("code") for _ in range(7)]
+        self.assertEqual(codes.count(-32602), 1)
+        self.assertEqual(self.keys(), [1, 2, 3, 4])
+
+    def test_a_file_may_be_sent_ahead(self):
+        client = self.client
+        for key, ahead in enumerate((b"\n", b" ")):
+            with self.rows(key) as file:
+                socket.send_fds(client.socket, [ahead], [file.fileno()])
+            if ahead == b"\n":
+                self.assertEqual(client.receive()["error"]["code"], -32700)
+            client.send_params("submit", LOAD, 1, [])
+            self.assertEqual(client.receive()["result"]["exit"], 0)
+        self.assertEqual(self.keys(), [0, 1])
+
     def test_requests_may_share_a_message(self):
         client = self.client
         requests = [("submit", {**LOAD, "token": "0" * 64}), ("unknown", {}), ("submit", LOAD)]

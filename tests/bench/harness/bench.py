@@ -19,7 +19,7 @@ PROGRAMS = ("bench_commits", "bench_kinds", "bench_gate", "bench_statements", "p
 class Sizes:
     """How much is done. `graphs`: (name, nodes, edges) of what is loaded; reads go to the first of them. `writers`: how many
     commit at once. `persons`: of the social network. `scale`: the two graphs of that part. `types`: of the
-    smallest graph of the part "growth"."""
+    smallest graph of the part "growth", and a tenth of the tenants with idle connections."""
 
     def __init__(self, graphs, seconds, writers, depth, commits, fragments, mebibytes, calls, persons, scale, types):
         self.graphs, self.seconds, self.writers, self.depth, self.commits = graphs, seconds, writers, depth, commits

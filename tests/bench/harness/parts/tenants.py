@@ -1,5 +1,5 @@
 """Fairness: one tenant's reads on a quiet host, and while another tenant holds every place that it can get; and its
-commits beside idle clients and status requests."""
+commits beside idle clients and status requests; and its lookups beside all tenants' idle Bolt connections."""
 
 import functools
 import json
@@ -10,7 +10,7 @@ from harness.bench import SOURCES
 
 
 def run(bench):
-    def once(script, unit, number):
+    def once(script, unit, arguments, number):
         bench.remove("tenants")
         os.mkdir(bench.path("tenants"))
         ran = bench.run(
@@ -19,12 +19,16 @@ def run(bench):
             bench.program,
             bench.path("tenants"),
             bench.sizes.seconds,
+            *arguments,
         )
         for row in map(json.loads, ran.output.splitlines()):
-            bench.results.add(
-                "tenants", row["read"], "sluice serve, " + row["host"], row["measure"], unit, number, row["value"]
-            )
+            subject, own_unit = "sluice serve, " + row["host"], row.get("unit", unit)
+            bench.results.add("tenants", row["read"], subject, row["measure"], own_unit, number, row["value"])
 
-    for case, script, unit in (("reads", "bench_tenants.py", "us"), ("commits", "bench_status.py", "/s")):
-        bench.in_turns("tenants", case, {"sluice serve": functools.partial(once, script, unit)})
+    for case, script, unit, *arguments in (
+        ("reads", "bench_tenants.py", "us"),
+        ("commits", "bench_status.py", "/s"),
+        ("idle connections", "bench_idle.py", None, 10 * bench.sizes.types),
+    ):
+        bench.in_turns("tenants", case, {"sluice serve": functools.partial(once, script, unit, arguments)})
     bench.remove("tenants")

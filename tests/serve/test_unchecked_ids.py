@@ -1,0 +1,79 @@
+"""A write that is refused before its operation id is looked up has an unknown outcome, for whoever chose the id."""
+
+import json
+import socket
+
+import support.package  # noqa: F401
+import sluice
+from gateway import CSV, ApiTest, rows
+from support.program import main
+
+EVENTS = {"Accept": "application/vnd.sluice.events"}
+INSERT = "CREATE (:P {id: 7})"
+
+
+def verdict(error):
+    return error["committed"], error["acknowledged"], error["retryable"], error["action"]
+
+
+class UncheckedIds(ApiTest):
+    def occupy(self, mode):
+        """The graph takes one writer at a time, and a load that waits for its input is that writer."""
+        self.graphs("G")
+        self.configure_api("G")
+        config = json.loads(self.read("c.json"))
+        config["graphs"][0]["mode"] = mode
+        self.write("c.json", json.dumps(config))
+        self.serve()
+        self.ok("POST", "query", INSERT, {"Idempotency-Key": "first"})
+        self.input, self.writer = socket.socketpair()
+        self.addCleanup(self.input.close)
+        self.addCleanup(self.writer.close)
+        self.loader = self.connect()
+        self.addCleanup(self.loader.close)
+        self.loader.submit("G", "load", {"inputs": ["P=-"]}, [self.input.fileno()], inputs=["-"], once=True)
+        self.until("the load runs", lambda: any(job["state"] == "running" for job in self.jobs()))
+
+    def over_socket(self, request, **params):
+        client = self.connect()
+        self.addCleanup(client.close)
+        return client.submit("G", "query", {"query": INSERT, **request}, **params).receive()["error"]["data"]
+
+    def test_a_write_that_expires_in_the_queue(self):
+        self.occupy("queued")
+        self.assertEqual(verdict(self.over_socket({"op_id": "first"}, start_within_ms=1)), (None, None, True, "retry"))
+        self.assertEqual(verdict(self.over_socket({}, start_within_ms=1)), (False, False, True, "retry"))
+
+    def test_each_interface(self):
+        self.occupy("single")
+        unknown, failed = (None, None, True, "retry"), (False, False, True, "retry")
+        key = {"Idempotency-Key": "first"}
+        for route, body, headers, query in (("query", INSERT, {}, {}), ("load", rows(1, 1), CSV, {"type": "P"})):
+            error = self.ask("POST", route, body, {**headers, **key}, **query).document["error"]
+            self.assertEqual((verdict(error), error["attempt_committed"]), (unknown, False))
+            self.assertEqual(verdict(self.ask("POST", route, body, headers, **query).document["error"]), failed)
+        self.assertIsNone(self.ask("POST", "query", INSERT, key, token="revoked").document["error"]["committed"])
+        self.assertIs(self.ask("POST", "query", INSERT, key, unknown=1).document["error"]["committed"], False)
+        self.assertEqual(verdict(self.over_socket({"op_id": "first"})), unknown)
+        self.assertEqual(verdict(self.over_socket({})), failed)
+
+        # What released clients send with an id that they have generated
+        self.assertEqual(verdict(self.ask("POST", "query", INSERT, EVENTS, op_id="new").lines[-1]), failed)
+        self.assertEqual(verdict(self.over_socket({"op_id": "new"}, stream=True, binary=True, progress=True)), failed)
+
+        self.environment["SLUICE_TOKEN"] = "G-write"
+        for graph in ("G", self.url()):
+            for flags, expected in ((("--op-id", "first"), unknown), ((), failed)):
+                said = self.say(self.start("query", graph, INSERT, "--json", *flags))
+                self.assertEqual(verdict(said.error), expected)
+
+        for place, options in ((self.url(), {"token": "G-write"}), ("G", {"socket": self.socket_path})):
+            with sluice.connect(place, **options) as graph:
+                for own, expected in (({"operation": "first"}, unknown), ({}, failed)):
+                    with self.assertRaises(sluice.SluiceError) as caught:
+                        graph.query(INSERT, **own)
+                    self.assertEqual(verdict(vars(caught.exception)), expected)
+
+
+if __name__ == "__main__":
+    main()
