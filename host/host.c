@@ -275,7 +275,7 @@ static void close_host(host_server *host)
         }
     }
     host_bookmarks_close(host);
-    host_gateway_close(host);
+    host_gateway_close(host, host->over && !has_drained);
     host_presence_close(host, has_drained);
     host_follow_close(host);
     host_graphs_close(host);

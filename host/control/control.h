@@ -10,10 +10,10 @@
  * their rate change. */
 sluice_status host_gateway_apply(host_server *host, host_protocol protocol, host_api_config *api, sluice_error *err);
 void host_gateway_ended(host_server *host, uint32_t number);
-void host_gateway_tick(host_server *host, int64_t now); /* restarts those that died */
-void host_gateway_stop(host_server *host);              /* refuses new connections; requests in progress finish */
-void host_gateway_publish(const host_server *host);     /* the role, in each turn before replies are sent */
-void host_gateway_close(host_server *host);
+void host_gateway_tick(host_server *host, int64_t now);   /* restarts those that died */
+void host_gateway_stop(host_server *host);                /* refuses new connections; requests in progress finish */
+void host_gateway_publish(const host_server *host);       /* the role, in each turn before replies are sent */
+void host_gateway_close(host_server *host, bool at_once); /* otherwise they may send their last responses */
 
 /* ---- reload.c ---- */
 

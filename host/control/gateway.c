@@ -238,12 +238,12 @@ void host_gateway_stop(host_server *host)
         stop(&host->gateways[protocol]);
 }
 
-void host_gateway_close(host_server *host)
+void host_gateway_close(host_server *host, bool at_once)
 {
     host_gateway_stop(host);
     for (host_gateway *gateway = host->gateways; gateway < host->gateways + HOST_PROTOCOLS; gateway++) {
         for (uint32_t i = 0; i < HOST_GATEWAYS; i++)
-            reap(host, &gateway->children[i], host->over ? 0 : LEAVE_MS);
+            reap(host, &gateway->children[i], at_once ? 0 : LEAVE_MS);
         if (gateway->shared.address)
             pf_shared_memory_free(&gateway->shared);
     }
