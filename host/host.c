@@ -13,6 +13,7 @@
 #include "host/copier/bookmarks.h"
 #include "host/copier/census.h"
 #include "host/copier/follow.h"
+#include "host/copier/inquiry.h"
 #include "host/copier/presence.h"
 #include "host/copier/schedule.h"
 #include "host/copier/scrubs.h"
@@ -140,7 +141,9 @@ static void tick(host_server *host)
     }
     host_catalog_tick(host);
     host_backups_tick(host, now);
-    host_presence_tick(host, host_is_following(host));
+    const bool is_following = host_is_following(host);
+    host_presence_tick(host, is_following);
+    host_inquiry_tick(host, is_following);
     host_census_tick(host, now);
     host_maintenance_tick(host, now);
     host_runners_tick(host, now);
@@ -276,6 +279,7 @@ static void close_host(host_server *host)
     }
     host_bookmarks_close(host);
     host_gateway_close(host, host->over && !has_drained);
+    host_inquiry_close(host);
     host_presence_close(host, has_drained);
     host_follow_close(host);
     host_graphs_close(host);

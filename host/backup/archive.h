@@ -189,6 +189,8 @@ void host_link_close(host_link *link);
 /* Builds the index files that the graph's branches lack. A failure only slows reads, so it is reported and not counted. */
 void host_transfer_index(const host_transfer *transfer, const host_record *record, const char *path);
 sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err); /* of the directory */
+/* Sets nothing if the directory has no id. The id is a secret of its hosts (host/failover/term_proof.h). */
+sluice_status host_directory_read_id(pf_volume *catalog, pf_id *ret_id, sluice_error *err);
 /* Copies between the archive and the graph at `path`, in the transfer's direction. `listed`: NULL for a created graph. */
 sluice_status host_transfer_copy(host_transfer *transfer, const host_record *record, const char *path,
                                  const host_graph_config *listed, sluice_error *err);

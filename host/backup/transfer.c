@@ -18,17 +18,16 @@
 
 #define ID_MAX 256u
 
-static sluice_status read_id(host_transfer *transfer, sluice_error *err)
+sluice_status host_directory_read_id(pf_volume *catalog, pf_id *ret_id, sluice_error *err)
 {
     pf_buffer text = {0};
     cJSON *document = NULL;
-    sluice_status status = host_entry_read(transfer->catalog, HOST_BACKUP_ID, ID_MAX, &text, err);
+    sluice_status status = host_entry_read(catalog, HOST_BACKUP_ID, ID_MAX, &text, err);
     if (status == SLUICE_NOT_FOUND) {
         pf_error_clear(err);
         status = SLUICE_OK;
-    } else if (status == SLUICE_OK &&
-               (st_json_parse(text.data, text.length, &document, NULL) != SLUICE_OK ||
-                st_json_get_id(document, "directory", &transfer->directory, NULL) != SLUICE_OK)) {
+    } else if (status == SLUICE_OK && (st_json_parse(text.data, text.length, &document, NULL) != SLUICE_OK ||
+                                       st_json_get_id(document, "directory", ret_id, NULL) != SLUICE_OK)) {
         status = pf_fail(err, SLUICE_CORRUPT, HOST_BACKUP_ID ".json of the host's directory is damaged");
         pf_hint(err, "delete it; `sluice host restore` then writes it again, and replaces no graph");
     }
@@ -71,7 +70,7 @@ sluice_status host_transfer_lock_directory(host_transfer *transfer, sluice_error
     }
     PF_TRY(status);
     transfer->lock_held = true;
-    return read_id(transfer, err);
+    return host_directory_read_id(transfer->catalog, &transfer->directory, err);
 }
 
 sluice_status host_archive_place(const host_config *config, const char *given, const char **ret_path, sluice_error *err)
@@ -132,7 +131,7 @@ sluice_status host_transfer_join(host_transfer *transfer, const char *path, pf_a
 {
     PF_TRY(pf_volume_open(transfer->config.directory, PF_WRITE, &transfer->catalog, err));
     PF_TRY(host_lock_open(transfer->catalog, HOST_BACKUP_LOCK, &transfer->lock, err));
-    PF_TRY(read_id(transfer, err));
+    PF_TRY(host_directory_read_id(transfer->catalog, &transfer->directory, err));
     PF_TRY(host_backup_check(transfer->config.directory, path, err));
     return host_archive_open(path, access, &transfer->archive, err);
 }

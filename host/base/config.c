@@ -254,30 +254,24 @@ static sluice_status read_failover(const config_parser *parser, const st_node *o
     if (backup->lag_ms) /* whoever chooses a long lag wants few requests */
         backup->heartbeat_ms = (uint64_t)pf_test_switch(
             "SLUICE_TEST_HEARTBEAT_MS", backup->lag_ms > HEARTBEAT_MS ? (int64_t)backup->lag_ms : HEARTBEAT_MS);
-    backup->restart_ms = RESTART_MS;
+    PF_TRY(config_read_flag(parser, object, "hand_over", &backup->hand_over));
+    backup->restart_ms = backup->hand_over ? 0 : RESTART_MS;
     PF_TRY(read_seconds_or_zero(parser, heartbeat, &backup->heartbeat_ms));
     if (backup->heartbeat_ms && !backup->lag_ms)
         return config_plain_fault(parser, heartbeat, "heartbeats need a continuous copy: set \"lag_seconds\"");
     PF_TRY(read_seconds_or_zero(parser, st_node_member(object, "restart_seconds"), &backup->restart_ms));
+    if (backup->hand_over && backup->restart_ms)
+        return config_plain_fault(parser, object, "with \"hand_over\" no standby waits: remove \"restart_seconds\"");
     PF_TRY(config_read_flag(parser, object, "accept_loss", &backup->accept_loss));
     return config_read_flag(parser, object, "rejoin", &backup->rejoin);
 }
 
 static sluice_status read_backup(const config_parser *parser, const st_node *object, host_backup_config *backup)
 {
-    static const char *const names[] = {"destination",
-                                        "every_seconds",
-                                        "keep_removed",
-                                        "lag_seconds",
-                                        "keep_seconds",
-                                        "acknowledge",
-                                        "heartbeat_seconds",
-                                        "restart_seconds",
-                                        "accept_loss",
-                                        "rejoin",
-                                        "keep_uncopied",
-                                        "scrub_requests",
-                                        NULL};
+    static const char *const names[] = {
+        "destination", "every_seconds",     "keep_removed",    "lag_seconds", "keep_seconds",
+        "acknowledge", "heartbeat_seconds", "restart_seconds", "hand_over",   "accept_loss",
+        "rejoin",      "keep_uncopied",     "scrub_requests",  NULL};
     const st_node *destination;
     backup->keep_removed = UINT64_C(7) * 86400;
     backup->keep_uncopied = UINT64_MAX;

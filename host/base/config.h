@@ -165,6 +165,7 @@ typedef struct host_backup_config {
     host_acknowledge acknowledge;
     uint64_t heartbeat_ms; /* 0: none, as always without a continuous copy */
     uint64_t restart_ms;   /* for which standbys wait longer after an orderly exit */
+    bool hand_over;        /* or they do not wait at all; then restart_ms is 0 */
     bool accept_loss;      /* a standby promotes itself even if that can lose acknowledged writes */
     bool rejoin;           /* a fenced host becomes a standby */
 } host_backup_config;

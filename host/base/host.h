@@ -523,6 +523,17 @@ typedef enum host_protocol { HOST_HTTP, HOST_BOLT, HOST_PROTOCOLS } host_protoco
 
 #define API_STATUSES 600u
 
+typedef struct host_term_notice { /* from which a gateway answers peers (host/failover/term_proof.h) */
+    _Atomic uint64_t term, owner, key[4];
+} host_term_notice;
+
+/* What a standby asks of the readers that use routing tables (host/copier/inquiry.h). */
+typedef enum host_readers {
+    HOST_READERS_STAY,
+    HOST_READERS_MAY_LEAVE, /* it is not following */
+    HOST_READERS_LEAVE      /* and the primary answers it */
+} host_readers;
+
 typedef struct api_shared { /* by the supervisor, which sets the flags, and its gateways, which count */
     _Atomic bool log_json, access_log;
     _Atomic bool may_fail_over; /* the host writes or follows a continuous copy */
@@ -530,6 +541,8 @@ typedef struct api_shared { /* by the supervisor, which sets the flags, and its 
     _Atomic uint64_t term;
     _Atomic int64_t turn_ns;      /* of the supervisor's last turn, which shows that it is not frozen */
     _Atomic uint32_t connections; /* of the current gateway, that count against its limit */
+    _Atomic unsigned readers;     /* a host_readers */
+    host_term_notice notice;
     _Atomic uint64_t responses[API_STATUSES];
 } api_shared;
 
@@ -579,6 +592,9 @@ struct host_server {
     const char *config_file;
     uint64_t promote_after_ms;      /* 0: it never promotes itself */
     struct host_presence *presence; /* host/copier/presence.c; NULL without a "directory" */
+    struct host_inquiry *inquiry;   /* host/copier/inquiry.c, which also sets the next two; or NULL */
+    int64_t superseded_ns;          /* when a peer proved a higher term to this primary; 0: none has */
+    host_readers readers;
     uint32_t graphs_ever;
     co_host_words_fn *run_words;
     host_config config;
@@ -660,6 +676,12 @@ static inline bool host_is_guest(const host_server *host)
     return !host->config_file;
 }
 
+/* The role that clients and monitors see. */
+static inline host_server_role host_visible_role(const host_server *host)
+{
+    return host->superseded_ns ? HOST_FENCED : host->role;
+}
+
 static inline uint32_t host_workers_busy(const host_server *host)
 {
     return host->used[HOST_SMALL] + host->used[HOST_LONG] + host->used[HOST_POOL];
@@ -689,6 +711,7 @@ host_graph *host_graph_at(const host_server *host, const char *path);
 host_graph *host_graph_named(const host_server *host, const char *name); /* not one that is leaving */
 extern const char *const host_server_role_names[HOST_SERVER_ROLES];
 sluice_status host_require_primary(const host_server *host, sluice_error *err); /* FENCED, with the detail "role" */
+sluice_status host_fail_superseded(sluice_error *err);                          /* WRITER_BUSY, for a token's read */
 bool host_acknowledges_copied(const host_server *host, const host_graph *graph);
 uint32_t host_open_limit(const host_server *host);
 bool host_graph_is_detailed(const host_server *host, const host_graph *graph);

@@ -11,13 +11,21 @@ const char *const host_server_role_names[HOST_SERVER_ROLES] = {"primary", "stand
 
 sluice_status host_require_primary(const host_server *host, sluice_error *err)
 {
-    if (host->role == HOST_PRIMARY)
+    if (host_visible_role(host) == HOST_PRIMARY)
         return SLUICE_OK;
     pf_fail(err, SLUICE_FENCED, "%s, so it accepts no writes",
             host->role == HOST_STANDBY ? "this host is a standby" : "another host has taken over from this one");
-    pf_details(err, "{\"role\":\"%s\"}", host_server_role_names[host->role]);
+    pf_details(err, "{\"role\":\"%s\"}", host_server_role_names[host_visible_role(host)]);
     pf_hint(err, "send the request to the primary host");
     return SLUICE_FENCED;
+}
+
+sluice_status host_fail_superseded(sluice_error *err)
+{
+    pf_fail(err, SLUICE_WRITER_BUSY, "another host has taken over, and this one cannot reach the copy to check tokens");
+    pf_details(err, "{\"role\":\"%s\"}", host_server_role_names[HOST_FENCED]);
+    pf_hint(err, "send the request to the primary host");
+    return SLUICE_WRITER_BUSY;
 }
 
 /* A graph on an object store outlives the machine without a copy. */

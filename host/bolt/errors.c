@@ -23,8 +23,8 @@ static const struct {
     {SLUICE_READ_SET_CHANGED, .code = TRANSIENT("Transaction.Outdated")},
     {SLUICE_REBASE_EXHAUSTED, .code = TRANSIENT("Transaction.Outdated")},
     {SLUICE_LIVE_WRITER_CONTENTION, .code = TRANSIENT("Transaction.LockAcquisitionTimeout")},
-    {SLUICE_WRITER_BUSY, .detail = "role", .value = "standby", .code = TRANSIENT("Transaction.BookmarkTimeout")},
-    {SLUICE_WRITER_BUSY, .code = TRANSIENT("General.DatabaseUnavailable")},
+    {SLUICE_WRITER_BUSY, .detail = "role", .value = "standby", .code = BOLT_BOOKMARK_TIMEOUT},
+    {SLUICE_WRITER_BUSY, .code = BOLT_UNAVAILABLE},
     {SLUICE_FENCED, .detail = "role", .code = CLIENT("Cluster.NotALeader")},
     {SLUICE_QUEUE_FULL, .code = TRANSIENT("Request.NoThreadsAvailable")},
     {SLUICE_INPUT_SYNTAX, .detail = "class", .value = "SemanticError", .code = CLIENT("Statement.SemanticError")},
@@ -64,7 +64,7 @@ static const struct {
 const char *bolt_code_of(const sluice_error *error, bool keyed)
 {
     if ((keyed || error->committed == SLUICE_FALSE) && pf_has_detail(error, "copied", "false"))
-        return TRANSIENT("General.DatabaseUnavailable");
+        return BOLT_UNAVAILABLE;
     const bool is_unavailable =
         error->code == SLUICE_WRITER_BUSY || (error->code == SLUICE_FENCED && pf_has_detail(error, "role", NULL));
     if (error->committed != SLUICE_FALSE && !(keyed && is_unavailable))

@@ -9,6 +9,9 @@
  *   standby   itself, "peers"   itself   "peers"
  *   fenced    itself, "peers"   "peers"  "peers"
  *
+ * A standby that is not following adds "peers" to READ. While the primary answers it (host/copier/inquiry.h), it also
+ * omits itself there, and refuses the readers that still have an older table.
+ *
  * Without "peers", the only way to another host is the address that the client used, so that takes their place.
  * Drivers send even reads to a writer unless told otherwise, and a table without one would make those fail at a standby.
  */
@@ -35,6 +38,15 @@ static void put_servers(bolt_session *session, const char *role, bool has_self, 
     st_json_object_end(json);
 }
 
+sluice_status bolt_check_reader(bolt_session *session)
+{
+    if (!session->routes || session->readers != HOST_READERS_LEAVE)
+        return SLUICE_OK;
+    pf_fail(&session->error, SLUICE_WRITER_BUSY, "this host is a standby that is not following its primary");
+    pf_hint(&session->error, "try again, which makes the driver choose another host");
+    return SLUICE_WRITER_BUSY;
+}
+
 sluice_status bolt_route(bolt_session *session)
 {
     qy_value extra = session->fields[2];
@@ -55,7 +67,8 @@ sluice_status bolt_route(bolt_session *session)
     }
     op_put_array(json, "servers");
     put_servers(session, "ROUTE", true, true);
-    put_servers(session, "READ", session->role != HOST_FENCED, session->role == HOST_FENCED);
+    const host_readers readers = session->role == HOST_FENCED ? HOST_READERS_LEAVE : session->readers;
+    put_servers(session, "READ", readers != HOST_READERS_LEAVE, readers != HOST_READERS_STAY);
     put_servers(session, "WRITE", session->role == HOST_PRIMARY, session->role != HOST_PRIMARY);
     st_json_array_end(json);
     st_json_object_end(json);

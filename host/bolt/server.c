@@ -147,7 +147,9 @@ static sluice_status log_on(bolt_session *session)
 static sluice_status check_token(bolt_session *session)
 {
     const sluice_status status = authorize((connection *)session, &session->transaction.database, &session->error);
-    if (status == SLUICE_PERMISSION || pf_has_detail(&session->error, "taken_over", NULL)) /* the token is invalid */
+    const bool is_invalid = status == SLUICE_PERMISSION || pf_has_detail(&session->error, "taken_over", NULL) ||
+                            pf_has_detail(&session->error, "token_known", NULL);
+    if (is_invalid)
         return status;
     pf_error_clear(&session->error);
     return SLUICE_OK;
@@ -357,6 +359,7 @@ static bool adopt_role(bolt_session *session, bool busy)
 {
     const bool was_primary = session->role == HOST_PRIMARY;
     session->role = (host_server_role)server.shared->role;
+    session->readers = (host_readers)server.shared->readers;
     session->may_fail_over = server.shared->may_fail_over && server.config->advertise[0];
     return busy || !session->routes || !was_primary || session->role == HOST_PRIMARY;
 }
@@ -430,6 +433,7 @@ static void accept_connection(void)
     }
     c->session.port = &port;
     c->session.config = server.config;
+    c->session.notice = &server.shared->notice;
     c->session.number = ++server.accepted;
     api_peer_add(&c->peer, socket, server.config->connections);
     server.threads++;

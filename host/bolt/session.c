@@ -1,7 +1,6 @@
 #include "host/bolt/session.h"
 #include "host/access/access.h"
 #include "platform/reason.h"
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -48,6 +47,9 @@ static bool needs_other_host(const bolt_session *session)
 static void send_failure(bolt_session *session)
 {
     const char *code = session->code ? session->code : bolt_code_of(&session->error, session->transaction.keyed);
+    /* A driver retries the first code at the same host, and drops the host from its table at the second. */
+    if (strcmp(code, BOLT_BOOKMARK_TIMEOUT) == 0 && session->routes && session->readers != HOST_READERS_STAY)
+        code = BOLT_UNAVAILABLE;
     const bool goes_on = (session->state == BOLT_READY || session->state == BOLT_FAILED) &&
                          strcmp(code, BOLT_INVALID) != 0 && strcmp(code, BOLT_UNAUTHORIZED) != 0;
     session->must_reconnect |= needs_other_host(session);
@@ -234,40 +236,16 @@ static void answer(bolt_session *session)
 
 /* ---- framing ---- */
 
-/* Begins as a method does? */
-static bool is_http(const uint8_t *bytes)
-{
-    return isupper(bytes[0]) && isupper(bytes[1]) && isupper(bytes[2]);
-}
-
-/* In the form of the HTTP API's errors. Without memory, the connection just closes. */
-static void refuse_http(bolt_session *session)
-{
-    pf_fail(&session->error, SLUICE_USAGE, "this port serves Bolt, not HTTP");
-    pf_hint(&session->error, "use the port of \"api\" in the host's configuration, or a Bolt driver without WebSocket");
-    begin_reply(session);
-    op_put_object(&session->reply, "error");
-    op_put_error(&session->reply, &session->error);
-    st_json_object_end(&session->reply);
-    st_json_object_end(&session->reply);
-    if (st_json_end(&session->reply, true, NULL) == SLUICE_OK)
-        (void)pf_buffer_append_format(
-            &session->out, NULL,
-            "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
-            "Connection: close\r\n\r\n%.*s",
-            session->reply_text.length, (int)session->reply_text.length, (const char *)session->reply_text.data);
-}
-
 /* An offer is a reserved byte, a count of earlier minor versions, a minor and a major version. The first usable offer
  * of the highest major version wins. */
 static void shake_hands(bolt_session *session)
 {
     const uint8_t *bytes = session->in.data;
     uint8_t chosen[4] = {0};
+    if (!bolt_answer_http(session))
+        return;
     session->taken = HANDSHAKE_BYTES;
     session->state = BOLT_CLOSED;
-    if (is_http(bytes))
-        refuse_http(session);
     if (memcmp(bytes, "\x60\x60\xB0\x17", 4) != 0)
         return;
     for (const uint8_t *offer = bytes + 4; offer < bytes + HANDSHAKE_BYTES; offer += 4) {

@@ -5,6 +5,7 @@
  *   transaction.c  the messages that run statements and fetch their rows
  *   client.c       the database `system`, and what a statement is told of its client
  *   routing.c      the routing table
+ *   http.c         the answers to HTTP on this port
  *   job.c          a statement as a job of the host
  *   message.c      what they all use
  *   errors.c       Neo4j's codes for our errors
@@ -35,8 +36,10 @@
 
 #define BOLT_VERSION(major, minor) ((unsigned)(major) << 8 | (unsigned)(minor))
 
-#define BOLT_UNAUTHORIZED "Neo.ClientError.Security.Unauthorized"
-#define BOLT_INVALID      "Neo.ClientError.Request.Invalid"
+#define BOLT_UNAUTHORIZED     "Neo.ClientError.Security.Unauthorized"
+#define BOLT_UNAVAILABLE      "Neo.TransientError.General.DatabaseUnavailable"
+#define BOLT_BOOKMARK_TIMEOUT "Neo.TransientError.Transaction.BookmarkTimeout"
+#define BOLT_INVALID          "Neo.ClientError.Request.Invalid"
 
 typedef enum bolt_state { BOLT_HANDSHAKE, BOLT_HELLO, BOLT_LOGON, BOLT_READY, BOLT_FAILED, BOLT_CLOSED } bolt_state;
 
@@ -109,6 +112,9 @@ struct bolt_session { /* zero it, then set the first three fields */
     host_server_role role; /* of the host; the server keeps these two current */
     bool may_fail_over;    /* it has a continuous copy, and "peers" */
 
+    host_readers readers;           /* and this one */
+    const host_term_notice *notice; /* for peers; NULL: they get no answer */
+
     bool routes;             /* the client uses routing tables */
     bool expects_heartbeats; /* it gives up after `idle_seconds` of silence */
     bool must_reconnect;     /* the connection ends at the next RESET */
@@ -175,6 +181,11 @@ void bolt_put_database(bolt_session *session, const bolt_database *database);
 bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults);
 /* Frees the current message and its fields. It must precede any wait, once the client has logged on. */
 void bolt_release_message(bolt_session *session);
+
+/* Answers the input of a new connection if that is HTTP. False if a peer's request is still incomplete. */
+bool bolt_answer_http(bolt_session *session);
+/* WRITER_BUSY, if the client should run a READ transaction at another host of its routing table. */
+sluice_status bolt_check_reader(bolt_session *session);
 
 typedef enum bolt_job { BOLT_ALONE, BOLT_STEP, BOLT_COMMIT, BOLT_ROLLBACK } bolt_job;
 /* Sets the transaction's statement. The first step of bolt_run_job with the same `kind`. */

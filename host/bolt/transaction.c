@@ -98,6 +98,7 @@ static sluice_status open_transaction(bolt_session *session, qy_value extra)
     const int64_t timeout_ms = bolt_member(extra, "tx_timeout", QY_INTEGER).integer;
     char *text = NULL;
     transaction->reads_only = has_text(extra, "mode", "r");
+    PF_TRY(transaction->reads_only ? bolt_check_reader(session) : SLUICE_OK);
     transaction->mute = bolt_read_mute(extra, session->mute);
     transaction->deadline = timeout_ms > 0 && timeout_ms < TIMEOUT_MS_MAX ? pf_deadline_in_ms(timeout_ms) : PF_FOREVER;
     PF_TRY(take_bookmarks(session, bolt_member(extra, "bookmarks", QY_LIST)));

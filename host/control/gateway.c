@@ -8,6 +8,7 @@
 #include "host/api/server.h"
 #include "host/bolt/server.h"
 #include "host/control/control.h"
+#include "host/copier/follow.h"
 #include "host/scheduler/scheduler.h"
 #include <string.h>
 
@@ -178,7 +179,9 @@ void host_gateway_publish(const host_server *host)
         if (!shared)
             continue;
         shared->may_fail_over = host->config.backup.lag_ms > 0 || host->role != HOST_PRIMARY;
-        shared->role = host->role;
+        shared->role = host_visible_role(host);
+        shared->readers = host->readers;
+        host_follow_post_term(host, &shared->notice);
         shared->term = host->term;
         shared->turn_ns = now;
     }

@@ -287,6 +287,7 @@ static sluice_status try_task(copier_state *state, sluice_error *err)
         PF_GOTO(status, done,
                 host_transfer_join(transfer, transfer->config.backup.destination, primary ? PF_WRITE : PF_READ, err));
     status = transfer->link ? run_key(state, err) : primary ? publish(state, err) : read_changes(state, err);
+    state->result.directory = transfer->directory;
     if (status == SLUICE_OK && !transfer->link && state->role == HOST_FENCED)
         status = host_withdraw_access(transfer, &state->keys, &state->result.relists, err);
     if (status == SLUICE_OK && !transfer->link && state->role != HOST_FENCED &&

@@ -40,6 +40,7 @@ typedef struct host_copy_task {
 typedef struct host_copy_result {
     sluice_error error;
     host_view view;
+    pf_id directory; /* its id */
     /* The bytes that follow. After a task without a key they are the keys that need a task, as host_record_keys gives
      * them. After any other they are the keys of its copy's garbage. */
     size_t key_bytes;

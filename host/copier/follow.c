@@ -2,11 +2,13 @@
 #include "host/copier/follow_state.h"
 #include "host/disk/entry.h"
 #include "host/failover/failover.h"
+#include "host/failover/term_proof.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 
 #define CONTACT_MS 5000       /* a start waits so long for the archive */
 #define ASKED_NS   (100 * MS) /* clients cause at most one check of host.json in this time */
+#define PUBLISH_NS (200 * MS) /* for a primary to write host.json */
 
 /* Stored at once, so that the flag holds even if the archive is unreachable. */
 static sluice_status hold(const host_server *host, host_standing *standing, sluice_error *err)
@@ -92,6 +94,25 @@ void host_follow_abort_stalled(const host_server *host)
 bool host_follow_is_connected(const host_server *host)
 {
     return host->follow->connected && host->follow->head.failures == 0;
+}
+
+bool host_follow_lacks_store(const host_server *host)
+{
+    const host_followed *head = &host->follow->head;
+    return head->failures > 0 || (head->running && is_long_task(head->began_ns, pf_monotonic_ns()));
+}
+
+void host_follow_post_term(const host_server *host, host_term_notice *notice)
+{
+    const host_follow *follow = host->follow;
+    if (!is_on(host) || pf_sha256_equal(&follow->term_key, &(pf_sha256){0})) {
+        notice->term = 0;
+        return;
+    }
+    host_term_answer answer = {follow->view.owner.term, HOST_OWNER_IS_SENDER};
+    if (host_visible_role(host) != HOST_PRIMARY)
+        answer.owner = host_term_owner_tag(&follow->view.owner.id);
+    host_term_post(notice, &follow->term_key, answer);
 }
 
 void host_follow_apply(host_server *host, const host_backup_config *old)
@@ -240,6 +261,29 @@ uint64_t host_follow_request_fetch(host_server *host, host_graph *graph)
     host_follow_want(graph->copy.followed, false);
     host->follow->pass_ns = pf_monotonic_ns();
     return graph->copy.changes;
+}
+
+bool host_follow_catch_up(host_server *host, host_graph *graph, int64_t since_ns)
+{
+    const host_follow *follow = host->follow;
+    PF_ALWAYS(host->role == HOST_STANDBY);
+    if (!is_on(host) || follow->head.failures > 0)
+        return true;
+    const host_followed *own = graph ? graph->copy.followed : NULL;
+    if (own && !own->wanted && own->began_ns < since_ns)
+        (void)host_follow_request_fetch(host, graph); /* the last loop awaits it */
+    /* A primary acknowledges a change before it lists the key in host.json. */
+    const int64_t published_ns = since_ns + earlier(lag_ns(host) / 3, 1000 * MS) + PUBLISH_NS;
+    if (follow->checked_ns < published_ns) {
+        host_follow_request_check(host);
+        return false;
+    }
+    for (size_t i = 0; i < follow->items.count; i++) {
+        const host_followed *item = follow->items.items[i];
+        if ((item->wanted || item->running) && item->failures == 0 && item->ended_ns < published_ns)
+            return false;
+    }
+    return !follow->relists;
 }
 
 bool host_follow_is_drained(const host_server *host)

@@ -24,6 +24,9 @@ bool host_follow_is_loading(const host_server *host);
 bool host_follow_is_connected(const host_server *host);  /* its last task for host.json has succeeded */
 void host_follow_check_owner(host_server *host);         /* soon, because the archive seems to have a new one */
 void host_follow_abort_stalled(const host_server *host); /* fails the long tasks, which releases their keys' locks */
+bool host_follow_lacks_store(const host_server *host);   /* its task for host.json has failed, or takes long */
+/* Posts the term that the archive last gave it in this role, or none. */
+void host_follow_post_term(const host_server *host, host_term_notice *notice);
 /* Makes a fenced host a standby, as a restart with --standby would. No write may be running or await its reply. */
 sluice_status host_follow_rejoin(host_server *host, sluice_error *err);
 const pf_id *host_follow_key(const host_graph *graph); /* NULL: it is not copied */
@@ -51,5 +54,8 @@ host_head_check host_follow_last_check(const host_server *host);
 void host_follow_request_check(host_server *host);
 /* Returns the value that copy.copied reaches after a fetch that has not begun yet; 0 if the graph is not followed. */
 uint64_t host_follow_request_fetch(host_server *host, host_graph *graph);
+/* Makes a standby fetch what its primary had acknowledged by `since_ns`, beginning with `graph` unless that is NULL.
+ * Repeat it until it returns true: the standby then hosts those changes, or cannot fetch them. */
+bool host_follow_catch_up(host_server *host, host_graph *graph, int64_t since_ns);
 
 #endif

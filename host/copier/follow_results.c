@@ -2,6 +2,7 @@
 #include "host/catalog/catalog.h"
 #include "host/copier/follow_state.h"
 #include "host/copier/sweeps.h"
+#include "host/failover/term_proof.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 
@@ -34,6 +35,8 @@ static void take_view(host_server *host, const host_copy_result *result, const c
     follow->connected = true;
     follow->doubted = false;
     follow->view = result->view;
+    if (!pf_id_is_nil(&result->directory))
+        follow->term_key = host_term_key(&result->directory, host->config.backup.destination);
     follow->checked_ns = follow->slots[HEAD_SLOT].began_ns;
     follow->quiet_polls = result->key_bytes > 0 ? 0 : follow->quiet_polls + (follow->quiet_polls < QUIET_POLLS);
     follow->relists |=

@@ -58,11 +58,12 @@ typedef struct host_follow {
     host_followed head;
     copier_slot slots[SLOTS];
     host_view view;
-    bool connected;    /* the head has succeeded in this role */
-    bool promoted;     /* so its term is new, and needs no claim */
-    bool loaded;       /* see host_follow_is_loading */
-    int64_t listed_us; /* on a primary: when every key was last wanted, */
-    bool complete;     /* and whether each graph has been copied since */
+    pf_sha256 term_key; /* host/failover/term_proof.h; zero: not known */
+    bool connected;     /* the head has succeeded in this role */
+    bool promoted;      /* so its term is new, and needs no claim */
+    bool loaded;        /* see host_follow_is_loading */
+    int64_t listed_us;  /* on a primary: when every key was last wanted, */
+    bool complete;      /* and whether each graph has been copied since */
     host_changes changes;
     int64_t checked_ns; /* see host_head_check */
     uint64_t last_change;

@@ -246,6 +246,7 @@ static host_sentinel_report make_report(const host_server *host, bool is_followi
                                   .interval_ms =
                                       own->destination == hash_destination(host) ? host->config.backup.heartbeat_ms : 0,
                                   .restart_ms = host->config.backup.restart_ms,
+                                  .hands_over = host->config.backup.hand_over,
                                   .promote_after_ms = host->promote_after_ms,
                                   .local_graphs = own->local_graphs,
                                   .missing_graphs = host->role != HOST_STANDBY ? 0
@@ -375,6 +376,7 @@ host_presence_view host_presence_get(const host_server *host)
         view.counts_standbys = true;
         view.standbys = found->standbys;
         view.lacks_standby = found->lacks_standby;
+        view.lacks_store = found->read_status != SLUICE_OK;
     }
     if (host->role == HOST_STANDBY && found->interval_ms) {
         const int64_t silence_ms = now_ms() - found->heard_ms;

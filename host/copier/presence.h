@@ -17,6 +17,7 @@ typedef struct host_presence_view {
     bool counts_standbys;   /* it is a primary with heartbeats */
     uint32_t standbys;
     bool lacks_standby;
+    bool lacks_store;     /* such a primary failed to read the owner of its copy */
     const char *failover; /* on a standby with --promote-after: "armed", "promoting" or "unarmed"; else NULL */
     const char *obstacle; /* why it is unarmed; else NULL */
     double wait_seconds;  /* of silence, before an armed standby promotes itself */

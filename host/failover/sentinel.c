@@ -198,7 +198,8 @@ static void judge_silence(sentinel *self, const host_standing *standing)
                               : found->beat.state == HOST_BEAT_STOPPED ? 0
                                                                        : least_ms;
     const bool is_crashing = !standing->held && host_heartbeat_shows_crash_loop(&found->beat);
-    found->is_due = asked_ms && found->interval_ms && (is_crashing || silence->proven_ms >= needed_ms);
+    const bool has_left = self->report.hands_over && found->beat.state == HOST_BEAT_STOPPED && !found->beat.grace_ms;
+    found->is_due = asked_ms && found->interval_ms && (is_crashing || has_left || silence->proven_ms >= needed_ms);
     found->is_hindered = silence->is_hindered && !found->is_due;
     found->heard_ms = silence->heard_ms;
     /* Only the owner's clock can date a silence that began before this process. */

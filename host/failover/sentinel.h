@@ -19,6 +19,7 @@ typedef struct host_sentinel_report {
     uint64_t restart_ms, promote_after_ms;
     uint64_t local_graphs, missing_graphs; /* see host_heartbeat */
     bool is_following, is_armed;
+    bool hands_over;  /* an owner that has stopped without asking for time is replaced at once */
     bool is_starting; /* the next report follows when all graphs are open */
     bool is_stopping; /* send a last heartbeat, and exit */
 } host_sentinel_report;

@@ -83,7 +83,7 @@ bool host_is_following(const host_server *host)
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
 {
     counts[HOST_FAULT_GRAPH] = counts[HOST_FAULT_STORE] = counts[HOST_FAULT_COPY] = 0;
-    counts[HOST_FAULT_FENCED] = host->role == HOST_FENCED;
+    counts[HOST_FAULT_FENCED] = host_visible_role(host) == HOST_FENCED;
     counts[HOST_FAULT_SETTINGS] = host->stale_entries;
     counts[HOST_FAULT_RELOAD] = host->reload_failed;
     counts[HOST_FAULT_BACKUP] = host->backup_failed;

@@ -143,13 +143,14 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
         return respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", page);
     }
     const bool degraded = host_is_degraded(host, faults);
-    PUT("%s%s\n", host->role == HOST_FENCED ? "fenced: " : degraded ? "degraded: " : "ok", faults);
+    const host_server_role role = host_visible_role(host);
+    PUT("%s%s\n", role == HOST_FENCED ? "fenced: " : degraded ? "degraded: " : "ok", faults);
     if (host_has_copy(host))
-        PUT("role=%s term=%llu lag_seconds=%.3f\n", host_server_role_names[host->role], (unsigned long long)host->term,
+        PUT("role=%s term=%llu lag_seconds=%.3f\n", host_server_role_names[role], (unsigned long long)host->term,
             host_copy_lag(host, NULL));
     put_presence(page, host);
     const char *wanted = mhd.lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "role");
-    const bool fits = wanted ? strcmp(wanted, host_server_role_names[host->role]) == 0 : host->role != HOST_FENCED;
+    const bool fits = wanted ? strcmp(wanted, host_server_role_names[role]) == 0 : role != HOST_FENCED;
     uint32_t counts[HOST_FAULTS];
     const uint32_t graphs = host_faults(host, counts);
     const bool serves = graphs == 0 || counts[HOST_FAULT_GRAPH] < graphs;

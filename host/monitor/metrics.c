@@ -438,7 +438,7 @@ static void put_copy(pf_buffer *page, const host_server *host)
 {
     put_head(page, "sluice_role", "gauge", "One for the role of this host.");
     for (unsigned role = 0; role < HOST_SERVER_ROLES; role++)
-        PUT("sluice_role{role=\"%s\"} %d\n", host_server_role_names[role], host->role == role);
+        PUT("sluice_role{role=\"%s\"} %d\n", host_server_role_names[role], host_visible_role(host) == role);
     put_one(page, "sluice_term", "gauge", "The term under which this host copies or follows.", (double)host->term);
     put_one(page, "sluice_copy_lag_seconds", "gauge", "Age of the oldest change that is not copied.",
             host_copy_lag(host, NULL));

@@ -34,7 +34,8 @@ static void put_seconds(st_json *json, const char *name, int64_t nanoseconds)
 
 const char *host_server_state(const host_server *host)
 {
-    return host->draining ? "draining" : host->role == HOST_PRIMARY ? "serving" : host_server_role_names[host->role];
+    const host_server_role role = host_visible_role(host);
+    return host->draining ? "draining" : role == HOST_PRIMARY ? "serving" : host_server_role_names[role];
 }
 
 const char *host_graph_state_name(const host_graph *graph, int64_t now)
@@ -254,7 +255,7 @@ void host_status_put(st_json *json, const host_server *host, const host_client *
     put_number(json, "pid", (uint64_t)pf_pid());
     put_text(json, "state", host_server_state(host));
     if (host_has_copy(host)) {
-        put_text(json, "role", host_server_role_names[host->role]);
+        put_text(json, "role", host_server_role_names[host_visible_role(host)]);
         put_number(json, "term", host->term);
         st_json_name(json, "lag_seconds");
         st_json_double(json, host_copy_lag(host, NULL));

@@ -144,7 +144,7 @@ static void answer_if_due(host_server *host, host_job *job)
 {
     host_copy *copy = &job->graph->copy;
     const bool copied = copy->copied >= job->hold.awaited;
-    if (copied ? !release_output(host, job) : host->role == HOST_PRIMARY && !is_overdue(job))
+    if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(job))
         return;
     if (!copied || job->hold.lost)
         replace_result(host, job, copied);
@@ -199,7 +199,7 @@ void host_job_conclude(host_server *host, host_job *job)
         hold->committed = job->failed.committed;
     else if (hold->manages || host_is_change(job->command))
         hold->committed = SLUICE_TRUE;
-    if (writes && host->role != HOST_PRIMARY && !job->low && job->attempts > 0 && !job->tell_maker) {
+    if (writes && host_visible_role(host) != HOST_PRIMARY && !job->low && job->attempts > 0 && !job->tell_maker) {
         hold->awaited = UINT64_MAX;
     } else if (writes && host->role != HOST_STANDBY && depends_on_copy(job)) {
         host_copy_changed(job->graph);

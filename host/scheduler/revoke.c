@@ -47,22 +47,45 @@ void host_access_tick(host_server *host)
     review_jobs(host, false);
 }
 
-void host_set_role(host_server *host, host_server_role role)
+static void refuse_writes(host_server *host)
 {
-    const bool was_primary = host->role == HOST_PRIMARY;
     sluice_error refusal = {0};
-    if (host->role == role)
-        return;
-    host->role = role;
-    host_status_forget(host);
-    host_log(role == HOST_FENCED ? "error" : "info", "role-changed", "role=%s term=%llu", host_server_role_names[role],
-             (unsigned long long)host->term);
-    host_runners_retire(host, NULL); /* they have opened their graphs for the old role */
     (void)host_require_primary(host, &refusal);
-    for (host_job *job = host->oldest; job && was_primary; job = job->next) {
+    for (host_job *job = host->oldest; job; job = job->next) {
         if (!job->reads && job->state == HOST_WAITING)
             host_job_end(host, job, 0, &refusal);
         else if (!job->reads && !host_is_change(job->command))
             (void)host_job_cancel(host, job, NULL); /* if it commits anyway, its reply is FENCED */
     }
+}
+
+void host_jobs_refuse_superseded(host_server *host)
+{
+    sluice_error refusal = {0};
+    refuse_writes(host);
+    (void)host_fail_superseded(&refusal);
+    for (host_job *job = host->oldest; job; job = job->next) {
+        if (!job->reads || job->user != HOST_TOKEN_USER)
+            continue;
+        if (job->state == HOST_WAITING)
+            host_job_end(host, job, 0, &refusal);
+        else if (job->state == HOST_RUNNING && job->lane == HOST_FOLLOW) /* a feed would stay silent for ever */
+            (void)host_job_cancel(host, job, NULL);                      /* never refused for a read */
+    }
+}
+
+void host_set_role(host_server *host, host_server_role role)
+{
+    const bool was_primary = host->role == HOST_PRIMARY;
+    if (host->role == role)
+        return;
+    host->role = role;
+    host->superseded_ns = 0;
+    host->readers = HOST_READERS_STAY;
+    host_status_forget(host);
+    host_log(role == HOST_FENCED ? "error" : "info", "role-changed", "role=%s term=%llu", host_server_role_names[role],
+             (unsigned long long)host->term);
+    host_runners_retire(host, NULL); /* they have opened their graphs for the old role */
+    if (was_primary)
+        refuse_writes(host);
 }

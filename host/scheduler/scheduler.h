@@ -222,6 +222,8 @@ int64_t host_next_round(const host_server *host); /* INT64_MAX: none is needed *
 
 /* A host that stops being the primary cancels its writes. */
 void host_set_role(host_server *host, host_server_role role);
+/* So does one that is superseded (host/copier/inquiry.h), which also ends the feeds and waiting reads of tokens. */
+void host_jobs_refuse_superseded(host_server *host);
 /* After tokens have changed: cancels the jobs that their tokens no longer allow. */
 void host_access_revoke(host_server *host);
 void host_access_tick(host_server *host); /* the same for tokens that have expired */

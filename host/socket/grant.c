@@ -1,7 +1,8 @@
 /*
  * Bearer tokens. The supervisor looks a token up at every request, so revocation and expiry apply at once. It sees only digests
  * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error,
- * except while a promotion has yet to fetch the graph's latest tokens.
+ * except while a promotion has yet to fetch the graph's latest tokens. A host that lags behind a primary that it
+ * hears (host/copier/inquiry.h) refuses an unknown token in a way that clients retry.
  */
 #include "host/access/access.h"
 #include "host/disk/ancestry.h"
@@ -44,6 +45,21 @@ static sluice_status find_only_graph(const host_server *host, const pf_sha256 *d
     if (tied || unrelated)
         return host_fail_unauthenticated("the token is valid for several graphs, and the user names none", err);
     return SLUICE_OK;
+}
+
+bool host_token_is_unknown(const host_server *host, const st_node *params)
+{
+    const char *name = op_member_text(params, "graph"), *text = op_member_text(params, "token");
+    pf_sha256 digest;
+    if (!name || !text || !pf_sha256_parse(text, &digest))
+        return false;
+    const host_graph *named = host_graph_named(host, name);
+    if (named && host_token_find(&named->config.tokens, &digest)) /* nearly always */
+        return false;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+        if (!host_graph_is_leaving(graph) && host_token_find(&graph->config.tokens, &digest))
+            return false;
+    return !host_token_find(&host->config.api.operators, &digest);
 }
 
 /* A token bucket that holds one second's requests. */
@@ -89,6 +105,13 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
     }
     if (may_be_outdated && (!token || host_token_has_expired(token))) /* no client retries a failed authentication */
         return host_pending_refuse(&(host_pending){.marked = true}, err);
+    const bool has_better_peer = host->superseded_ns || host->readers == HOST_READERS_LEAVE;
+    if (!token && has_better_peer && host_token_is_unknown(host, params)) {
+        pf_fail(err, SLUICE_WRITER_BUSY, "this host does not know the token, and may lack the latest ones");
+        pf_details(err, "{\"token_known\":false}");
+        pf_hint(err, "send the request to the primary host");
+        return SLUICE_WRITER_BUSY;
+    }
     PF_TRY(host_token_check_valid(token, err));
     PF_TRY(check_rate(token, host->config.api.requests_per_second, strcmp(method, "authorize") != 0, err));
     PF_TRY(check_method(token, method, err));

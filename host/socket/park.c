@@ -1,5 +1,6 @@
 /*
- * Makes a request wait until its deferred graph is taken over (host/failover/promote.c).
+ * Makes a request wait until its deferred graph is taken over (host/failover/promote.c), or until a standby has fetched
+ * the changes that may grant its token.
  *
  * Nothing is decided before that, not even the sender's rights, since the graph's tokens and settings may be outdated too.
  * The line stays in its client's buffer, and nothing more is read from that client. The line is tried again at each tick, and
@@ -7,16 +8,19 @@
  *
  * A gateway soon evicts a connection that has shown no valid token (host/api/peers.h). So "authorize" does not wait if the
  * token is valid here: the request that follows waits, and is checked again. Other tokens may come from anyone, and each
- * occupies a gateway's thread, so only a few of them wait, and briefly.
+ * occupies a gateway's thread, so only a few of them wait, and briefly. On a standby, a wrong token waits until the whole
+ * host has caught up, whichever graph it names, so the delay does not show whether that graph exists.
  */
 #include "host/access/access.h"
 #include "host/copier/follow.h"
 #include "host/socket/rpc.h"
+#include "host/socket/socket.h"
 #include <string.h>
 
 #define WAIT_MS              30000
-#define ANONYMOUS_WAIT_MS    5000 /* half the time until a gateway's eviction */
-#define ANONYMOUS_PARKED_MAX 16u  /* half of a gateway's spare threads */
+#define ANONYMOUS_WAIT_MS    5000       /* half the time until a gateway's eviction */
+#define ANONYMOUS_PARKED_MAX 16u        /* half of a gateway's spare threads */
+#define NO_GRAPH             UINT32_MAX /* as parked_on: only a tick wakes the client */
 
 static bool may_wait(const rpc_request *request, int64_t since_ns, bool is_anonymous)
 {
@@ -60,9 +64,28 @@ static uint32_t count_parked(const host_server *host)
     return count;
 }
 
+static bool park_unknown_token(const rpc_request *request)
+{
+    host_server *host = request->host;
+    host_client *client = request->client;
+    if (!host_is_owner(client) || !host_token_is_unknown(host, request->params))
+        return false;
+    if (client->parked_ns == 0 && count_parked(host) >= ANONYMOUS_PARKED_MAX)
+        return false;
+    if (client->parked_ns == 0)
+        client->parked_ns = pf_monotonic_ns();
+    if (!may_wait(request, client->parked_ns, true) ||
+        host_follow_catch_up(host, find_target(request), client->parked_ns))
+        return false;
+    client->parked_on = NO_GRAPH;
+    return true;
+}
+
 bool host_rpc_park(const rpc_request *request, const char *method)
 {
     host_client *client = request->client;
+    if (request->host->role == HOST_STANDBY && park_unknown_token(request))
+        return true;
     host_graph *graph = request->host->deferred > 0 ? find_target(request) : NULL;
     if (!graph || !host_graph_is_deferred(graph))
         return false;

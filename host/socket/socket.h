@@ -33,9 +33,12 @@ void host_client_end_line(host_client *client, const uint8_t *line, const uint8_
 /* ---- grant.c ---- */
 
 /* The rights of a request with "token" (its SHA-256) and "graph". PERMISSION, or QUEUE_FULL beyond the token's rate.
- * WRITER_BUSY for an invalid token that the takeover of a deferred graph may make valid. */
+ * WRITER_BUSY for an invalid token that the takeover of a deferred graph may make valid, or that only the primary can check. */
 sluice_status host_access_grant(host_server *host, const char *method, const st_node *params, host_grant *ret_grant,
                                 sluice_error *err);
+
+/* Whether the request has a token that neither a graph nor an operator has. */
+bool host_token_is_unknown(const host_server *host, const st_node *params);
 
 /* ---- parse.c ---- */
 

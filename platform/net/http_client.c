@@ -104,6 +104,10 @@ static sluice_status prepare(transfer *own, sluice_error *err)
                (own->mime ? SET(MIMEPOST, own->mime)
                           : SET(POSTFIELDSIZE_LARGE, (curl_off_t)post->length) &&
                                 SET(POSTFIELDS, post->length ? post->body : ""));
+    if (post->is_direct)
+        set = set && SET(PROXY, "");
+    if (post->trusts_any_certificate)
+        set = set && SET(SSL_VERIFYPEER, 0L) && SET(SSL_VERIFYHOST, 0L);
 #undef SET
     return set ? SLUICE_OK : pf_fail(err, SLUICE_IO, "libcurl refused the request's options");
 }

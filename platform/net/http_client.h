@@ -22,6 +22,8 @@ typedef struct pf_http_post {
     size_t length;
     const pf_http_part *parts;
     uint32_t part_count;
+    bool is_direct;              /* it uses no proxy */
+    bool trusts_any_certificate; /* only if the request has no secret, and the caller authenticates the response */
     void *context;
     sluice_status (*receive)(void *context, const void *bytes, size_t length, sluice_error *err);
     bool (*cancelled)(void *context); /* polled at least once a second; true fails with CANCELLED */

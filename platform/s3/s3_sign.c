@@ -8,15 +8,14 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
-#include "platform/digest.h"
+#include "platform/hmac.h"
 #include "platform/s3/s3_impl.h"
 #include "platform/test_clock.h"
 #include <stdio.h>
 #include <time.h>
 
-#define ALGORITHM   "AWS4-HMAC-SHA256"
-#define PAYLOAD     "UNSIGNED-PAYLOAD"
-#define BLOCK_BYTES 64 /* of SHA-256 */
+#define ALGORITHM "AWS4-HMAC-SHA256"
+#define PAYLOAD   "UNSIGNED-PAYLOAD"
 
 sluice_status pf_s3_header_add(pf_s3_headers *headers, const char *name, const char *value, sluice_error *err)
 {
@@ -31,27 +30,6 @@ sluice_status pf_s3_header_add(pf_s3_headers *headers, const char *name, const c
 static int by_name(const void *a, const void *b)
 {
     return strcmp(((const pf_s3_header *)a)->name, ((const pf_s3_header *)b)->name);
-}
-
-/* RFC 2104, on platform/digest.h, which does not start OpenSSL's providers. `ret_mac` may be the key. */
-static sluice_status hmac(const void *key, size_t length, const char *text, pf_sha256 *ret_mac, sluice_error *err)
-{
-    uint8_t padded[BLOCK_BYTES] = {0}, outer[BLOCK_BYTES + sizeof *ret_mac];
-    pf_sha256_stream *stream = NULL;
-    if (length > BLOCK_BYTES)
-        memcpy(padded, pf_sha256_of(key, length).bytes, sizeof *ret_mac);
-    else
-        memcpy(padded, key, length);
-    for (size_t i = 0; i < BLOCK_BYTES; i++) {
-        outer[i] = padded[i] ^ 0x5c;
-        padded[i] ^= 0x36;
-    }
-    PF_TRY(pf_sha256_begin(&stream, err));
-    pf_sha256_add(stream, padded, sizeof padded);
-    pf_sha256_add(stream, text, strlen(text));
-    memcpy(outer + BLOCK_BYTES, pf_sha256_end(stream).bytes, sizeof *ret_mac);
-    *ret_mac = pf_sha256_of(outer, sizeof outer);
-    return SLUICE_OK;
 }
 
 /* Like pf_arena_format, but a failure only shows in the arena. */
@@ -105,9 +83,9 @@ sluice_status pf_s3_sign(const pf_s3 *s3, const char *method, const char *url, p
     const char *day = format(arena, "%.8s", now), *secret = format(arena, "AWS4%s", s3->credentials.secret);
     const char *scope = format(arena, "%s/%s/s3/aws4_request", day, s3->region);
     const char *steps[] = {s3->region, "s3", "aws4_request", format(arena, ALGORITHM "\n%s\n%s\n%s", now, scope, hex)};
-    PF_TRY(hmac(secret, strlen(secret), day, &digest, err));
+    PF_TRY(pf_hmac(secret, strlen(secret), day, &digest, err));
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
-        PF_TRY(hmac(&digest, sizeof digest, steps[i], &digest, err));
+        PF_TRY(pf_hmac(&digest, sizeof digest, steps[i], &digest, err));
     pf_sha256_text(&digest, hex);
 
     const char *authorization = format(arena, ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s",

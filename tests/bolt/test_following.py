@@ -34,6 +34,7 @@ class Following(MachinesTest):  # type: ignore[misc]
         a.serve(env=env)
         self.token = a.tenant("G", 1)
         b.serve("--standby", env=env)
+        b.until("it has loaded", lambda: b.fetch("/healthz")[0] == 200)
         b.until("it follows", lambda: b.accepts("G", self.token) and b.count(token=self.token) == 1)
         return a, b
 
@@ -161,7 +162,8 @@ class Following(MachinesTest):  # type: ignore[misc]
         b.end()
 
     def test_a_lost_commit_blocks_no_session_and_a_replaced_host_serves_no_stale_read(self) -> None:
-        a, b = self.pair({"SLUICE_TEST_BOOKMARK_WAIT": "200", "SLUICE_TEST_BOOKMARK_GRACE": "0"}, acknowledge="local")
+        a, b = self.pair({"SLUICE_TEST_BOOKMARK_WAIT": "200", "SLUICE_TEST_BOOKMARK_GRACE": "0"},
+                         {"peers": []}, acknowledge="local")  # no peer reports the replacement
 
         def accepts(machine: Any, bookmark: str) -> None:
             machine.until("it reads", lambda: 200 == machine.ask(
@@ -186,6 +188,8 @@ class Following(MachinesTest):  # type: ignore[misc]
 
     def test_open_drivers_leave_a_standby_and_a_fenced_and_a_frozen_host(self) -> None:
         a, b = self.pair(bolt={"idle_seconds": 2})
+        probe, primary = self.bare(b), str(a.bolt_port).encode()
+        b.until("it keeps readers", lambda: probe.ask(ROUTE, {}, b"\x90", {})[1].count(primary) == 2)
         driver = self.driver(b, connection_acquisition_timeout=5)
         script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "follow.js")
         node: Any = self.enterContext(subprocess.Popen(

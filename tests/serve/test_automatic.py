@@ -331,6 +331,14 @@ class Promotion(Hosts):
             self.await_checks(b, 25)
         self.assertNotIn("promotion-started", b.read("log"))
 
+    def test_a_primary_that_hands_over_is_replaced_without_a_wait(self) -> None:
+        a, b = self.primary(hand_over=True), self.standby(PATIENT, hand_over=True)
+        a.end()
+        self.expect(b, "role=primary term=2")
+        self.assertEqual(b.ids("t", self.token), [1])
+        self.reconfigure(a, restart_seconds=5)
+        self.assertIn("no standby waits", a.say(a.start("serve", "--config", "c.json", "--check")).err)
+
     @slow
     def test_long_a_stopped_primary_is_replaced_after_its_grace_period(self) -> None:
         a, b = self.primary(restart_seconds=5), self.standby()
