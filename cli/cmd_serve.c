@@ -39,16 +39,21 @@ static const op_field serve_options[SERVE_OPTIONS] = {
                          "show element ids in Neo4j's form, and ids that fit a JavaScript number", 0},
 };
 
-static void warn(const char *what, const char *path)
+static void warn_of_missing(const char *what, const char *path)
 {
     cli_note("warning: %s %s does not exist", what, path);
+}
+
+static void warn(const char *subject, const char *problem)
+{
+    cli_note("warning: %s: %s", subject, problem);
 }
 
 static sluice_status check(cli_run *run, const char *file, co_serve_role role, sluice_error *err)
 {
     cli_json document;
     uint32_t graphs = 0;
-    PF_TRY(co_serve_check(file, role, warn, &graphs, err));
+    PF_TRY(co_serve_check(file, role, warn_of_missing, warn, &graphs, err));
     if (!run->arguments.json)
         return cli_print(run, err, "%s is in order: %u graph%s\n", file, graphs, graphs == 1 ? "" : "s");
     cli_json_begin(&document);

@@ -355,8 +355,8 @@ static sluice_status check_socket(const char *path, co_missing_fn *missing, slui
     return SLUICE_OK;
 }
 
-sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, uint32_t *ret_graphs,
-                             sluice_error *err)
+sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, co_warning_fn *warn,
+                             uint32_t *ret_graphs, sluice_error *err)
 {
     host_config config;
     PF_TRY(host_config_read(config_file, &config, err));
@@ -377,6 +377,8 @@ sluice_status co_serve_check(const char *config_file, co_serve_role role, co_mis
         status = host_backup_check(config.directory, config.backup.destination, err);
     if (status == SLUICE_OK)
         status = host_catalog_check(&config, missing, ret_graphs, err);
+    if (status == SLUICE_OK)
+        status = host_quotas_check(&config, warn, err);
     for (uint32_t i = 0; i < config.graph_count && status == SLUICE_OK; i++)
         status = host_bucket_check(config.graphs[i].path, config.graphs[i].aws_profile, err);
     host_config_free(&config);

@@ -10,6 +10,7 @@
 #ifndef HOST_SERVE_H
 #define HOST_SERVE_H
 
+#include "host/disk/quota_check.h"
 #include "host/runner/task.h"
 
 typedef struct co_serve_role { /* as the command line asks for it */
@@ -25,9 +26,9 @@ typedef sluice_status co_ready_fn(void *context, uint16_t port, sluice_error *er
 sluice_status co_serve_guest(struct host_config *config, co_host_words_fn *run_words, co_ready_fn *ready, void *context,
                              sluice_error *err);
 /* Is the configuration in order? *ret_graphs: how many it names. Folders that are not there yet are no fault of it, and
- * are told to `missing`. */
-sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, uint32_t *ret_graphs,
-                             sluice_error *err);
+ * are told to `missing`. Doubtful quotas are told to `warn`. */
+sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, co_warning_fn *warn,
+                             uint32_t *ret_graphs, sluice_error *err);
 
 /* ---- sluice ui ---- */
 

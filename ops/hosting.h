@@ -21,6 +21,8 @@ typedef struct op_hosting {
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */
     bool lacks_retention; /* status warns that the graph grows */
     bool keeps_merged;    /* a gc that no setting asks for must not change what `log --all` lists */
+    bool fits_quota;      /* the host's own gc expires history early (coord/gc/gc_fit.h), */
+    bool after_refusal;   /* and more of it if its round is for a write that has failed with QUOTA */
     /* Applies the quota to a statement that writes, or again to a part. `frees`: it adds no rows. */
     sluice_status (*admit)(op_call *call, bool frees, sluice_error *err);
 } op_hosting;

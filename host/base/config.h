@@ -52,6 +52,7 @@ typedef struct host_retention { /* the options of gc */
     uint64_t keep;              /* 0: not given */
     char older_than[16];        /* "": not given */
     bool drop_metadata;
+    bool fit_quota; /* the oldest history goes early, as the quota nears (coord/gc/gc_fit.h) */
 } host_retention;
 
 static inline bool host_retention_has_limit(const host_retention *retention)
@@ -150,6 +151,11 @@ static inline bool host_gc_is_requested(const host_graph_config *config)
 static inline bool host_expires_history(const host_graph_config *config)
 {
     return config->maintenance.gc.on && host_retention_has_limit(&config->retention);
+}
+
+static inline bool host_fits_quota(const host_graph_config *config)
+{
+    return config->quota > 0 && config->retention.fit_quota && host_expires_history(config);
 }
 
 #define HOST_DURATION_MAX_MS UINT64_C(86400000) /* of a lag, an interval of heartbeats, or a wait for them */

@@ -49,7 +49,7 @@ static sluice_status read_history_limits(const config_parser *parser, const st_n
 
 static sluice_status read_retention(const config_parser *parser, const st_node *object, host_retention *into)
 {
-    static const char *const names[] = {"keep", "older_than", "drop_metadata", NULL};
+    static const char *const names[] = {"keep", "older_than", "drop_metadata", "fit_quota", NULL};
     if (!object)
         return SLUICE_OK;
     PF_TRY(config_expect_members(parser, object, names));
@@ -57,6 +57,7 @@ static sluice_status read_retention(const config_parser *parser, const st_node *
     if (!host_retention_has_limit(into))
         return config_plain_fault(parser, object,
                                   "a limit is missing: \"keep\" or \"older_than\"; false keeps all history");
+    PF_TRY(config_read_flag(parser, object, "fit_quota", &into->fit_quota));
     return config_read_flag(parser, object, "drop_metadata", &into->drop_metadata);
 }
 

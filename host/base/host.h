@@ -274,6 +274,9 @@ typedef struct host_maintenance {
     int64_t busy_ns;      /* the running time of this round's jobs */
     int64_t ended_ns;     /* of the last round */
     int64_t full_ns;      /* since when the graph is at its quota; 0: it is below */
+    int64_t refused_ns;   /* the start of the last job that failed with QUOTA */
+    int64_t relieved_ns;  /* refusals of jobs that started earlier are dealt with */
+    bool after_refusal;   /* this round is for such a job */
     int64_t early_ns;     /* no round begins ahead of its time before this */
     uint64_t least_bytes; /* the lowest disk use since the last round; 0: not measured */
     uint64_t runs[HOST_TASKS][HOST_OUTCOMES];

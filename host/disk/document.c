@@ -9,6 +9,7 @@
 #define FORMAT_1 "sluice-hosted-graph/1"
 #define FORMAT_2 "sluice-hosted-graph/2" /* tokens have "expires", "branches" and "write_branches" */
 #define FORMAT_3 "sluice-hosted-graph/3" /* "retention", settings that are booleans, and "maintenance" without a task */
+#define FORMAT_4 "sluice-hosted-graph/4" /* "fit_quota" in "retention" */
 
 static bool is_object(const st_node *node)
 {
@@ -26,6 +27,8 @@ static bool has_boolean(const st_node *object)
 static const char *format_for(const st_node *settings)
 {
     const st_node *tokens = op_member(settings, "tokens"), *maintenance = op_member(settings, "maintenance");
+    if (op_member(op_member(settings, "retention"), "fit_quota"))
+        return FORMAT_4;
     if (op_member(settings, "retention") || has_boolean(settings) || has_boolean(maintenance) ||
         has_boolean(op_member(maintenance, "optimize")) ||
         (maintenance && !op_member(maintenance, "optimize") && !op_member(maintenance, "gc")))
@@ -34,6 +37,15 @@ static const char *format_for(const st_node *settings)
         if (op_member(token, "expires") || op_member(token, "branches") || op_member(token, "write_branches"))
             return FORMAT_2;
     return FORMAT_1;
+}
+
+static bool is_known_format(const char *format)
+{
+    static const char *const known[] = {FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4};
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (strcmp(format, known[i]) == 0)
+            return true;
+    return false;
 }
 
 /* The depth is that of the request, which the parser bounds. */
@@ -118,8 +130,7 @@ sluice_status host_document_parse(const char *file, const pf_buffer *text, host_
     const st_node *root = st_tree_root(ret_document->tree);
     const char *format = op_member_text(root, "format");
     ret_document->settings = op_member(root, "settings");
-    if (!format || (strcmp(format, FORMAT_1) != 0 && strcmp(format, FORMAT_2) != 0 && strcmp(format, FORMAT_3) != 0) ||
-        !op_member(root, "name"))
+    if (!format || !is_known_format(format) || !op_member(root, "name"))
         return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format",
                                "%s: unknown \"format\", or no \"name\"", source);
     if (root->count > (ret_document->settings ? 3u : 2u))

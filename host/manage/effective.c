@@ -67,6 +67,8 @@ void host_put_effective(st_json *json, const host_graph_config *config)
         if (retention->older_than[0])
             op_put_text(json, "older_than", retention->older_than);
         op_put_bool(json, "drop_metadata", retention->drop_metadata);
+        if (retention->fit_quota)
+            op_put_bool(json, "fit_quota", true);
         st_json_object_end(json);
     }
     st_json_object_end(json);

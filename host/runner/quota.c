@@ -4,6 +4,7 @@
 #include "coord/files/hold.h"
 #include "host/disk/bucket.h"
 #include "ops/admin/hosted_gc.h"
+#include "ops/admin/space_holders.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -159,7 +160,7 @@ static sluice_status count_load(void *count, const pf_id *attempt, int64_t expir
     return SLUICE_OK;
 }
 
-void host_quota_hint_at_parts(const op_call *call, sluice_error *err)
+static void hint_at_parts(const op_call *call, sluice_error *err)
 {
     static const char hint[] = "another distributed load is open, and its staged parts count until it ends or expires. "
                                "Otherwise " PF_QUOTA_HINT;
@@ -173,4 +174,15 @@ void host_quota_hint_at_parts(const op_call *call, sluice_error *err)
     pf_volume_close(volume);
     if (loads > own)
         pf_hint(err, "%s", hint);
+}
+
+void host_quota_explain(const op_call *call, sluice_error *err)
+{
+    op_name_space_holders(call, err);
+    if (call->hosting->fits_quota)
+        pf_hint(err,
+                "the host now expires the oldest history, so try again shortly. If the write keeps failing, delete "
+                "the rows, branches and checkpoints that you do not need, or ask the host's operator for a larger "
+                "\"quota\"");
+    hint_at_parts(call, err);
 }

@@ -21,7 +21,8 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
 /* Call it after a successful operation. A gc that has expired all history sets the ceiling of deletes again, so that a
  * tenant can delete what direct writers have added beyond the ceiling. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err);
-/* Call it after QUOTA. If other distributed loads are open, the hint then begins with their staged parts. */
-void host_quota_hint_at_parts(const op_call *call, sluice_error *err);
+/* Call it after QUOTA. The message then names what holds the space, and the hint fits the graph's retention. If other
+ * distributed loads are open, the hint begins with their staged parts. */
+void host_quota_explain(const op_call *call, sluice_error *err);
 
 #endif

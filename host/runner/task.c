@@ -196,7 +196,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         pf_set_reason(err, PF_REASON_HOST_MEMORY_LIMIT);
     }
     if (status == SLUICE_QUOTA && task->quota > 0)
-        host_quota_hint_at_parts(call, err);
+        host_quota_explain(call, err);
     if (status != SLUICE_OK)
         host_hint_at_restore(err);
     if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {

@@ -258,6 +258,8 @@ static int run(work_state *worker, const st_node *params)
                                      .has_turn = worker->order.has_turn,
                                      .reads_all = worker->order.reads_all,
                                      .lacks_retention = worker->order.lacks_retention != 0,
+                                     .fits_quota = worker->order.fits_quota,
+                                     .after_refusal = worker->order.after_refusal,
                                      .on_trial = worker->order.on_trial,
                                      .crowded = worker->order.crowded}};
     int exit = 1;

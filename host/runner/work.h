@@ -14,7 +14,8 @@ typedef struct host_order {
     uint64_t companions; /* bytes of their orders, which follow those */
     uint64_t branches;   /* bytes of the token's patterns and their zero byte, which come last; 0: no limit */
     uint64_t memory, quota;
-    uint32_t lacks_retention;
+    uint16_t lacks_retention;
+    bool fits_quota, after_refusal;
     uint16_t is_scheduled, unrequested; /* flags, as wide as this to avoid padding */
     pf_id operation;
     pf_id transaction;     /* the operation id of the one that it belongs to */

@@ -40,7 +40,8 @@ static int64_t held_until(const host_job *job)
 /* Waits for others so long; then it has its turn among them. */
 static bool is_patient(const host_job *job, int64_t now)
 {
-    return job->low && pf_schedule_between(job->submitted_ns, now) < HOST_PATIENCE_NS;
+    return job->low && !host_maintenance_is_urgent(job) &&
+           pf_schedule_between(job->submitted_ns, now) < HOST_PATIENCE_NS;
 }
 
 /* Extra places are bounded by half of the graphs that may be open. Their jobs must pass has_memory like any other. */

@@ -88,6 +88,7 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     if (!job->low && (host_is_change(job->command) || host_role_of(job->command) == HOST_ADMIN))
         host_audit(host_job_caller(job), op_name(job->command, (char[OP_NAME_BYTES]){0}), job->graph, NULL, job->code);
     note_store(host, job);
+    host_maintenance_note_refusal(job);
     if (job->tell_maker)
         job->tell_maker(host, job);
     job->graph->held -= job->descriptor_count;

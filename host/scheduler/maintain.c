@@ -11,14 +11,18 @@
  * a gc that keeps all history, and only after it has changed. So without a setting the host adds no generation, and
  * leaves idle graphs closed.
  *
- * A round begins early when a graph has used up half of the room that the last round left below its quota.
+ * A round begins early when a graph has used up half of the room that the last round left below its quota, or when
+ * a write has failed with QUOTA. A refused load leaves the graph below its quota, so such a round treats it as full. Under
+ * "fit_quota", each gc also expires the oldest history of a graph that is near its quota (coord/gc/gc_fit.h).
  *
  * While the continuous copy reads commits, gc cannot expire them. So where space is short, any gc first waits until the
  * commits before it are copied, unless the copy fails or takes long.
  */
+#include "coord/gc/gc_fit.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/check.h"
+#include <stdlib.h>
 #include <string.h>
 
 #define SECOND_NS       INT64_C(1000000000)
@@ -82,23 +86,45 @@ static bool is_full(const host_graph *graph)
     return graph->config.quota > 0 && graph->disk_bytes >= graph->config.quota;
 }
 
+static bool lacks_room(const host_graph *graph)
+{
+    return is_full(graph) || graph->maintenance.after_refusal;
+}
+
 /* Has the graph stayed full after a round in which all of its history was old enough to expire? Then only a purge can
  * help, by releasing the active log segment and the last deleted rows. Earlier, or under a retention of several
- * generations, it would only add files and push the user's commits out of the history. */
+ * generations, it would only add files and push the user's commits out of the history. Under "fit_quota" all
+ * history may expire, so it is enough that the last round has left the graph near its quota. */
 static bool needs_purge(const host_graph *graph)
 {
     const host_maintenance *own = &graph->maintenance;
     uint64_t age_seconds = 0;
+    if (host_fits_quota(&graph->config))
+        return own->ended_ns != 0 && graph->disk_measured_ns > own->ended_ns &&
+               co_is_near_quota(own->least_bytes, graph->config.quota);
     (void)host_parse_duration(graph->config.retention.older_than, &age_seconds); /* it may be empty */
     return graph->config.retention.keep <= 1 && own->full_ns != 0 && own->ended_ns > own->full_ns &&
            (uint64_t)((own->ended_ns - own->full_ns) / SECOND_NS) >= age_seconds &&
            graph->disk_measured_ns > own->ended_ns;
 }
 
+/* A threshold that suits large graphs could never be reached within a small quota. */
+static uint64_t bound_by_quota(const host_graph *graph, uint64_t bytes)
+{
+    const uint64_t part = graph->config.quota / QUOTA_PART;
+    return part > 0 && (bytes == 0 || part < bytes) ? part : bytes;
+}
+
+static uint64_t choose_dead_bytes(const host_graph *graph)
+{
+    const uint64_t bytes = graph->config.maintenance.optimize.dead_bytes;
+    return host_fits_quota(&graph->config) ? bound_by_quota(graph, bytes) : bytes;
+}
+
 static host_job *make_optimize(host_graph *graph)
 {
     const host_optimize_config *wanted = &graph->config.maintenance.optimize;
-    const bool reclaims = is_full(graph) && host_expires_history(&graph->config);
+    const bool reclaims = lacks_room(graph) && host_expires_history(&graph->config);
     op_call call = {.op = &op_optimize_def};
     PF_ASSERT(wanted->on && graph->maintenance.branch < wanted->branch_count);
     op_set_text(&call, "branch", wanted->branches[graph->maintenance.branch]);
@@ -108,16 +134,14 @@ static host_job *make_optimize(host_graph *graph)
     } else {
         op_set_number(&call, "if-fragments", wanted->fragments);
         op_set_number(&call, "if-edits", wanted->edits);
-        op_set_number(&call, "if-dead", reclaims ? 1 : wanted->dead_bytes);
+        op_set_number(&call, "if-dead", reclaims ? 1 : choose_dead_bytes(graph));
     }
     return host_job_make_own(graph, &call);
 }
 
-/* A threshold that suits large graphs could never be reached within a small quota. */
 static uint64_t choose_gc_bytes(const host_graph *graph)
 {
-    const uint64_t bytes = graph->config.maintenance.gc.bytes, part = graph->config.quota / QUOTA_PART;
-    return is_full(graph) ? 1 : part > 0 && part < bytes ? part : bytes;
+    return lacks_room(graph) ? 1 : bound_by_quota(graph, graph->config.maintenance.gc.bytes);
 }
 
 static host_job *make_gc(host_graph *graph)
@@ -156,8 +180,11 @@ static void keep_plan(host_graph *graph)
         host_schedule_keep(graph);
 }
 
-static void begin_round(host_maintenance *own)
+static void begin_round(host_graph *graph)
 {
+    host_maintenance *own = &graph->maintenance;
+    own->after_refusal = host_has_new_refusal(graph);
+    own->relieved_ns = pf_monotonic_ns();
     own->in_round = true;
     own->changed = false;
     own->busy_ns = 0;
@@ -193,8 +220,18 @@ static void end_round(host_graph *graph)
     keep_plan(graph);
 }
 
-/* Did it change anything? By what the command said. */
-static bool did_something(const host_job *job)
+static void log_early_expiry(const host_graph *graph, const st_node *early)
+{
+    const st_node *generations = op_member(early, "generations"), *bytes = op_member(early, "bytes");
+    const st_node *kept = op_member(early, "kept_seconds");
+    if (generations && bytes && kept && generations->text && bytes->text && kept->text)
+        host_log("warn", "history-expired-early", "graph=%u generations=%llu bytes=%llu kept_seconds=%llu",
+                 graph->number, strtoull(generations->text, NULL, 10), strtoull(bytes->text, NULL, 10),
+                 strtoull(kept->text, NULL, 10));
+}
+
+/* Logs the history that the job has expired early. Returns whether it has changed anything. */
+static bool read_result(const host_job *job)
 {
     st_tree *tree = NULL;
     const char *problem = NULL;
@@ -207,6 +244,7 @@ static bool did_something(const host_job *job)
         const st_node *commit = root->kind == ST_NODE_OBJECT ? st_node_member(root, "commit") : NULL;
         const st_node *files = root->kind == ST_NODE_OBJECT ? st_node_member(root, "files") : NULL;
         const st_node *generations = root->kind == ST_NODE_OBJECT ? st_node_member(root, "generations") : NULL;
+        log_early_expiry(job->graph, op_member(root, "early"));
         if (commit)
             did = commit->kind == ST_NODE_OBJECT;
         else if (files && generations && files->kind == ST_NODE_NUMBER && generations->kind == ST_NODE_NUMBER)
@@ -229,10 +267,12 @@ static void job_ended(host_server *host, host_job *job)
         return;
     }
     bool failed = job->failed.code != SLUICE_OK || job->exit != 0;
-    host_outcome outcome = failed ? HOST_FAILED : did_something(job) ? HOST_DONE : HOST_NOTHING;
+    host_outcome outcome = failed ? HOST_FAILED : read_result(job) ? HOST_DONE : HOST_NOTHING;
     own->runs[task][outcome]++;
-    if (task == HOST_GC && outcome == HOST_DONE)
+    if (task == HOST_GC && outcome == HOST_DONE) {
         graph->shared->account.collections++;
+        own->relieved_ns = job->ended_ns; /* a write that was refused meanwhile may fit now */
+    }
     own->busy_ns += job->ended_ns - job->started_ns;
     if (failed)
         fail_round(graph);
@@ -273,7 +313,7 @@ void host_maintenance_stop(host_server *host, host_graph *graph)
 static bool is_same_retention(const host_retention *one, const host_retention *other)
 {
     return one->keep == other->keep && strcmp(one->older_than, other->older_than) == 0 &&
-           one->drop_metadata == other->drop_metadata;
+           one->drop_metadata == other->drop_metadata && one->fit_quota == other->fit_quota;
 }
 
 void host_maintenance_reconfigure(host_server *host, host_graph *graph, const host_graph_config *next)
@@ -343,7 +383,7 @@ static bool is_due(const host_graph *graph, int64_t now)
     /* Measurements come at any time, so one alone starts no round while a test holds the clock. */
     const bool awaits_step = pf_schedule_is_held() && pf_schedule_between(graph->disk_measured_ns, now) <= 0;
     const bool may_begin_early = pf_schedule_at(now) >= own->early_ns && !awaits_step;
-    if (own->in_round || (own->changed && may_begin_early && is_filling_up(graph)))
+    if (own->in_round || (may_begin_early && (host_has_new_refusal(graph) || (own->changed && is_filling_up(graph)))))
         return true;
     return pf_schedule_at(now) >= own->next_ns + (is_dormant(graph) ? DORMANT_PAUSES * pause_ns : 0);
 }
@@ -358,7 +398,7 @@ static void start_task(host_server *host, host_graph *graph, int64_t now)
     if (!is_due(graph, now) || is_at_work(host, graph))
         return;
     if (!own->in_round)
-        begin_round(own);
+        begin_round(graph);
     own->task = next_task(&graph->config.maintenance, own->task, own->branch);
     if (own->task == HOST_TASKS) {
         end_round(graph);

@@ -273,6 +273,8 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .reads_all = !branches,
                         .stopped_seconds = host->config.stopped_seconds,
                         .lacks_retention = !host_is_guest(host) && host_grows_without_retention(job->graph),
+                        .fits_quota = host_fits_quota(&job->graph->config),
+                        .after_refusal = job->graph->maintenance.after_refusal,
                         .is_scheduled = job == job->graph->maintenance.job,
                         .unrequested = job->unrequested,
                         .looks = job->outcome_checks > 0};

@@ -252,4 +252,10 @@ extern const char *const host_outcome_names[HOST_OUTCOMES];
 
 void host_expire_loads(host_server *host, host_graph *graph, int64_t now);
 
+/* ---- refusals.c ---- */
+
+void host_maintenance_note_refusal(const host_job *job); /* it has ended, perhaps with QUOTA */
+bool host_maintenance_is_urgent(const host_job *job);    /* writes of its graph depend on it */
+bool host_has_new_refusal(const host_graph *graph);
+
 #endif

@@ -1,9 +1,10 @@
 /*
  * gc: removes orphaned files, and expires history if the request limits it.
  */
-#include "coord/gc/gc.h"
+#include "coord/gc/gc_fit.h"
 #include "ops/admin/readers.h"
 #include "ops/hosting.h"
+#include "platform/volume/allowance.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -57,6 +58,27 @@ static sluice_status collect(op_call *call, st_graph *graph, const co_gc_options
     if (frees->given && would.bytes < frees->number)
         return SLUICE_OK;
     return co_gc_with(graph, options, ret_report, err);
+}
+
+/* The second part of a host's own gc, under "fit_quota". */
+static sluice_status expire_early(op_call *call, const co_gc_options *options, co_gc_report *ret_report,
+                                  int64_t *ret_age_us, sluice_error *err)
+{
+    if (!call->hosting || !call->hosting->fits_quota || !pf_allowance_is_scheduled())
+        return SLUICE_OK;
+    const co_gc_fit fit = {.quota = pf_allowance_quota(),
+                           .used = pf_allowance_measure(call->path),
+                           .was_refused = call->hosting->after_refusal};
+    return co_gc_to_fit(call->graph, options, &fit, ret_report, ret_age_us, err);
+}
+
+static void add_report(co_gc_report *sum, const co_gc_report *more)
+{
+    sum->files += more->files;
+    sum->bytes += more->bytes;
+    sum->attempts += more->attempts;
+    sum->generations += more->generations;
+    sum->segments += more->segments;
 }
 
 typedef struct gc_listing {
@@ -123,7 +145,8 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
                              .keeps_merged = call->hosting && call->hosting->keeps_merged,
                              .each = dry ? list_file : count_file,
                              .context = &listing};
-    co_gc_report report = {0};
+    co_gc_report report = {0}, early = {0};
+    int64_t kept_us = 0;
     if (age && !parse_duration(age, &options.age_us))
         return pf_fail_private(err, SLUICE_USAGE, "--older-than: not a duration",
                                "--older-than: \"%s\" is not a duration: a number and s, m, h, d or w, like 30d", age);
@@ -131,6 +154,8 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     PF_TRY(op_check_cancelled(call, err));
     op_list_begin(call, "paths");
     PF_TRY(collect(call, call->graph, &options, &report, err));
+    PF_TRY(expire_early(call, &options, &early, &kept_us, err));
+    add_report(&report, &early);
     st_json *json = dry ? op_list_end(call) : op_begin(call);
     op_put_number(json, "files", report.files);
     op_put_number(json, "bytes", report.bytes);
@@ -145,6 +170,13 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     }
     if (report.in_use)
         op_put_number(json, "in_use", report.in_use);
+    if (early.generations) {
+        op_put_object(json, "early");
+        op_put_number(json, "generations", early.generations);
+        op_put_number(json, "bytes", early.bytes);
+        op_put_number(json, "kept_seconds", (uint64_t)kept_us / 1000000);
+        st_json_object_end(json);
+    }
     op_put_bool(json, "dry_run", dry);
     PF_TRY(op_put_readers(call, err));
     PF_TRY(put_leases(call, dry, err));

@@ -25,6 +25,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "platform/volume/allowance.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -209,8 +210,10 @@ static sluice_status switch_with(st_log *log, unsigned version, const st_opening
                             .manifest = &manifest,
                             .attachments = &attachments,
                             .room = size};
-    /* The opening record costs as much as the zeros of a full segment, so a handle that fills segments gets larger ones. */
-    if (version >= 2 && log->made == log->active.number &&
+    /* The opening record costs as much as the zeros of a full segment, so a handle that fills segments gets larger ones.
+     * But gc frees only whole segments, so they must stay small against a quota. */
+    const bool has_small_quota = pf_allowance_quota() > 0 && pf_allowance_quota() < 16 * ST_SEGMENT_STREAM;
+    if (version >= 2 && !has_small_quota && log->made == log->active.number &&
         st_segment_room(log->incarnation, line->earlier_count) == ST_SEGMENT_MAX && size < ST_SEGMENT_STREAM)
         plan.room = ST_SEGMENT_STREAM;
     if (log->incarnation == 0 && size < ST_SEGMENT_MAX) /* the opening record of control/ is as large as any other */

@@ -36,9 +36,10 @@
 #define MERGE_FACTOR  512u                /* a group has at most so many times the rows of the write, */
 #define MERGE_ROWS    (UINT64_C(1) << 20) /* and at most these */
 #define MERGE_BYTES   (UINT64_C(64) << 20)
-#define INDEXED_SHARE 8u /* of those for a type with indexes, which are built again for a new fragment */
-#define ROOM_SHARE    8u /* of the free disk space and quota, for the merges of one table */
-#define PACK_PLACES   6u /* of an entry, from which it is packed: each makes its state page larger */
+#define INDEXED_SHARE 8u  /* of those for a type with indexes, which are built again for a new fragment */
+#define ROOM_SHARE    8u  /* of the free disk space and quota, for the merges of one table */
+#define QUOTA_SHARE   64u /* a write that replaces rows folds at once if its files take this part of the quota */
+#define PACK_PLACES   6u  /* of an entry, from which it is packed: each makes its state page larger */
 #define PACKS_BYTES   (UINT64_C(32) << 20) /* in one record */
 
 void st_fold_free(st_fold *fold)
@@ -433,6 +434,18 @@ static bool adopts_long_list(const st_view *view, const st_delta *delta, const s
     return adopts;
 }
 
+/* Until a fold drops the files that such writes have emptied, each generation lists them, and gc cannot free them. A small
+ * quota would be full before the regular fold. */
+static bool replaces_much_of_quota(const st_edit *edit)
+{
+    uint64_t bytes = 0;
+    if (pf_allowance_quota() == 0 || (!edit->deletes.present && edit->delete_count == 0))
+        return false;
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        bytes += edit->adds[i].fragment.bytes;
+    return bytes >= pf_allowance_quota() / QUOTA_SHARE;
+}
+
 /* Does this write fold the table of its edit i? Whoever has the table's folder does (*ret_mine), and beyond a bound
  * everybody. */
 static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta *delta, uint32_t i,
@@ -457,12 +470,13 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
         *ret_mine = may_merge && may_merge(context, edit->table);
         return *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }
+    const bool is_due_early = (tail.edits < ST_FOLD_AT && is_batch_due(entry, edit, tail.edits)) ||
+                              (tail.edits > 0 && replaces_much_of_quota(edit));
     /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
     if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
          st_entry_needs_wide_record(graph, entry)) ||
         (tail.row_bytes >= ST_ROW_RECORD_BYTES && st_graph_is_large(graph, view->schema)) ||
-        (tail.edits < ST_FOLD_AT && is_batch_due(entry, edit, tail.edits) &&
-         !st_entry_has_dropped_values(graph, view, entry))) {
+        (is_due_early && !st_entry_has_dropped_values(graph, view, entry))) {
         *ret_mine = may_merge && may_merge(context, edit->table);
         return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }
