@@ -1,6 +1,7 @@
 /* See host/copier/child.h. */
 #include "host/copier/child.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/test_switch.h"
 
 typedef struct child_order {
     host_server *host;
@@ -31,6 +32,8 @@ sluice_status host_child_fork(host_server *host, pf_child *ret_child, int *ret_c
 {
     int ends[2] = {-1, -1};
     *ret_in_child = false;
+    if (pf_test_switch("SLUICE_TEST_NO_FORK", 0))
+        return pf_fail_memory(err);
     PF_TRY(pf_socket_pair(ends, err));
     const sluice_status status = pf_fork(ret_child, ret_in_child, err);
     if (*ret_in_child) {

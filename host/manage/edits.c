@@ -80,23 +80,23 @@ static void stop_editor(host_server *host, host_edit *edit)
         edit->request.graph->edit_began_ns = 0;
 }
 
-static sluice_status start_editor(host_server *host, host_edit *edit, sluice_error *err)
+/* Starts an editor, or else runs the whole step. */
+static sluice_status start_store_step(host_server *host, host_edit *edit, sluice_error *err)
 {
     host_graph *graph = edit->request.graph;
     bool in_child = false;
-    if (host->over)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     PF_ALWAYS(!graph || !host_graph_has_editor(graph));
+    if (graph && host_graph_is_pending(graph)) /* its takeover has the lock that the step needs */
+        host_follow_interrupt(host, graph);
     while (find_editor(host, edit->number))
         edit->number++;
-    PF_TRY(host_child_fork(host, &edit->editor, &edit->channel, &in_child, err));
+    if (host->over || host_child_fork(host, &edit->editor, &edit->channel, &in_child, NULL) != SLUICE_OK)
+        return edit->request.store(&edit->request, err);
     if (in_child)
         become_editor(&edit->request, edit->channel);
     host->editors++;
     if (graph)
         graph->edit_began_ns = pf_monotonic_ns();
-    if (graph && host_graph_is_pending(graph)) /* its takeover has the lock that the editor needs */
-        host_follow_interrupt(host, graph);
     const sluice_status status =
         pf_watch_descriptor(host->watch, edit->channel, HOST_TAG(HOST_TAG_EDITOR, edit->number), true, false, err);
     if (status != SLUICE_OK) {
@@ -144,10 +144,14 @@ static void free_edit(host_server *host, host_edit *edit)
 
 static void release_client(host_server *host, const host_edit *edit)
 {
-    if (!edit->asker.client)
+    host_client *client = edit->asker.client;
+    if (!client)
         return;
-    edit->asker.client->asker = NULL;
-    host_client_touch(host, edit->asker.client);
+    client->asker = NULL;
+    if (edit->asker.is_unwatched)
+        client->broken |= pf_watch_descriptor(host->watch, client->fd, HOST_TAG(HOST_TAG_CLIENT, client->slot),
+                                              client->reads, client->writes, NULL) != SLUICE_OK;
+    host_client_touch(host, client);
 }
 
 static void finish_edit(host_server *host, host_edit *edit, sluice_status status, sluice_error *error)
@@ -164,7 +168,7 @@ static void begin_edit(host_server *host, host_edit *edit)
     sluice_error error = {0};
     sluice_status status = host_manage_begin(&edit->request, &error);
     if (status == SLUICE_OK && edit->request.store)
-        status = start_editor(host, edit, &error);
+        status = start_store_step(host, edit, &error);
     if (edit->editor.pid == 0)
         finish_edit(host, edit, status, &error);
 }

@@ -1,11 +1,14 @@
 /*
- * Runs an operator's methods (host/manage/manage.h), so that the supervisor never flushes a tenant's change itself.
+ * Runs an operator's methods (host/manage/manage.h), so that the supervisor need not flush a tenant's change itself.
  *
  * An *edit* is a request that changes a tenant. It has up to three steps:
  *
  *   run     in the supervisor   checks the request against the host's state
  *   store   in an *editor*      takes locks, and makes the change durable. An editor is a child that does only this
  *   apply   in the supervisor   puts the change in force. The reply follows
+ *
+ * If no editor can be forked, or the main loop has ended, the supervisor runs the store step too. Other clients then wait for
+ * the disk, but a host that is short of processes can still revoke a token.
  *
  * Invariants:
  *
@@ -25,6 +28,7 @@
 typedef struct host_asker { /* the sender of a request, as of its arrival */
     host_client *client;    /* NULL: it has left */
     pf_buffer id;           /* of the request, as JSON */
+    bool is_unwatched;      /* the client hung up with lines left, and is watched again when the edit ends */
     uint32_t user;
     bool has_token;
     host_token token; /* only its name and digest */

@@ -21,8 +21,22 @@ static uint32_t tag_of(const host_client *client)
     return HOST_TAG(HOST_TAG_CLIENT, client->slot);
 }
 
+static bool has_lines_behind_edit(const host_client *client)
+{
+    return client->asker && client->pending;
+}
+
+/* Its remaining lines still run after its edit. Until then, a watch would report the hang-up in every turn. */
+static void defer_hang_up(host_server *host, host_client *client)
+{
+    pf_watch_descriptor_forget(host->watch, client->fd);
+    client->asker->is_unwatched = true;
+}
+
 static void listen_to(host_server *host, host_client *client)
 {
+    if (client->asker && client->asker->is_unwatched)
+        return;
     bool writes = client->out.length > client->sent;
     bool reads = !client->closed && !client->pending && !host_client_is_slow(client);
     if (reads == client->reads && writes == client->writes)
@@ -242,8 +256,10 @@ void host_client_event(host_server *host, uint32_t slot, bool readable, bool wri
     (void)writable; /* the flush tries anyway */
     if (!client)
         return;
-    /* After end of input, and while parked, it is not watched for reading. So this event is a hang-up: no answer can reach it. */
-    if (readable && (client->closed || client->parked_ns))
+    /* In the first two cases it is not watched for reading. So the event is a hang-up: no answer can reach it. */
+    if (readable && has_lines_behind_edit(client))
+        defer_hang_up(host, client);
+    else if (readable && (client->closed || client->parked_ns))
         client->broken = true;
     else if (readable && !client->pending)
         read_some(host, client);
@@ -281,14 +297,18 @@ void host_clients_end_input(host_server *host)
     }
 }
 
-static void send_some(host_client *client)
+static void send_some(host_server *host, host_client *client)
 {
     size_t done = 0;
     if (client->out.length == client->sent)
         return;
     if (pf_socket_send(client->fd, client->out.data + client->sent, client->out.length - client->sent, NULL, 0, &done,
-                       NULL) != SLUICE_OK)
-        client->broken = true;
+                       NULL) != SLUICE_OK) {
+        if (has_lines_behind_edit(client))
+            defer_hang_up(host, client);
+        else
+            client->broken = true;
+    }
     client->sent += done;
     if (done > 0 || client->stalled_since_ns == 0)
         client->stalled_since_ns = pf_monotonic_ns();
@@ -309,7 +329,7 @@ static void flush(host_server *host, host_client *client)
     bool was_slow = host_client_is_slow(client);
     client->dirty = false;
     if (!client->broken)
-        send_some(client);
+        send_some(host, client);
     if (was_slow && !host_client_is_slow(client)) {
         for (host_job *job = host->oldest; job; job = job->next)
             host_runner_pace(host, job);

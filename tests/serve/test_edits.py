@@ -12,13 +12,13 @@ from support.program import main
 
 
 class Edits(ManagedTest):
-    def begin(self, failpoint):
+    def begin(self, failpoint, env=None):
         """The tenants a and b, with the tokens app and spare."""
         self.manage(keep_removed="1h")
         self.app = {name: self.tenant(name, 1) for name in "ab"}
         self.spare = {name: self.operator.grant(name, "spare")["token"] for name in "ab"}
         self.end()
-        self.restart(failpoint)
+        self.restart(failpoint, env)
 
     def connect_to_host(self):
         connection = Connection(self.socket_path)
@@ -53,6 +53,30 @@ class Edits(ManagedTest):
         self.assertEqual([token["name"] for token in first.receive()["result"]["tokens"]], ["app"])
         self.assertEqual(second.receive()["result"]["settings"]["weight"], 3)
         self.assertEqual(self.operator.update("a", queue=9)["settings"], {"weight": 3, "quota": "8M", "queue": 9})
+        self.end()
+
+    def test_the_lines_of_a_client_that_hung_up_wait_idly_and_then_run(self):
+        self.begin("catalog.before_replace=stop")
+        connection = self.connect_to_host()
+        changes = ({"graph": graph, "request": {"name": name}} for graph in "ab" for name in ("spare", "app"))
+        requests = ({"jsonrpc": "2.0", "id": 1, "method": "revoke_token", "params": each} for each in changes)
+        connection.socket.sendall("".join(json.dumps(each) + "\n" for each in requests).encode())
+        editor = self.stopped()
+        connection.close()
+        self.assertEqual(self.names(), ["a", "b"])  # so the host has seen the hang-up
+        self.until("the host sleeps", lambda: "State:\tS" in self.read("/proc/%d/status" % self.server.pid))
+        os.kill(editor, signal.SIGCONT)
+        self.until("the last line has run", lambda: not self.accepts("b", self.app["b"]))
+        self.assertEqual([self.operator.show(name)["tokens"] for name in "ab"], [[], []])
+        self.end()
+
+    def test_a_host_that_cannot_fork_still_revokes(self):
+        self.begin("catalog.before_replace=error", {"SLUICE_TEST_NO_FORK": "1"})
+        self.assertIsNone(self.fails("IO", self.operator.revoke, "a", "spare").committed)
+        self.assertTrue(self.accepts("a", self.spare["a"]))
+        self.operator.revoke("a", "spare")
+        self.assertEqual((self.accepts("a", self.spare["a"]), self.accepts("a", self.app["a"])), (False, True))
+        self.assertEqual([token["name"] for token in self.entry("a")["settings"]["tokens"]], ["app"])
         self.end()
 
     def test_a_removal_and_an_exit_wait_for_the_change_before_them(self):
