@@ -46,7 +46,7 @@ typedef struct transfer {
     pf_s3_call *call; /* NULL: the slot is free */
     CURL *easy;
     struct curl_slist *headers;
-    bool connected, bare_etag;
+    bool connected, bare_etag, has_stalled;
     long quoted_status; /* with which the quoted ETag was refused, if this is the second form */
     uint64_t sent, received;
     curl_off_t moved;           /* bytes of the bodies, in both directions */
@@ -186,7 +186,8 @@ static int note_progress(void *context, curl_off_t to_receive, curl_off_t receiv
     if (received + sent != own->moved || !own->moved_ms)
         end_silence(own);
     own->moved = received + sent;
-    return measure_silence_ms(own) >= own->stall_limit_ms;
+    own->has_stalled = measure_silence_ms(own) >= pf_s3_stall_extend_ms(own->stall_limit_ms, own->received);
+    return own->has_stalled;
 }
 
 static int rewind_body(void *context, curl_off_t offset, int origin)
@@ -589,6 +590,20 @@ static sluice_status adapt(batch *all, transfer *own, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* A store may write slowly but refuse at once. Its answers alone would then never raise the limit. */
+static void learn_pace(const transfer *own)
+{
+    pf_s3_stalls *stalls = &own->s3->stalls;
+    const pf_object_request *request = own->call->request;
+    if (!pf_reply_is_transient(own->call->reply))
+        pf_s3_stall_note_answer(stalls, own->longest_silence_ms);
+    if (request->verb != PF_OBJECT_PUT || !(request->if_match || request->if_absent))
+        return;
+    if (own->call->reply == PF_REPLY_REFUSED)
+        pf_s3_stall_note_answer(stalls, stalls->abandoned_ms);
+    stalls->abandoned_ms = own->has_stalled ? own->stall_limit_ms : 0;
+}
+
 /* Moves bytes, and ends the transfers that are complete or else waits for the network. */
 static sluice_status advance(batch *own, sluice_error *err)
 {
@@ -617,10 +632,8 @@ static sluice_status advance(batch *own, sluice_error *err)
             PF_TRY(start(slot, err));
             continue;
         }
-        if (pf_reply_is_transient(slot->call->reply))
-            own->failing = true;
-        else
-            pf_s3_stall_note_answer(&s3->stalls, slot->longest_silence_ms);
+        own->failing |= pf_reply_is_transient(slot->call->reply);
+        learn_pace(slot);
         release(slot);
         own->running--;
     }

@@ -3,8 +3,8 @@
 #include "platform/check.h"
 #include "platform/s3/s3_impl.h"
 
-#define UPLOAD_BYTES_PER_MS 256
-#define MEMORY_MS           (2 * (int64_t)PF_S3_SILENT_MS) /* outlasts the next request, however slow */
+#define BYTES_PER_MS 256
+#define MEMORY_MS    (2 * (int64_t)PF_S3_SILENT_MS) /* outlasts the next request, however slow */
 
 static int64_t recall_slowest(const pf_s3_stalls *stalls)
 {
@@ -15,11 +15,17 @@ int64_t pf_s3_stall_limit_ms(const pf_s3_stalls *stalls, uint64_t upload_bytes, 
 {
     PF_ASSERT(stalls->first_ms > 0 && stalls->first_ms <= PF_S3_SILENT_MS);
     const int64_t usual_ms = 2 * recall_slowest(stalls);
-    int64_t limit_ms = stalls->first_ms + (int64_t)(upload_bytes / UPLOAD_BYTES_PER_MS);
+    int64_t limit_ms = stalls->first_ms + (int64_t)(upload_bytes / BYTES_PER_MS);
     if (limit_ms < usual_ms)
         limit_ms = usual_ms;
     for (unsigned i = 0; i < failures && limit_ms < PF_S3_SILENT_MS; i++)
         limit_ms *= 2;
+    return limit_ms < PF_S3_SILENT_MS ? limit_ms : PF_S3_SILENT_MS;
+}
+
+int64_t pf_s3_stall_extend_ms(int64_t limit_ms, uint64_t received_bytes)
+{
+    limit_ms += (int64_t)(received_bytes / BYTES_PER_MS);
     return limit_ms < PF_S3_SILENT_MS ? limit_ms : PF_S3_SILENT_MS;
 }
 

@@ -113,25 +113,45 @@ class Client(S3Test):
         proxy.rule = rule
 
     def test_a_stalled_request_is_repeated_and_its_first_try_may_land_at_any_time(self):
+        proxy, clock = self.use_proxy(), Clock(self.path("clock"))
+        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="20")  # which a starved server does not exceed
+        etag = self.ask("put", "k", self.write("in", "one"), "*", outcome="done")["etag"]
+        self.delay_in_turn(proxy, clock, (20, "stall"))
+        self.ask("list", "", retries=1)
+        self.delay_in_turn(proxy, clock, (20, "stall"))
+        etag = self.ask("put", "k", self.write("in", "two"), etag, outcome="done")["etag"]
+        self.ask("put", "k", self.write("in", "three"), etag, outcome="done")
+        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="")
+        self.delay_in_turn(proxy, clock, (3, "stall"))
+        self.assertGreater(self.ask("get", "k", "out", outcome="done")["retries"], 0)
+        until("all three have been abandoned", lambda: len(proxy.late) == 3)
+        self.assertEqual((sorted(proxy.deliver_late()), self.stored("k")), ([200, 200, 412], b"three"))
+
+    def test_a_store_that_writes_slowly_but_refuses_at_once_gets_more_time(self):
         def land_first(request):
             if len(proxy.requests) > 1:
                 return None
             proxy.forward(request)
-            clock.skip(3)
+            clock.skip(20)
             return "stall"
 
         proxy, clock = self.use_proxy(land_first), Clock(self.path("clock"))
-        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="")
+        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="20")
         self.ask("put", "k", self.write("in", "one"), "*", outcome="unknown")
-        self.delay_in_turn(proxy, clock, (3, "stall"))
-        self.assertGreater((reply := self.ask("get", "k", "out", outcome="done"))["retries"], 0)
-        self.delay_in_turn(proxy, clock, (3, "stall"))
-        self.assertGreater(self.ask("list", "")["retries"], 0)
-        self.delay_in_turn(proxy, clock, (3, "stall"))
-        self.ask("put", "k", self.write("in", "two"), reply["etag"], outcome="done")
-        self.ask("put", "k", self.write("in", "three"), self.ask("head", "k")["etag"], outcome="done")
-        until("all four have been abandoned", lambda: len(proxy.late) == 4)
-        self.assertEqual((sorted(proxy.deliver_late()), self.stored("k")), ([200, 200, 412, 412], b"three"))
+        self.delay_in_turn(proxy, clock, (21, None))
+        self.ask("put", "next", "in", "*", outcome="done", retries=0)
+
+    def test_a_pause_does_not_restart_a_large_download(self):
+        def pause():
+            time.sleep(0.3)  # lets the client receive the first half
+            clock.skip(21)
+            time.sleep(0.3)
+
+        proxy, clock = self.use_proxy(), Clock(self.path("clock"))
+        self.connect(**clock.environment, SLUICE_S3_STALL_SECONDS="20")
+        self.ask("put", "k", self.write("in", "x" * 2**23), outcome="done")
+        proxy.rule = in_turn(pause)
+        self.ask("get", "k", "out", size=2**23, retries=0)
 
     def test_a_slow_store_gets_more_time(self):
         proxy, clock = self.use_proxy(), Clock(self.path("clock"))

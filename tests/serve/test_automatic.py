@@ -209,7 +209,10 @@ class Promotion(Hosts):
         self.assertEqual(write(winner, self.token, 3), "ok")
 
     def test_a_standby_is_unarmed_while_its_checks_lag_but_takes_over_despite_retries(self) -> None:
-        a, b, numbers = self.primary(), self.standby(("--standby", "--promote-after", "2")), itertools.count()
+        a, b, numbers = self.primary(), self.make(), itertools.count()
+        limit_terms(1, b)
+        b.boot("--standby", "--promote-after", "2")
+        self.expect(b, "failover=armed")
         # Each request is within its limit, but a check has at least two.
         b.proxy.rule = lambda request: self.clock.skip(0.6) if request.key.startswith("backup/host") else None
         a.kill()

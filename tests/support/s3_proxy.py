@@ -13,6 +13,7 @@
     "repeat"             forward it twice, and return the second reply
     "ignore-conditions"  forward it without If-Match and If-None-Match
     "ignore-token"       forward it without its session token
+    a function           forward it, and call the function in the middle of the reply's body
     (status, code)       answer with this S3 error; the server sees nothing. A third item is a dict of headers
 
 `proxy.background` is a second rule, for the requests that the first would forward.
@@ -111,7 +112,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if fault == "flip-reply":
             body = body.translate(bytes(range(255, -1, -1)))
         proxy.reply_sizes.append(len(body))
-        if fault != "drop-reply":
+        if callable(fault):
+            self.reply(status, reply_headers, body, cut=True)
+            fault()
+            self.wfile.write(body[len(body) // 2 :])
+        elif fault != "drop-reply":
             self.reply(status, reply_headers, body, cut=fault == "cut-reply")
 
     def reply(self, status, headers, body, cut):
