@@ -1,6 +1,7 @@
 #include "platform/s3/s3_files.h"
 #include "platform/digest.h"
 #include "platform/files/pattern.h"
+#include "platform/s3/s3_stall.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -296,5 +297,6 @@ sluice_status pf_s3_output_close(pf_s3_files *files, pf_output *output, sluice_e
     pf_object_request put = {
         .verb = PF_OBJECT_PUT, .key = files->output_key, .stream = &stream, .length = pf_output_bytes(output)};
     PF_TRY(pf_output_close(output, false, err));
+    pf_s3_wait_out_stalls(files->objects); /* an abandoned try could overwrite the next export */
     return pf_objects_run(files->objects, &put, 1, err);
 }

@@ -33,7 +33,8 @@ int64_t pf_s3_stall_limit_ms(const pf_s3_stalls *stalls, uint64_t upload_bytes, 
 int64_t pf_s3_stall_extend_ms(int64_t limit_ms, uint64_t received_bytes);
 void pf_s3_stall_note_answer(pf_s3_stalls *stalls, int64_t silence_ms);
 
-/* For a caller with a time limit of its own, in which a repetition would have no time left. The handle is of S3. */
+/* For a caller with a time limit of its own, in which a repetition would have no time left, and for one that overwrites
+ * objects without a condition. The handle is of S3. */
 void pf_s3_wait_out_stalls(pf_objects *objects);
 
 #endif

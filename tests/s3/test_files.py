@@ -4,9 +4,11 @@ import gzip
 import io
 import resource
 import socket
+import time
 
 import pyarrow
 import pyarrow.parquet
+from support.clock import Clock
 from support.program import main
 from support.s3 import SECRET, S3Test, environment
 
@@ -130,6 +132,19 @@ class Files(S3Test):
                 self.assertIn(text, said)
                 self.assertNotIn(SECRET, said)
         self.assertEqual(self.ids(), [])
+
+    def test_an_export_does_not_abandon_a_slow_upload(self):
+        def delay_uploads(request):
+            if request.method == "PUT":
+                clock.skip(10)
+                time.sleep(0.3)  # lets the client check its limit
+
+        self.init(SCHEMA)
+        proxy, clock = self.use_proxy(delay_uploads), Clock(self.path("clock"))
+        self.environment.update(clock.environment, SLUICE_S3_STALL_SECONDS="")
+        self.done("export", "G", self.url("out/"))
+        keys = [request.key for request in proxy.requests if request.method == "PUT"]
+        self.assertEqual((len(keys), len(set(keys))), (3, 3), keys)  # two tables and the schema
 
     def test_export_and_load_again(self):
         self.init(SCHEMA)
