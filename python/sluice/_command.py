@@ -16,7 +16,7 @@ from . import _library
 from ._operation import Operation
 from ._sources import Input
 from ._values import to_json
-from .errors import SluiceError, from_document, refusal
+from .errors import SluiceError, admit_doubt, from_document, refusal
 
 HAS_WORKERS = hasattr(os, "fork")  # without them everything runs in the library, which refuses workers=2
 
@@ -76,6 +76,8 @@ def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
             other = line
         elif (event := json.loads(line))["event"] == "error":
             failure = from_document(event)
+            if operation.idempotent:
+                admit_doubt(failure)
         else:
             operation.on_event(event)
     # A statement's receipt is in its output, and a part has none.

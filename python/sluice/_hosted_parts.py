@@ -21,7 +21,7 @@ from ._operation import Operation
 from ._patience import repeat
 from ._sources import Input
 from ._values import Document, to_json
-from .errors import SluiceError, advise, refusal
+from .errors import SluiceError, admit_doubt, advise, refusal, withdraw_doubt
 from .graph import schema_at
 from .remote import RemoteGraph
 
@@ -59,6 +59,7 @@ class HostedDriver:
                                           idle_seconds=IDLE_SECONDS)).document
         self.ticket, self._operation_id = to_json(begun), begun["operation_id"]
         self._names = _read_ticket(self.ticket)
+        self._may_have_committed = self._has_given_id  # before the next call of commit
         stopped = threading.Event()
         self._stop = weakref.finalize(self, stopped.set)
         threading.Thread(target=_renew, args=(self._location, self._names, IDLE_SECONDS / _RENEWALS, stopped),
@@ -76,13 +77,21 @@ class HostedDriver:
 
         def send() -> None:
             operation.rejects = []
-            self._graph._send(operation)
+            try:
+                self._graph._send(operation)
+            except SluiceError as error:
+                withdraw_doubt(error)  # the host may have chosen the id
+                raise
 
+        is_retry, self._may_have_committed = self._may_have_committed, True
         try:
             repeat(send)
         except SluiceError as error:
             error.operation_id = self._operation_id
             advise(error, self._has_given_id)  # a new load would get a new id
+            if is_retry:
+                admit_doubt(error)
+            self._may_have_committed = is_retry or error.committed is not False
             raise
         if rejects is not None:
             for each in operation.rejects or ():

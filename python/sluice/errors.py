@@ -102,6 +102,12 @@ def admit_doubt(error: SluiceError) -> None:
         error.details["looked_up"] = False
 
 
+def withdraw_doubt(error: SluiceError) -> None:
+    """Undoes admit_doubt(), for code that decides by the attempt, or knows better who chose the id."""
+    if error.details.pop("looked_up", None) is False:
+        error.committed = error.acknowledged = False
+
+
 def attempt_has_failed(error: SluiceError) -> bool:
     """Whether this attempt has certainly committed nothing."""
     return error.committed is False or error.details.get("looked_up") is False

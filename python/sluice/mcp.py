@@ -25,7 +25,7 @@ from ._cancel import Cancellation
 from ._store import is_hosted
 from ._values import Document
 from .elements import plain
-from .errors import SluiceError
+from .errors import SluiceError, attempt_has_failed
 from .graph import Graph
 from .remote import connect
 from .result import Result
@@ -287,7 +287,7 @@ def _renewing(method: Callable[..., Document], graph: Graph, name: str, start: s
         try:
             return method(**arguments)
         except SluiceError as error:
-            if (error.code != "NOT_FOUND" or error.committed is not False
+            if (error.code != "NOT_FOUND" or not attempt_has_failed(error)
                     or (arguments.get("branch") or name) != name or _has_branch(graph, name)):
                 raise
         _create_branch(graph, name, start)

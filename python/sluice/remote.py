@@ -22,7 +22,7 @@ from ._retries import RowGuard
 from ._sources import OPEN_INPUTS, Sources, resolve
 from ._statements import Transaction
 from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, from_timestamp, place
-from .errors import SluiceError, advise, refusal
+from .errors import SluiceError, advise, attempt_has_failed, refusal, withdraw_doubt
 from .feed import Feed, change_from_json
 from .graph import Graph, schema_at
 from .result import EXPLAIN_SECONDS, Result, from_pieces
@@ -337,11 +337,12 @@ class RemoteTransaction(Transaction):
                     self._kept = kept
                 if error.code != "NOT_FOUND" or error.details.get("kept") is not False:
                     raise
-                in_doubt = request["query"] == "COMMIT" and error.committed is not False  # its runner died
+                in_doubt = request["query"] == "COMMIT" and not attempt_has_failed(error)  # its runner died
         try:
             return self._run(request, statements=self._statements)
         except SluiceError as error:
             if in_doubt and error.code != "WRITE_CONFLICT" and not error.committed:
+                withdraw_doubt(error)  # the doubt is about this call
                 error.committed = error.acknowledged = None
                 error.operation_id = self._record["operation"]
                 advise(error, Operation("query", {"transaction": self._record}).idempotent)

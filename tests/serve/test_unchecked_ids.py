@@ -2,6 +2,7 @@
 
 import json
 import socket
+import uuid
 
 import support.package  # noqa: F401
 import sluice
@@ -73,6 +74,22 @@ class UncheckedIds(ApiTest):
                     with self.assertRaises(sluice.SluiceError) as caught:
                         graph.query(INSERT, **own)
                     self.assertEqual(verdict(vars(caught.exception)), expected)
+
+    def test_a_distributed_load_whose_token_is_revoked(self):
+        self.host("G")
+        graph = self.enterContext(sluice.connect(self.url(), token="G-write"))
+        self.enterContext(self.assertLogs("sluice", "WARNING"))  # that the loads cannot be closed
+        ids = (None, str(uuid.uuid4()))
+        loads = [self.enterContext(sluice.DistributedLoad(graph, 1, operation=own)) for own in ids]
+        results = [sluice.stage(load.location, load.ticket, 0, {"P": [{"id": 1}]}) for load in loads]
+        config = json.loads(self.read("c.json"))
+        del config["graphs"][0]["tokens"]
+        self.write("c.json", json.dumps(config))
+        self.reload()
+        for load, result, expected in zip(loads, results, (False, None)):
+            with self.assertRaises(sluice.SluiceError) as caught:
+                load.commit([result])
+            self.assertEqual((caught.exception.code, caught.exception.committed), ("PERMISSION", expected))
 
 
 if __name__ == "__main__":
