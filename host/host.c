@@ -13,12 +13,14 @@
 #include "host/copier/bookmarks.h"
 #include "host/copier/census.h"
 #include "host/copier/follow.h"
+#include "host/copier/inquiry.h"
 #include "host/copier/presence.h"
 #include "host/copier/schedule.h"
 #include "host/copier/scrubs.h"
 #include "host/disk/bucket.h"
 #include "host/disk/space.h"
 #include "host/disk/usage.h"
+#include "host/manage/edits.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "host/serve.h"
@@ -110,6 +112,9 @@ static sluice_status take_event(host_server *host, const pf_event *event, sluice
         case HOST_TAG_COPIER:
             host_follow_event(host, number);
             break;
+        case HOST_TAG_EDITOR:
+            host_edit_event(host, number);
+            break;
         case HOST_TAG_GATEWAY:
             break;
         }
@@ -136,7 +141,9 @@ static void tick(host_server *host)
     }
     host_catalog_tick(host);
     host_backups_tick(host, now);
-    host_presence_tick(host, host_is_following(host));
+    const bool is_following = host_is_following(host);
+    host_presence_tick(host, is_following);
+    host_inquiry_tick(host, is_following);
     host_census_tick(host, now);
     host_maintenance_tick(host, now);
     host_runners_tick(host, now);
@@ -157,8 +164,8 @@ static void tick(host_server *host)
 
 static bool is_done(const host_server *host)
 {
-    return host->over ||
-           (host->draining && !host_runners_left(host) && host->copying == 0 && host_follow_is_drained(host));
+    return host->over || (host->draining && !host->edits && !host_runners_left(host) && host->copying == 0 &&
+                          host_follow_is_drained(host));
 }
 
 static sluice_status turn(host_server *host, sluice_error *err)
@@ -187,6 +194,9 @@ static sluice_status turn(host_server *host, sluice_error *err)
     host_clients_flush(host);
     host_graphs_sweep(host);
     host_follow_turn(host);
+#if SLUICE_FAILPOINTS
+    host_check_invariants(host);
+#endif
     return SLUICE_OK;
 }
 
@@ -250,8 +260,10 @@ static void send_last_words(host_server *host)
 static void close_host(host_server *host)
 {
     const bool has_drained = host->draining && !host->over;
+    host->over |= has_drained; /* no editor starts any more */
     if (has_drained)
         host_clients_end_input(host);
+    host_edits_close(host);
     if (host->watch)
         send_last_words(host);
     for (uint32_t i = 0; i < HOST_CONNECTIONS_MAX; i++) {
@@ -266,7 +278,8 @@ static void close_host(host_server *host)
         }
     }
     host_bookmarks_close(host);
-    host_gateway_close(host);
+    host_gateway_close(host, host->over && !has_drained);
+    host_inquiry_close(host);
     host_presence_close(host, has_drained);
     host_follow_close(host);
     host_graphs_close(host);
@@ -342,8 +355,8 @@ static sluice_status check_socket(const char *path, co_missing_fn *missing, slui
     return SLUICE_OK;
 }
 
-sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, uint32_t *ret_graphs,
-                             sluice_error *err)
+sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, co_warning_fn *warn,
+                             uint32_t *ret_graphs, sluice_error *err)
 {
     host_config config;
     PF_TRY(host_config_read(config_file, &config, err));
@@ -364,6 +377,8 @@ sluice_status co_serve_check(const char *config_file, co_serve_role role, co_mis
         status = host_backup_check(config.directory, config.backup.destination, err);
     if (status == SLUICE_OK)
         status = host_catalog_check(&config, missing, ret_graphs, err);
+    if (status == SLUICE_OK)
+        status = host_quotas_check(&config, warn, err);
     for (uint32_t i = 0; i < config.graph_count && status == SLUICE_OK; i++)
         status = host_bucket_check(config.graphs[i].path, config.graphs[i].aws_profile, err);
     host_config_free(&config);

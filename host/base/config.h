@@ -15,7 +15,7 @@
 
 #define HOST_WORKERS_MAX     256u
 #define HOST_GRAPHS_MAX      4096u
-#define HOST_CONNECTIONS_MAX 4096u
+#define HOST_CONNECTIONS_MAX 16384u
 #define HOST_UIDS_MAX        64u
 #define HOST_WEIGHT_MAX      1000u
 #define HOST_JOBS_MAX        64u   /* of one graph at a time */
@@ -52,6 +52,7 @@ typedef struct host_retention { /* the options of gc */
     uint64_t keep;              /* 0: not given */
     char older_than[16];        /* "": not given */
     bool drop_metadata;
+    bool fit_quota; /* the oldest history goes early, as the quota nears (coord/gc/gc_fit.h) */
 } host_retention;
 
 static inline bool host_retention_has_limit(const host_retention *retention)
@@ -152,6 +153,11 @@ static inline bool host_expires_history(const host_graph_config *config)
     return config->maintenance.gc.on && host_retention_has_limit(&config->retention);
 }
 
+static inline bool host_fits_quota(const host_graph_config *config)
+{
+    return config->quota > 0 && config->retention.fit_quota && host_expires_history(config);
+}
+
 #define HOST_DURATION_MAX_MS UINT64_C(86400000) /* of a lag, an interval of heartbeats, or a wait for them */
 
 typedef struct host_backup_config {
@@ -165,6 +171,7 @@ typedef struct host_backup_config {
     host_acknowledge acknowledge;
     uint64_t heartbeat_ms; /* 0: none, as always without a continuous copy */
     uint64_t restart_ms;   /* for which standbys wait longer after an orderly exit */
+    bool hand_over;        /* or they do not wait at all; then restart_ms is 0 */
     bool accept_loss;      /* a standby promotes itself even if that can lose acknowledged writes */
     bool rejoin;           /* a fenced host becomes a standby */
 } host_backup_config;

@@ -20,6 +20,7 @@
 #include "coord/pool/supervisor.h"
 #include "host/base/config.h"
 #include "host/base/durations.h"
+#include "host/base/lifecycle.h"
 #include "host/base/spool.h"
 #include "locks/oslock.h"
 #include "ops/document.h"
@@ -185,6 +186,7 @@ struct host_job {
     bool repeatable; /* a mutation or statement that its runner can return to the queue */
     pf_id id, operation;
     bool operation_given;
+    bool wants_attempt_outcome; /* its submitter (host/request/operation.h) */
     const op_def *command;
     host_lane lane;
     host_graph *graph; /* NULL once it is not hosted any more; then the job has ended */
@@ -272,6 +274,9 @@ typedef struct host_maintenance {
     int64_t busy_ns;      /* the running time of this round's jobs */
     int64_t ended_ns;     /* of the last round */
     int64_t full_ns;      /* since when the graph is at its quota; 0: it is below */
+    int64_t refused_ns;   /* the start of the last job that failed with QUOTA */
+    int64_t relieved_ns;  /* refusals of jobs that started earlier are dealt with */
+    bool after_refusal;   /* this round is for such a job */
     int64_t early_ns;     /* no round begins ahead of its time before this */
     uint64_t least_bytes; /* the lowest disk use since the last round; 0: not measured */
     uint64_t runs[HOST_TASKS][HOST_OUTCOMES];
@@ -325,9 +330,11 @@ typedef struct host_copy {
 
 struct host_graph {
     host_graph *next, *active_next;
-    pf_id id;            /* from graph.json; nil: not read */
-    bool created;        /* it is the catalog's */
-    host_change *change; /* a job is creating or removing it */
+    pf_id id;     /* from graph.json; nil: not read */
+    bool created; /* it is the catalog's */
+    host_lifecycle state;
+    host_change *change;   /* the work of its job while it is CREATING or REMOVING; else NULL */
+    int64_t edit_began_ns; /* of its editor (host/manage/edits.h); 0: it has none */
     int64_t used_ns;
     uint32_t runners;                              /* in any state but NONE */
     uint32_t in_lane[HOST_LANES];                  /* running jobs */
@@ -337,13 +344,8 @@ struct host_graph {
     uint64_t disk_least_bytes;                     /* the lowest so far */
     int64_t disk_measured_ns, disk_due_ns;
     host_graph_config config;
-    uint32_t number; /* for logs, which name nothing */
-    bool listed;     /* in the configuration that is being read */
-    bool leaving;    /* not in the configuration any more: gone when its jobs have ended */
-    bool ready;
-    bool lost;            /* not ready, because its directory went away or was replaced while it was hosted */
-    bool pending;         /* not ready, because it has not been taken over (host/disk/pending.h) */
-    bool deferred;        /* pending, but no attempt has failed: its requests wait (host/socket/park.c) */
+    uint32_t number;      /* for logs, which name nothing */
+    bool listed;          /* in the configuration that is being read */
     bool store_failed;    /* its object store failed or denied the last job that tried it */
     int64_t probe_due_ns; /* when that store is checked next, on the schedule clock */
     sluice_error problem; /* not ready: why */
@@ -391,10 +393,52 @@ struct host_graph {
     host_sample_base sample_base;
 };
 
+static inline bool host_graph_is_served(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_READY;
+}
+
+static inline bool host_graph_is_deferred(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_DEFERRED;
+}
+
+static inline bool host_graph_is_leaving(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_LEAVING || graph->state.now == HOST_GRAPH_REMOVING;
+}
+
+static inline bool host_graph_is_changing(const host_graph *graph)
+{
+    return graph->state.now == HOST_GRAPH_CREATING || graph->state.now == HOST_GRAPH_REMOVING;
+}
+
+static inline bool host_graph_has_editor(const host_graph *graph)
+{
+    return graph->edit_began_ns != 0;
+}
+
+/* The next four stay true while the graph leaves. */
+static inline bool host_graph_is_ready(const host_graph *graph)
+{
+    return graph->state.staying == HOST_GRAPH_READY;
+}
+
+static inline bool host_graph_is_pending(const host_graph *graph)
+{
+    return graph->state.staying == HOST_GRAPH_DEFERRED || graph->state.staying == HOST_GRAPH_PENDING;
+}
+
+/* Its directory went away while it was hosted, or was or may be replaced. */
+static inline bool host_graph_is_lost(const host_graph *graph)
+{
+    return graph->state.was_ready && !host_graph_is_ready(graph);
+}
+
 /* Such a graph is not ready, but has no fault. A store that fails as a whole leaves no cause in the graph's mark. */
 static inline bool host_awaits_turn(const host_graph *graph)
 {
-    return graph->deferred && !graph->copy.failed;
+    return graph->state.staying == HOST_GRAPH_DEFERRED && !graph->copy.failed;
 }
 
 typedef enum host_runner_state {
@@ -448,15 +492,15 @@ struct host_client {
     size_t sent; /* of `out` */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
-    uint32_t newest_descriptors; /* how many came with the last read */
     uint32_t waits;
-    bool closed;        /* nothing more comes from it; it goes when everything is answered */
-    bool broken;        /* goes at once */
-    bool dirty;         /* in host->dirty */
-    bool pending;       /* whole lines are left for its next turn; nothing more is read before */
-    uint64_t told;      /* of host->changes: what it was told last */
-    bool reads, writes; /* what it is watched for */
-    int64_t tokens_ns;  /* rate: the time at which its allowance was full */
+    struct host_asker *asker; /* of its edit, for which its next line waits (host/manage/edits.h); or NULL */
+    bool closed;              /* nothing more comes from it; it goes when everything is answered */
+    bool broken;              /* goes at once */
+    bool dirty;               /* in host->dirty */
+    bool pending;             /* whole lines are left for its next turn; nothing more is read before */
+    uint64_t told;            /* of host->changes: what it was told last */
+    bool reads, writes;       /* what it is watched for */
+    int64_t tokens_ns;        /* rate: the time at which its allowance was full */
     int64_t stalled_since_ns;
     int64_t begun_ns;   /* the line that has not ended yet; 0: none */
     int64_t parked_ns;  /* since when its next line waits for a takeover (host/socket/park.c); 0: it does not */
@@ -482,12 +526,26 @@ typedef enum host_protocol { HOST_HTTP, HOST_BOLT, HOST_PROTOCOLS } host_protoco
 
 #define API_STATUSES 600u
 
+typedef struct host_term_notice { /* from which a gateway answers peers (host/failover/term_proof.h) */
+    _Atomic uint64_t term, owner, key[4];
+} host_term_notice;
+
+/* What a standby asks of the readers that use routing tables (host/copier/inquiry.h). */
+typedef enum host_readers {
+    HOST_READERS_STAY,
+    HOST_READERS_MAY_LEAVE, /* it is not following */
+    HOST_READERS_LEAVE      /* and the primary answers it */
+} host_readers;
+
 typedef struct api_shared { /* by the supervisor, which sets the flags, and its gateways, which count */
     _Atomic bool log_json, access_log;
     _Atomic bool may_fail_over; /* the host writes or follows a continuous copy */
     _Atomic unsigned role;      /* a host_server_role */
     _Atomic uint64_t term;
-    _Atomic int64_t turn_ns; /* of the supervisor's last turn, which shows that it is not frozen */
+    _Atomic int64_t turn_ns;      /* of the supervisor's last turn, which shows that it is not frozen */
+    _Atomic uint32_t connections; /* of the current gateway, that count against its limit */
+    _Atomic unsigned readers;     /* a host_readers */
+    host_term_notice notice;
     _Atomic uint64_t responses[API_STATUSES];
 } api_shared;
 
@@ -537,6 +595,9 @@ struct host_server {
     const char *config_file;
     uint64_t promote_after_ms;      /* 0: it never promotes itself */
     struct host_presence *presence; /* host/copier/presence.c; NULL without a "directory" */
+    struct host_inquiry *inquiry;   /* host/copier/inquiry.c, which also sets the next two; or NULL */
+    int64_t superseded_ns;          /* when a peer proved a higher term to this primary; 0: none has */
+    host_readers readers;
     uint32_t graphs_ever;
     co_host_words_fn *run_words;
     host_config config;
@@ -561,6 +622,8 @@ struct host_server {
     uint32_t orphans;      /* directories of created graphs that have no entry */
     int64_t next_check_ns; /* of all these directories */
     uint64_t next_purge; /* when the first removed graph is due for deletion, in seconds since 1970; 0: there is none */
+    struct host_edit *edits; /* host/manage/edits.c: oldest first */
+    uint32_t editors;
     host_backups backups;
     struct host_sweeps *sweeps; /* host/copier/sweeps.c; NULL until the first request */
     struct host_census *census; /* host/copier/census.c; NULL until the first tick */
@@ -585,6 +648,7 @@ struct host_server {
     host_runner runners[HOST_RUNNERS_MAX];
     host_client *clients[HOST_CONNECTIONS_MAX];
     uint32_t client_count;
+    uint32_t client_end;                      /* no slot from here on is taken */
     host_client *dirty[HOST_CONNECTIONS_MAX]; /* to be flushed, at the end of a turn: nobody is closed before */
     uint32_t dirty_count;
     uint32_t used[HOST_LANES];
@@ -615,6 +679,12 @@ static inline bool host_is_guest(const host_server *host)
     return !host->config_file;
 }
 
+/* The role that clients and monitors see. */
+static inline host_server_role host_visible_role(const host_server *host)
+{
+    return host->superseded_ns ? HOST_FENCED : host->role;
+}
+
 static inline uint32_t host_workers_busy(const host_server *host)
 {
     return host->used[HOST_SMALL] + host->used[HOST_LONG] + host->used[HOST_POOL];
@@ -629,6 +699,7 @@ typedef enum host_tag {
     HOST_TAG_ERRORS,
     HOST_TAG_HTTP,
     HOST_TAG_GATEWAY,
+    HOST_TAG_EDITOR,
     HOST_TAG_COPIER
 } host_tag;
 #define HOST_TAG(kind, number) ((uint32_t)(kind) << 16 | (uint32_t)(number))
@@ -643,6 +714,7 @@ host_graph *host_graph_at(const host_server *host, const char *path);
 host_graph *host_graph_named(const host_server *host, const char *name); /* not one that is leaving */
 extern const char *const host_server_role_names[HOST_SERVER_ROLES];
 sluice_status host_require_primary(const host_server *host, sluice_error *err); /* FENCED, with the detail "role" */
+sluice_status host_fail_superseded(sluice_error *err);                          /* WRITER_BUSY, for a token's read */
 bool host_acknowledges_copied(const host_server *host, const host_graph *graph);
 uint32_t host_open_limit(const host_server *host);
 bool host_graph_is_detailed(const host_server *host, const host_graph *graph);

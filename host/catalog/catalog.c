@@ -9,13 +9,14 @@
  *   .pending/  the graphs that a promotion has not taken over (host/disk/pending.h)
  *   term.json  its role towards the backup (host/backup/term.c)
  *
- * Creating and removing are jobs, because they wait for the disk.
+ * Creating and removing are jobs, because they wait for the disk. Other changes have an editor (host/manage/edits.h).
  */
 #include "host/catalog/catalog.h"
 #include "host/disk/change.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/check.h"
 #include "store/schema/property_rules.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,9 +42,7 @@ static void change_ended(host_server *host, host_job *job)
 {
     host_graph *graph = job->graph;
     bool creates = graph->change->schema != NULL, exists = false;
-    host_entry_name entry;
-    bool known = pf_is_there(host->catalog, host_entry_file(host_catalog_id(graph), HOST_LIVE, entry), &exists, NULL) ==
-                 SLUICE_OK;
+    bool known = host_entry_exists(host->catalog, host_catalog_id(graph), &exists, NULL) == SLUICE_OK;
     if (job->failed.code == SLUICE_OK && job->exit != 0)
         pf_fail(&job->failed, job->code, "%s", job->reason);
     if (job->failed.code != SLUICE_OK) {
@@ -53,13 +52,17 @@ static void change_ended(host_server *host, host_job *job)
     note_purge(host, graph->change->keep_until);
     host_change_free(graph->change);
     graph->change = NULL;
-    host_graph_set_leaving(host, graph, !exists);
-    if (exists && !graph->ready)
+    host_graph_set_state(host, graph, creates ? HOST_GRAPH_CLOSED : HOST_GRAPH_LEAVING);
+    if (exists) {
+        host_graph_stay(host, graph);
         host_graph_open(host, graph);
+    } else {
+        host_graph_leave(host, graph);
+    }
     host_status_forget(host);
 }
 
-/* Takes `change` over. The graph is leaving, or not ready. */
+/* Takes `change` over. The graph is CLOSED before a creation, and LEAVING before a removal. */
 static sluice_status begin_change(host_server *host, host_graph *graph, host_change *change, host_job **ret_job,
                                   sluice_error *err)
 {
@@ -71,6 +74,7 @@ static sluice_status begin_change(host_server *host, host_graph *graph, host_cha
         return pf_fail_memory(err);
     }
     graph->change = change;
+    host_graph_set_state(host, graph, change->schema ? HOST_GRAPH_CREATING : HOST_GRAPH_REMOVING);
     job->tell_maker = change_ended;
     job->keep_until = change->keep_until;
     *ret_job = job;
@@ -96,7 +100,7 @@ static host_graph *add_unusable(host_server *host, const char *path, const sluic
 static bool name_is_taken(const host_server *host, const char *name)
 {
     const host_graph *graph = host->graphs;
-    while (graph && (!graph->listed || graph->leaving || strcmp(graph->config.name, name) != 0))
+    while (graph && (!graph->listed || host_graph_is_leaving(graph) || strcmp(graph->config.name, name) != 0))
         graph = graph->next;
     return graph != NULL;
 }
@@ -123,12 +127,13 @@ static void list_entry(host_server *host, const char *id, const char *path, host
     } else if (status == SLUICE_OK) {
         graph = host_graph_list(host, &entry.config);
     } else {
-        if (taken && graph && graph->ready) { /* it drains, and is listed as failed from the next reload on */
-            host_graph_set_leaving(host, graph, true);
+        if (taken && graph &&
+            host_graph_is_ready(graph)) { /* it drains, and is listed as failed from the next reload on */
+            host_graph_leave(host, graph);
         } else if (!graph) {
             graph = add_unusable(host, path, &error);
         }
-        host->stale_entries += graph && graph->ready;
+        host->stale_entries += graph && host_graph_is_ready(graph);
         host_log("error", "entry-not-read", "graph=%u code=%s", graph ? graph->number : 0, sluice_status_name(status));
     }
     host_document_free(&entry);
@@ -147,8 +152,16 @@ static void remove_garbage(host_server *host, const char *path)
     host_graph *graph = add_unusable(host, path, &problem);
     if (!graph)
         return;
-    host_graph_set_leaving(host, graph, true);
+    host_graph_leave(host, graph);
     (void)begin_change(host, graph, calloc(1, sizeof(host_change)), &job, NULL); /* else at the next reload */
+}
+
+/* Of the graph's entry: a copier, an editor or a job. `graph` may be NULL. */
+static bool may_have_writer(const host_server *host, const host_graph *graph)
+{
+    if (host->role != HOST_PRIMARY)
+        return true;
+    return graph && (host_graph_is_pending(graph) || host_graph_has_editor(graph) || host_graph_is_changing(graph));
 }
 
 static sluice_status take_entry(void *context, const host_entry *entry, sluice_error *err)
@@ -159,10 +172,9 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
     if (!path)
         return pf_fail_memory(err);
     host_graph *graph = host_graph_at(host, path);
-    if (entry->unsettled && host->role == HOST_PRIMARY &&
-        !(graph && graph->pending))                              /* else a copier may be writing it */
+    if (entry->unsettled && !may_have_writer(host, graph))
         (void)host_entry_settle(host->catalog, entry->id, NULL); /* else the next writer does */
-    if (entry->live) {                                           /* beside it, an editor's copy is no garbage */
+    if (entry->live) {                                           /* beside it, a text editor's copy is no garbage */
         if (!graph || !graph->listed)
             list_entry(host, entry->id, path, graph);
     } else if (entry->removed_until) {
@@ -179,7 +191,6 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
 static sluice_status purge_if_due(void *context, const host_entry *entry, sluice_error *err)
 {
     host_server *host = context;
-    host_entry_name suffix;
     if (entry->live || entry->removed_until == 0)
         return SLUICE_OK;
     char *path = path_of(host->config.directory, entry->id, "");
@@ -187,8 +198,7 @@ static sluice_status purge_if_due(void *context, const host_entry *entry, sluice
     if (!path || entry->removed_until > (uint64_t)(pf_wall_us() / 1000000) || host_graph_at(host, path) ||
         host->active_count > host_open_limit(host))
         note_purge(host, entry->removed_until);
-    else if ((status = host_entry_move(host->catalog, entry->id, host_removed_suffix(entry->removed_until, suffix),
-                                       HOST_GONE, err)) == SLUICE_OK)
+    else if ((status = host_entry_expire(host->catalog, entry->id, entry->removed_until, err)) == SLUICE_OK)
         remove_garbage(host, path);
     free(path);
     return status;
@@ -261,7 +271,7 @@ static sluice_status count_orphan(void *context, const host_entry *entry, sluice
     if (!path)
         return pf_fail_memory(err);
     const host_graph *graph = host_graph_at(host, path);
-    host->orphans += !graph || !graph->listed;
+    host->orphans += !graph || !(graph->listed || host_graph_has_editor(graph));
     free(path);
     return SLUICE_OK;
 }
@@ -287,10 +297,10 @@ void host_catalog_read(host_server *host)
         status = count_orphans(host, &error);
     if (status != SLUICE_OK)
         host_log("error", "directory-not-read", "code=%s", sluice_status_name(status));
-    /* A lost graph remains a fault until it is restored or removed. */
+    /* A lost graph remains a fault until it is restored or removed. A listing can miss an entry that is being replaced. */
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        graph->listed |=
-            graph->created && (status != SLUICE_OK || (graph->lost && !name_is_taken(host, graph->config.name)));
+        graph->listed |= graph->created && (status != SLUICE_OK || host_graph_has_editor(graph) ||
+                                            (host_graph_is_lost(graph) && !name_is_taken(host, graph->config.name)));
 }
 
 sluice_status host_catalog_open(host_server *host, sluice_error *err)
@@ -364,7 +374,7 @@ sluice_status host_catalog_admit(const host_server *host, const char *name, slui
     if (host->draining)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
-        if (graph->change && strcmp(graph->config.name, name) == 0)
+        if (host_graph_is_changing(graph) && strcmp(graph->config.name, name) == 0)
             return pf_fail(err, SLUICE_WRITER_BUSY, "a graph of this name is being created or removed");
     }
     if (host->active_count >= 2 * host_open_limit(host))
@@ -397,9 +407,9 @@ sluice_status host_catalog_adopt(host_server *host, const char *id, host_graph *
         PF_TRY(count_orphans(host, err));
     if (!graph)
         return pf_fail_memory(err);
-    if (!graph->ready)
+    if (!host_graph_is_ready(graph))
         *err = graph->problem;
-    return graph->ready ? SLUICE_OK : err->code;
+    return host_graph_is_ready(graph) ? SLUICE_OK : err->code;
 }
 
 static sluice_status read_schema(const st_node *schema, st_schema **ret_schema, sluice_error *err)
@@ -433,7 +443,7 @@ static sluice_status bind_id(const st_node *params, pf_id *id, sluice_error *err
     return status;
 }
 
-/* The answer is a job that has ended already. */
+/* The answer is a job that has ended already. The caller has flushed the catalog. */
 static sluice_status repeat_creation(host_server *host, host_graph *graph, const st_node *params, host_job **ret_job,
                                      sluice_error *err)
 {
@@ -441,7 +451,6 @@ static sluice_status repeat_creation(host_server *host, host_graph *graph, const
     if (!graph->created || !op_member(params, "operation_id") || bind_id(params, &id, NULL) != SLUICE_OK ||
         !pf_id_equal(&id, &graph->id))
         return pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
-    PF_TRY(pf_sync_dir(host->catalog, "", err)); /* the first attempt may have failed there */
     *ret_job = host_job_make(graph, &host_create_def);
     if (!*ret_job)
         return pf_fail_memory(err);
@@ -482,7 +491,8 @@ sluice_status host_catalog_create(host_server *host, const st_node *params, host
     graph->listed = graph->created = true;
     pf_fail(&graph->problem, SLUICE_WRITER_BUSY, "the graph is being created");
     status = begin_change(host, graph, change, ret_job, err);
-    host_graph_set_leaving(host, graph, status != SLUICE_OK);
+    if (status != SLUICE_OK)
+        host_graph_leave(host, graph);
     return status;
 failed:
     host_graph_config_free(&config);
@@ -493,14 +503,15 @@ failed:
 sluice_status host_catalog_remove(host_server *host, host_graph *graph, uint64_t keep, host_job **ret_job,
                                   sluice_error *err)
 {
-    PF_TRY(host_entry_settle(host->catalog, host_catalog_id(graph), err));
+    PF_ALWAYS(!host_graph_has_editor(graph));
     host_change *change = calloc(1, sizeof *change);
-    if (change && keep > 0 && !(graph->lost && pf_folder_is_missing(graph->config.path)))
+    if (change && keep > 0 && !(host_graph_is_lost(graph) && pf_folder_is_missing(graph->config.path)))
         change->keep_until = (uint64_t)(pf_wall_us() / 1000000) + 1 + keep;
-    host_graph_set_leaving(host, graph, true);
+    host_graph_leave(host, graph);
     host_jobs_abort(host, graph);
     sluice_status status = begin_change(host, graph, change, ret_job, err);
-    host_graph_set_leaving(host, graph, status == SLUICE_OK);
+    if (status != SLUICE_OK)
+        host_graph_stay(host, graph);
     host_status_forget(host);
     return status;
 }

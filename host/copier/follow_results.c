@@ -2,6 +2,7 @@
 #include "host/catalog/catalog.h"
 #include "host/copier/follow_state.h"
 #include "host/copier/sweeps.h"
+#include "host/failover/term_proof.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 
@@ -34,6 +35,8 @@ static void take_view(host_server *host, const host_copy_result *result, const c
     follow->connected = true;
     follow->doubted = false;
     follow->view = result->view;
+    if (!pf_id_is_nil(&result->directory))
+        follow->term_key = host_term_key(&result->directory, host->config.backup.destination);
     follow->checked_ns = follow->slots[HEAD_SLOT].began_ns;
     follow->quiet_polls = result->key_bytes > 0 ? 0 : follow->quiet_polls + (follow->quiet_polls < QUIET_POLLS);
     follow->relists |=
@@ -121,7 +124,7 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
     if (failed)
         return;
     item->fingerprint = result->fingerprint;
-    if (slot->removes && (!item->graph || item->graph->leaving))
+    if (slot->removes && (!item->graph || host_graph_is_leaving(item->graph)))
         item->name = 0;
     if (slot->tidies)
         item->tidy_ns = NEVER;
@@ -155,7 +158,7 @@ void host_follow_end_task(host_server *host, copier_slot *slot, const host_copy_
     PF_ALWAYS(item->running);
     slot->item = NULL;
     item->running = false;
-    if (slot->withdraws) { /* the fetch reads the same record, and reports any failure */
+    if (slot->withdraws || slot->interrupted) { /* the next task reads the same record, and reports any failure */
         item->wanted = true;
         host->follow->relists |= result->relists;
         host->follow->pass_ns = pf_monotonic_ns();

@@ -48,7 +48,8 @@ typedef struct copier_slot {
     uint32_t number;  /* of the item's graph when the task began, */
     uint64_t changes; /* and its changes */
     bool checks, tidies, removes, was_wanted, was_awaited, withdraws;
-    bool outdated; /* it has an old configuration */
+    bool interrupted; /* its copier was killed on purpose, which is no failure */
+    bool outdated;    /* it has an old configuration */
 } copier_slot;
 
 typedef struct host_follow {
@@ -57,11 +58,12 @@ typedef struct host_follow {
     host_followed head;
     copier_slot slots[SLOTS];
     host_view view;
-    bool connected;    /* the head has succeeded in this role */
-    bool promoted;     /* so its term is new, and needs no claim */
-    bool loaded;       /* see host_follow_is_loading */
-    int64_t listed_us; /* on a primary: when every key was last wanted, */
-    bool complete;     /* and whether each graph has been copied since */
+    pf_sha256 term_key; /* host/failover/term_proof.h; zero: not known */
+    bool connected;     /* the head has succeeded in this role */
+    bool promoted;      /* so its term is new, and needs no claim */
+    bool loaded;        /* see host_follow_is_loading */
+    int64_t listed_us;  /* on a primary: when every key was last wanted, */
+    bool complete;      /* and whether each graph has been copied since */
     host_changes changes;
     int64_t checked_ns; /* see host_head_check */
     uint64_t last_change;

@@ -11,12 +11,13 @@
 #include "platform/check.h"
 #include "platform/s3/s3.h"
 
-#define RESTART_MS    1000 /* between two starts of a sentinel */
-#define LEAVE_MS      3000 /* for its last heartbeat */
-#define FRESH_MS      1000 /* older findings start no promotion */
-#define SLACK_MS      1000 /* for a slow heartbeat, before the primary is reported as silent */
-#define REJOIN_MS     5000 /* between two attempts */
-#define MAX_DOUBLINGS 4u   /* of the pause after a failed promotion */
+#define RESTART_MS    1000  /* between two starts of a sentinel */
+#define LEAVE_MS      3000  /* for its last heartbeat */
+#define FRESH_MS      1000  /* older findings start no promotion */
+#define SLACK_MS      1000  /* for a slow heartbeat, before the primary is reported as silent */
+#define OVERDUE_MS    20000 /* no check with an answering store takes so long */
+#define REJOIN_MS     5000  /* between two attempts */
+#define MAX_DOUBLINGS 4u    /* of the pause after a failed promotion */
 
 typedef enum promoter_outcome {
     PROMOTER_DIED,
@@ -54,7 +55,7 @@ static uint64_t count_local_graphs(const host_server *host)
 {
     uint64_t count = !host->graphs && host->listener >= 0 && host->config.backup.acknowledge != HOST_ACK_COPIED;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        count += !graph->leaving && !graph->config.read_only && !pf_is_s3_url(graph->config.path) &&
+        count += !host_graph_is_leaving(graph) && !graph->config.read_only && !pf_is_s3_url(graph->config.path) &&
                  !host_acknowledges_copied(host, graph);
     return count;
 }
@@ -97,6 +98,9 @@ static const char *find_obstacle(const host_server *host)
     if ((own->local_graphs || found->beat.local_graphs) && !host->config.backup.accept_loss && !found->resumes)
         return "a promotion could lose acknowledged writes: set acknowledge to copied for every tenant, or set "
                "backup.accept_loss";
+    if (found->is_hindered || now_ms() - found->time_ms > OVERDUE_MS)
+        return "its checks of the copy fail or lag too often to prove a silence: check the store, or raise "
+               "--promote-after";
     if (own->failures > 0 && now_ms() < own->retry_ms)
         return "its last promotion failed, so other standbys may try first";
     return found->yields ? "it is late or cannot fetch every tenant, and yields to a standby that has more" : NULL;
@@ -213,11 +217,11 @@ static void promote_if_due(host_server *host)
 static void rejoin_if_idle(host_server *host)
 {
     sluice_error error = {0};
-    if (host->copying > 0 || host->backups.child.is_running || host->presence->promoter.is_running ||
+    if (host->copying > 0 || host->edits || host->backups.child.is_running || host->presence->promoter.is_running ||
         now_ms() < host->presence->rejoin_ms)
         return;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        if (graph->writing > 0 || graph->change)
+        if (graph->writing > 0 || host_graph_is_changing(graph))
             return;
     if (host_follow_rejoin(host, &error) == SLUICE_OK)
         return;
@@ -242,6 +246,7 @@ static host_sentinel_report make_report(const host_server *host, bool is_followi
                                   .interval_ms =
                                       own->destination == hash_destination(host) ? host->config.backup.heartbeat_ms : 0,
                                   .restart_ms = host->config.backup.restart_ms,
+                                  .hands_over = host->config.backup.hand_over,
                                   .promote_after_ms = host->promote_after_ms,
                                   .local_graphs = own->local_graphs,
                                   .missing_graphs = host->role != HOST_STANDBY ? 0
@@ -371,6 +376,7 @@ host_presence_view host_presence_get(const host_server *host)
         view.counts_standbys = true;
         view.standbys = found->standbys;
         view.lacks_standby = found->lacks_standby;
+        view.lacks_store = found->read_status != SLUICE_OK;
     }
     if (host->role == HOST_STANDBY && found->interval_ms) {
         const int64_t silence_ms = now_ms() - found->heard_ms;

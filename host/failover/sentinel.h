@@ -19,6 +19,7 @@ typedef struct host_sentinel_report {
     uint64_t restart_ms, promote_after_ms;
     uint64_t local_graphs, missing_graphs; /* see host_heartbeat */
     bool is_following, is_armed;
+    bool hands_over;  /* an owner that has stopped without asking for time is replaced at once */
     bool is_starting; /* the next report follows when all graphs are open */
     bool is_stopping; /* send a last heartbeat, and exit */
 } host_sentinel_report;
@@ -38,10 +39,11 @@ typedef struct host_findings {
     host_heartbeat beat;  /* of the owner */
     uint64_t interval_ms; /* of the owner; 0: it promises no heartbeats */
     int64_t heard_ms;
-    int64_t wait_ms; /* of proven silence, before a promotion */
-    bool resumes;    /* the owner is this directory, from before a restart */
-    bool is_due;     /* the wait is over */
-    bool yields;     /* to a standby that lacks fewer graphs */
+    int64_t wait_ms;  /* of proven silence, before a promotion */
+    bool resumes;     /* the owner is this directory, from before a restart */
+    bool is_due;      /* the wait is over */
+    bool is_hindered; /* the checks fail or lag so often that the wait would not end in time */
+    bool yields;      /* to a standby that lacks fewer graphs */
 } host_findings;
 
 _Noreturn void host_sentinel_run(const host_config *config, const host_sentinel_report *first, int channel);

@@ -94,7 +94,8 @@ static void put_inventory(pf_buffer *page, const host_server *host)
     put_head(page, "sluice_graph_up", "gauge", "One while the graph is hosted and its object store, if any, works.");
     for (graph = host->graphs; graph; graph = graph->next)
         put_value(page, host, "sluice_graph_up", graph, NULL, NULL,
-                  (graph->ready || graph->change || host_awaits_turn(graph)) && !graph->store_failed);
+                  (host_graph_is_ready(graph) || host_graph_is_changing(graph) || host_awaits_turn(graph)) &&
+                      !graph->store_failed);
     put_head(page, "sluice_graph_info", "gauge", "The permanent id of each graph number.");
     for (graph = host->graphs; graph; graph = graph->next)
         PUT("sluice_graph_info{%s} 1\n", graph_labels(graph, true));
@@ -437,7 +438,7 @@ static void put_copy(pf_buffer *page, const host_server *host)
 {
     put_head(page, "sluice_role", "gauge", "One for the role of this host.");
     for (unsigned role = 0; role < HOST_SERVER_ROLES; role++)
-        PUT("sluice_role{role=\"%s\"} %d\n", host_server_role_names[role], host->role == role);
+        PUT("sluice_role{role=\"%s\"} %d\n", host_server_role_names[role], host_visible_role(host) == role);
     put_one(page, "sluice_term", "gauge", "The term under which this host copies or follows.", (double)host->term);
     put_one(page, "sluice_copy_lag_seconds", "gauge", "Age of the oldest change that is not copied.",
             host_copy_lag(host, NULL));
@@ -452,6 +453,21 @@ static void put_copy(pf_buffer *page, const host_server *host)
 }
 
 /* Refusals are there from the start, so that the first one is seen as an increase. */
+static void put_client_connections(pf_buffer *page, const host_server *host)
+{
+    static const char *const protocols[] = {[HOST_HTTP] = "http", [HOST_BOLT] = "bolt"};
+    const host_api_config *const configs[] = {[HOST_HTTP] = &host->config.api, [HOST_BOLT] = &host->config.bolt};
+    put_head(page, "sluice_client_connections", "gauge", "Authenticated connections, by protocol.");
+    for (unsigned i = 0; i < HOST_PROTOCOLS; i++) {
+        const api_shared *shared = host->gateways[i].shared.address;
+        const uint32_t count = shared && configs[i]->listen ? shared->connections : 0;
+        PUT("sluice_client_connections{protocol=\"%s\"} %u\n", protocols[i], count);
+    }
+    put_head(page, "sluice_client_connections_limit", "gauge", "Limit on those connections.");
+    for (unsigned i = 0; i < HOST_PROTOCOLS; i++)
+        PUT("sluice_client_connections_limit{protocol=\"%s\"} %u\n", protocols[i], configs[i]->connections);
+}
+
 static void put_responses(pf_buffer *page, const host_server *host)
 {
     api_shared *shared = host->gateways[HOST_HTTP].shared.address;
@@ -477,6 +493,7 @@ void host_metrics_put(pf_buffer *page, const host_server *host)
     put_supervisor(page, host);
     put_health(page, host);
     put_copy(page, host);
+    put_client_connections(page, host);
     put_responses(page, host);
     put_processes(page, host);
     put_heaps(page, host);

@@ -40,7 +40,8 @@ static int64_t held_until(const host_job *job)
 /* Waits for others so long; then it has its turn among them. */
 static bool is_patient(const host_job *job, int64_t now)
 {
-    return job->low && pf_schedule_between(job->submitted_ns, now) < HOST_PATIENCE_NS;
+    return job->low && !host_maintenance_is_urgent(job) &&
+           pf_schedule_between(job->submitted_ns, now) < HOST_PATIENCE_NS;
 }
 
 /* Extra places are bounded by half of the graphs that may be open. Their jobs must pass has_memory like any other. */
@@ -86,7 +87,7 @@ static host_job *first_of_lane(const host_graph *graph, host_lane lane, int64_t 
 static host_job *eligible(const host_server *host, const host_graph *graph, host_lane lane, int64_t now)
 {
     if (!graph->queue || graph->not_before_ns > now || !has_memory(host, graph) ||
-        (graph->change && graph->runners > 0) ||
+        (host_graph_is_changing(graph) && graph->runners > 0) ||
         (lane == HOST_SMALL && (graph->throttled || !host_runner_can_start(host, graph))))
         return NULL;
     host_job *job = first_of_lane(graph, lane, now);

@@ -11,7 +11,7 @@
 
 host_job *host_job_find(host_server *host, const pf_id *id);
 void host_job_free(host_job *job);
-/* Jobs that could not start, or whose process has been stopped or dying, for stuck_seconds. */
+/* Jobs that could not start, or whose process has been stopped or dying, for stuck_seconds; also editors as old as that. */
 uint32_t host_jobs_stuck(const host_server *host, int64_t now);
 host_job *host_job_make(host_graph *graph, const op_def *op); /* without a request; NULL: no memory */
 const char *host_state_name(const host_job *job);
@@ -96,6 +96,8 @@ extern host_shared host_no_shared; /* of graphs that never had a runner; never w
 /* How many graphs may be active afterwards: the limit, twice the limit, any number. */
 typedef enum host_need { HOST_IF_ROOM, HOST_FOR_USER, HOST_ALWAYS } host_need;
 sluice_status host_graph_share(host_graph *graph, sluice_error *err); /* before a runner is forked */
+/* Of an active graph; host_graph_activate does this for one that is served. */
+sluice_status host_graph_open_files(host_server *host, host_graph *graph, sluice_error *err);
 /* Before the graph gets a job. QUEUE_FULL: too many others have one. */
 sluice_status host_graph_activate(host_server *host, host_graph *graph, host_need need, sluice_error *err);
 /* The configured mode wins over the graph's own. A graph.json that cannot be read is for jobs to report. */
@@ -220,6 +222,8 @@ int64_t host_next_round(const host_server *host); /* INT64_MAX: none is needed *
 
 /* A host that stops being the primary cancels its writes. */
 void host_set_role(host_server *host, host_server_role role);
+/* So does one that is superseded (host/copier/inquiry.h), which also ends the feeds and waiting reads of tokens. */
+void host_jobs_refuse_superseded(host_server *host);
 /* After tokens have changed: cancels the jobs that their tokens no longer allow. */
 void host_access_revoke(host_server *host);
 void host_access_tick(host_server *host); /* the same for tokens that have expired */
@@ -247,5 +251,11 @@ extern const char *const host_outcome_names[HOST_OUTCOMES];
 /* ---- expire.c ---- */
 
 void host_expire_loads(host_server *host, host_graph *graph, int64_t now);
+
+/* ---- refusals.c ---- */
+
+void host_maintenance_note_refusal(const host_job *job); /* it has ended, perhaps with QUOTA */
+bool host_maintenance_is_urgent(const host_job *job);    /* writes of its graph depend on it */
+bool host_has_new_refusal(const host_graph *graph);
 
 #endif

@@ -3,8 +3,9 @@
  *
  * A client is closed when it has closed its own side and everything is answered, and at once when it breaks a rule. Its
  * writes go on; reads that it waited for are cancelled.
- * Descriptors that came wait for the line that names them (descriptors.c).
+ * Each descriptor that it sends belongs to one request (descriptors.c).
  */
+#include "host/manage/edits.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
 #include "platform/net/connection.h"
@@ -20,8 +21,22 @@ static uint32_t tag_of(const host_client *client)
     return HOST_TAG(HOST_TAG_CLIENT, client->slot);
 }
 
+static bool has_lines_behind_edit(const host_client *client)
+{
+    return client->asker && client->pending;
+}
+
+/* Its remaining lines still run after its edit. Until then, a watch would report the hang-up in every turn. */
+static void defer_hang_up(host_server *host, host_client *client)
+{
+    pf_watch_descriptor_forget(host->watch, client->fd);
+    client->asker->is_unwatched = true;
+}
+
 static void listen_to(host_server *host, host_client *client)
 {
+    if (client->asker && client->asker->is_unwatched)
+        return;
     bool writes = client->out.length > client->sent;
     bool reads = !client->closed && !client->pending && !host_client_is_slow(client);
     if (reads == client->reads && writes == client->writes)
@@ -38,7 +53,7 @@ static bool has_place(const host_server *host, uint32_t user)
     uint32_t own = 0;
     if (user == 0 || user == pf_user())
         return true;
-    for (uint32_t i = 0; i < host->config.connections; i++)
+    for (uint32_t i = 0; i < host->client_end; i++)
         own += host->clients[i] && host->clients[i]->peer.user == user;
     return own < (host->config.connections - (host->client_count - own)) / 2;
 }
@@ -75,6 +90,8 @@ sluice_status host_clients_accept(host_server *host, sluice_error *err)
                             .told = host->changes};
     host->clients[slot] = client;
     host->client_count++;
+    if (slot >= host->client_end)
+        host->client_end = slot + 1;
     status = pf_watch_descriptor(host->watch, fd, tag_of(client), true, false, err);
     if (status != SLUICE_OK)
         host_client_close(host, client);
@@ -110,6 +127,8 @@ static void set_pending(host_server *host, host_client *client, bool pending)
 void host_client_close(host_server *host, host_client *client)
 {
     forget_waiters(host, client);
+    if (client->asker)
+        client->asker->client = NULL;
     set_pending(host, client, false);
     pf_watch_descriptor_forget(host->watch, client->fd);
     pf_descriptor_close(&client->fd);
@@ -118,6 +137,8 @@ void host_client_close(host_server *host, host_client *client)
     pf_buffer_free(&client->out);
     host->clients[client->slot] = NULL;
     host->client_count--;
+    while (host->client_end > 0 && !host->clients[host->client_end - 1])
+        host->client_end--;
     free(client);
 }
 
@@ -143,7 +164,7 @@ static void take_lines(host_server *host, host_client *client)
         const uint8_t *end = memchr(from, '\n', client->in.length - start);
         if (!end)
             break;
-        pending = lines == HOST_TURN_LINES || client->out.length - unsent > HOST_TURN_BYTES;
+        pending = client->asker || lines == HOST_TURN_LINES || client->out.length - unsent > HOST_TURN_BYTES;
         if (pending)
             break;
         if (!client->parked_ns && !take_token(host, client)) {
@@ -153,11 +174,10 @@ static void take_lines(host_server *host, host_client *client)
         host->requests += !client->parked_ns;
         client->parked_on = 0;
         const bool is_parsed = host_rpc(host, client, (const char *)from, (size_t)(end - from));
-        if (!is_parsed && end > from) /* an empty line may only carry the next one's descriptors */
-            host_client_close_unnamed(client, end);
         pending = client->parked_on != 0;
         if (pending)
             break;
+        host_client_end_line(client, from, end, is_parsed);
         client->parked_ns = 0;
         start += (size_t)(end - from) + 1;
     }
@@ -179,9 +199,10 @@ static void take_lines(host_server *host, host_client *client)
 /* The next one that has lines left and takes its answers; NULL: none. */
 static host_client *find_pending(const host_server *host)
 {
-    for (uint32_t i = 1; host->pending > 0 && i <= host->config.connections; i++) {
-        host_client *client = host->clients[(host->turn + i) % host->config.connections];
-        if (client && client->pending && !client->parked_on && !client->broken && !host_client_is_slow(client))
+    for (uint32_t i = 1; host->pending > 0 && i <= host->client_end; i++) {
+        host_client *client = host->clients[(host->turn + i) % host->client_end];
+        if (client && client->pending && !client->parked_on && !client->asker && !client->broken &&
+            !host_client_is_slow(client))
             return client;
     }
     return NULL;
@@ -207,7 +228,7 @@ void host_clients_go_on(host_server *host)
 static bool holds_too_much(const host_server *host, const host_client *client)
 {
     uint64_t bytes = 0, descriptors = 0;
-    for (uint32_t i = 0; i < host->config.connections; i++) {
+    for (uint32_t i = 0; i < host->client_end; i++) {
         const host_client *other = host->clients[i];
         if (!other || other->peer.user != client->peer.user)
             continue;
@@ -219,27 +240,14 @@ static bool holds_too_much(const host_server *host, const host_client *client)
 
 static void read_some(host_server *host, host_client *client)
 {
-    size_t got = 0;
-    bool again = false, lost = false;
-    uint32_t count = 0;
-    if (pf_buffer_reserve(&client->in, READ_STEP, NULL) != SLUICE_OK) {
-        client->broken = true;
-        return;
-    }
-    uint32_t room = PF_SOCKET_DESCRIPTORS_MAX - client->descriptor_count;
-    sluice_status status =
-        pf_socket_receive(client->fd, client->in.data + client->in.length, READ_STEP,
-                          client->descriptors + client->descriptor_count, room, &count, &lost, &got, &again, NULL);
-    client->descriptor_count += status == SLUICE_OK ? count : 0;
-    client->broken |= status != SLUICE_OK || lost;
-    if (count > 0 || client->in.length + client->out.length > READ_STEP)
+    const uint32_t held = client->descriptor_count;
+    const bool is_large = client->in.length + client->out.length > READ_STEP;
+    bool again = false;
+    client->broken |= host_client_receive(client, READ_STEP, &again) != SLUICE_OK;
+    if (client->descriptor_count > held || is_large)
         client->broken |= holds_too_much(host, client);
-    if (again || client->broken)
-        return;
-    client->newest_descriptors = count;
-    client->closed |= got == 0;
-    client->in.length += got;
-    take_lines(host, client);
+    if (!again && !client->broken)
+        take_lines(host, client);
 }
 
 void host_client_event(host_server *host, uint32_t slot, bool readable, bool writable)
@@ -248,17 +256,34 @@ void host_client_event(host_server *host, uint32_t slot, bool readable, bool wri
     (void)writable; /* the flush tries anyway */
     if (!client)
         return;
-    /* After end of input, and while parked, it is not watched for reading. So this event is a hang-up: no answer can reach it. */
-    if (readable && (client->closed || client->parked_ns))
+    /* In the first two cases it is not watched for reading. So the event is a hang-up: no answer can reach it. */
+    if (readable && has_lines_behind_edit(client))
+        defer_hang_up(host, client);
+    else if (readable && (client->closed || client->parked_ns))
         client->broken = true;
     else if (readable && !client->pending)
         read_some(host, client);
     host_client_touch(host, client);
 }
 
+/* A gateway connects for a request, and must be refused rather than left in the listener's backlog. */
+static void stop_listening(host_server *host)
+{
+    uint64_t accepted;
+    if (host->listener < 0)
+        return;
+    pf_socket_remove(host->config.socket);
+    do {
+        accepted = host->connections;
+    } while (host_clients_accept(host, NULL) == SLUICE_OK && host->connections > accepted);
+    pf_watch_descriptor_forget(host->watch, host->listener);
+    pf_descriptor_close(&host->listener);
+}
+
 void host_clients_end_input(host_server *host)
 {
-    for (uint32_t i = 0; i < host->config.connections; i++) {
+    stop_listening(host);
+    for (uint32_t i = 0; i < host->client_end; i++) {
         host_client *client = host->clients[i];
         if (!client)
             continue;
@@ -272,14 +297,18 @@ void host_clients_end_input(host_server *host)
     }
 }
 
-static void send_some(host_client *client)
+static void send_some(host_server *host, host_client *client)
 {
     size_t done = 0;
     if (client->out.length == client->sent)
         return;
     if (pf_socket_send(client->fd, client->out.data + client->sent, client->out.length - client->sent, NULL, 0, &done,
-                       NULL) != SLUICE_OK)
-        client->broken = true;
+                       NULL) != SLUICE_OK) {
+        if (has_lines_behind_edit(client))
+            defer_hang_up(host, client);
+        else
+            client->broken = true;
+    }
     client->sent += done;
     if (done > 0 || client->stalled_since_ns == 0)
         client->stalled_since_ns = pf_monotonic_ns();
@@ -300,12 +329,13 @@ static void flush(host_server *host, host_client *client)
     bool was_slow = host_client_is_slow(client);
     client->dirty = false;
     if (!client->broken)
-        send_some(client);
+        send_some(host, client);
     if (was_slow && !host_client_is_slow(client)) {
         for (host_job *job = host->oldest; job; job = job->next)
             host_runner_pace(host, job);
     }
-    bool finished = client->closed && !client->pending && client->waits == 0 && client->out.length == client->sent;
+    bool finished = client->closed && !client->pending && !client->asker && client->waits == 0 &&
+                    client->out.length == client->sent;
     if (client->broken || finished)
         host_client_close(host, client);
     else
@@ -329,7 +359,7 @@ void host_clients_tick(host_server *host, int64_t now)
         host->deaf = false;
         pf_watch_descriptor_change(host->watch, host->listener, HOST_TAG(HOST_TAG_LISTENER, 0), true, false);
     }
-    for (uint32_t i = 0; i < host->config.connections; i++) {
+    for (uint32_t i = 0; i < host->client_end; i++) {
         host_client *client = host->clients[i];
         if (!client)
             continue;

@@ -25,15 +25,20 @@ void host_clients_go_on(host_server *host);
 
 /* Closes the `count` oldest, or all if the client has fewer. */
 void host_client_close_descriptors(host_client *client, uint32_t count);
-/* Closes those of a line that cannot be parsed. `line_end` points to its line feed in client->in. */
-void host_client_close_unnamed(host_client *client, const uint8_t *line_end);
+/* Appends up to `most` bytes to client->in, and sets `closed` at the end of input. After a failure the client is unusable. */
+sluice_status host_client_receive(host_client *client, size_t most, bool *ret_again);
+/* Closes the descriptors that a consumed line has left. `line` and its line feed `line_end` point into client->in. */
+void host_client_end_line(host_client *client, const uint8_t *line, const uint8_t *line_end, bool is_parsed);
 
 /* ---- grant.c ---- */
 
 /* The rights of a request with "token" (its SHA-256) and "graph". PERMISSION, or QUEUE_FULL beyond the token's rate.
- * WRITER_BUSY for an invalid token that the takeover of a deferred graph may make valid. */
+ * WRITER_BUSY for an invalid token that the takeover of a deferred graph may make valid, or that only the primary can check. */
 sluice_status host_access_grant(host_server *host, const char *method, const st_node *params, host_grant *ret_grant,
                                 sluice_error *err);
+
+/* Whether the request has a token that neither a graph nor an operator has. */
+bool host_token_is_unknown(const host_server *host, const st_node *params);
 
 /* ---- parse.c ---- */
 

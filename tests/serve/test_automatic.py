@@ -2,6 +2,7 @@
 """Hosts learn of each other by heartbeats, and an armed standby replaces a primary only if that is silent."""
 
 import ctypes
+import itertools
 import json
 import os
 import re
@@ -207,6 +208,18 @@ class Promotion(Hosts):
         self.expect(winner, "role=primary term=3")
         self.assertEqual(write(winner, self.token, 3), "ok")
 
+    def test_a_standby_is_unarmed_while_its_checks_lag_but_takes_over_despite_retries(self) -> None:
+        a, b, numbers = self.primary(), self.make(), itertools.count()
+        limit_terms(1, b)
+        b.boot("--standby", "--promote-after", "2")
+        self.expect(b, "failover=armed")
+        # Each request is within its limit, but a check has at least two.
+        b.proxy.rule = lambda request: self.clock.skip(0.6) if request.key.startswith("backup/host") else None
+        a.kill()
+        self.expect(b, "fail or lag too often")
+        b.proxy.rule = lambda request: (503, "SlowDown") if "hosts/" in request.key and next(numbers) % 5 == 0 else None
+        self.expect(b, "role=primary")
+
     def test_a_store_that_refuses_writes_starts_no_promotion(self) -> None:
         a, b = self.primary(), self.make()
         b.proxy.rule = None if LONG else deny_writes  # while it is armed, it may replace a starved primary
@@ -320,6 +333,14 @@ class Promotion(Hosts):
             a.proxy.rule = b.proxy.rule = None
             self.await_checks(b, 25)
         self.assertNotIn("promotion-started", b.read("log"))
+
+    def test_a_primary_that_hands_over_is_replaced_without_a_wait(self) -> None:
+        a, b = self.primary(hand_over=True), self.standby(PATIENT, hand_over=True)
+        a.end()
+        self.expect(b, "role=primary term=2")
+        self.assertEqual(b.ids("t", self.token), [1])
+        self.reconfigure(a, restart_seconds=5)
+        self.assertIn("no standby waits", a.say(a.start("serve", "--config", "c.json", "--check")).err)
 
     @slow
     def test_long_a_stopped_primary_is_replaced_after_its_grace_period(self) -> None:
