@@ -201,6 +201,8 @@ void host_job_conclude(host_server *host, host_job *job)
         hold->committed = SLUICE_TRUE;
     if (writes && host_visible_role(host) != HOST_PRIMARY && !job->low && job->attempts > 0 && !job->tell_maker) {
         hold->awaited = UINT64_MAX;
+        if (host->superseded_ns && depends_on_copy(job)) /* the store may yet confirm this host as the primary */
+            host_copy_changed(job->graph);
     } else if (writes && host->role != HOST_STANDBY && depends_on_copy(job)) {
         host_copy_changed(job->graph);
         if (hold->on && !PF_SABOTAGE(copy_not_awaited))

@@ -56,10 +56,12 @@ bool host_token_is_unknown(const host_server *host, const st_node *params)
     const host_graph *named = host_graph_named(host, name);
     if (named && host_token_find(&named->config.tokens, &digest)) /* nearly always */
         return false;
+    if (host_token_find(&host->config.api.operators, &digest))
+        return false;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
         if (!host_graph_is_leaving(graph) && host_token_find(&graph->config.tokens, &digest))
             return false;
-    return !host_token_find(&host->config.api.operators, &digest);
+    return true;
 }
 
 /* A token bucket that holds one second's requests. */

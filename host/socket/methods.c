@@ -97,7 +97,8 @@ static sluice_status digest_of(const st_node *params, pf_sha256 *ret_digest, slu
 static host_job *find_twin(const rpc_request *request, const host_graph *graph, const pf_id *operation,
                            const pf_sha256 *digest)
 {
-    const bool must_run = host_acknowledges_copied(request->host, graph) || request->host->role != HOST_PRIMARY;
+    const bool must_run =
+        host_acknowledges_copied(request->host, graph) || host_visible_role(request->host) != HOST_PRIMARY;
     for (host_job *job = request->host->newest; job; job = job->previous) {
         if (host_rpc_result_is_lost(job) || (job->reads && job->cancelled))
             continue;

@@ -113,12 +113,19 @@ class Peers(MachinesTest):  # type: ignore[misc]
         a.cut()
         a.until("a second round begins", lambda: [each[0] for each in requests].count(0) > 1)
         self.assertEqual(a.fetch("/healthz?role=primary")[0], 200)
-        a.ok("POST", "mutate", insert(2), token=self.token)
+
+        def write() -> Any:
+            operation = "01890000-0000-4000-8000-000000000001"
+            return a.connect().submit("G", "mutate", {"text": insert(2)}, operation_id=operation).receive()
+
+        self.assertEqual(write()["result"]["exit"], 0)
         for _, path, headers in requests.copy():
             self.assertRegex(path, "^/term/[0-9a-f]{64}$")
             self.assertLessEqual(headers, {"Host", "Accept", "Content-Length", "Content-Type"})
         is_honest.set()
         a.await_role("fenced")
+        self.assertIn("FENCED", json.dumps(write()))  # not the kept reply, since a successor lacks that commit
+        is_honest.clear()  # heartbeats may recover later than the copy, and until then the host asks again
         a.proxy.rule = None
         a.await_role("primary")
         a.ok("POST", "mutate", insert(3), token=self.token)
