@@ -1,4 +1,4 @@
-"""A load that is small beside a table of many fragments probes their runs in batches, and refuses exactly the bad rows."""
+"""A small load beside a table of many fragments probes their runs in batches, and refuses exactly the bad rows."""
 
 import random
 from typing import Any, Callable
@@ -34,7 +34,8 @@ class BatchedLookups(ProgramTest):  # type: ignore[misc]
             before = {key: -key if key in updated else key for key in range(stored) if key not in deleted}
             before[stored] = stored
 
-            keys = [stored, *dice.sample(range(stored + 1, 2 * stored), asked // 2), *dice.sample(range(stored), asked // 2)]
+            absent = dice.sample(range(stored + 1, 2 * stored), asked // 2)
+            keys = [stored, *absent, *dice.sample(range(stored), asked // 2)]
             taken = set(before.values())
             codes = dice.sample(range(2 * stored), len(keys))
             # A row breaks one rule at most.

@@ -98,7 +98,8 @@ class RetainedCopies(ProgramTest):  # type: ignore[misc]
     def read_id_ranges(self) -> list[bytes]:
         """Of the copies of edges that list them."""
         files = (pyarrow.ipc.open_file(path) for path in Path(self.path("G")).glob("tables/*/fragments/*.*.arrow"))
-        return [text for file in files if "from" in file.schema.names if (text := file.metadata.get(b"sluice.id_ranges"))]
+        edges = [file for file in files if "from" in file.schema.names]
+        return [text for file in edges if (text := file.metadata.get(b"sluice.id_ranges"))]
 
     def test_edges_keep_their_ids_in_a_copy_that_lists_them(self) -> None:
         self.load_edges(15, 3000)
