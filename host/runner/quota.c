@@ -178,7 +178,8 @@ static void hint_at_parts(const op_call *call, sluice_error *err)
 
 void host_quota_explain(const op_call *call, sluice_error *err)
 {
-    op_name_space_holders(call, err);
+    if (call->hosting->reads_all) /* the sizes and counts cover all branches */
+        op_name_space_holders(call, err);
     if (call->hosting->fits_quota)
         pf_hint(err,
                 "the host now expires the oldest history, so try again shortly. If the write keeps failing, delete "

@@ -325,6 +325,10 @@ void host_maintenance_reconfigure(host_server *host, host_graph *graph, const ho
     if (own->task == HOST_GC && (!same_retention || !next->maintenance.gc.on))
         host_maintenance_stop(host, graph);
     own->changed |= !same_retention || old->quota != next->quota;
+    if (old->quota != next->quota) { /* the refused writes may fit now, so no history goes for them */
+        own->after_refusal = false;
+        own->relieved_ns = pf_monotonic_ns();
+    }
     if (has_schedule(old) && !has_schedule(next)) {
         own->failures = 0;
         if (graph->volume) /* else the note is only out of date, which its reader allows for */

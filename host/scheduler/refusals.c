@@ -7,7 +7,9 @@
 void host_maintenance_note_refusal(const host_job *job)
 {
     host_maintenance *own = &job->graph->maintenance;
-    if (job->code == SLUICE_QUOTA && !job->low && job->started_ns > own->refused_ns)
+    /* A read gets QUOTA from the filesystem of its output, which no expiry helps. */
+    const bool is_users_write = !job->low && job->command->traits & OP_WRITES;
+    if (job->code == SLUICE_QUOTA && is_users_write && job->started_ns > own->refused_ns)
         own->refused_ns = job->started_ns;
 }
 

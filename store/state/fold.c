@@ -471,7 +471,7 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
         return *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }
     const bool is_due_early = (tail.edits < ST_FOLD_AT && is_batch_due(entry, edit, tail.edits)) ||
-                              (tail.edits > 0 && replaces_much_of_quota(edit));
+                              (tail.edits > 0 && tail.edits < ST_FOLD_MUST && replaces_much_of_quota(edit));
     /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
     if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
          st_entry_needs_wide_record(graph, entry)) ||

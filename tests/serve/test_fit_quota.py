@@ -16,6 +16,7 @@ FIXTURE = Path(__file__).parent / "fixtures/fitting/entry.json"
 PACKAGED = json.loads((Path(__file__).parents[2] / "packaging/serve.json").read_text())["defaults"]
 MONTH = {"older_than": "30d"}
 MIB = 1 << 20
+TOO_LARGE = 28 * MIB  # the concurrent workers of a load can pass the quota by a few MiB
 
 
 class FitQuota(ManagedTest):
@@ -78,9 +79,25 @@ class FitQuota(ManagedTest):
         for _ in range(2):
             self.replace_rows(MIB // 4)
         for _ in range(2):
-            self.assertIn("try again shortly", self.fails("QUOTA", self.replace_rows, 17 * MIB).hint)
+            self.assertIn("try again shortly", self.fails("QUOTA", self.replace_rows, TOO_LARGE).hint)
             self.run_early_round()
         self.assertEqual((self.is_readable(self.commits[0]), self.list_expiries()), (True, []))
+        self.end()
+
+    def test_a_larger_quota_settles_the_earlier_refusals(self) -> None:
+        self.begin(maintenance=False)
+        self.fails("QUOTA", lambda: [self.replace_rows() for _ in range(20)])
+        self.operator.update("t", quota="32M", maintenance=None)
+        for _ in range(2):
+            self.elapse(600)
+        self.assertEqual((self.is_readable(self.commits[0]), self.list_expiries()), (True, []))
+        self.end()
+
+    def test_a_token_of_one_branch_learns_nothing_of_the_others(self) -> None:
+        self.begin()
+        token = self.operator.grant("t", "narrow", role="write", branches="main")["token"]
+        self.graph = self.enterContext(sluice.connect(self.url("t"), token=token))
+        self.assertNotIn("other branches", self.fails("QUOTA", self.replace_rows, TOO_LARGE).message)
         self.end()
 
     def test_without_the_option_history_stays_and_the_refusal_names_it(self) -> None:
