@@ -77,7 +77,7 @@ static sluice_status is_same_item(const mrg_floats *with, const mrg_item *a, con
         return SLUICE_OK;
     PF_TRY(mrg_item_value(with->room, a, &one, err));
     PF_TRY(mrg_item_value(with->room, b, &two, err));
-    *ret_same = one.kind == QY_LIST && two.kind == QY_LIST ? is_same_list(one, two) : is_same_number(one, two);
+    *ret_same = one.kind == QY_LIST && two.kind == QY_LIST && is_same_list(one, two);
     return SLUICE_OK;
 }
 

@@ -1,9 +1,10 @@
 /*
- * One float32 that two sides store in columns of different widths.
+ * One embedding of float32 that two sides store in columns of different widths.
  *
  * A statement reads a float32 by its shortest text, such as 0.1. A float64 column may hold that number, or the float32's exact
  * value, 0.10000000149011612, depending on its writer. So if the target or the source has a property in a column of float32,
- * these two spellings are one value, also as items of lists. A number that float32 would round equals only itself.
+ * these two spellings are one item of a list. A number that float32 would round equals only itself, and so does a single
+ * number, since only vectors change their column when an index is created.
  *
  * Invariant: this is asked only of what would otherwise be a conflict.
  */
