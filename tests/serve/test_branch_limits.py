@@ -99,7 +99,7 @@ class Limits(ManagedTest):
             error.get("text") or "", "unknown parameter|the parameter .* is missing", (route, parameters)
         )
         self.assertNotIn(b'"id":666', reply.body)
-        self.assertEqual(reply.status == 403, error.get("details") == {"limited": True}, reply.body)
+        self.assertEqual(reply.status == 403, (error.get("details") or {}).get("limited", False), reply.body)
         return reply.status == 403
 
     def test_the_fork_is_never_read_from_a_third_branch(self):
