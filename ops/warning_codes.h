@@ -53,7 +53,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(NAME_RESOLVED, "name-resolved", ADVICE, "A name was taken for a label or a relationship type.") \
     X(PROPERTY_NEW, "property-new", ADVICE, "A column becomes a new property.") \
     X(IDENTITY_DOUBTFUL, "identity-doubtful", UNITED, "A row was matched with a node although another unique value differs.") \
-    X(KEYS_RESPELLED, "keys-respelled", MISREAD, "A new key differs only in spelling from a stored key that the input lacks.") \
+    X(KEYS_RESPELLED, "keys-respelled", MISREAD, "A new key differs only in spelling from a stored key that the input lacks, or only in its Unicode normalization from another key.") \
     X(ROWS_MAY_REPEAT, "rows-may-repeat", ADVICE, "Rows are added to a type in which no key detects duplicates.") \
     /* Stored rows */ \
     X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \

@@ -5,8 +5,8 @@
 #include "store/fragment/unpacked.h"
 #include "store/labels/rule_values.h"
 #include "store/read/row_cursor.h"
-#include "store/schema/extra.h"
 #include "store/schema/labels.h"
+#include "store/schema/row_properties.h"
 #include "store/value/value.h"
 #include "worker/ingest/padding.h"
 #include "worker/load/spelling.h"
@@ -777,10 +777,13 @@ static bool choose_columns(const st_rule *rule, const st_type_def *type, wk_run_
             return false;
         ret_key->columns[ret_key->count++] = (uint32_t)property;
     }
-    if (has_others)
-        ret_key->columns[ret_key->count++] = (uint32_t)st_label_column(type);
-    if (!is_key && st_extra_column(type) >= 0)
-        ret_key->columns[ret_key->count++] = (uint32_t)st_extra_column(type);
+    const st_properties view = st_properties_of(type);
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const bool holds_spilled = (int)i == st_properties_holder(&view).column;
+        const bool holds_labels = !holds_spilled && st_properties_needs(&view, i);
+        if ((holds_labels && has_others) || (holds_spilled && !is_key))
+            ret_key->columns[ret_key->count++] = i;
+    }
     return true;
 }
 

@@ -233,4 +233,4 @@ class Connect(ApiTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)
