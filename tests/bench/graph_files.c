@@ -1,6 +1,6 @@
 /*
- * graph_files FOLDER NODES EDGES [SEED]: nodes.csv and edges.csv of a graph that looks like one of people: the same
- * bytes for the same numbers, on any machine.
+ * graph_files FOLDER NODES EDGES [SEED [uuid]]: nodes.csv and edges.csv of a graph that looks like one of people: the
+ * same bytes for the same numbers, on any machine. With `uuid`, each id is written as a UUID that depends only on it.
  *
  * Nodes (id,name,age,score,created) have the ids 0 .. NODES-1, ascending. Edges (src,dst,weight,since) are R-MAT with
  * the usual weights (57, 19, 19, 5 of 100), so that a few nodes have very many; the ends are then scattered over all
@@ -17,6 +17,7 @@
 #define TIME_SPAN  UINT64_C(473385600)  /* fifteen years */
 
 static uint64_t state[2];
+static bool has_uuid_keys;
 
 static uint64_t mix(uint64_t *counter)
 {
@@ -64,6 +65,18 @@ static void write_time(FILE *file, uint64_t seconds)
             year + era * 400 + (month <= 2), month, day, rest / 3600, rest / 60 % 60, rest % 60);
 }
 
+/* mix() is a bijection, so different ids get different UUIDs. */
+static void write_key(FILE *file, uint64_t id)
+{
+    if (!has_uuid_keys) {
+        fprintf(file, "%" PRIu64 ",", id);
+        return;
+    }
+    uint64_t high = mix(&id), low = mix(&id);
+    fprintf(file, "%08" PRIx64 "-%04" PRIx64 "-%04" PRIx64 "-%04" PRIx64 "-%012" PRIx64 ",", high >> 32,
+            high >> 16 & 0xffff, high & 0xffff, low >> 48, low & UINT64_C(0xffffffffffff));
+}
+
 static void write_name(FILE *file)
 {
     static const char *const parts[] = {"an", "be", "cor", "da", "el",  "fi", "gor", "ha",
@@ -81,7 +94,7 @@ static void write_nodes(FILE *file, uint64_t nodes)
     fputs("id,name,age,score,created\n", file);
     for (uint64_t id = 0; id < nodes; id++) {
         uint64_t score = below(1000000000);
-        fprintf(file, "%" PRIu64 ",", id);
+        write_key(file, id);
         write_name(file);
         fprintf(file, ",%" PRIu64 ",%" PRIu64 ".%06" PRIu64 ",", 1 + below(99), score / 1000000, score % 1000000);
         write_time(file, FIRST_TIME + below(TIME_SPAN));
@@ -109,8 +122,9 @@ static void write_edges(FILE *file, uint64_t nodes, uint64_t edges)
                 to = to << 1 | ((percent >= 57 && percent < 76) || percent >= 95);
             }
         } while (from >= nodes || to >= nodes);
-        fprintf(file, "%" PRIu64 ",%" PRIu64 ",0.%06" PRIu64 ",%" PRIu64 "\n", from * step % nodes, to * step % nodes,
-                below(1000000), FIRST_TIME + below(TIME_SPAN));
+        write_key(file, from * step % nodes);
+        write_key(file, to * step % nodes);
+        fprintf(file, "0.%06" PRIu64 ",%" PRIu64 "\n", below(1000000), FIRST_TIME + below(TIME_SPAN));
     }
 }
 
@@ -131,8 +145,9 @@ int main(int argc, char **argv)
     uint64_t nodes = argc > 2 ? strtoull(argv[2], NULL, 10) : 0, edges = argc > 3 ? strtoull(argv[3], NULL, 10) : 0;
     uint64_t seed = argc > 4 ? strtoull(argv[4], NULL, 10) : 42;
 
-    if (nodes == 0) {
-        fputs("usage: graph_files FOLDER NODES EDGES [SEED]\n", stderr);
+    has_uuid_keys = argc > 5;
+    if (nodes == 0 || (has_uuid_keys && strcmp(argv[5], "uuid") != 0)) {
+        fputs("usage: graph_files FOLDER NODES EDGES [SEED [uuid]]\n", stderr);
         return 2;
     }
     state[0] = mix(&seed);

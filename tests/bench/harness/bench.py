@@ -63,14 +63,14 @@ class Bench:
         with open(self.path("schema.json"), "w") as file:
             json.dump(SCHEMA, file)
 
-    def files(self, name, nodes, edges, seed=42):
+    def files(self, name, nodes, edges, seed=42, uuid=False):
         """nodes.csv and edges.csv of a graph, made once."""
         folder = self.path("files " + name)
         if not os.path.exists(folder):
             made = folder + ".part"
             shutil.rmtree(made, ignore_errors=True)
             os.mkdir(made)
-            subprocess.run([self.path("graph_files"), made, str(nodes), str(edges), str(seed)], check=True)
+            subprocess.run([self.path("graph_files"), made, str(nodes), str(edges), str(seed), *["uuid"] * uuid], check=True)
             os.rename(made, folder)
         return os.path.join(folder, "nodes.csv"), os.path.join(folder, "edges.csv")
 

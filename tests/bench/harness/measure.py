@@ -39,10 +39,11 @@ def end_of(text):
 
 class Run:
     """What one run took: wall and processor seconds, most anonymous memory of all its processes together (looked at every 20
-    ms), and what it printed."""
+    ms), what it printed, and the bytes that it read from the disk and wrote to files."""
 
-    def __init__(self, wall, cpu, anonymous_peak, output):
+    def __init__(self, wall, cpu, anonymous_peak, output, read, written):
         self.wall, self.cpu, self.anonymous, self.output = wall, cpu, anonymous_peak, output
+        self.read, self.written = read, written
 
     def measures(self):
         """The JSON lines that a peer's program printed: {measure: (unit, value)}."""
@@ -74,7 +75,7 @@ def run(words, folder, env=None):
         output, said = out.read(), errors.read()
     if process.returncode != 0:
         raise Failed("%s ended with %d: %s" % (" ".join(words), process.returncode, end_of(said)))
-    return Run(wall, usage.ru_utime + usage.ru_stime, peak, output)
+    return Run(wall, usage.ru_utime + usage.ru_stime, peak, output, usage.ru_inblock * 512, usage.ru_oublock * 512)
 
 
 def milliseconds_of(words, env=None):

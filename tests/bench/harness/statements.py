@@ -55,7 +55,7 @@ class Case:
     def load_ladybug(self, schema: dict[str, Any]) -> None:
         setup = []
         for name, table in {**schema["nodes"], **schema.get("edges", {})}.items():
-            columns = ", ".join(map(" ".join, table["properties"].items()))
+            columns = ", ".join(map(" ".join, table["properties"].items())).replace(" float64", " double")
             setup.append([f"CREATE NODE TABLE {name}({columns}, PRIMARY KEY({table['key']}))" if "key" in table else
                           f"CREATE REL TABLE {name}(FROM {table['from']} TO {table['to']}, {columns})"])
             setup.append([f"COPY {name} FROM '{self.part}/{name}.csv' (HEADER=true)"])

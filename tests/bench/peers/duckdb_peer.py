@@ -6,10 +6,10 @@ import python_peer
 
 
 class DuckDB(python_peer.Peer):
-    def load(self, nodes, edges, database):
-        c = duckdb.connect(database)
-        c.execute("CREATE TABLE nodes(id BIGINT PRIMARY KEY, name VARCHAR, age INTEGER, score DOUBLE, created TIMESTAMP)")
-        c.execute("CREATE TABLE edges(src BIGINT, dst BIGINT, weight DOUBLE, since BIGINT)")
+    def load(self, nodes, edges, database, keys="int64"):
+        c, key = duckdb.connect(database), {"int64": "BIGINT", "string": "VARCHAR"}[keys]
+        c.execute("CREATE TABLE nodes(id %s PRIMARY KEY, name VARCHAR, age INTEGER, score DOUBLE, created TIMESTAMP)" % key)
+        c.execute("CREATE TABLE edges(src %s, dst %s, weight DOUBLE, since BIGINT)" % (key, key))
         c.execute("COPY nodes FROM '%s' (HEADER)" % nodes)
         c.execute("COPY edges FROM '%s' (HEADER)" % edges)
         c.execute("CHECKPOINT")

@@ -11,13 +11,16 @@ class Kuzu(python_peer.Peer):
         engine = importlib.import_module(self.module)
         return engine.Connection(engine.Database(database, **options))
 
-    def load(self, nodes, edges, database):
+    def load(self, nodes, edges, database, keys="int64"):
         c = self.connect(database)
-        c.execute("CREATE NODE TABLE N(id INT64 PRIMARY KEY, name STRING, age INT64, score DOUBLE, created TIMESTAMP)")
+        c.execute("CREATE NODE TABLE N(id %s PRIMARY KEY, name STRING, age INT64, score DOUBLE, created TIMESTAMP)" % keys)
         c.execute("CREATE REL TABLE E(FROM N TO N, weight DOUBLE, since INT64)")
         c.execute("COPY N FROM '%s' (HEADER=true)" % nodes)
         c.execute("COPY E FROM '%s' (HEADER=true)" % edges)
         c.execute("CHECKPOINT")
+
+    def ask(self, database, statement):
+        return self.connect(database, read_only=True).execute(statement).get_all()
 
     def writer(self, database):
         c = self.connect(database)

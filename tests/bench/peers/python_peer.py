@@ -1,6 +1,7 @@
 """What the programs of peers that are called from Python do, so that all are measured alike:
 
-  PEER MODULE load NODES.csv EDGES.csv DATABASE    the graph of graph_files, durable at the end
+  PEER MODULE load NODES.csv EDGES.csv DATABASE [string]   the graph of graph_files, durable at the end; its keys are integers, or text
+  PEER MODULE ask DATABASE STATEMENT               prints the rows of one statement, as a JSON array
   PEER MODULE commits DATABASE 1 SECONDS           commits of one small row each, from an empty database
   PEER MODULE history DATABASE COMMITS             so many of them: what one costs at depth 100, and at the end
   PEER MODULE read DATABASE NODES                  scan, and 1-hop and 2-hop of many nodes as one query each
@@ -27,7 +28,8 @@ def show(measure, unit, value):
 class Peer:
     """Of these, a peer has what it can do:
 
-    load(nodes, edges, database)
+    load(nodes, edges, database[, keys])
+    ask(database, statement)
     writer(database)    makes an empty table of nodes; gives what commits one of them, by id
     reader(database)    gives what makes, of some ids, {measure: (unit, factor of seconds, function)}; the functions answer
                         (result, sum or None)
@@ -87,6 +89,8 @@ def main(kind):
     peer, what, words = kind(sys.argv[1]), sys.argv[2], sys.argv[3:]
     if what == "load":
         peer.load(*words)
+    elif what == "ask":
+        print(json.dumps(peer.ask(*words)))
     elif what == "commits":
         do_commits(peer, words[0], float(words[2]))
     elif what == "history":
