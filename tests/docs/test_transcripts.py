@@ -229,7 +229,7 @@ class Transcripts(unittest.TestCase):
         pages = [document for document in DOCUMENTS if re.match(r"docs/(?!internals)\w+/", document)]
         self.assertIn("docs/start/concepts.md", pages)
         for page in pages:
-            if page != "docs/reference/results.md" and not blocks_of(page)[1].startswith("<!-- Generated"):
+            if not blocks_of(page)[1].startswith("<!-- Generated"):
                 self.assertLess(os.path.getsize(os.path.join(SOURCE, page)), USER_PAGE_MAX, page)
             self.assertIn("](%s)" % page.removeprefix("docs/"), blocks_of("docs/README.md")[1])
 

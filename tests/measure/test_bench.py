@@ -4,7 +4,6 @@ had, and who fails, is named, and the others go on."""
 
 import json
 import os
-import re
 import subprocess
 import sys
 import tempfile
@@ -107,28 +106,6 @@ class Rules(unittest.TestCase):
                 measure.run(["sh", "-c", "echo one >&2; echo two >&2; exit 3"], folder)
             ran = measure.run(["sh", "-c", 'echo \'{"measure": "m", "unit": "s", "value": 2}\''], folder)
             self.assertEqual(ran.measures(), {"m": ("s", 2)})
-
-    def test_a_part_replaces_only_its_own_section_of_a_document(self):
-        def measured(commit, value, *parts):
-            found = results.Results()
-            for part in parts:
-                found.add(part, "g", "sluice", "wall", "s", 0, value)
-                found.durations[part] = 1
-            return report.whole(found, [bars.Bar(key[0], "", key, None, 2) for key in found.keys()], {"Sluice": commit})
-        with tempfile.TemporaryDirectory() as folder:
-            path = os.path.join(folder, "page.md")
-            with open(path, "w") as file:
-                file.write("# Page\n\n%s\nold\n%s\n\nrest\n" % (report.BEGIN, report.END))
-            report.put_into(path, measured("first", 1, "load", "reads"))
-            for _ in range(2):
-                report.put_into(path, measured("second", 3, "sync", "reads", "load"), ["load", "sync"])
-            before, body, after = report.split_document(path)
-            self.assertEqual((before, after), ("# Page\n\n", "\n\nrest\n"))
-            self.assertEqual(re.findall(r"## \w+|old|first|second|met|missed", body),
-                             ["## load", "second", "missed", "## reads", "first", "met", "## sync", "second", "missed"])
-            with open(path, "w") as file:
-                file.write("no marks\n")
-            self.assertRaises(ValueError, report.put_into, path, "# Benchmark\n")
 
     def test_results_are_read_as_they_were_written(self):
         found = results.Results()

@@ -1,15 +1,16 @@
-"""The table of headline ratios that leads the results. The README repeats some of its rows.
+"""The table of headline ratios, which are the only figures that the manual publishes. The README repeats some rows.
 
-A row comes from one run of one part, and is replaced together with that part's section, so the two always agree.
+A row comes from one run of one part, and names the commit that was measured.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection
+from pathlib import Path
 from typing import Any, NamedTuple
 
-SECTION = "Headlines"
-HEADER = ("| Work | Sluice | Ratio | Runs | Part |", "|---|---|---|---|---|")
+BEGIN, END = "<!-- written by scripts/bench --into -->\n", "<!-- end of what scripts/bench has written -->"
+HEADER = ("| Work | Sluice | Ratio | Runs | Part and commit |", "|---|---|---|---|---|")
 UNITS = {"us": "µs", "/s": "a second"}
 PEER_NAMES = {
     "duckdb": "DuckDB", "kuzu": "Kuzu", "ladybug": "Ladybug", "neo4j": "Neo4j", "networkit": "NetworKit",
@@ -57,7 +58,7 @@ def round_figure(value: float) -> str:
     return f"{float(f'{value:.2g}'):,.10g}"
 
 
-def format_row(headline: Headline, results: Any) -> str | None:
+def format_row(headline: Headline, results: Any, commit: str) -> str | None:
     """None unless the run has measured Sluice and at least one of the peers."""
     def key_of(subject: str) -> tuple[str, ...]:
         measure = headline.peer_measure if subject in headline.peers else None
@@ -71,23 +72,35 @@ def format_row(headline: Headline, results: Any) -> str | None:
     ratios = (f"{round_figure(ours / theirs)} × {PEER_NAMES.get(peer, peer)}" for peer, theirs in peers.items())
     runs = min(len(results.values(*key_of(subject))) for subject in (headline.subject, *peers))
     cells = (headline.work, f"{round_figure(ours)} {UNITS.get(unit, unit)}", ", ".join(ratios), str(runs),
-             f"[{headline.part}](#{headline.part})")
+             f"`{headline.part}` at {commit}")
     return f"| {' | '.join(cells)} |"
 
 
-def find_row(headline: Headline, section: str) -> str | None:
-    return next((line for line in section.splitlines() if line.startswith(f"| {headline.work} |")), None)
+def find_row(headline: Headline, table: str) -> str | None:
+    return next((line for line in table.splitlines() if line.startswith(f"| {headline.work} |")), None)
 
 
 def join_rows(rows: list[str | None]) -> str:
-    return "\n".join([f"## {SECTION}", "", *HEADER, *filter(None, rows)]) if any(rows) else ""
+    return "\n".join([*HEADER, *filter(None, rows)]) if any(rows) else ""
 
 
-def format_section(results: Any) -> str:
+def format_table(results: Any, commit: str) -> str:
     """Empty if the run has no headline."""
-    return join_rows([format_row(headline, results) for headline in HEADLINES])
+    return join_rows([format_row(headline, results, commit) for headline in HEADLINES])
 
 
-def merge_sections(old: str, new: str, parts: Collection[str]) -> str:
-    """Takes the rows of these parts from the new section, and the others from the old one."""
-    return join_rows([find_row(headline, new if headline.part in parts else old) for headline in HEADLINES])
+def split_document(path: str) -> tuple[str, str, str]:
+    """The text before, between and after the two marks."""
+    before, begin, rest = Path(path).read_text(encoding="utf-8").partition(BEGIN)
+    table, end, after = rest.partition(END)
+    if not begin or not end:
+        raise ValueError(f"{path} lacks the marks {BEGIN.strip()} and {END}")
+    return before, table, after
+
+
+def publish(path: str, results: Any, commit: str, parts: Collection[str]) -> None:
+    """Replaces the rows of these parts in a document, and keeps its other rows."""
+    before, old, after = split_document(path)
+    new = format_table(results, commit)
+    table = join_rows([find_row(headline, new if headline.part in parts else old) for headline in HEADLINES])
+    Path(path).write_text(f"{before}{BEGIN}{table}\n{END}{after}", encoding="utf-8")

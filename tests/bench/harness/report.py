@@ -1,6 +1,5 @@
 """The tables: one section for each part, with its commit, machine, targets and cases."""
 
-import re
 import statistics
 
 from harness import headlines
@@ -38,39 +37,10 @@ def case_table(results, part, case):
     return lines
 
 
-BEGIN, END = "<!-- written by scripts/bench --into -->", "<!-- end of what scripts/bench has written -->"
-
-
-def sections_of(text):
-    """The section of each part, by its name."""
-    return {section.split()[1]: section.strip() for section in re.split(r"^(?=## )", text, flags=re.MULTILINE)[1:]}
-
-
-def split_document(path):
-    """What is before, between and after the two marks."""
-    with open(path, encoding="utf-8") as file:
-        before, mark, rest = file.read().partition(BEGIN)
-    body, end, after = rest.partition(END)
-    if not mark or not end:
-        raise ValueError("%s lacks the marks %s and %s" % (path, BEGIN, END))
-    return before, body, after
-
-
-def put_into(path, text, only=None):
-    """Replaces or adds the sections of `text`, or `only` those parts, between the marks of a document. Its other sections stay."""
-    before, body, after = split_document(path)
-    old, new = sections_of(body), sections_of(text)
-    replaced = {part: section for part, section in new.items() if part != headlines.SECTION and (not only or part in only)}
-    leading = headlines.merge_sections(old.pop(headlines.SECTION, ""), new.get(headlines.SECTION, ""), replaced)
-    sections = filter(None, [leading, *(old | replaced).values()])
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(before + "\n\n".join([BEGIN, *sections, END]) + after)
-
-
 def whole(results, bars, about):
     lines = ["# Benchmark", "", "Medians, with minimum and maximum. Each run is a new process, and the subjects take turns."]
-    if leading := headlines.format_section(results):
-        lines += ["", leading]
+    if leading := headlines.format_table(results, about.get("Sluice", "unknown")):
+        lines += ["", "## Headlines", "", leading]
     for part, seconds in results.durations.items():
         lines += ["", "## " + part, "", "; ".join("%s: %s" % pair for pair in about.items()) + "; duration: %.0f s" % seconds]
         if results.left_out:
