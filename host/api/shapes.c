@@ -22,7 +22,8 @@
 #define TYPE      "key?:<text|[text]>,properties?:{*:<text|Property>},unique?:[[text]],checks?:{*:Object}," \
                   "indexes?:{*:any},renamed_from?:text"
 #define USAGE     "graph:text,graph_id:?id,entry:?text,state:text,disk_bytes:?int,quota_bytes:?int,queued:int," \
-                  "running:int,done:int,failed:int,refused:int,commits:int,job_milliseconds:int,retention_missing?:bool"
+                  "running:int,done:int,failed:int,refused:int,commits:int,job_milliseconds:int,retention_missing?:bool," \
+                  "read_only?:bool"
 #define TOKEN     "name:text,role:text,id:text,expires?:time,branches?:[text],write_branches?:[text]"
 
 static const struct {

@@ -107,10 +107,10 @@ static sluice_status copy_back(host_transfer *transfer, const host_record *recor
     return PF_FAILPOINT(HOST_RESTORE_AFTER_COPY, err);
 }
 
-/* Leaves a graph that exists alone, since its rows may be newer. But under a derived id, an interrupted restore may have
- * left the state of an earlier time, which is brought forward. */
-static sluice_status restore_files(host_transfer *transfer, const host_record *record, const char *id, bool *ret_copied,
-                                   sluice_error *err)
+/* Leaves a graph that exists alone, since its rows may be newer. With `may_be_stale`, an interrupted restore may have left
+ * the state of an earlier time, which is brought forward unless it was written since. */
+static sluice_status restore_files(host_transfer *transfer, const host_record *record, const char *id,
+                                   bool may_be_stale, bool *ret_copied, sluice_error *err)
 {
     st_graph *graph = NULL;
     char *path = NULL;
@@ -122,7 +122,7 @@ static sluice_status restore_files(host_transfer *transfer, const host_record *r
     sluice_status status =
         pf_is_there(transfer->catalog, host_entry_file(id, "/" ST_FORMAT_FILE, format), &published, err);
     *ret_copied = !published;
-    if (status == SLUICE_OK && (!published || strcmp(id, record->key) != 0))
+    if (status == SLUICE_OK && (!published || may_be_stale))
         status = copy_back(transfer, record, path, NULL, err);
     /* No repetition would complete it. */
     if (is_new && (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) && strcmp(id, record->key) != 0)
@@ -152,7 +152,7 @@ static sluice_status complete_graph(host_transfer *transfer, const host_record *
     bool gone = host_document_read(transfer->catalog, record->key, NULL, &current, NULL) == SLUICE_NOT_FOUND;
     host_document_free(&current);
     if (*name && !gone) /* else it is removed, or its entry is invalid */
-        PF_TRY(restore_files(transfer, record, record->key, &copied, err));
+        PF_TRY(restore_files(transfer, record, record->key, false, &copied, err));
     if (!copied) {
         transfer->call->report.skipped++;
         return transfer->call->graph ? refuse_name(err) : SLUICE_OK;
@@ -224,6 +224,12 @@ static sluice_status remove_pending(host_transfer *transfer, const char *key, sl
     return host_entry_move(transfer->catalog, key, HOST_LIVE, host_removed_suffix(until, suffix), err);
 }
 
+/* That host may have written the graph again since an earlier attempt to move it here. */
+static bool takes_graph_of_other_host(const host_transfer *transfer)
+{
+    return transfer->call->graph && !pf_id_equal(&transfer->archive.directory, &transfer->directory);
+}
+
 /* `replaced`: the key of a pending graph with this name, or NULL. */
 static sluice_status restore_created(host_transfer *transfer, const host_record *record, const host_document *document,
                                      const char *name, const char *replaced, sluice_error *err)
@@ -254,7 +260,8 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     if ((host_transfer_find(transfer, NULL, name) && !replaced) || find_listed(&transfer->config, name))
         PF_GOTO(status, done, refuse_name(err));
     choose_id(transfer, own, name, strcmp(name, document->config.name) != 0, id);
-    PF_GOTO(status, done, restore_files(transfer, record, id, &copied, err));
+    const bool may_be_stale = strcmp(id, record->key) != 0 || takes_graph_of_other_host(transfer);
+    PF_GOTO(status, done, restore_files(transfer, record, id, may_be_stale, &copied, err));
     /* Only now, so that a revocation during the copy counts. */
     PF_GOTO(status, done, host_revocations_find(transfer, record->key, document, &patch, err));
     entry.length = 0;

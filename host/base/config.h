@@ -130,9 +130,10 @@ typedef struct host_graph_config {
     uint64_t deadline_seconds;
     host_mode mode;
     host_acknowledge acknowledge;
-    bool read_only;     /* no job writes, so runners need not open it for writing */
-    host_users users;   /* may do everything with it */
-    host_users readers; /* may read it, and see its jobs */
+    bool read_only;      /* no job writes, so runners need not open it for writing */
+    bool refuses_writes; /* the setting "read_only", which can change under a runner (host/scheduler/read_only.c) */
+    host_users users;    /* may do everything with it */
+    host_users readers;  /* may read it, and see its jobs */
     host_tokens tokens;
     host_maintenance_config maintenance;
     host_retention retention;

@@ -185,8 +185,8 @@ sluice_status config_read_tokens(const config_parser *parser, const st_node *obj
 
 /* ---- graphs ---- */
 
-static const char *const graph_members[] = {"path", "name",    "aws_profile", CONFIG_INHERITABLE, "mode",
-                                            "uids", "readers", "tokens",      "acknowledge",      NULL};
+static const char *const graph_members[] = {"path",    "name",   "aws_profile", CONFIG_INHERITABLE, "mode", "uids",
+                                            "readers", "tokens", "acknowledge", "read_only",        NULL};
 #define SETTINGS (graph_members + 3)
 
 static sluice_status read_settings(const config_parser *parser, const st_node *object, host_graph_config *graph)
@@ -196,6 +196,7 @@ static sluice_status read_settings(const config_parser *parser, const st_node *o
     PF_TRY(config_read_choice(parser, object, "mode", modes, sizeof modes / sizeof modes[0], &mode));
     graph->mode = (host_mode)mode;
     PF_TRY(config_read_acknowledge(parser, object, &graph->acknowledge));
+    PF_TRY(config_read_flag(parser, object, "read_only", &graph->refuses_writes));
     PF_TRY(config_read_tokens(parser, object, false, &graph->tokens));
     PF_TRY(read_users(parser, object, "readers", &graph->readers));
     return read_users(parser, object, "uids", &graph->users);

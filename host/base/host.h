@@ -163,6 +163,7 @@ typedef struct host_hold { /* of a write's reply, until the copy has the write (
     bool on;               /* its output is withheld */
     bool lost;             /* some output could not be kept */
     bool manages;          /* the job only carries the result of an operator's method, and is not listed */
+    bool awaits_writes;    /* it waits for its graph's writes first (host/scheduler/read_only.c) */
     bool in_line;          /* the withheld standard error ends within a line */
     sluice_truth committed;
     uint64_t awaited; /* of its graph's changes; 0: none */

@@ -197,6 +197,7 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
         host_graph_config_free(&graph->config);
         graph->config = *config;
         *config = (host_graph_config){0};
+        host_jobs_refuse_read_only(host, graph);
     } else if (!(graph = host_graph_add(host, config))) {
         host_log("error", "graph-not-hosted", "code=RESOURCE_LIMIT");
         return NULL;

@@ -9,7 +9,7 @@
 #define FORMAT_1 "sluice-hosted-graph/1"
 #define FORMAT_2 "sluice-hosted-graph/2" /* tokens have "expires", "branches" and "write_branches" */
 #define FORMAT_3 "sluice-hosted-graph/3" /* "retention", settings that are booleans, and "maintenance" without a task */
-#define FORMAT_4 "sluice-hosted-graph/4" /* "fit_quota" in "retention" */
+#define FORMAT_4 "sluice-hosted-graph/4" /* "read_only", and "fit_quota" in "retention" */
 
 static bool is_object(const st_node *node)
 {
@@ -27,7 +27,7 @@ static bool has_boolean(const st_node *object)
 static const char *format_for(const st_node *settings)
 {
     const st_node *tokens = op_member(settings, "tokens"), *maintenance = op_member(settings, "maintenance");
-    if (op_member(op_member(settings, "retention"), "fit_quota"))
+    if (op_member(settings, "read_only") || op_member(op_member(settings, "retention"), "fit_quota"))
         return FORMAT_4;
     if (op_member(settings, "retention") || has_boolean(settings) || has_boolean(maintenance) ||
         has_boolean(op_member(maintenance, "optimize")) ||

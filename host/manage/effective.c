@@ -61,6 +61,8 @@ void host_put_effective(st_json *json, const host_graph_config *config)
     put_limit(json, "memory", config->memory);
     put_limit(json, "quota", config->quota);
     put_limit(json, "deadline_seconds", config->deadline_seconds);
+    if (config->refuses_writes)
+        op_put_bool(json, "read_only", true);
     put_maintenance(json, &config->maintenance);
     if (begin_setting(json, "retention", host_retention_has_limit(retention))) {
         put_if_given(json, "keep", retention->keep);

@@ -44,6 +44,8 @@ static void put_graph(st_json *json, const host_graph *graph)
         op_put_text(json, "problem", graph->problem.message);
     if (host_grows_without_retention(graph))
         op_put_bool(json, "retention_missing", true);
+    if (graph->config.refuses_writes)
+        op_put_bool(json, "read_only", true);
 }
 
 static sluice_status show_graph(host_managing *request, sluice_error *err)
@@ -466,6 +468,12 @@ static bool waits_for_copy(const host_management *method, const host_managing *r
            (withdraws || host_acknowledges_copied(request->host, request->graph));
 }
 
+/* Whether or not this request has made the graph read-only, so that its retry promises as much. */
+static bool waits_for_writes(const host_managing *request, sluice_status status)
+{
+    return status == SLUICE_OK && request->method->run == update_graph && request->graph->config.refuses_writes;
+}
+
 /* Moves the result or the error into a job. NOT_FOUND waits too, since the retry of a revocation gets that. */
 static sluice_status hold_reply(host_managing *request, sluice_status status, sluice_error *err)
 {
@@ -476,6 +484,7 @@ static sluice_status hold_reply(host_managing *request, sluice_status status, sl
         return status;
     }
     job->hold.manages = true;
+    job->hold.awaits_writes = waits_for_writes(request, status);
     job->code = status;
     if (status != SLUICE_OK)
         job->failed = *err;
@@ -538,7 +547,9 @@ sluice_status host_manage_end(host_managing *request, sluice_status status, slui
         (host_graph_is_pending(request->graph) && method->run != host_revoke_token))
         return status;
     host_copy_changed(request->graph);
-    return waits_for_copy(method, request) ? hold_reply(request, status, err) : status;
+    if (waits_for_copy(method, request) || waits_for_writes(request, status))
+        return hold_reply(request, status, err);
+    return status;
 }
 
 void host_put_managed(st_json *json, const st_node *result, const char *graph, const char *secret)

@@ -69,6 +69,7 @@ static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     if (!job->reads)
         PF_TRY(admit_write(host, job->graph, err));
+    PF_TRY(host_check_writable(job, err));
     if (host->superseded_ns && job->user == HOST_TOKEN_USER)
         return host_fail_superseded(err);
     if (!host_graph_is_ready(job->graph)) {

@@ -140,9 +140,24 @@ static void replace_result(const host_server *host, host_job *job, bool copied)
     host_log("warn", "reply-withheld", "graph=%u code=%s", job->graph->number, sluice_status_name(error->code));
 }
 
+/* The round that such a reply waits for must begin after the last write has ended. */
+static void end_wait_for_writes(host_job *job)
+{
+    host_copy *copy = &job->graph->copy;
+    job->hold.awaits_writes = false;
+    job->ended_ns = pf_monotonic_ns();
+    if (job->hold.on)
+        copy->awaited = job->hold.awaited = copy->changes;
+}
+
 static void answer_if_due(host_server *host, host_job *job)
 {
     host_copy *copy = &job->graph->copy;
+    if (job->hold.awaits_writes) {
+        if (host_graph_has_last_writes(host, job->graph))
+            return;
+        end_wait_for_writes(job);
+    }
     const bool copied = copy->copied >= job->hold.awaited;
     if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(job))
         return;
@@ -219,7 +234,7 @@ void host_job_add_repeated(host_server *host, host_job *job)
     host_job_link(host, job);
     job->repeated = true;
     job->ended_ns = job->submitted_ns;
-    job->hold.on = job->hold.manages || (host_acknowledges_copied(host, job->graph) && host->config.backup.lag_ms > 0);
+    job->hold.on = host->config.backup.lag_ms > 0 && (job->hold.manages || host_acknowledges_copied(host, job->graph));
     host_job_conclude(host, job);
 }
 

@@ -38,12 +38,12 @@ const char *const host_outcome_names[HOST_OUTCOMES] = {
 
 static bool has_tasks(const host_graph_config *config)
 {
-    return config->maintenance.optimize.on || config->maintenance.gc.on;
+    return !config->refuses_writes && (config->maintenance.optimize.on || config->maintenance.gc.on);
 }
 
 static bool has_schedule(const host_graph_config *config)
 {
-    return config->maintenance.optimize.on || (config->maintenance.gc.on && host_gc_is_requested(config));
+    return has_tasks(config) && (config->maintenance.optimize.on || host_gc_is_requested(config));
 }
 
 const char *host_maintenance_state(const host_graph *graph, int64_t now)
@@ -321,6 +321,8 @@ void host_maintenance_reconfigure(host_server *host, host_graph *graph, const ho
     host_maintenance *own = &graph->maintenance;
     const host_graph_config *old = &graph->config;
     const bool same_retention = is_same_retention(&old->retention, &next->retention);
+    if (next->refuses_writes)
+        host_maintenance_stop(host, graph);
     /* A gc that waits in the queue must not apply a retention that has been withdrawn. */
     if (own->task == HOST_GC && (!same_retention || !next->maintenance.gc.on))
         host_maintenance_stop(host, graph);

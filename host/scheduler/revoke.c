@@ -1,5 +1,6 @@
 /*
- * Cancels the jobs whose token has expired, was revoked, or no longer allows them, and the writes of a host that is fenced.
+ * Cancels the jobs whose token has expired, was revoked, or no longer allows them, and the writes of a host that is fenced
+ * or of a graph that has become read-only.
  */
 #include "host/access/access.h"
 #include "host/disk/change.h"
@@ -56,6 +57,15 @@ static void refuse_writes(host_server *host)
             host_job_end(host, job, 0, &refusal);
         else if (!job->reads && !host_is_change(job->command))
             (void)host_job_cancel(host, job, NULL); /* if it commits anyway, its reply is FENCED */
+    }
+}
+
+void host_jobs_refuse_read_only(host_server *host, const host_graph *graph)
+{
+    for (host_job *job = host->oldest; job && graph->config.refuses_writes; job = job->next) {
+        sluice_error refusal = {0};
+        if (job->graph == graph && job->state == HOST_WAITING && host_check_writable(job, &refusal) != SLUICE_OK)
+            host_job_end(host, job, 0, &refusal);
     }
 }
 

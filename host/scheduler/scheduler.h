@@ -109,6 +109,12 @@ void host_graph_deactivate(host_server *host, host_graph *graph);
 /* Until at most `count` are active, or all that remain are in use. */
 void host_graphs_evict(host_server *host, uint32_t count);
 
+/* ---- read_only.c ---- */
+
+sluice_status host_check_writable(const host_job *job, sluice_error *err); /* WRITER_BUSY, with "read_only" */
+/* Is the graph read-only, with a write that has not been answered yet? */
+bool host_graph_has_last_writes(const host_server *host, const host_graph *graph);
+
 /* ---- admit.c ---- */
 
 /* Admits a job: takes `job` over, also when it is refused. */
@@ -224,6 +230,7 @@ int64_t host_next_round(const host_server *host); /* INT64_MAX: none is needed *
 void host_set_role(host_server *host, host_server_role role);
 /* So does one that is superseded (host/copier/inquiry.h), which also ends the feeds and waiting reads of tokens. */
 void host_jobs_refuse_superseded(host_server *host);
+void host_jobs_refuse_read_only(host_server *host, const host_graph *graph); /* its waiting writes, if it is so */
 /* After tokens have changed: cancels the jobs that their tokens no longer allow. */
 void host_access_revoke(host_server *host);
 void host_access_tick(host_server *host); /* the same for tokens that have expired */
