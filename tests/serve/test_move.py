@@ -18,6 +18,7 @@ from machines import Machine, MachinesTest, sluice
 from serving import insert
 from support.ports import free_port
 from support.program import TIMEOUT, main, seed_of_run
+from support.s3_proxy import in_turn
 from support.waiting import until
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
@@ -186,7 +187,10 @@ class UnderWrites(MoveTest):
 
     def test_on_a_store_that_fails_and_stalls(self) -> None:
         self.begin(unwell=True, lag_seconds=0.1, acknowledge="copied")
+        faults = ("stall", "drop-reply")  # whatever the seed, the restore meets these
+        self.new.proxy.rule = in_turn(*faults, when=lambda request: request.key.startswith("old/graphs/"))
         self.move(*STEPS)
+        self.assertTrue(any(request.key.startswith("old/graphs/") for request in self.new.proxy.requests))
 
 
 class Interrupted(MoveTest):
