@@ -11,8 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ANSWER_MS 3000 /* for one peer */
-#define PAUSE_MS  1000 /* after all peers have been asked */
+#define ANSWER_MS 3000
+#define PAUSE_MS  1000 /* before each question to a peer */
 
 typedef struct peer_reply {
     bool is_complete; /* else the child died or was killed */
@@ -21,14 +21,18 @@ typedef struct peer_reply {
     bool names_asker; /* the term is this host's own, from a claim whose reply it has missed */
 } peer_reply;
 
-typedef struct host_inquiry {
+typedef struct peer_state {
     co_background child; /* with a peer_reply */
     pf_deadline due;     /* of its answer, or else of the next question */
+    bool has_failed;     /* its last question, which is in the log */
+    bool is_primary;     /* by its last answer */
+} peer_state;
+
+typedef struct host_inquiry {
     host_server_role role;
-    uint32_t peer; /* the position in "peers" of the one that is asked next, or now */
     bool has_asked;
-    uint64_t logged;                       /* a bit for each position whose failure is in the log */
-    bool round_has_primary, hears_primary; /* in this round so far; in it or in the last one */
+    uint32_t peer_count;
+    peer_state *peers; /* in the order of "peers" */
 } host_inquiry;
 
 /* ---- in the child ---- */
@@ -103,9 +107,9 @@ static const char *find_peer(const host_server *host, uint32_t position) /* "" a
 
 static void run_child(host_server *host, void *context, void *results)
 {
+    const uint32_t *position = context;
     peer_reply *reply = results;
-    (void)context;
-    reply->status = ask(host, find_peer(host, host->inquiry->peer), reply, &(sluice_error){0});
+    reply->status = ask(host, find_peer(host, *position), reply, &(sluice_error){0});
     reply->is_complete = true;
 }
 
@@ -147,48 +151,65 @@ static bool has_question(const host_server *host, bool is_following)
            (host_follow_lacks_store(host) || host_presence_get(host).lacks_store);
 }
 
-static void take_reply(host_server *host, const peer_reply *reply)
+static void take_reply(host_server *host, uint32_t position, const peer_reply *reply)
 {
-    host_inquiry *own = host->inquiry;
-    const uint64_t bit = UINT64_C(1) << own->peer % 64;
+    peer_state *peer = &host->inquiry->peers[position];
     const sluice_status status = reply->is_complete ? reply->status : SLUICE_TIMEOUT;
-    if (status != SLUICE_OK && !(own->logged & bit))
-        host_log("warn", "peer-not-heard", "peer=%u code=%s", own->peer + 1, sluice_status_name(status));
-    own->logged = status == SLUICE_OK ? own->logged & ~bit : own->logged | bit;
-    own->peer++;
-    own->due = PF_AT_ONCE;
+    if (status != SLUICE_OK && !peer->has_failed)
+        host_log("warn", "peer-not-heard", "peer=%u code=%s", position + 1, sluice_status_name(status));
+    peer->has_failed = status != SLUICE_OK;
+    peer->is_primary = false;
+    peer->due = pf_deadline_in_ms(PAUSE_MS);
     if (status != SLUICE_OK)
         return;
     if (host->role == HOST_PRIMARY && reply->answer.term > host->term && !reply->names_asker)
         supersede(host, reply->answer.term);
-    if (reply->answer.owner == HOST_OWNER_IS_SENDER && reply->answer.term >= host->term)
-        own->round_has_primary = own->hears_primary = true;
+    peer->is_primary = reply->answer.owner == HOST_OWNER_IS_SENDER && reply->answer.term >= host->term;
 }
 
-static void advance(host_server *host)
+static void advance_peer(host_server *host, uint32_t position)
 {
-    host_inquiry *own = host->inquiry;
-    if (own->child.is_running) {
-        const bool has_exited = co_background_await(&own->child, PF_AT_ONCE);
-        if (!has_exited && !pf_deadline_passed(own->due))
-            return;
-        const peer_reply reply = has_exited ? *(peer_reply *)own->child.results.address : (peer_reply){0};
-        co_background_end(&own->child);
-        take_reply(host, &reply);
-    }
-    if (!*find_peer(host, own->peer)) {
-        own->hears_primary = own->round_has_primary;
-        own->round_has_primary = false;
-        own->peer = 0;
-        own->due = pf_deadline_in_ms(PAUSE_MS);
-    }
-    if (host->superseded_ns || !pf_deadline_passed(own->due))
+    peer_state *peer = &host->inquiry->peers[position];
+    const bool was_asked = peer->child.is_running, has_exited = co_background_await(&peer->child, PF_AT_ONCE);
+    if (!has_exited && !pf_deadline_passed(peer->due))
         return;
-    own->has_asked = true;
-    own->due = pf_deadline_in_ms(ANSWER_MS);
-    const sluice_status status = host_child_start(host, &own->child, run_child, NULL, sizeof(peer_reply), NULL);
+    if (was_asked) {
+        const peer_reply reply = has_exited ? *(peer_reply *)peer->child.results.address : (peer_reply){0};
+        co_background_end(&peer->child);
+        take_reply(host, position, &reply);
+        return;
+    }
+    host->inquiry->has_asked = true;
+    peer->due = pf_deadline_in_ms(ANSWER_MS);
+    const sluice_status status = host_child_start(host, &peer->child, run_child, &position, sizeof(peer_reply), NULL);
     if (status != SLUICE_OK)
-        take_reply(host, &(peer_reply){.is_complete = true, .status = status});
+        take_reply(host, position, &(peer_reply){.is_complete = true, .status = status});
+}
+
+/* The first questions wait, since most faults pass at once. Without memory, the next tick tries again. */
+static void open_inquiry(host_server *host)
+{
+    host_inquiry inquiry = {.role = host->role};
+    while (*find_peer(host, inquiry.peer_count))
+        inquiry.peer_count++;
+    if (PF_NEW(inquiry.peers, inquiry.peer_count, NULL) != SLUICE_OK || PF_NEW(host->inquiry, 1, NULL) != SLUICE_OK) {
+        free(inquiry.peers);
+        return;
+    }
+    for (uint32_t i = 0; i < inquiry.peer_count; i++)
+        inquiry.peers[i] = (peer_state){.due = pf_deadline_in_ms(PAUSE_MS)};
+    *host->inquiry = inquiry;
+}
+
+static host_readers choose_readers(const host_server *host)
+{
+    const host_inquiry *own = host->inquiry;
+    if (host->role != HOST_STANDBY || !own || !own->has_asked)
+        return HOST_READERS_STAY;
+    for (uint32_t i = 0; i < own->peer_count; i++)
+        if (own->peers[i].is_primary)
+            return HOST_READERS_LEAVE;
+    return HOST_READERS_MAY_LEAVE;
 }
 
 void host_inquiry_tick(host_server *host, bool is_following)
@@ -198,23 +219,21 @@ void host_inquiry_tick(host_server *host, bool is_following)
     const bool asks = has_question(host, is_following);
     if (host->inquiry && (!asks || host->inquiry->role != host->role))
         host_inquiry_close(host);
-    /* The first question waits, since most faults pass at once. Without memory, the next tick tries again. */
-    if (asks && !host->inquiry && PF_NEW(host->inquiry, 1, NULL) == SLUICE_OK)
-        *host->inquiry = (host_inquiry){.role = host->role, .due = pf_deadline_in_ms(PAUSE_MS)};
-    if (host->inquiry)
-        advance(host);
-    if (host->role != HOST_STANDBY || !host->inquiry)
-        host->readers = HOST_READERS_STAY;
-    else if (host->inquiry->hears_primary)
-        host->readers = HOST_READERS_LEAVE;
-    else
-        host->readers = host->inquiry->has_asked ? HOST_READERS_MAY_LEAVE : HOST_READERS_STAY;
+    if (asks && !host->inquiry)
+        open_inquiry(host);
+    for (uint32_t i = 0; host->inquiry && i < host->inquiry->peer_count && !host->superseded_ns; i++)
+        advance_peer(host, i);
+    host->readers = choose_readers(host);
 }
 
 void host_inquiry_close(host_server *host)
 {
-    if (host->inquiry)
-        co_background_end(&host->inquiry->child);
-    free(host->inquiry);
+    host_inquiry *own = host->inquiry;
+    if (!own)
+        return;
+    for (uint32_t i = 0; i < own->peer_count; i++)
+        co_background_end(&own->peers[i].child);
+    free(own->peers);
+    free(own);
     host->inquiry = NULL;
 }

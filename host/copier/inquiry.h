@@ -9,7 +9,8 @@
  * revocations. Its role stays that of a primary and nothing is stored, because only the store decides who owns the copy.
  * Silence and invalid answers change nothing on a primary, so an outage of the store for all hosts stops no reads.
  *
- * A child asks one peer at a time (host/failover/term_proof.h). The supervisor polls it, and kills it if it takes long.
+ * A child asks each question (host/failover/term_proof.h). The supervisor polls it, and kills it if it takes long.
+ * Each peer has its own child and schedule, so one that never answers delays no other.
  */
 #ifndef HOST_COPIER_INQUIRY_H
 #define HOST_COPIER_INQUIRY_H

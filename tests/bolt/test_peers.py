@@ -5,6 +5,10 @@ import hmac
 import http.server
 import json
 import logging
+import os
+import select
+import signal
+import ssl
 import threading
 import urllib.request
 from typing import Any
@@ -50,7 +54,7 @@ class Peers(MachinesTest):  # type: ignore[misc]
         client.close()
         return [str(each.bolt_port).encode() in part for each in machines]
 
-    def mock_peer(self, answer: Any) -> str:
+    def mock_peer(self, answer: Any, tls: ssl.SSLContext | None = None) -> str:
         """Starts a server that gives `answer` each request, and returns its address."""
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self) -> None:
@@ -58,9 +62,17 @@ class Peers(MachinesTest):  # type: ignore[misc]
                 self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
 
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(server.shutdown)
         return f"127.0.0.1:{server.server_port}"
+
+    def start_cut_off(self, machine: Any) -> None:
+        machine.serve()
+        self.token = machine.tenant("G", 1)
+        machine.until("it is copied", lambda: machine.status()["lag_seconds"] == 0)
+        machine.cut()
 
     def test_a_replaced_primary_without_the_store_stops_serving(self) -> None:
         a, b = self.peers(2, **COPIED, heartbeat_seconds=0.2)
@@ -92,6 +104,66 @@ class Peers(MachinesTest):  # type: ignore[misc]
         b.run_host("promote")
         a.await_role("fenced")
 
+    def test_a_peer_is_heard_through_a_proxy_that_speaks_only_tls(self) -> None:
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        peer = self.mock_peer(lambda request: prove(a, request.path.removeprefix("/term/"), 2), tls)
+        (a,) = self.peers(1, {"peers": [peer], "proxy": True}, lag_seconds=0.1, heartbeat_seconds=0.2)
+        tls.load_cert_chain(*map(a.path, a.certify().values()))
+        self.start_cut_off(a)
+        a.await_role("fenced")
+
+    def test_a_peer_that_never_answers_delays_neither_the_host_nor_the_other_peers(self) -> None:
+        questions: list[Any] = []  # the connections to the silent peer
+
+        def stay_silent(request: Any) -> str:
+            questions.append(request.connection.dup())
+            self.addCleanup(questions[-1].close)
+            select.select([request.connection], [], [])  # until the host gives up
+            return ""
+
+        def answer(request: Any) -> str:
+            """A higher term, if the host has given up one question and serves a read while it waits for another."""
+            earlier = questions.copy()
+            is_served = len(earlier) > 1 and a.ask("GET", "count", token=self.token).status == 200
+            still_waits = is_served and not select.select(earlier[-1:], [], [], 0)[0]
+            return prove(a, request.path.removeprefix("/term/"), 2 if still_waits else 1)
+
+        peers = [self.mock_peer(stay_silent), self.mock_peer(answer)]
+        (a,) = self.peers(1, {"peers": peers}, lag_seconds=0.1, heartbeat_seconds=0.2)
+        self.start_cut_off(a)
+        a.await_role("fenced")
+        self.assertRegex(a.read("log"), "peer-not-heard peer=1 code=TIMEOUT")
+
+    def test_a_write_that_ends_on_a_superseded_primary_is_neither_acknowledged_nor_taken_for_copied(self) -> None:
+        is_honest = threading.Event()
+        peer = self.mock_peer(
+            lambda request: prove(a, request.path.removeprefix("/term/"), 9 if is_honest.is_set() else 1))
+        (a,) = self.peers(1, {"peers": [peer]}, **COPIED, heartbeat_seconds=0.2)
+        a.serve()
+        self.token = a.tenant("G", 1)
+        a.end()
+        a.boot(failpoint="publish.after_mark=stop")
+        a.until("it is copied", lambda: a.status()["lag_seconds"] == 0)
+        a.cut()
+        waiting = a.send("POST", "mutate", insert(2), token=self.token)
+        runner = a.stopped()
+        is_honest.set()
+        a.await_role("fenced")
+        os.kill(runner, signal.SIGCONT)
+        error = json.load(waiting.getresponse())["error"]
+        self.assertEqual((error["code"], error["committed"], error["acknowledged"]), ("FENCED", None, False))
+        a.until("it reports a lag", lambda: a.status()["lag_seconds"] > 0)
+        is_honest.clear()
+        a.proxy.rule = None
+        a.await_role("primary")
+        a.until("it reports no lag", lambda: a.status()["lag_seconds"] == 0)
+        self.assertEqual(a.count(token=self.token), 2)
+        a.kill()
+        b = self.machine(**COPIED)
+        b.run_host("restore", "--take-over")
+        b.boot()
+        self.assertEqual(b.count(token=self.token), 2)
+
     def test_only_a_proven_higher_term_counts_and_the_store_overrules_it(self) -> None:
         answers = [lambda challenge: "9 0 " + "0" * 64 + "\n",
                    lambda challenge: "9" * 500,
@@ -111,7 +183,8 @@ class Peers(MachinesTest):  # type: ignore[misc]
         a.serve()
         self.token = a.tenant("G", 1)
         a.cut()
-        a.until("a second round begins", lambda: [each[0] for each in requests].count(0) > 1)
+        a.until("each is asked again",
+                lambda: all([each[0] for each in requests].count(number) > 1 for number in range(len(answers))))
         self.assertEqual(a.fetch("/healthz?role=primary")[0], 200)
 
         def write() -> Any:
