@@ -104,6 +104,10 @@ class Client(threading.Thread):
             except (OSError, http.client.HTTPException):
                 self.refusal = {"code": "disconnected"}
                 return
+            is_fenced = reply.headers.get("Sluice-Role", "").startswith("fenced")
+            if reply.status < 300 and is_fenced and write.route.endswith("token_revoke"):
+                self.refusal = {"code": "FENCED"}  # such a host revokes the token only for itself
+                return
             if reply.status < 300:
                 write.acknowledged = time.monotonic()
                 self.acknowledged += 1

@@ -93,7 +93,13 @@ class Machine(managed.ManagedTest):
 
     def use_unwell_store(self, dice):
         """From now on some requests fail or stall. Call it before boot(), for the default limit on stalls."""
-        self.proxy.background = unwell(dice)
+        choose, self.injected = unwell(dice), []  # one fault or None for each request
+
+        def inject(request):
+            self.injected.append(fault := choose(request))
+            return fault
+
+        self.proxy.background = inject
         del self.environment["SLUICE_S3_STALL_SECONDS"]
 
     def await_role(self, role):

@@ -101,8 +101,10 @@ class LostCopy(MachinesTest):
             self.assertIn("belongs to a standby", a.command("backup", path_of(a), path_of(b), *flags, code=5).err)
         b.run_host("promote")
         self.assertEqual(write(a, token, 2), "FENCED")
-        a.operator.revoke("t", "reader")
+        reply = a.ok("POST", "/v1/graphs/t/token_revoke", token="operator", name="reader")
+        self.assertRegex(reply.headers["Sluice-Role"], "^fenced")
         self.assertEqual([a.ask("GET", "count", graph="t", token=each).status for each in (reader, token)], [401, 200])
+        self.assertTrue(b.accepts("t", reader))
 
     @unittest.skipUnless(os.environ.get("SLUICE_LONG"), "waits for ten seconds")
     def test_a_standby_of_a_frozen_store_is_degraded(self) -> None:

@@ -14,6 +14,7 @@ With SLUICE_LONG, the store fails 5% of the requests throughout, and stalls a fe
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import http.client
 import itertools
@@ -165,6 +166,11 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
         yield
         self.start_standby(primary)
 
+    def hand_over(self, primary: Any, standbys: list[Any]) -> Iterator[None]:
+        primary.end()
+        yield
+        self.start_standby(primary)
+
     def kill_a_promotion_too(self, primary: Any, standbys: list[Any]) -> Iterator[None]:
         """The candidate dies when the store has just made it the owner."""
         owners: list[Any] = []
@@ -309,11 +315,21 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
         else:
             self.assertEqual(result.code, 0, result.err)
 
+    def check_faults(self) -> None:
+        """The store was really unwell."""
+        faults = collections.Counter(fault for machine in self.machines for fault in machine.injected)
+        requests, stalled = faults.total(), faults["stall"] + faults["stall-and-land"]
+        failed = requests - faults[None] - stalled
+        print(f"{sum(len(writer.acknowledged) for writer in self.writers)} acknowledged writes; "
+              f"of {requests} requests, {failed} failed and {stalled} stalled", flush=True)
+        self.assertGreater(failed, 0.03 * requests)
+        self.assertGreater(stalled, 0)
+
     # ---- a series ----
 
     def start_machines(self, on_small_disks: bool) -> None:
         self.machines = self.peers(3, {"idle_seconds": 2}, lag_seconds=0.2, acknowledge="copied",
-                                   heartbeat_seconds=0.25, rejoin=True)
+                                   heartbeat_seconds=0.25, rejoin=True, hand_over=True)
         self.disks: dict[Any, Any] = {}
         for machine in self.machines if on_small_disks else ():
             self.disks[machine] = disk.SmallDisk(machine.path("image"), machine.path("tenants"), 128)
@@ -337,9 +353,9 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             self.skipTest(disk.possible())
         if seed % 2 and not ON_CEPH:  # which cannot commit in a versioned bucket
             self.lock_objects()
-        faults = [*[self.kill] * 2, self.kill_a_promotion_too, self.freeze, self.cut, self.promote_by_command,
+        faults = [self.kill, self.hand_over, self.kill_a_promotion_too, self.freeze, self.cut, self.promote_by_command,
                   self.lose_a_file, self.stop_the_store,
-                  *([self.fill_the_primary, self.fill_a_standby] if fills else [self.freeze, self.cut])]
+                  *([self.fill_the_primary, self.fill_a_standby] if fills else [self.hand_over, self.cut])]
         self.start_machines(fills)
         try:
             self.start_clients()
@@ -360,6 +376,8 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
                 self.check_writes(tenant)
             self.check_terms()
             self.check_files()
+            if LONG:
+                self.check_faults()
         except Exception:
             print_warnings(self.machines)
             raise
