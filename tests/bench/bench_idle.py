@@ -97,23 +97,25 @@ def fill_pools(port, tenants):
 
 
 def measure(port, tenants, pids, seconds):
-    client, latencies, memory = Bolt(port, tenants[0]), {QUIET: [], IDLE: []}, []
+    """Each pass over the tenants starts a worker for each, which takes most of the time, so the pools fill once."""
+    client = Bolt(port, tenants[0])
     for tenant in tenants:  # so that both cases have the same graphs open
         first = Bolt(port, tenant)
         first.look_up()
         first.close()
-    for _ in range(2):
-        time.sleep(REST_SECONDS)
-        latencies[QUIET] += time_lookups(client, seconds)
-        before = anonymous_kib(pids)
-        pools = fill_pools(port, tenants)
-        memory.append((anonymous_kib(pids) - before) / len(pools))
-        latencies[IDLE] += time_lookups(client, seconds)
-        for each in pools:
-            each.look_up()
-            each.close()
+    time.sleep(REST_SECONDS)
+    latencies = {QUIET: time_lookups(client, seconds)}
+    before = anonymous_kib(pids)
+    pools = fill_pools(port, tenants)
+    memory = (anonymous_kib(pids) - before) / len(pools)
+    latencies[IDLE] = time_lookups(client, 2 * seconds)
+    for each in pools:
+        each.look_up()
+        each.close()
+    time.sleep(REST_SECONDS)
+    latencies[QUIET] += time_lookups(client, seconds)
     rows = [(host, "p50", "us", 1e6 * statistics.median(times)) for host, times in latencies.items()]
-    rows += [(IDLE, "memory of a connection", "KiB", max(memory)), (IDLE, "connections served", "", len(pools))]
+    rows += [(IDLE, "memory of a connection", "KiB", memory), (IDLE, "connections served", "", len(pools))]
     for host, name, unit, value in rows:
         print(json.dumps({"read": "Bolt lookup", "host": host, "measure": name, "unit": unit, "value": value}))
 

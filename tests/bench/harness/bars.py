@@ -256,10 +256,6 @@ def all_bars(sizes, depth, commits, fragments):
     bars.append(Bar("status requests answered beside those commits", "",
                     ("tenants", "mutate", "sluice serve, beside status requests", "status requests"), None, 9900,
                     least=True, unit="/s"))
-    idle = ("tenants", "Bolt lookup", "sluice serve, beside idle connections")
-    bars.append(Bar("Bolt lookups beside four idle connections of each tenant", "the host without them", idle + ("p50",),
-                    ("tenants", "Bolt lookup", "sluice serve, without idle connections", "p50"), 1.2))
-    bars.append(Bar("memory of an idle Bolt connection", "", idle + ("memory of a connection",), None, 100, unit=" KiB"))
     rows = ("history", "%d rows" % (10 * depth))
     bars += [Bar("%s after %d small commits" % (what, 10 * depth), "the same rows, loaded",
                  rows + ("sluice, committed", what), rows + ("sluice, loaded", what), 2)

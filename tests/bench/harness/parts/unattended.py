@@ -8,7 +8,8 @@ The successor then loads rows, and the old primary rejoins. The bytes that diffe
 and data files, since the successor also has files that it compacted before they were copied. The fetched bytes are all
 replies of the store, with their headers. They include a cost for each tenant, which a second start shows by itself.
 
-Finally the successor is killed too, while the store answers 5% of the requests with 503.
+Two more failovers follow, under the same load. The successor gets SIGTERM, and hands over as in the production recipe.
+Then the first host is killed again, while the store answers 5% of the requests with 503.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ import itertools
 import os
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -27,18 +28,22 @@ from harness import measure
 from harness.bars import Bar
 from harness.delay import Relay
 from harness.parts import s3
-from harness.parts.failover import CLIENTS, DELAY, Host, Part, run_on_store, until
+from harness.parts.failover import CLIENTS, DELAY, PATIENCE, Host, Part, run_on_store, until
 
 PROMOTE_AFTER, LOADED_ROWS = 3, 20_000
 CASE, AUTOMATIC, REJOIN = "a killed primary", f"--promote-after {PROMOTE_AFTER}", "rejoining"
 IDLE, BUSY, ALL = "an idle tenant has written", "every busy tenant has written", "every tenant has written"
 FAILING = 0.05
 UNWELL = f"{AUTOMATIC}, {FAILING:.0%} of requests failing"
+HANDED_OVER = f"{AUTOMATIC}, SIGTERM with hand_over"
 BARS = [
     *(Bar(f"from the kill until {figure}, {AUTOMATIC}", "",
           ("unattended", CASE, AUTOMATIC, figure), None, PROMOTE_AFTER + 5, unit=" s") for figure in (IDLE, BUSY)),
     *(Bar(f"from the kill until {figure}, {UNWELL}", "",
           ("unattended", CASE, UNWELL, figure), None, 1.5 * PROMOTE_AFTER + 5, unit=" s") for figure in (IDLE, BUSY)),
+    *(Bar(f"from SIGTERM until {figure}, with hand_over", "a kill",
+          ("unattended", CASE, HANDED_OVER, figure), ("unattended", CASE, AUTOMATIC, figure), 1)
+      for figure in (IDLE, BUSY)),
     Bar("bytes that rejoining fetches", "the bytes that differ",
         ("unattended", CASE, REJOIN, "fetched"), ("unattended", CASE, REJOIN, "differing"), 1.2),
 ]
@@ -71,26 +76,22 @@ def write_each(host: Host, names: list[str], began: float) -> list[float]:
         return list(threads.map(write, names))
 
 
-def await_arming(standby: Host) -> None:
-    until("the standby is armed", lambda: not standby.lag() and standby.client.ask("status")["failover"] == "armed")
-
-
-def kill_under_load(part: Part, subject: str, old: Host, new: Host) -> float:
-    """Measures until writes resume, and returns the time of the kill."""
+def stop_under_load(part: Part, subject: str, old: Host, new: Host, stop: Callable[[], None]) -> float:
+    """Measures until writes resume, and returns the time at which `stop` was called."""
     part.relay.seconds.value = DELAY
     old.write(part.writers, part.seconds / 3)
     if new.client.ask("status")["role"] != "standby":
-        raise measure.Failed("the primary was replaced before it was killed")
-    killed = time.monotonic()
-    old.kill()
-    idle, *busy = write_each(new, [part.tenants[-1], *part.writers], killed)
+        raise measure.Failed("the primary was replaced before it was stopped")
+    stopped = time.monotonic()
+    stop()
+    idle, *busy = write_each(new, [part.tenants[-1], *part.writers], stopped)
     add_figure(part, subject, IDLE, "s", idle)
     add_figure(part, subject, BUSY, "s", max(busy))
-    return killed
+    return stopped
 
 
 def fail_over(part: Part, old: Host, new: Host) -> None:
-    killed = kill_under_load(part, AUTOMATIC, old, new)
+    killed = stop_under_load(part, AUTOMATIC, old, new, old.kill)
     add_figure(part, AUTOMATIC, ALL, "s", max(write_each(new, part.tenants, killed)))
     until("the copy is current", lambda: not new.lag())
     add_figure(part, AUTOMATIC, "the copy is current", "s", time.monotonic() - killed)
@@ -121,16 +122,25 @@ def rejoin(part: Part, old: Host, new: Host) -> None:
     add_figure(part, REJOIN, "fetched when nothing differs", "B", catch_up(part, old, new))
 
 
-def fail_back(part: Part, primary: Host, standby: Host) -> None:
-    standby.variables = part.variables
-    with standby.running("--standby", "--promote-after", str(PROMOTE_AFTER)):
-        await_arming(standby)
-        part.relay.failing.value = FAILING
-        kill_under_load(part, UNWELL, primary, standby)
+@contextlib.contextmanager
+def standing_by(part: Part, host: Host) -> Iterator[None]:
+    """Runs the host as an armed standby. It catches up without the delay, to save time."""
+    host.variables, part.relay.seconds.value = part.variables, 0
+    with host.running("--standby", "--promote-after", str(PROMOTE_AFTER)):
+        until("the standby is armed", lambda: not host.lag() and host.client.ask("status")["failover"] == "armed")
+        yield
+
+
+def hand_over(part: Part, old: Host, new: Host) -> None:
+    stop_under_load(part, HANDED_OVER, old, new, old.process.terminate)
+    if code := old.process.wait(PATIENCE):
+        raise measure.Failed(f"the primary exited with {code} after SIGTERM")
+    part.relay.seconds.value = 0
+    until("the copy is current", lambda: not new.lag())
 
 
 def measure_hosts(part: Part) -> None:
-    backup = {**part.backup, "heartbeat_seconds": 1, "accept_loss": True}
+    backup = {**part.backup, "heartbeat_seconds": 1, "accept_loss": True, "hand_over": True}
     old, new = Host(part, "old", backup=backup), Host(part, "new", backup=backup)
     add_figure(part, AUTOMATIC, "tenants", "", len(part.tenants))
     with old.running():
@@ -138,11 +148,14 @@ def measure_hosts(part: Part) -> None:
         old.create(part.tenants[-1:], acknowledge="copied")
         old.load(part.writers, LOADED_ROWS)  # which rejoining must not fetch again
         until("all tenants are copied", lambda: not old.lag())
-        with new.running("--standby", "--promote-after", str(PROMOTE_AFTER)):
-            await_arming(new)
+        with standing_by(part, new):
             fail_over(part, old, new)
             rejoin(part, old, new)
-            fail_back(part, new, old)
+            with standing_by(part, old):
+                hand_over(part, new, old)
+                with standing_by(part, new):
+                    part.relay.failing.value = FAILING
+                    stop_under_load(part, UNWELL, old, new, old.kill)
 
 
 def run(bench: Any) -> None:
