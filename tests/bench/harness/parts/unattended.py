@@ -9,6 +9,7 @@ and data files, since the successor also has files that it compacted before they
 replies of the store, with their headers. They include a cost for each tenant, which a second start shows by itself.
 
 Two more failovers follow, under the same load. The successor gets SIGTERM, and hands over as in the production recipe.
+It first copies the commits that a kill would lose.
 Then the first host is killed again, while the store answers 5% of the requests with 503.
 """
 
@@ -132,9 +133,18 @@ def standing_by(part: Part, host: Host) -> Iterator[None]:
 
 
 def hand_over(part: Part, old: Host, new: Host) -> None:
-    stop_under_load(part, HANDED_OVER, old, new, old.process.terminate)
-    if code := old.process.wait(PATIENCE):
-        raise measure.Failed(f"the primary exited with {code} after SIGTERM")
+    def await_exit() -> float:
+        if code := old.process.wait():
+            raise measure.Failed(f"the primary exited with {code} after SIGTERM")
+        return time.monotonic()
+
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        exited = thread.submit(await_exit)
+        try:
+            stopped = stop_under_load(part, HANDED_OVER, old, new, old.process.terminate)
+            add_figure(part, HANDED_OVER, "the primary has exited", "s", exited.result(PATIENCE) - stopped)
+        finally:
+            old.kill()  # if it hangs
     part.relay.seconds.value = 0
     until("the copy is current", lambda: not new.lag())
 
