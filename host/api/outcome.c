@@ -28,6 +28,9 @@ static bool may_be_write_with_id(const api_request *request)
         return false;
     if (api_header(request, "Idempotency-Key") || has_parameter(request, "op_id") || has_parameter(request, "op-id"))
         return true;
+    if (op_field_index(op, "transaction") >= 0 &&
+        (has_parameter(request, "transaction") || (request->call.op && op_given(&request->call, "transaction"))))
+        return true;
     return wants_attempt_outcome(request) || (request->call.op && op_given(&request->call, "op-id"));
 }
 

@@ -93,7 +93,8 @@ typedef struct host_token {
     int64_t expires_us; /* by the wall clock; INT64_MAX: never */
     /* Patterns, each ending with a newline; NULL: no limit. A write needs a match in both. */
     char *branches, *write_branches;
-    int64_t spent_ns; /* state of its rate limit (host/socket/grant.c) */
+    int64_t spent_ns;  /* state of its rate limit (host/socket/grant.c) */
+    bool is_suspended; /* its revocation was requested, and may not be stored (host/manage/settings.c) */
 } host_token;
 
 typedef struct host_tokens {

@@ -484,6 +484,13 @@ typedef struct host_grant {  /* the rights of a request that carries a token */
     const host_graph *graph; /* NULL for an operator */
 } host_grant;
 
+typedef enum host_descriptor_order { /* of those that a client holds (host/socket/descriptors.c) */
+    HOST_ORDER_PLAIN,                /* no request has left any */
+    HOST_ORDER_LEFT,                 /* a request has left them all */
+    HOST_ORDER_MIXED,                /* more have arrived since */
+    HOST_ORDER_LOST                  /* it holds none, and never will */
+} host_descriptor_order;
+
 struct host_client {
     host_grant grant; /* during one request */
     uint32_t slot;
@@ -493,6 +500,7 @@ struct host_client {
     size_t sent; /* of `out` */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
+    host_descriptor_order order;
     uint32_t waits;
     struct host_asker *asker; /* of its edit, for which its next line waits (host/manage/edits.h); or NULL */
     bool closed;              /* nothing more comes from it; it goes when everything is answered */
@@ -625,6 +633,7 @@ struct host_server {
     uint64_t next_purge; /* when the first removed graph is due for deletion, in seconds since 1970; 0: there is none */
     struct host_edit *edits; /* host/manage/edits.c: oldest first */
     uint32_t editors;
+    int64_t clear_ns; /* when an editor is to finish the clearing of marks (host/disk/pending.h); 0: never */
     host_backups backups;
     struct host_sweeps *sweeps; /* host/copier/sweeps.c; NULL until the first request */
     struct host_census *census; /* host/copier/census.c; NULL until the first tick */

@@ -65,6 +65,31 @@ const op_def *host_find_operation(const char *command, const st_node *params)
     return op && !(op->traits & OP_LOCAL) ? op : NULL;
 }
 
+/* Only a runner parses a command line, so any may name a file. */
+bool host_uses_unlisted_files(const st_node *params)
+{
+    const op_def *op = host_find_operation(op_member_text(params, "command"), params);
+    if (!op || !op->fields || op_member_first(params, "inputs"))
+        return false;
+    for (const op_field *field = op->fields; field->name; field++) {
+        if (field->traits & OP_INPUT &&
+            (op_member(params, "words") || op_member(op_member(params, "request"), field->name)))
+            return true;
+    }
+    return false;
+}
+
+bool host_has_callers_id(const st_node *params)
+{
+    const st_node *request = op_member(params, "request");
+    const op_def *op = host_find_operation(op_member_text(params, "command"), params);
+    if (!op)
+        return false;
+    if (op_member_text(request, "transaction") || op_member_text(op_member(request, "transaction"), "operation"))
+        return true;
+    return op->traits & OP_WRITES && (op_member_text(request, "op_id") || op_member_text(params, "operation_id"));
+}
+
 bool host_wants_attempt_outcome(const st_node *params)
 {
     return op_member_bool(params, "stream") && op_member_bool(params, "binary") && op_member_bool(params, "progress");

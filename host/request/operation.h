@@ -12,5 +12,9 @@ bool host_words_are_good(const st_node *words);
 /* The Python package generates operation ids, and its releases decide on retries by `committed`. So it gets the outcome of
  * its attempt (ops/unchecked.h). It is recognized by the parameters that it always sets. */
 bool host_wants_attempt_outcome(const st_node *params);
+/* Whether the request has input files, but its "inputs" list no descriptor. */
+bool host_uses_unlisted_files(const st_node *params);
+/* Whether it is a write with an operation id, or a statement of a transaction, whose state always has one. */
+bool host_has_callers_id(const st_node *params);
 
 #endif

@@ -153,10 +153,15 @@ static void note_outcome(co_host_task *task, const op_call *call, const sluice_e
 /* An error has an operation id once its write has begun, and so has looked that id up. Loads look for themselves (ops/outcome.c). */
 static bool has_failed_before_lookup(const op_call *call, const sluice_error *error)
 {
-    if (!(call->op->traits & OP_WRITES) || !has_field(call, "op-id") || call->has_generated_id ||
-        error->operation_id[0])
+    const bool is_cut_short =
+        error->code == SLUICE_CANCELLED || error->code == SLUICE_CORRUPT || pf_is_store_failure(error);
+    if (error->operation_id[0])
         return false;
-    if (error->code == SLUICE_CANCELLED || error->code == SLUICE_CORRUPT || pf_is_store_failure(error))
+    if (is_cut_short && has_field(call, "transaction") && op_given(call, "transaction")) /* which holds an id */
+        return true;
+    if (!(call->op->traits & OP_WRITES) || !has_field(call, "op-id") || call->has_generated_id)
+        return false;
+    if (is_cut_short)
         return true;
     return op_may_be_transient(error->code) && call->op != &op_load_def && call->op != &op_import_def;
 }

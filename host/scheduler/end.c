@@ -40,6 +40,14 @@ static void note_store(host_server *host, const host_job *job)
     graph->probe_due_ns = failed ? soon_ns : pf_schedule_ns() + HOST_PROBE_NS;
 }
 
+/* Each statement of a transaction has that transaction's id. */
+static bool has_callers_id(const host_job *job)
+{
+    if (job->step.kind != HOST_NO_STEP)
+        return true;
+    return job->operation_given && !job->reads && !host_is_change(job->command);
+}
+
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed)
 {
     PF_ASSERT(job->state < HOST_COPYING);
@@ -64,7 +72,7 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
         } else if (job->in_doubt) {
             job->failed.committed = job->failed.acknowledged = SLUICE_UNKNOWN;
             pf_hint(&job->failed, "retry with this operation id to learn the outcome");
-        } else if (job->operation_given && !job->reads && job->outcome_checks == 0 && !host_is_change(job->command)) {
+        } else if (has_callers_id(job) && job->outcome_checks == 0) {
             op_mark_unchecked(&job->failed);
         }
         if (job->failed.operation_id[0] == '\0')

@@ -12,9 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define READ_STEP 65536u
-#define SECOND_NS INT64_C(1000000000)
-#define BURST_NS  SECOND_NS /* what a silent client may send at once: the allowance of a second */
+#define READ_STEP   65536u
+#define ACCEPT_STEP 64u
+#define SECOND_NS   INT64_C(1000000000)
+#define BURST_NS    SECOND_NS /* what a silent client may send at once: the allowance of a second */
 
 static uint32_t tag_of(const host_client *client)
 {
@@ -58,7 +59,7 @@ static bool has_place(const host_server *host, uint32_t user)
     return own < (host->config.connections - (host->client_count - own)) / 2;
 }
 
-sluice_status host_clients_accept(host_server *host, sluice_error *err)
+static sluice_status accept_client(host_server *host, sluice_error *err)
 {
     pf_peer peer;
     int fd = -1;
@@ -96,6 +97,15 @@ sluice_status host_clients_accept(host_server *host, sluice_error *err)
     if (status != SLUICE_OK)
         host_client_close(host, client);
     return status;
+}
+
+/* The listener gets one turn among all ready clients, so one connection a turn would let its backlog fill. */
+sluice_status host_clients_accept(host_server *host, sluice_error *err)
+{
+    const uint64_t before = host->connections;
+    for (uint32_t i = 0; i < ACCEPT_STEP && host->connections == before + i; i++)
+        PF_TRY(accept_client(host, err));
+    return SLUICE_OK;
 }
 
 static void forget_waiters(host_server *host, host_client *client)
@@ -173,11 +183,10 @@ static void take_lines(host_server *host, host_client *client)
         }
         host->requests += !client->parked_ns;
         client->parked_on = 0;
-        const bool is_parsed = host_rpc(host, client, (const char *)from, (size_t)(end - from));
+        host_rpc(host, client, (const char *)from, (size_t)(end - from));
         pending = client->parked_on != 0;
         if (pending)
             break;
-        host_client_end_line(client, from, end, is_parsed);
         client->parked_ns = 0;
         start += (size_t)(end - from) + 1;
     }

@@ -1,15 +1,22 @@
 /*
- * Reads a client's input so that each descriptor belongs to one request. Behind a proxy, a gateway's connection carries the
- * requests of several tenants, so a file that reached another request would reach another tenant.
+ * Gives the descriptors that a client sends to its requests. A connection may carry the requests of several tenants, so a
+ * file that reached another request could reach another tenant.
  *
- * A descriptor belongs to the line in which its message begins. An empty line passes its descriptors on to the next line.
- * Requests that share a message take theirs in order, as many as each names. Whatever is left is closed.
+ * Descriptors wait in order of arrival, and each line takes as many as it names, even if it is refused. So they may be sent
+ * ahead. But a descriptor that a request leaves may also be one that it forgot to name, and every later request would then
+ * get its predecessor's file. The host cannot tell these apart if:
  *
- * The kernel joins messages in one read, and does not say where the one with descriptors began. So while descriptors are held
- * or are about to arrive, a read stops at the end of a line. Nothing is read while a complete line waits.
+ *   1. a request leaves descriptors, although it uses files and names none; or
+ *   2. more arrive while some that a request has left still wait, and the next request to name any does not name them all.
  *
- * Invariant: if a client holds descriptors, whatever follows the first line in its buffer came in the same message as they did.
+ * The order is then lost for good: no later request on the connection gets a descriptor.
+ *
+ * The kernel joins messages in one read, and splits large ones. So while descriptors are held or are about to arrive, a read
+ * stops at the end of a line. Nothing is read while a complete line waits. Therefore descriptors arrive with the line in which
+ * their message begins, however the reads are timed.
  */
+#include "host/request/operation.h"
+#include "host/socket/rpc.h"
 #include "host/socket/socket.h"
 #include <string.h>
 
@@ -20,46 +27,63 @@ void host_client_close_descriptors(host_client *client, uint32_t count)
         pf_descriptor_close(&client->descriptors[i]);
     client->descriptor_count -= count;
     memmove(client->descriptors, client->descriptors + count, client->descriptor_count * sizeof *client->descriptors);
+    if (client->descriptor_count == 0 && client->order != HOST_ORDER_LOST)
+        client->order = HOST_ORDER_PLAIN;
 }
 
-static sluice_status receive(host_client *client, size_t most, size_t *ret_got, bool *ret_again)
+static void lose_order(host_client *client)
 {
-    uint32_t count = 0;
-    bool lost = false;
-
-    PF_TRY(pf_socket_receive(
-        client->fd, client->in.data + client->in.length, most, client->descriptors + client->descriptor_count,
-        PF_SOCKET_DESCRIPTORS_MAX - client->descriptor_count, &count, &lost, ret_got, ret_again, NULL));
-    client->descriptor_count += count;
-    client->in.length += *ret_got;
-    return lost ? SLUICE_RESOURCE_LIMIT : SLUICE_OK;
+    client->order = HOST_ORDER_LOST;
+    host_client_close_descriptors(client, client->descriptor_count);
 }
 
 sluice_status host_client_receive(host_client *client, size_t most, bool *ret_again)
 {
-    const uint32_t held = client->descriptor_count;
     size_t waiting = 0, got = 0;
+    uint32_t count = 0;
+    bool lost = false;
 
     PF_TRY(pf_buffer_reserve(&client->in, most, NULL));
     uint8_t *bytes = client->in.data + client->in.length;
     const bool brings_descriptors = pf_socket_peek(client->fd, bytes, most, &waiting);
-    const uint8_t *line_end = brings_descriptors || held > 0 ? memchr(bytes, '\n', waiting) : NULL;
+    const uint8_t *line_end = brings_descriptors || client->descriptor_count > 0 ? memchr(bytes, '\n', waiting) : NULL;
     size_t wanted = line_end ? (size_t)(line_end - bytes) + 1 : waiting;
     if (wanted == 0) /* finds the end of input or an error; one byte cannot pass the end of a line */
         wanted = 1;
-    PF_TRY(receive(client, wanted, &got, ret_again));
+    PF_TRY(pf_socket_receive(client->fd, bytes, wanted, client->descriptors + client->descriptor_count,
+                             PF_SOCKET_DESCRIPTORS_MAX - client->descriptor_count, &count, &lost, &got, ret_again,
+                             NULL));
+    client->descriptor_count += count;
+    client->in.length += got;
     client->closed |= got == 0 && !*ret_again;
-    if (client->descriptor_count > held && got < waiting) /* the rest of their message */
-        return receive(client, waiting - got, &got, ret_again);
-    return SLUICE_OK;
+    if (count > 0 && client->order == HOST_ORDER_LEFT)
+        client->order = HOST_ORDER_MIXED;
+    if (client->order == HOST_ORDER_LOST)
+        lose_order(client);
+    return lost ? SLUICE_RESOURCE_LIMIT : SLUICE_OK;
 }
 
-void host_client_end_line(host_client *client, const uint8_t *line, const uint8_t *line_end, bool is_parsed)
+bool host_rpc_check_order(const rpc_request *request)
 {
-    const bool shares_message = line_end + 1 < client->in.data + client->in.length;
+    host_client *client = request->client;
+    const uint32_t named = host_rpc_count_descriptors(request);
 
-    if (line == line_end)
+    if (named > 0 && named < client->descriptor_count && client->order == HOST_ORDER_MIXED)
+        lose_order(client);
+    return named == 0 || client->order != HOST_ORDER_LOST;
+}
+
+void host_rpc_end_descriptors(const rpc_request *request, uint32_t held)
+{
+    host_client *client = request->client;
+    const uint32_t named = host_rpc_count_descriptors(request);
+    const uint32_t left = held > named ? held - named : 0;
+
+    host_client_close_descriptors(client, client->descriptor_count > left ? client->descriptor_count - left : 0);
+    if (client->descriptor_count == 0)
         return;
-    if (!shares_message || !is_parsed) /* it is unknown how many belong to a line that cannot be parsed */
-        host_client_close_descriptors(client, client->descriptor_count);
+    if (host_uses_unlisted_files(request->params))
+        lose_order(client);
+    else if (client->order == HOST_ORDER_PLAIN)
+        client->order = HOST_ORDER_LEFT;
 }

@@ -518,7 +518,7 @@ static void reload(const rpc_request *request)
     }
 }
 
-static bool call_method(rpc_request *request, const char *method)
+static void call_method(rpc_request *request, const char *method)
 {
     static const struct {
         const char *name;
@@ -528,41 +528,39 @@ static bool call_method(rpc_request *request, const char *method)
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (strcmp(methods[i].name, method) == 0) {
             methods[i].run(request);
-            return true;
+            return;
         }
     }
 #if SLUICE_FAILPOINTS
     if (strcmp(method, "await_rest") == 0 && host_is_owner(request->client)) {
         host_rpc_await_rest(request);
-        return true;
+        return;
     }
 #endif
-    const bool is_known = host_management_find(method) != NULL;
-    if (is_known)
+    if (host_management_find(method))
         manage(request, host_management_find(method));
     else if (request->id.length > 0)
         host_rpc_answer_protocol(request->host, request->client, &request->id, CODE_METHOD,
                                  "the methods are submit, list, watch, cancel, status, reload, and those that manage "
                                  "graphs, such as list_graphs");
-    return is_known;
 }
 
 /* Only the gateway, which runs as the host's user, may name a token by its digest. */
-static bool call_with_token(rpc_request *request, const char *method)
+static void call_with_token(rpc_request *request, const char *method)
 {
     host_client *client = request->client;
     sluice_error error = {0};
     sluice_status status = host_is_owner(client)
                                ? host_access_grant(request->host, method, request->params, &client->grant, &error)
                                : pf_fail(&error, SLUICE_PERMISSION, "tokens are for the HTTP API");
-    const bool has_run = status == SLUICE_OK && call_method(request, method);
-    if (status != SLUICE_OK)
+    if (status == SLUICE_OK)
+        call_method(request, method);
+    else
         host_rpc_answer_error(request, &error);
     client->grant = (host_grant){0};
-    return has_run;
 }
 
-bool host_rpc_call(rpc_request *request, const char *method)
+void host_rpc_call(rpc_request *request, const char *method)
 {
-    return (op_member(request->params, "token") ? call_with_token : call_method)(request, method);
+    (op_member(request->params, "token") ? call_with_token : call_method)(request, method);
 }

@@ -20,16 +20,28 @@ static sluice_status read_id(const st_node *id, pf_buffer *ret_id, sluice_error 
     return st_json_end(&json, false, err);
 }
 
-bool host_rpc(host_server *host, host_client *client, const char *line, size_t length)
+static void call_unless_in_doubt(rpc_request *request, const char *method)
+{
+    if (host_rpc_check_order(request))
+        host_rpc_call(request, method);
+    else
+        host_rpc_answer_parameters(
+            request, "an earlier request left descriptors that it did not name, so this one could get the wrong "
+                     "files: connect again, and send each request with just the descriptors that it names");
+}
+
+void host_rpc(host_server *host, host_client *client, const char *line, size_t length)
 {
     rpc_request request = {.host = host, .client = client, .line = line, .length = length};
     st_tree *tree = NULL;
     const char *problem = NULL;
     uint64_t number = 0;
-    bool is_accepted = false;
+    const uint32_t held = client->descriptor_count;
     if (st_tree_parse(line, length, HOST_NODES_MAX, &tree, &problem, &number, NULL) != SLUICE_OK) {
         host_rpc_answer_protocol(host, client, NULL, CODE_SYNTAX, problem ? problem : "the request is too large");
-        return false;
+        if (length > 0) /* it names an unknown number; an empty line only carries them */
+            host_client_close_descriptors(client, held);
+        return;
     }
     const st_node *root = st_tree_root(tree);
     bool object = root->kind == ST_NODE_OBJECT;
@@ -56,13 +68,14 @@ bool host_rpc(host_server *host, host_client *client, const char *line, size_t l
     } else if (!valid) {
         host_rpc_answer_protocol(host, client, &request.id, CODE_REQUEST,
                                  "a request must be a JSON-RPC 2.0 object with named parameters");
-    } else {
-        is_accepted = host_rpc_park(&request, method->text) || host_rpc_call(&request, method->text);
+    } else if (!host_rpc_park(&request, method->text)) {
+        call_unless_in_doubt(&request, method->text);
     }
-    if (!is_accepted)
-        host_client_close_descriptors(client, host_rpc_count_descriptors(&request));
+    if (!names_descriptors)
+        host_client_close_descriptors(client, held);
+    else if (!client->parked_on)
+        host_rpc_end_descriptors(&request, held);
     pf_buffer_free(&request.id);
     st_tree_free(tree);
     host_client_touch(host, client);
-    return names_descriptors;
 }

@@ -51,14 +51,6 @@ void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempoten
     st_json_object_end(json);
 }
 
-static bool is_write_with_id(const st_node *params)
-{
-    if (!op_member_text(op_member(params, "request"), "op_id") && !op_member_text(params, "operation_id"))
-        return false;
-    const op_def *op = host_find_operation(op_member_text(params, "command"), params);
-    return op && op->traits & OP_WRITES;
-}
-
 void host_rpc_answer_error(const rpc_request *request, const sluice_error *error)
 {
     st_json json;
@@ -70,7 +62,7 @@ void host_rpc_answer_error(const rpc_request *request, const sluice_error *error
     if (request->id.length == 0)
         return;
     sluice_error refusal = *error; /* no job has run */
-    if (is_write_with_id(request->params))
+    if (host_has_callers_id(request->params))
         op_mark_unchecked(&refusal);
     host_rpc_begin(&json, request->client, &request->id);
     host_rpc_put_error(&json, &refusal, true, host_wants_attempt_outcome(request->params));

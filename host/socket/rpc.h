@@ -47,6 +47,13 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
 /* Replies when the job has ended, which may be now. */
 sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool streams, sluice_error *err);
 
+/* ---- descriptors.c ---- */
+
+/* False if the request must be refused, because the descriptors that it would get may be another request's. */
+bool host_rpc_check_order(const rpc_request *request);
+/* After a request, closes those that it names and has not taken. The client had `held` before it. */
+void host_rpc_end_descriptors(const rpc_request *request, uint32_t held);
+
 /* ---- park.c ---- */
 
 /* True if the request must wait for its graph's takeover. Then it has set the client's `parked_on`. */
@@ -59,7 +66,6 @@ void host_rpc_await_rest(const rpc_request *request); /* only in builds with fai
 /* ---- methods.c ---- */
 
 uint32_t host_rpc_count_descriptors(const rpc_request *request); /* that its parameters name */
-/* False if the request was refused before its method ran. */
-bool host_rpc_call(rpc_request *request, const char *method);
+void host_rpc_call(rpc_request *request, const char *method);
 
 #endif

@@ -27,8 +27,6 @@ void host_clients_go_on(host_server *host);
 void host_client_close_descriptors(host_client *client, uint32_t count);
 /* Appends up to `most` bytes to client->in, and sets `closed` at the end of input. After a failure the client is unusable. */
 sluice_status host_client_receive(host_client *client, size_t most, bool *ret_again);
-/* Closes the descriptors that a consumed line has left. `line` and its line feed `line_end` point into client->in. */
-void host_client_end_line(host_client *client, const uint8_t *line, const uint8_t *line_end, bool is_parsed);
 
 /* ---- grant.c ---- */
 
@@ -43,7 +41,7 @@ bool host_token_is_unknown(const host_server *host, const st_node *params);
 /* ---- parse.c ---- */
 
 /* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed.
- * A refused request's descriptors are closed. Returns false if the line or its parameters are no JSON object, so that it names none. */
-bool host_rpc(host_server *host, host_client *client, const char *line, size_t length);
+ * Otherwise its descriptors are taken or closed. */
+void host_rpc(host_server *host, host_client *client, const char *line, size_t length);
 
 #endif

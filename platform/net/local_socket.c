@@ -17,7 +17,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define BACKLOG 128
+/* Thousands of idle connections may wake at once, and each then connects. The kernel caps this at net.core.somaxconn. */
+#define BACKLOG 16384
 
 void pf_descriptor_close(int *fd)
 {

@@ -6,6 +6,7 @@ import re
 import resource
 import select
 import signal
+import socket
 
 from bolting import (
     BEGIN,
@@ -149,8 +150,24 @@ class Connections(BoltTest):
             self.assertEqual(client.ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
         self.end()
 
+    def wake_together(self, pool: list[Bare]) -> None:
+        """All their links fit into the backlog of a supervisor that accepts none, and so does an operator's."""
+        os.kill(self.server.pid, signal.SIGSTOP)
+        try:
+            for client in pool:
+                client.socket.sendall(message(RUN, "RETURN 1", {}, {}))
+            if int(self.read("/proc/sys/net/core/somaxconn")) > len(pool):  # 4096 since Linux 5.4
+                # The kernel lists a connection that is not accepted yet under its listener's path.
+                self.until("all are linked", lambda: self.read("/proc/net/unix").count(self.socket_path) > len(pool))
+                with socket.socket(socket.AF_UNIX) as operator:
+                    operator.setblocking(False)
+                    operator.connect(self.socket_path)
+        finally:
+            os.kill(self.server.pid, signal.SIGCONT)
+        self.assertEqual({client.receive()[0] for client in pool}, {SUCCESS})
+
     def test_idle_connections_keep_nobody_out_and_leave_the_supervisor(self) -> None:
-        self.host("G", "F")
+        self.host("G", "F", graph={"queue": 512})
         pool = [self.bare() for _ in range(260)]
         self.assertEqual([pool[0].ask(BEGIN, {})[0], pool[0].ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
         self.assertEqual(self.bare("F-read").ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
@@ -159,6 +176,7 @@ class Connections(BoltTest):
         self.until("they are counted", lambda: counted in self.fetch("/metrics")[1])
         self.assertEqual([pool[0].ask(COMMIT)[0], pool[1].ask(RUN, "RETURN 1", {}, {})[0]], [SUCCESS] * 2)
         self.assertEqual(self.command("query", "G", "MATCH (n) RETURN count(n) AS n"), [{"n": 1}])
+        self.wake_together(pool[2:])
         for client in pool:
             client.close()
         self.until("they are gone", lambda: counted.replace("261", "1") in self.fetch("/metrics")[1])

@@ -1,5 +1,6 @@
 """The files of a refused request never reach a later request on its connection, which tenants may share."""
 
+import contextlib
 import json
 import signal
 import socket
@@ -41,38 +42,79 @@ class RefusedFiles(ApiTest):
 
     def test_a_long_refused_line_may_be_read_together_with_the_next(self):
         client = self.client
-        client.socket.setblocking(True)  # with a timeout, Python sends only while most of the buffer is free
-        self.server.send_signal(signal.SIGSTOP)
-        try:
+        with self.stopped_host():
             self.send_load(client, 100, note="x" * 50000 + "\0")
             self.send_load(client, 1)
             client.send("unknown")
             self.send_load(client, 2)
-        finally:
-            self.server.send_signal(signal.SIGCONT)
-            client.socket.settimeout(TIMEOUT)
         self.assertEqual(sorted("error" in client.receive() for _ in range(4)), [False, False, True, True])
         self.assertEqual(self.keys(), [1, 2])
 
-    def test_a_file_stays_with_its_request_whatever_the_requests_name(self):
-        client = self.client
-        client.socket.setblocking(True)
-        self.server.send_signal(signal.SIGSTOP)  # so that the kernel may join the messages
+    def send_together(self, requests, keys):
+        """One message with these requests, and a file for each key."""
+        lines = [json.dumps({"jsonrpc": "2.0", "id": 1, "method": name, "params": params}) for name, params in requests]
+        message = "\n".join([*lines, ""]).encode()
+        with contextlib.ExitStack() as stack:
+            files = [stack.enter_context(self.rows(key)).fileno() for key in keys]
+            sent = socket.send_fds(self.client.socket, [message], files)
+        if sent < len(message):
+            self.client.socket.sendall(message[sent:])
+
+    @contextlib.contextmanager
+    def stopped_host(self):
+        """The kernel may join the messages that are sent meanwhile."""
+        self.client.socket.setblocking(True)  # with a timeout, Python sends only while most of the buffer is free
+        self.server.send_signal(signal.SIGSTOP)
         try:
-            self.send_load(client, 100, inputs=[], request={})
-            self.send_load(client, 1)
-            self.send_load(client, 101, method="status", note="x" * 50000)
-            client.send_params("submit", LOAD, 1, [])
-            self.send_load(client, 2)
-            with self.rows(3) as named, self.rows(102) as surplus:
-                client.send_params("submit", LOAD, 1, [named.fileno(), surplus.fileno()])
-            self.send_load(client, 4)
+            yield
         finally:
             self.server.send_signal(signal.SIGCONT)
-            client.socket.settimeout(TIMEOUT)
-        codes = [client.receive().get("error", {}).get("code") for _ in range(7)]
-        self.assertEqual(codes.count(-32602), 1)
+            self.client.socket.settimeout(TIMEOUT)
+
+    def test_a_file_that_may_be_another_requests_is_refused(self):
+        load, unlisted = ("submit", LOAD), ("submit", {**LOAD, "inputs": []})
+        for messages in (
+            [([unlisted], [100]), ([load], [101])],
+            [([unlisted], [100]), ([load], [])],
+            [([unlisted, load], [100, 101])],
+            [([("status", {"note": "x" * 50000})], [100]), ([load], [101])],
+            [([("submit", {**LOAD, "token": "0" * 64})], [100, 101]), ([load], [102])],
+        ):
+            self.client = self.connect()
+            self.addCleanup(self.client.close)
+            with self.stopped_host():
+                for message in (*messages, ([load], []), ([load], [103])):
+                    self.send_together(*message)
+            errors = [self.client.receive().get("error", {}) for _ in range(4)]
+            self.assertEqual(sum("could get the wrong files" in error.get("message", "") for error in errors), 3)
+            self.assertIn("result", self.client.ask("status"))
+        self.assertEqual(self.keys(), [])
+
+    def test_each_request_takes_the_files_that_it_names(self):
+        with self.stopped_host():
+            self.send_load(self.client, 100, method="status", note="x" * 50000)
+            self.client.send_params("submit", LOAD, 1, [])
+            self.send_load(self.client, 1)
+        self.assertEqual([self.client.receive().get("error", {}).get("code") for _ in range(3)], [None, -32602, None])
+        self.assertEqual(self.keys(), [1])
+
+    def test_large_messages_may_be_shared(self):
+        large = ("submit", {**LOAD, "note": "x" * 40000})
+        with self.stopped_host():
+            self.send_together([large, large], [1, 2])
+            self.send_together([large, ("submit", LOAD)], [3, 4])
+        self.assertEqual([self.client.receive()["result"]["exit"] for _ in range(4)], [0] * 4)
         self.assertEqual(self.keys(), [1, 2, 3, 4])
+
+    def test_files_may_come_with_an_earlier_request(self):
+        count = ("submit", {"graph": "G", "operation": "count", "request": {}})
+        load = ("submit", LOAD)
+        both = ("submit", {**LOAD, "request": {"inputs": ["P=a.csv", "P=b.csv"]}, "inputs": ["a.csv", "b.csv"]})
+        for request, keys in ((("status", {}), [1]), (load, []), (count, [2, 3]), (load, []), (load, []),
+                              (load, [4, 5]), (both, [6]), (load, [7])):
+            self.send_together([request], keys)
+            self.assertEqual(self.client.receive()["result"].get("exit", 0), 0)
+        self.assertEqual(self.keys(), [1, 2, 3, 4, 5, 6, 7])
 
     def test_a_file_may_be_sent_ahead(self):
         client = self.client
@@ -88,9 +130,7 @@ class RefusedFiles(ApiTest):
     def test_requests_may_share_a_message(self):
         client = self.client
         requests = [("submit", {**LOAD, "token": "0" * 64}), ("unknown", {}), ("submit", LOAD)]
-        lines = [json.dumps({"jsonrpc": "2.0", "id": 1, "method": name, "params": params}) for name, params in requests]
-        with self.rows(100) as refused, self.rows(1) as accepted:
-            socket.send_fds(client.socket, ["\n".join([*lines, ""]).encode()], [refused.fileno(), accepted.fileno()])
+        self.send_together(requests, [100, 1])
         self.assertEqual(["error" in client.receive() for _ in requests], [True, True, False])
         self.assertEqual(self.keys(), [1])
 

@@ -1,12 +1,14 @@
 """A host serves a graph on an object store to clients without credentials, beside direct writers."""
 
 import fcntl
+import json
 import os
 
-from gateway import ApiTest
+from gateway import CSV, ApiTest
 from serving import SCHEMA, insert
 from support.program import main
 from support.s3 import KEY_ID, SECRET, shared_server, without_aws
+from support.s3_proxy import FaultProxy
 from support.trees import remove_in_use
 
 HOST_BYTE = 3
@@ -31,6 +33,26 @@ class Hosted(ApiTest):
     def configure_bucket(self):
         self.configure_api("G")
         self.write("c.json", self.read("c.json").replace('"path": "G"', f'"path": "{self.address}"'))
+
+    def test_a_retry_has_an_unknown_outcome_while_the_store_is_down(self):
+        proxy = FaultProxy(shared_server())
+        self.addCleanup(proxy.close)
+        self.configure_bucket()
+        self.serve(env={**self.hosts, **proxy.environment, "AWS_MAX_ATTEMPTS": "1"})
+        writes = [("query", "CREATE (:P {id: 1})", {"Idempotency-Key": "one"}, {}),
+                  ("mutate", insert(2), {"Idempotency-Key": "two"}, {}),
+                  ("load", "id\n3\n", {**CSV, "Idempotency-Key": "three"}, {"type": "P"})]
+        for route, body, headers, query in writes:
+            self.ok("POST", route, body, headers, **query)
+        proxy.rule = lambda request: (503, "ServiceUnavailable")
+        step = {"format": "typed", "transaction": json.dumps({"at": "head", "operation": "one"})}
+        for route, body, headers, query in (*writes, ("query", "CREATE (:P {id: 1})", {}, step)):
+            error = self.ask("POST", route, body, headers, **query).document["error"]
+            self.assertIsNone(error["committed"], error)
+        proxy.rule = None
+        for route, body, headers, query in writes:
+            self.ok("POST", route, body, headers, **query)
+        self.assertEqual(sorted(row["id"] for row in self.ok("GET", "scan", type="P").lines), [1, 2, 3])
 
     def test_tenants_and_direct_writers_see_each_other(self):
         self.configure_bucket()

@@ -75,6 +75,18 @@ class UncheckedIds(ApiTest):
                         graph.query(INSERT, **own)
                     self.assertEqual(verdict(vars(caught.exception)), expected)
 
+    def test_the_id_of_a_transaction(self):
+        self.occupy("queued")
+        state = {"at": "head", "operation": "first", "keep": True}
+        for text in (INSERT, "RETURN 1"):
+            for record in (state, json.dumps(state)):
+                error = self.over_socket({"query": text, "format": "typed", "transaction": record}, token="0" * 64)
+                self.assertEqual((error["code"], error["committed"]), ("PERMISSION", None))
+            reply = self.ask("POST", "query", text, token="revoked", format="typed", transaction=json.dumps(state))
+            self.assertIsNone(reply.document["error"]["committed"])
+        step = {"format": "typed", "transaction": state}
+        self.assertEqual(verdict(self.over_socket(step, start_within_ms=1)), (None, None, True, "retry"))
+
     def test_a_distributed_load_whose_token_is_revoked(self):
         self.host("G")
         graph = self.enterContext(sluice.connect(self.url(), token="G-write"))
