@@ -3,6 +3,7 @@
  *
  * A turn takes one event and then does what follows from it: starts jobs, sends answers, lets graphs go. So nothing is
  * freed in the middle of a turn that something else of the turn still looks at.
+ * The loop flushes nothing (platform/flush_ban.h). host/README.md lists the exceptions, and its other uses of the disk.
  */
 #include "host/api/server.h"
 #include "host/backup/backup.h"
@@ -27,6 +28,7 @@
 #include "host/socket/socket.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_file.h"
+#include "platform/flush_ban.h"
 #include "platform/process/memory.h"
 #include <signal.h>
 #include <stdlib.h>
@@ -140,6 +142,7 @@ static void tick(host_server *host)
         host_graphs_check(host);
     }
     host_catalog_tick(host);
+    host_edits_tick(host, now);
     host_backups_tick(host, now);
     const bool is_following = host_is_following(host);
     host_presence_tick(host, is_following);
@@ -326,8 +329,10 @@ static sluice_status serve(const char *config_file, co_serve_role role, host_con
             context,
             pf_socket_port(host->gateways[host->gateways[HOST_HTTP].listener < 0 ? HOST_BOLT : HOST_HTTP].listener),
             err);
+    (void)pf_ban_flushes(true);
     while (status == SLUICE_OK && !is_done(host))
         status = turn(host, err);
+    (void)pf_ban_flushes(false);
     close_host(host);
     host_log("info", "ended", "code=%s", sluice_status_name(status));
     free(host);

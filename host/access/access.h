@@ -36,6 +36,7 @@ bool host_access_is_admin(const host_job *job);
 const char *host_access_branches(const host_job *job); /* likewise, the patterns of what it may read; NULL: all */
 bool host_token_has_expired(const host_token *token);
 sluice_status host_token_check_valid(const host_token *token, sluice_error *err);
+/* NULL if there is none, or it is suspended. */
 host_token *host_token_find(const host_tokens *tokens, const pf_sha256 *digest);
 
 /* ---- users.c ---- */

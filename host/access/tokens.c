@@ -32,7 +32,7 @@ sluice_status host_token_check_valid(const host_token *token, sluice_error *err)
 host_token *host_token_find(const host_tokens *tokens, const pf_sha256 *digest)
 {
     for (uint32_t i = 0; i < tokens->count; i++)
-        if (pf_sha256_equal(&tokens->items[i].digest, digest))
+        if (!tokens->items[i].is_suspended && pf_sha256_equal(&tokens->items[i].digest, digest))
             return &tokens->items[i];
     return NULL;
 }

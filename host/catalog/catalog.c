@@ -17,6 +17,7 @@
 #include "host/disk/entry.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
+#include "platform/flush_ban.h"
 #include "store/schema/property_rules.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -172,7 +173,7 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
     if (!path)
         return pf_fail_memory(err);
     host_graph *graph = host_graph_at(host, path);
-    if (entry->unsettled && !may_have_writer(host, graph))
+    if (entry->unsettled && !pf_flushes_are_banned && !may_have_writer(host, graph))
         (void)host_entry_settle(host->catalog, entry->id, NULL); /* else the next writer does */
     if (entry->live) {                                           /* beside it, a text editor's copy is no garbage */
         if (!graph || !graph->listed)
@@ -331,7 +332,9 @@ sluice_status host_catalog_reopen(host_server *host, sluice_error *err)
         return SLUICE_OK;
     host->catalog = NULL;
     host->catalog_lock = NULL;
-    sluice_status status = host_catalog_open(host, err);
+    const bool was_banned = pf_ban_flushes(false); /* none of its graphs may be served before that */
+    const sluice_status status = host_catalog_open(host, err);
+    (void)pf_ban_flushes(was_banned);
     host->catalog_lost = status != SLUICE_OK;
     if (host->catalog_lost) { /* keeps the old one, since the host relies on having a catalog */
         pf_volume *opened = host->catalog;

@@ -28,7 +28,7 @@ void host_graphs_set_defaults(host_server *host, host_graph_config *defaults);
 void host_graph_open(host_server *host, host_graph *graph); /* makes a CLOSED one ready, or sets its problem */
 /* The state that the graph's mark (host/disk/pending.h) asks for, or CLOSED without a mark. One that cannot be read counts.
  * A mark becomes the graph's problem. */
-host_graph_state host_graph_read_mark(const host_server *host, host_graph *graph);
+host_graph_state host_graph_read_mark(host_server *host, host_graph *graph);
 
 /* ---- takeover.c ---- */
 

@@ -17,6 +17,7 @@
 #define LOST_HINT "the host's operator must run `sluice host restore`, or put the graph there and reload the host"
 
 #define HINT_FILE "cache/host"
+#define CLEAR_MS  500 /* for the process that is clearing a mark, unless it has died */
 
 /* ---- files ---- */
 
@@ -45,7 +46,7 @@ static void release_revocations(const host_server *host, const host_graph *graph
             job->hold.awaited = 0;
 }
 
-host_graph_state host_graph_read_mark(const host_server *host, host_graph *graph)
+host_graph_state host_graph_read_mark(host_server *host, host_graph *graph)
 {
     char key[PF_ID_TEXT];
     host_pending pending = {0};
@@ -59,7 +60,9 @@ host_graph_state host_graph_read_mark(const host_server *host, host_graph *graph
     const bool marked = status == SLUICE_OK && pending.marked;
     if (marked)
         (void)host_pending_refuse(&pending, &graph->problem);
-    if (marked && !pending.revoked)
+    if (pending.is_clearing && host->clear_ns == 0)
+        host->clear_ns = pf_deadline_in_ms(CLEAR_MS).monotonic_ns;
+    if (marked && !pending.revoked && !pending.is_clearing)
         release_revocations(host, graph);
     if (marked && pending.cause.code == SLUICE_OK && host->config.backup.lag_ms > 0)
         return HOST_GRAPH_DEFERRED;
@@ -188,12 +191,23 @@ void host_graphs_set_defaults(host_server *host, host_graph_config *defaults)
     host_graph_config_free(&old);
 }
 
+/* An entry that still has such a token must not make it valid again. */
+static void keep_suspensions(const host_tokens *old, const host_tokens *next)
+{
+    for (uint32_t i = 0; i < old->count; i++) {
+        host_token *token = old->items[i].is_suspended ? host_token_find(next, &old->items[i].digest) : NULL;
+        if (token)
+            token->is_suspended = true;
+    }
+}
+
 host_graph *host_graph_list(host_server *host, host_graph_config *config)
 {
     host_graph *graph = host_graph_at(host, config->path);
     if (graph) {
         host_graph_stay(host, graph);
         prepare_settings(host, graph, config);
+        keep_suspensions(&graph->config.tokens, &config->tokens);
         host_graph_config_free(&graph->config);
         graph->config = *config;
         *config = (host_graph_config){0};

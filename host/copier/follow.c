@@ -5,6 +5,7 @@
 #include "host/failover/term_proof.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
+#include "platform/flush_ban.h"
 
 #define CONTACT_MS 5000       /* a start waits so long for the archive */
 #define ASKED_NS   (100 * MS) /* clients cause at most one check of host.json in this time */
@@ -68,8 +69,12 @@ sluice_status host_follow_rejoin(host_server *host, sluice_error *err)
     host_standing standing;
     PF_ALWAYS(host->role == HOST_FENCED && host->copying == 0);
     PF_TRY(host_standing_read(host->catalog, &host->config, &standing, err));
-    if (standing.owner.term && standing.role == HOST_PRIMARY)
-        PF_TRY(hold(host, &standing, err));
+    if (standing.owner.term && standing.role == HOST_PRIMARY) { /* the copier could not store that it is fenced */
+        const bool was_banned = pf_ban_flushes(false);
+        const sluice_status status = hold(host, &standing, err);
+        (void)pf_ban_flushes(was_banned);
+        PF_TRY(status);
+    }
     host->follow->owner = standing.owner;
     host->follow->doubted = true;
     host_follow_change_role(host, HOST_STANDBY);

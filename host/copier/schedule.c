@@ -14,6 +14,7 @@
 #include "host/copier/scrubs.h"
 #include "host/copier/sweeps.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/flush_ban.h"
 #include <string.h>
 
 #define SECOND_NS     INT64_C(1000000000)
@@ -22,6 +23,7 @@
 typedef struct backup_result {
     host_backup_report report;
     sluice_error error;
+    int64_t ended_us; /* of the outcome that the child has stored */
     bool finished;
 } backup_result;
 
@@ -29,6 +31,23 @@ static void log_failure(const char *key, const char *name, const sluice_error *e
 {
     (void)name;
     host_log("error", "graph-not-backed-up", "key=%s code=%s", key, sluice_status_name(error->code));
+}
+
+static void take_outcome(host_backups *own, const backup_result *result)
+{
+    const int64_t known_us = own->last.time_us;
+    own->last = result->report;
+    own->last.time_us = result->report.time_us ? result->report.time_us : known_us;
+    own->error = result->error;
+}
+
+static void store_outcome(host_server *host, backup_result *result)
+{
+    const bool was_banned = pf_ban_flushes(false); /* the supervisor does this for a child that died or never started */
+    take_outcome(&host->backups, result);
+    host_outcome_write(&host->config, &host->backups);
+    result->ended_us = host->backups.ended_us;
+    (void)pf_ban_flushes(was_banned);
 }
 
 static void run_backup(host_server *host, void *context, void *results)
@@ -46,19 +65,20 @@ static void run_backup(host_server *host, void *context, void *results)
     if (host_backup(&call, &result->error) == SLUICE_OK)
         pf_error_clear(&result->error);
     result->report = call.report;
+    store_outcome(host, result);
     result->finished = true;
 }
 
-static void finish(host_server *host, const backup_result *result, int64_t now)
+static void finish(host_server *host, backup_result *result, int64_t now)
 {
     host_backups *own = &host->backups;
     const host_backup_report *report = &result->report;
     int64_t every_ns = (int64_t)host->config.backup.every_seconds * SECOND_NS;
-    int64_t known_us = own->last.time_us, pause_ns;
-    own->last = *report;
-    own->last.time_us = report->time_us ? report->time_us : known_us;
-    own->error = result->error;
-    host_outcome_write(&host->config, own);
+    int64_t pause_ns;
+    if (!result->finished)
+        store_outcome(host, result);
+    take_outcome(own, result);
+    own->ended_us = result->ended_us;
     host_follow_refresh(host);
     host->backup_failed = own->error.code != SLUICE_OK;
     if (!host->backup_failed || report->graphs > 0)

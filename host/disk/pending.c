@@ -5,6 +5,7 @@
 #include "ops/operation.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/flush_ban.h"
 #include "platform/join.h"
 #include "store/format/document.h"
 #include "store/fragment/table_files.h"
@@ -51,6 +52,11 @@ sluice_status host_pending_read(pf_volume *catalog, const char *key, host_pendin
     if (!catalog)
         return SLUICE_OK;
     PF_TRY(pf_is_there(catalog, path_of(key, "", path), &ret_pending->marked, err));
+    if (!ret_pending->marked && pf_flushes_are_banned) {
+        PF_TRY(pf_is_there(catalog, path_of(key, CLEARED, path), &ret_pending->is_clearing, err));
+        ret_pending->marked = ret_pending->is_clearing;
+        return SLUICE_OK;
+    }
     if (!ret_pending->marked)
         return finish_clearing(catalog, key, err);
     if (st_document_read(catalog, path, CAUSE_BYTES, &text, NULL) == SLUICE_OK && text.length > 0)

@@ -5,7 +5,8 @@
  *   .pending/KEY           the mark. Its content is the last failure, if any; that is only a hint, and is not synced
  *   .pending/KEY.removed   an operator has removed the graph since
  *   .pending/KEY.revoked   an operator has revoked a token in its entry, and the record may still have that token
- *   .pending/KEY.cleared   the former mark, until its removal is durable. A reader that finds it syncs
+ *   .pending/KEY.cleared   the former mark, until its removal is durable. A reader that finds it syncs. The main loop
+ *                          may not, so it takes the graph for marked until a child has done that
  *
  * Invariants:
  *
@@ -24,6 +25,7 @@
 
 typedef struct host_pending {
     bool marked, removed, revoked;
+    bool is_clearing;   /* marked only by KEY.cleared */
     sluice_error cause; /* its code and message; SLUICE_OK: no attempt has failed */
 } host_pending;
 

@@ -4,19 +4,23 @@
 #include "host/copier/follow.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/flush_ban.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define EDITORS_MAX 16u
-#define EDITS_MAX   1024u /* a client has one at most, but those of clients that have left may pile up */
-#define READ_STEP   16384u
+#define EDITORS_MAX        16u
+#define URGENT_EDITORS_MAX 64u   /* with the others */
+#define EDITS_MAX          1024u /* a client has one at most, but those of clients that have left may pile up */
+#define READ_STEP          16384u
 
 typedef struct host_edit {
     struct host_edit *next;
     host_managing request;
     st_tree *tree; /* holds request.params */
     host_asker asker;
-    host_answer_fn *answer;
+    host_answer_fn *answer; /* NULL: the supervisor's own edit */
+    bool revokes;
+    bool is_urgent; /* it revokes, or a revocation waits for it */
     pf_child editor; /* pid 0: none */
     uint32_t number; /* of the editor */
     int channel;
@@ -80,6 +84,14 @@ static void stop_editor(host_server *host, host_edit *edit)
         edit->request.graph->edit_began_ns = 0;
 }
 
+static sluice_status store_without_editor(host_managing *request, sluice_error *err)
+{
+    const bool was_banned = pf_ban_flushes(false);
+    const sluice_status status = request->store(request, err);
+    (void)pf_ban_flushes(was_banned);
+    return status;
+}
+
 /* Starts an editor, or else runs the whole step. */
 static sluice_status start_store_step(host_server *host, host_edit *edit, sluice_error *err)
 {
@@ -91,7 +103,7 @@ static sluice_status start_store_step(host_server *host, host_edit *edit, sluice
     while (find_editor(host, edit->number))
         edit->number++;
     if (host->over || host_child_fork(host, &edit->editor, &edit->channel, &in_child, NULL) != SLUICE_OK)
-        return edit->request.store(&edit->request, err);
+        return store_without_editor(&edit->request, err);
     if (in_child)
         become_editor(&edit->request, edit->channel);
     host->editors++;
@@ -157,7 +169,8 @@ static void release_client(host_server *host, const host_edit *edit)
 static void finish_edit(host_server *host, host_edit *edit, sluice_status status, sluice_error *error)
 {
     status = host_manage_end(&edit->request, status, error);
-    edit->answer(&edit->asker, &edit->request, status == SLUICE_OK ? NULL : error);
+    if (edit->answer)
+        edit->answer(&edit->asker, &edit->request, status == SLUICE_OK ? NULL : error);
     release_client(host, edit);
     free_edit(host, edit);
 }
@@ -181,7 +194,7 @@ static const char *name_of(const host_edit *edit)
 
 static bool may_begin(const host_server *host, const host_edit *edit)
 {
-    if (edit->editor.pid != 0 || host->editors == EDITORS_MAX)
+    if (edit->editor.pid != 0 || host->editors >= (edit->is_urgent ? URGENT_EDITORS_MAX : EDITORS_MAX))
         return false;
     for (const host_edit *earlier = host->edits; earlier != edit; earlier = earlier->next)
         if (strcmp(name_of(earlier), name_of(edit)) == 0)
@@ -198,15 +211,18 @@ static void begin_edits(host_server *host)
     }
 }
 
+/* Revocations have a limit of their own. */
 static sluice_status enqueue(host_server *host, host_edit *edit, sluice_error *err)
 {
     host_edit **at = &host->edits;
     uint32_t count = 0;
     for (; *at; at = &(*at)->next)
-        count++;
+        count += (*at)->revokes == edit->revokes;
     if (count >= EDITS_MAX)
         return pf_fail(err, SLUICE_QUEUE_FULL, "%u changes of graphs are waiting", count);
     *at = edit;
+    for (host_edit *each = host->edits; edit->revokes && each; each = each->next)
+        each->is_urgent |= strcmp(name_of(each), name_of(edit)) == 0;
     return SLUICE_OK;
 }
 
@@ -234,22 +250,45 @@ sluice_status host_edit_submit(host_server *host, host_client *client, const hos
     PF_TRY(PF_NEW(edit, 1, err));
     PF_GOTO(status, failed, st_tree_parse(line, length, HOST_NODES_MAX, &edit->tree, &problem, &line_number, err));
     PF_GOTO(status, failed, pf_buffer_append(&edit->asker.id, id->data, id->length, err));
-    if (changes_tenant)
-        PF_GOTO(status, failed, enqueue(host, edit, err));
     const st_node *params = op_member(st_tree_root(edit->tree), "params");
     edit->request.host = host;
     edit->request.method = method;
     edit->request.caller = host_client_caller(client);
     edit->request.params = params && params->kind == ST_NODE_OBJECT ? params : NULL;
+    edit->revokes = host_manage_suspend(host, method, edit->request.params);
+    if (changes_tenant)
+        PF_GOTO(status, failed, enqueue(host, edit, err));
     edit->answer = answer;
     note_asker(&edit->asker, client);
     client->asker = &edit->asker;
-    if (!changes_tenant || may_begin(host, edit))
+    if (edit->revokes) /* the edits before it may begin too */
+        begin_edits(host);
+    else if (!changes_tenant || may_begin(host, edit))
         begin_edit(host, edit);
     return SLUICE_OK;
 failed:
     free_edit(host, edit);
     return status;
+}
+
+void host_edits_tick(host_server *host, int64_t now)
+{
+    host_edit *edit = NULL;
+    if (host->clear_ns == 0 || now < host->clear_ns || host->draining)
+        return;
+    for (const host_edit *other = host->edits; other; other = other->next)
+        if (other->request.method == &host_finish_clearing)
+            return;
+    if (PF_NEW(edit, 1, NULL) != SLUICE_OK) /* the next tick tries again */
+        return;
+    edit->request.host = host;
+    edit->request.method = &host_finish_clearing;
+    if (enqueue(host, edit, NULL) != SLUICE_OK) {
+        free_edit(host, edit);
+        return;
+    }
+    host->clear_ns = 0;
+    begin_edits(host);
 }
 
 /* The channel ends when the editor exits, so reaping it takes no time. */

@@ -16,6 +16,8 @@
  *   2. An edit takes no worker and is in no graph's queue, so it waits behind no load.
  *   3. An edit that was admitted runs even if its client leaves.
  *   4. While a graph has an editor it is not freed, and if it is pending, no takeover of it starts.
+ *   5. A revocation is in force from its arrival (host/manage/settings.c). It has editors and room in the queue that other
+ *      edits cannot take, so its reply waits only for its own tenant's edits, or for dozens of other revocations.
  *
  * Crash rules: an editor dies with the supervisor, and host/disk/entry.h says what it leaves. If it dies alone, the graph gets
  * the entry that is on disk, and the reply says that the outcome is unknown.
@@ -42,6 +44,7 @@ typedef void host_answer_fn(const host_asker *asker, const host_managing *reques
 sluice_status host_edit_submit(host_server *host, host_client *client, const host_management *method, const char *line,
                                size_t length, const pf_buffer *id, host_answer_fn *answer, sluice_error *err);
 void host_edit_event(host_server *host, uint32_t number); /* of HOST_TAG_EDITOR */
+void host_edits_tick(host_server *host, int64_t now);     /* starts host_finish_clearing when it is due */
 void host_edits_close(host_server *host);                 /* kills the editors, and answers nobody */
 
 #endif

@@ -373,6 +373,31 @@ static sluice_status start_backup(host_managing *request, sluice_error *err)
     return show_backup(request, err);
 }
 
+/* In an editor, reading a mark finishes its clearing. The review reads it again, and so notices a failure. */
+static sluice_status store_clearings(host_managing *request, sluice_error *err)
+{
+    (void)err;
+    for (host_graph *graph = request->host->graphs; graph; graph = graph->next)
+        if (host_graph_is_pending(graph))
+            (void)host_graph_read_mark(request->host, graph);
+    return SLUICE_OK;
+}
+
+static sluice_status apply_clearings(host_managing *request, sluice_status status, sluice_error *err)
+{
+    (void)err;
+    host_graphs_review_pending(request->host);
+    return status;
+}
+
+static sluice_status finish_clearing(host_managing *request, sluice_error *err)
+{
+    (void)err;
+    request->store = store_clearings;
+    request->apply = apply_clearings;
+    return SLUICE_OK;
+}
+
 /* ---- the table ---- */
 
 #define TOKEN_FIELD                                                                                                    \
@@ -427,6 +452,9 @@ const host_management host_managements[] = {
     {READ("show_backup", op_no_fields), NULL, "GET", "/v1/backup", false, show_backup},
     {WRITE("adopt_graph", entry_fields), NULL, NULL, "", false, adopt_graph},
 };
+
+const host_management host_finish_clearing = {
+    READ("finish_clearing", op_no_fields), NULL, NULL, "/", false, finish_clearing};
 
 const host_management *host_management_find(const char *method)
 {
@@ -492,6 +520,21 @@ static sluice_status hold_reply(host_managing *request, sluice_status status, sl
     request->result = (pf_buffer){0};
     host_job_add_repeated(request->host, job);
     return SLUICE_OK;
+}
+
+bool host_manage_suspend(host_server *host, const host_management *method, const st_node *params)
+{
+    host_managing request = {.host = host, .params = params, .call.op = &method->op};
+    sluice_error refusal = {0}; /* the request gets it in its turn */
+    if (method->run != host_revoke_token)
+        return false;
+    const bool is_accepted = read_request(method, &request, &refusal) == SLUICE_OK &&
+                             (host->role == HOST_FENCED || host_require_primary(host, &refusal) == SLUICE_OK);
+    host_graph *graph = is_accepted ? host_graph_named(host, request.name) : NULL;
+    if (graph)
+        host_suspend_tokens(host, graph, op_text(&request.call, "name"));
+    op_request_free(&request.call);
+    return is_accepted;
 }
 
 sluice_status host_manage_begin(host_managing *request, sluice_error *err)

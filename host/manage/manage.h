@@ -57,7 +57,10 @@ typedef struct host_management {
 #define HOST_MANAGEMENTS 13u
 extern const host_management host_managements[HOST_MANAGEMENTS];
 const host_management *host_management_find(const char *method); /* NULL: unknown */
+extern const host_management host_finish_clearing; /* the supervisor's own edit, for host->clear_ns */
 
+/* On the arrival of a request: if it is a revocation that this host accepts, suspends its tokens and returns true. */
+bool host_manage_suspend(host_server *host, const host_management *method, const st_node *params);
 /* The steps in the supervisor. The second follows the first or the store step, whose outcome it takes, and completes the
  * result unless it sets request->job. */
 sluice_status host_manage_begin(host_managing *request, sluice_error *err);
@@ -77,6 +80,8 @@ void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool 
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err);
 void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tokens" */
 host_manage_fn host_update_settings, host_create_token, host_expire_token, host_revoke_token;
+/* Refuses a created graph's tokens with this name or id from now on, and stops their jobs. */
+void host_suspend_tokens(host_server *host, host_graph *graph, const char *name);
 host_apply_fn host_apply_entry; /* the apply step of host_update_settings */
 /* In an editor: keeps takeovers away from the request's pending graph, and finds whether it still has its mark. The caller
  * closes *ret_lock, also after an error. */

@@ -4,6 +4,9 @@
  * Each is a merge patch of the entry as it is on disk, which an editor reads and writes (host/manage/edits.h). The
  * supervisor then takes the new entry before it replies, so no request is authorized by a token whose revocation was
  * acknowledged. If the write fails, the graph gets the settings that are on disk.
+ *
+ * A revocation fails closed: the supervisor *suspends* its tokens when the request arrives, whatever becomes of it. They are
+ * refused until the entry no longer has them, they are granted again, or the supervisor restarts.
  */
 #include "host/backup/reduce.h"
 #include "host/base/audit.h"
@@ -270,9 +273,12 @@ static sluice_status apply_grant(host_managing *request, sluice_status status, s
 {
     PF_TRY(host_apply_entry(request, status, err));
     const host_tokens *tokens = &request->graph->config.tokens;
-    for (uint32_t i = 0; i < tokens->count; i++)
-        if (pf_sha256_equal(&tokens->items[i].digest, &request->subject))
-            put_token(&request->json, &tokens->items[i], false);
+    for (uint32_t i = 0; i < tokens->count; i++) {
+        if (!pf_sha256_equal(&tokens->items[i].digest, &request->subject))
+            continue;
+        tokens->items[i].is_suspended = false;
+        put_token(&request->json, &tokens->items[i], false);
+    }
     return SLUICE_OK;
 }
 
@@ -354,6 +360,16 @@ sluice_status host_expire_token(host_managing *request, sluice_error *err)
 
 /* ---- revocations ---- */
 
+void host_suspend_tokens(host_server *host, host_graph *graph, const char *name)
+{
+    const host_tokens *tokens = &graph->config.tokens;
+    if (!graph->created)
+        return;
+    for (uint32_t i = 0; i < tokens->count; i++)
+        tokens->items[i].is_suspended |= is_meant(&tokens->items[i], name);
+    host_access_revoke(host);
+}
+
 sluice_status host_lock_out_takeover(const host_managing *request, pf_file **ret_lock, bool *ret_marked,
                                      sluice_error *err)
 {
@@ -364,7 +380,7 @@ sluice_status host_lock_out_takeover(const host_managing *request, pf_file **ret
         pf_lock(*ret_lock, host_lock_byte(id), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(KEY_LOCK_MS), err);
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
         pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
-        pf_hint(err, "nothing has changed; repeat the request");
+        pf_hint(err, "nothing was stored; repeat the request");
         return SLUICE_WRITER_BUSY;
     }
     PF_TRY(status);
@@ -397,11 +413,15 @@ static sluice_status apply_revocation(host_managing *request, sluice_status stat
 {
     status = apply_limits(request, status, err);
     host_graph_review_pending(request->host, request->graph); /* its takeover may have come first */
+    if (status != SLUICE_OK) /* the graph may have got its entry from disk, with further tokens of this name */
+        host_suspend_tokens(request->host, request->graph, op_text(&request->call, "name"));
     return status;
 }
 
 sluice_status host_revoke_token(host_managing *request, sluice_error *err)
 {
     PF_TRY(host_managed_graph(request, true, err));
+    /* The changes before it may have granted further ones. */
+    host_suspend_tokens(request->host, request->graph, op_text(&request->call, "name"));
     return plan_steps(request, store_revocation, apply_revocation, err);
 }

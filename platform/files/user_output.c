@@ -13,6 +13,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/files/path.h"
+#include "platform/flush_ban.h"
 #include "platform/linux/kernel.h"
 #include "platform/s3/s3_files.h"
 
@@ -374,6 +375,7 @@ static sluice_status sync_folder_of(const char *name, sluice_error *err)
 /* A pipe or a terminal has nothing to sync and says EINVAL. */
 static sluice_status sync_output(pf_output *output, sluice_error *err)
 {
+    PF_ASSERT(!pf_flushes_are_banned);
     if (fsync(output->fd) != 0 && errno != EINVAL && errno != EROFS)
         return fail_output(errno, output->name, err);
     return output->made ? sync_folder_of(output->name, err) : SLUICE_OK;

@@ -10,6 +10,7 @@
  */
 #include "platform/process/process.h"
 #include "platform/check.h"
+#include "platform/flush_ban.h"
 #include "platform/ledger.h"
 #include "platform/linux/cgroup.h"
 #include "platform/linux/kernel.h"
@@ -90,6 +91,7 @@ sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err
     *ret_in_child = pid == 0;
     if (pid == 0) {
         become_child(parent);
+        (void)pf_ban_flushes(false);
         (void)pf_ledger_enter(NULL); /* the child does not run its parent's statement */
         await_release(release);
         *ret_child = (pf_child){.pid = getpid(), .pidfd = -1};

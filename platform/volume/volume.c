@@ -12,6 +12,7 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/flush_ban.h"
 #include "platform/process/tally.h"
 #include "platform/reason.h"
 #include "platform/sabotage.h"
@@ -152,6 +153,7 @@ sluice_status pf_volume_check_identity(pf_volume *volume, sluice_error *err)
 
 sluice_status pf_volume_sync_name(pf_volume *volume, sluice_error *err)
 {
+    PF_ASSERT(!pf_flushes_are_banned);
     PF_TRY(begin_change(volume, &volume->counters.directory_syncs, err));
     PF_TRY(PF_FAILPOINT(VOLUME_SYNC_DIR, err));
     pf_tally_add(PF_TALLY_FOLDER_SYNCS, 1);
@@ -298,6 +300,7 @@ sluice_status pf_sync_dir(pf_volume *volume, const char *path, sluice_error *err
     PF_TRY(check_folder_path(&path, err));
     if (pf_postpone(volume, path, true))
         return SLUICE_OK;
+    PF_ASSERT(!pf_flushes_are_banned);
     PF_TRY(begin_change(volume, &volume->counters.directory_syncs, err));
     PF_TRY(PF_FAILPOINT(VOLUME_SYNC_DIR, err));
     pf_tally_add(PF_TALLY_FOLDER_SYNCS, 1);
@@ -455,6 +458,7 @@ sluice_status pf_sync(pf_file *file, sluice_error *err)
 
     if (!file->abandoned && pf_postpone(file->volume, file->path, false))
         return SLUICE_OK;
+    PF_ASSERT(!pf_flushes_are_banned);
     PF_TRY(begin_file_change(file, &file->volume->counters.file_syncs, err));
     int64_t clock = pf_tally_clock();
     status = PF_FAILPOINT(VOLUME_SYNC, err);

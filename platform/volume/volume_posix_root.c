@@ -9,6 +9,7 @@
 #include "platform/volume/volume_posix.h"
 
 #include "platform/check.h"
+#include "platform/flush_ban.h"
 #include "platform/s3/s3.h"
 
 #include <errno.h>
@@ -205,6 +206,7 @@ static sluice_status make_root(int parent, const char *name, const char *path, i
     if (fd < 0)
         return pf_posix_fail_root(errno, path, err);
     PF_GOTO(status, undo, pf_posix_set_mode(fd, PF_FOLDER_MODE, "the graph's directory", err));
+    PF_ASSERT(!pf_flushes_are_banned);
     if (fsync(parent) != 0) {
         status = pf_fail_errno(err, errno, "syncing the directory above the graph");
         goto undo;

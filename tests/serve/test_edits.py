@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """A tenant's changes are stored outside the main loop, one at a time, and are in force before they are acknowledged."""
 
+import hashlib
 import json
 import os
 import select
 import signal
 
 from managed import ManagedTest
-from serving import Connection, insert
+from serving import SCHEMA, Connection, insert, process_state, workers
 from support.program import main
 
 
@@ -66,17 +67,72 @@ class Edits(ManagedTest):
         self.assertEqual(self.names(), ["a", "b"])  # so the host has seen the hang-up
         self.until("the host sleeps", lambda: "State:\tS" in self.read("/proc/%d/status" % self.server.pid))
         os.kill(editor, signal.SIGCONT)
-        self.until("the last line has run", lambda: not self.accepts("b", self.app["b"]))
-        self.assertEqual([self.operator.show(name)["tokens"] for name in "ab"], [[], []])
+        self.until("the last line has run", lambda: not self.operator.show("b")["tokens"])
+        self.assertEqual((self.operator.show("a")["tokens"], self.accepts("b", self.app["b"])), ([], False))
         self.end()
 
     def test_a_host_that_cannot_fork_still_revokes(self):
         self.begin("catalog.before_replace=error", {"SLUICE_TEST_NO_FORK": "1"})
         self.assertIsNone(self.fails("IO", self.operator.revoke, "a", "spare").committed)
-        self.assertTrue(self.accepts("a", self.spare["a"]))
+        self.assertFalse(self.accepts("a", self.spare["a"]))
         self.operator.revoke("a", "spare")
         self.assertEqual((self.accepts("a", self.spare["a"]), self.accepts("a", self.app["a"])), (False, True))
         self.assertEqual([token["name"] for token in self.entry("a")["settings"]["tokens"]], ["app"])
+        self.end()
+
+    def test_a_revocation_passes_the_stalled_changes_of_other_tenants(self):
+        def stalled():
+            return {pid for pid in workers(self.server.pid) if process_state(pid) == "T"}
+
+        self.begin("catalog.before_replace=stop@*")
+        for number in range(16):
+            self.operator.create(f"t{number}", SCHEMA)
+        for number in range(16):
+            self.request("update_graph", f"t{number}", settings={"weight": 2})
+        self.until("they are stalled", lambda: len(stalled()) == 16)
+        seen = stalled()
+        change = self.request("update_graph", "a", settings={"weight": 2})
+        revocation = self.request("revoke_token", "a", request={"name": "spare"})
+        for connection in change, revocation:
+            self.until("its editor has begun", lambda: stalled() - seen)
+            self.assertEqual((self.accepts("a", self.spare["a"]), self.accepts("a", self.app["a"])), (False, True))
+            (editor,) = stalled() - seen
+            os.kill(editor, signal.SIGCONT)
+            self.assertIn("result", connection.receive())
+        for editor in seen:
+            os.kill(editor, signal.SIGCONT)
+        self.end()
+
+    def test_a_failed_revocation_holds_until_the_token_is_granted_again(self):
+        self.begin("catalog.before_replace=stop")
+        path = "tenants/%s.json" % self.operator.show("a")["entry"]
+        entry, token = self.read(path), self.spare["a"]
+        self.assertIn("error", self.request("revoke_token", "a", request={"name": "spare", "typo": 1}).receive())
+        self.assertTrue(self.accepts("a", token))
+        revocation = self.request("revoke_token", "a", request={"name": "spare"})
+        editor = self.stopped()
+        self.write(path, "{")
+        os.kill(editor, signal.SIGKILL)
+        self.assertIsNone(revocation.receive()["error"]["data"]["committed"])
+        self.assertEqual((self.accepts("a", token), self.accepts("a", self.app["a"])), (False, True))
+        self.write(path, entry)
+        self.assertIn("result", self.connect_to_host().ask("reload"))
+        self.operator.update("a", weight=2)
+        self.assertFalse(self.accepts("a", token))
+        grant = {"name": "spare", "sha256": hashlib.sha256(token.encode()).hexdigest()}
+        self.assertIn("result", self.request("create_token", "a", request=grant).receive())
+        self.assertTrue(self.accepts("a", token))
+        self.end()
+
+    def test_an_editor_finishes_the_clearing_of_a_mark(self):
+        self.begin("")
+        cleared = "tenants/.pending/%s.cleared" % self.operator.show("a")["entry"]
+        self.operator.remove("a")
+        os.makedirs(self.path("tenants/.pending"), exist_ok=True)
+        self.write(cleared, "")
+        self.assertIs(self.fails("WRITER_BUSY", self.operator.restore, "a").committed, True)
+        self.until("it is served", lambda: "problem" not in self.operator.show("a"))
+        self.assertEqual((self.ids("a", self.app["a"]), os.path.exists(self.path(cleared))), ([1], False))
         self.end()
 
     def test_a_removal_and_an_exit_wait_for_the_change_before_them(self):
@@ -98,9 +154,11 @@ class Edits(ManagedTest):
 
     def test_after_a_killed_editor_the_entry_on_disk_is_in_force(self):
         self.begin("catalog.before_replace=kill,catalog.during_replace=kill,catalog.after_move=kill@2")
-        for accepted in True, False:
+        for stored in ["app", "spare"], ["app"]:
             self.assertIsNone(self.fails("INTERNAL", self.operator.revoke, "a", "spare").committed)
-            self.assertEqual(self.accepts("a", self.spare["a"]), accepted)
+            self.assertIn("result", self.connect_to_host().ask("reload"))
+            self.assertEqual([token["name"] for token in self.operator.show("a")["tokens"]], stored)
+            self.assertFalse(self.accepts("a", self.spare["a"]))
         self.fails("NOT_FOUND", self.operator.revoke, "a", "spare")
         self.operator.remove("a")  # whose entry is still ID.next
         self.assertIsNone(self.fails("INTERNAL", self.operator.restore, "a").committed)
