@@ -484,11 +484,11 @@ typedef struct host_grant {  /* the rights of a request that carries a token */
     const host_graph *graph; /* NULL for an operator */
 } host_grant;
 
-typedef enum host_descriptor_order { /* of those that a client holds (host/socket/descriptors.c) */
-    HOST_ORDER_PLAIN,                /* no request has left any */
-    HOST_ORDER_LEFT,                 /* a request has left them all */
-    HOST_ORDER_MIXED,                /* more have arrived since */
-    HOST_ORDER_LOST                  /* it holds none, and never will */
+typedef enum host_descriptor_order {                   /* of those that a client holds (host/socket/descriptors.c) */
+                                     HOST_ORDER_PLAIN, /* no request has left any */
+                                     HOST_ORDER_LEFT,  /* a request has left them all */
+                                     HOST_ORDER_MIXED, /* more have arrived since */
+                                     HOST_ORDER_LOST   /* it holds none, and never will */
 } host_descriptor_order;
 
 struct host_client {

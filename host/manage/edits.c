@@ -20,7 +20,7 @@ typedef struct host_edit {
     host_asker asker;
     host_answer_fn *answer; /* NULL: the supervisor's own edit */
     bool revokes;
-    bool is_urgent; /* it revokes, or a revocation waits for it */
+    bool is_urgent;  /* it revokes, or a revocation waits for it */
     pf_child editor; /* pid 0: none */
     uint32_t number; /* of the editor */
     int channel;

@@ -57,7 +57,7 @@ typedef struct host_management {
 #define HOST_MANAGEMENTS 13u
 extern const host_management host_managements[HOST_MANAGEMENTS];
 const host_management *host_management_find(const char *method); /* NULL: unknown */
-extern const host_management host_finish_clearing; /* the supervisor's own edit, for host->clear_ns */
+extern const host_management host_finish_clearing;               /* the supervisor's own edit, for host->clear_ns */
 
 /* On the arrival of a request: if it is a revocation that this host accepts, suspends its tokens and returns true. */
 bool host_manage_suspend(host_server *host, const host_management *method, const st_node *params);
