@@ -192,6 +192,9 @@ class Client:
             self.test.assertIsNot(self.submit_load(**mistake), True)
         key = next(self.test.spare_keys)
         own, self.tenant, self.csv = self.tenant, self.other, f"id,v\n{key},{self.other.mark(key)}\n"
+        self.test.assertEqual(self.submit_load()["error"]["code"], -32602)  # the unlisted file may have been for it
+        self.control = self.test.connect()
+        self.test.addCleanup(self.control.close)
         self.test.assertIs(self.submit_load(), True)
         self.other.rows[key], self.tenant = self.other.mark(key), own
         return False
