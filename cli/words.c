@@ -181,7 +181,8 @@ static void add_outcome(cli_run *run, sluice_error *err)
 
 static int finish(cli_run *run, sluice_status status, sluice_error *err)
 {
-    if (run->hosted && run->hosted->looks) { /* only the outcome of an earlier attempt was wanted */
+    /* Only the outcome of an earlier attempt was wanted, or a later attempt reports the result. */
+    if (run->hosted && (run->hosted->looks || run->hosted->lacks_room)) {
         pf_output_discard(run->out);
         return 1;
     }

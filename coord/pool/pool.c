@@ -10,6 +10,7 @@
  */
 #include "coord/pool/supervisor.h"
 #include "platform/check.h"
+#include "platform/files/stream_record.h"
 #include "platform/files/user_file.h"
 #include "platform/process/memory.h"
 #include "platform/process/span.h"
@@ -233,12 +234,15 @@ static void mark_outcome_unknown(const co_supervisor *supervisor, sluice_error *
 static sluice_status list_descriptors(co_supervisor *supervisor, sluice_error *err)
 {
     const wk_job *job = supervisor->job;
-    supervisor->keep = malloc((job->descriptor_count + 3) * sizeof *supervisor->keep);
+    const pf_stream_records records = pf_stream_records_get();
+    supervisor->keep = malloc((job->descriptor_count + records.count + 3) * sizeof *supervisor->keep);
     if (!supervisor->keep)
         return pf_fail_memory(err);
     supervisor->keep[supervisor->keep_count++] = pf_watch_bell(supervisor->watch);
     supervisor->keep[supervisor->keep_count++] = supervisor->pipe.worker;
     supervisor->keep[supervisor->keep_count++] = pf_inputs_confirmer();
+    for (uint32_t i = 0; i < records.count; i++)
+        supervisor->keep[supervisor->keep_count++] = records.descriptors[i];
     for (uint32_t i = 0; i < job->descriptor_count; i++)
         supervisor->keep[supervisor->keep_count++] = job->descriptors[i];
     return SLUICE_OK;

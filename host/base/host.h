@@ -111,6 +111,8 @@ typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_COPYING, HOST_ENDED }
 #define HOST_EXIT_LONG 258
 /* Likewise: it ran out of memory beside what earlier jobs have left. It runs once more, in a new runner. */
 #define HOST_EXIT_CROWDED 259
+/* Likewise: it has met the quota, and waits in the queue until the host has made room (host/scheduler/room.c). */
+#define HOST_EXIT_FULL 260
 
 typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t exit, outcome;
@@ -171,6 +173,16 @@ typedef struct host_hold { /* of a write's reply, until the copy has the write (
     uint64_t released; /* bytes of it */
 } host_hold;
 
+typedef enum host_room_stage { HOST_ROOM_UNASKED, HOST_ROOM_ASKED, HOST_ROOM_LAST } host_room_stage;
+
+typedef struct host_room_wait { /* of a write, for room below the quota (host/scheduler/room.c) */
+    host_room_stage stage;
+    bool awaits_round;
+    uint32_t inputs;      /* of a job that may have streams; else 0 */
+    pf_scratch **records; /* of those inputs (platform/files/stream_record.h); or NULL */
+    uint32_t record_count;
+} host_room_wait;
+
 struct host_job {
     host_job *next, *previous; /* all jobs, oldest first */
     host_job *queued_next;     /* of the graph's queue, or of its carrier's companions */
@@ -181,6 +193,7 @@ struct host_job {
     host_step step;
     struct host_bookmark_wait *bookmarks; /* it cannot start before this is NULL (host/copier/bookmarks.h) */
     host_hold hold;
+    host_room_wait room;
     uint64_t branch; /* a hash of its name */
     bool commits;    /* it is a small job that makes a commit */
     bool needs_new_runner;
@@ -263,6 +276,12 @@ typedef struct host_lineage { /* the newest commits of a branch, as `log` told t
 typedef enum host_task { HOST_OPTIMIZE, HOST_GC, HOST_TASKS } host_task;
 typedef enum host_outcome { HOST_DONE, HOST_NOTHING, HOST_FAILED, HOST_OUTCOMES } host_outcome;
 
+typedef enum host_room_state {
+    HOST_ROOM_UNKNOWN,
+    HOST_ROOM_PURGED,   /* nothing was written since a final round, but a reader may have ended */
+    HOST_ROOM_EXHAUSTED /* another round would free nothing */
+} host_room_state;
+
 typedef struct host_maintenance {
     host_job *job;     /* of this moment; NULL: none. Never two */
     host_task task;    /* its, or the next one's */
@@ -271,15 +290,19 @@ typedef struct host_maintenance {
     bool not_kept;     /* the note of when the next round is due could not be written, and that was said */
     int64_t next_ns;   /* on the schedule clock, like early_ns; 0: not planned yet */
     bool in_round, round_failed;
-    bool changed;         /* the graph was written, or refused a write, since the last round began */
-    int64_t busy_ns;      /* the running time of this round's jobs */
-    int64_t ended_ns;     /* of the last round */
-    int64_t full_ns;      /* since when the graph is at its quota; 0: it is below */
-    int64_t refused_ns;   /* the start of the last job that failed with QUOTA */
-    int64_t relieved_ns;  /* refusals of jobs that started earlier are dealt with */
-    bool after_refusal;   /* this round is for such a job */
-    int64_t early_ns;     /* no round begins ahead of its time before this */
-    uint64_t least_bytes; /* the lowest disk use since the last round; 0: not measured */
+    bool changed;          /* the graph was written, or refused a write, since the last round began */
+    int64_t busy_ns;       /* the running time of this round's jobs */
+    int64_t ended_ns;      /* of the last round */
+    int64_t full_ns;       /* since when the graph is at its quota; 0: it is below */
+    int64_t refused_ns;    /* when a job last failed with QUOTA, without having waited for room */
+    int64_t relieved_ns;   /* earlier refusals are dealt with */
+    bool after_refusal;    /* this round is for such a job, or for one that waits */
+    int64_t early_ns;      /* no round begins ahead of its time before this */
+    uint64_t least_bytes;  /* the lowest disk use since the last round; 0: not measured */
+    host_room_state room;  /* host/scheduler/room.c, as are the next three */
+    bool is_final;         /* this round is, so far */
+    uint32_t refused_jobs; /* that have asked for room, and have not ended */
+    host_job *last_job;    /* the one of them whose last attempt is next, or runs; or NULL */
     uint64_t runs[HOST_TASKS][HOST_OUTCOMES];
     bool ran; /* below is known: of the last run that was no look at nothing */
     host_task last_task;
@@ -301,6 +324,7 @@ typedef struct host_account { /* shared by a graph's runners; zero at first */
 
     _Atomic uint64_t replace_ceiling; /* for overwrites and the like. They can add rows, so no gc raises it */
     _Atomic uint64_t collections;     /* scheduled runs of gc that have removed something */
+    _Atomic uint64_t expirable;       /* bytes of history that the last of those runs could have freed too */
 } host_account;
 
 typedef struct host_shared { /* by the supervisor and a graph's runners; zero at first */
@@ -372,6 +396,7 @@ struct host_graph {
     host_runner *last_idle;   /* a hint: its caches are warm */
     uint32_t queued, running;
     uint32_t writing; /* of those that run, the ones that may change something */
+    uint32_t loading; /* of those, the users' jobs in HOST_POOL */
     host_mode mode;   /* of its jobs: the configuration's, else the graph's own */
     pf_file *ledger;  /* NULL: nothing is kept */
     bool ledger_used[HOST_LEDGER_SLOTS];

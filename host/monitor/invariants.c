@@ -17,6 +17,9 @@ static void check_state(const host_graph *graph)
     PF_ALWAYS(!host_graph_is_changing(graph) || graph->queued + graph->running > 0);
     PF_ALWAYS(graph->samples || graph->queued + graph->running + graph->runners == 0);
     PF_ALWAYS(!host_graph_is_changing(graph) || !host_graph_has_editor(graph));
+    PF_ALWAYS(graph->loading <= graph->writing);
+    PF_ALWAYS(graph->maintenance.refused_jobs <= graph->queued + graph->writing);
+    PF_ALWAYS(!graph->maintenance.last_job || graph->maintenance.last_job->state <= HOST_RUNNING);
     PF_ALWAYS(graph->copy.copied <= graph->copy.changes);
 }
 

@@ -1,6 +1,7 @@
 /* See host/request/files.h. */
 #include "host/request/files.h"
 #include "ops/document.h"
+#include "platform/files/stream_record.h"
 #include "platform/reason.h"
 #include <stdlib.h>
 #include <string.h>
@@ -79,6 +80,16 @@ void host_files_end(host_files *files)
     pf_output_give(NULL, -1);
     free(files->names);
     free(files->parts);
+}
+
+bool host_files_are_repeatable(const st_node *params)
+{
+    for (const st_node *name = op_member_first(params, "inputs"); name; name = name->next) {
+        const bool is_read_by_ranges = strcmp(name->text, HOST_BUNDLE) == 0;
+        if (!is_read_by_ranges && strcmp(name->text, HOST_OUTPUT) != 0 && !pf_input_is_repeatable(name->text))
+            return false;
+    }
+    return true;
 }
 
 void host_hide_path(const char *graph_path, sluice_error *err)

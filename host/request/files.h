@@ -33,7 +33,8 @@ typedef struct host_files {
 
 /* Makes pf_input_open know the job's inputs, until host_files_end. False: no memory. */
 bool host_files_begin(host_files *files, const st_node *params, const int *descriptors);
-void host_files_end(host_files *files); /* also after a failure */
+void host_files_end(host_files *files);                /* also after a failure */
+bool host_files_are_repeatable(const st_node *params); /* before that: another attempt would read the same inputs */
 
 /* For a tenant: drops the text and the hint of an error if they show where the host keeps the graph. */
 void host_hide_path(const char *graph_path, sluice_error *err);

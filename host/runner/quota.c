@@ -105,10 +105,19 @@ static bool may_replace_by_less(const op_call *call)
     return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
 
-sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, bool frees, pf_buffer *storage,
+/* Duplicates count again once the history before them has expired. */
+static uint64_t count_expirable(const host_account *account)
+{
+    const uint64_t history = account->expirable, exempt = __atomic_load_n(&account->exempt, __ATOMIC_RELAXED);
+    return history > exempt ? history - exempt : 0;
+}
+
+sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err)
 {
     const op_def *op = call->op;
+    host_account *account = task->account;
+    const uint64_t quota = task->quota;
     if (quota == 0 ||
         !(op->traits & OP_COMMITS || is_load(op) || op == &op_branch_create_def || op == &op_checkpoint_create_def))
         return SLUICE_OK;
@@ -126,6 +135,8 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
         allowance.limit = account->ceiling;
     else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->replace_ceiling)
         allowance.limit = used + SMALL_BYTES;
+    if (task->is_last_attempt && allowance.limit < quota + count_expirable(account))
+        allowance.limit = quota + count_expirable(account);
     /* A part fails at its first file instead. Only its load knows whether the operation id has committed before. */
     bool admitted = used < allowance.limit || op == &op_parts_stage_def;
     if (op == &op_optimize_def) /* it holds the old files, the new ones and its sorted runs at once */
@@ -176,11 +187,14 @@ static void hint_at_parts(const op_call *call, sluice_error *err)
         pf_hint(err, "%s", hint);
 }
 
-void host_quota_explain(const op_call *call, sluice_error *err)
+void host_quota_explain(const co_host_task *task, const op_call *call, sluice_error *err)
 {
     if (call->hosting->reads_all) /* the sizes and counts cover all branches */
         op_name_space_holders(call, err);
-    if (call->hosting->fits_quota)
+    if (task->is_last_attempt)
+        pf_hint(err, "expiring history cannot make enough room. Write less at a time, delete the rows, branches and "
+                     "checkpoints that you do not need, or ask the host's operator for a larger \"quota\"");
+    else if (call->hosting->fits_quota)
         pf_hint(err,
                 "the host now expires the oldest history, so try again shortly. If the write keeps failing, delete "
                 "the rows, branches and checkpoints that you do not need, or ask the host's operator for a larger "

@@ -7,22 +7,23 @@
  * stop at it; its log record is never refused, so the graph can pass the quota by a log segment per running write.
  * Work that frees space has to write first, and may go on up to a ceiling: twice the quota, or twice what the graph
  * used when the quota took effect. gc, recover and the deletion of branches and checkpoints always run.
+ * The last attempt of a write that has waited for room may pass the quota by the history that the next gc can expire.
  */
 #ifndef HOST_RUNNER_QUOTA_H
 #define HOST_RUNNER_QUOTA_H
 
-#include "host/base/host.h"
+#include "host/runner/task.h"
 #include "ops/op.h"
 
-/* Limits this process for the call on call->path, or refuses it with QUOTA. `quota` 0: no limit. A mutation's records
+/* Limits this process for the call on call->path, or refuses it with QUOTA. A mutation's records
  * may be read into `storage`, which must then outlive the call. `frees`: it is a statement that only deletes. */
-sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, bool frees, pf_buffer *storage,
+sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err);
 /* Call it after a successful operation. A gc that has expired all history sets the ceiling of deletes again, so that a
  * tenant can delete what direct writers have added beyond the ceiling. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err);
 /* Call it after QUOTA. The message then names what holds the space, and the hint fits the graph's retention. If other
  * distributed loads are open, the hint begins with their staged parts. */
-void host_quota_explain(const op_call *call, sluice_error *err);
+void host_quota_explain(const co_host_task *task, const op_call *call, sluice_error *err);
 
 #endif

@@ -105,7 +105,7 @@ static sluice_status check_files(const co_host_task *task, const op_call *call, 
 /* The retry of a write that has committed adds nothing, and must not be told that it failed. */
 static sluice_status check_quota(co_host_task *task, op_call *call, bool frees, pf_buffer *storage, sluice_error *err)
 {
-    sluice_status status = host_quota_admit(task->account, task->quota, call, frees, storage, err);
+    sluice_status status = host_quota_admit(task, call, frees, storage, err);
     if (status != SLUICE_QUOTA)
         return status;
     find_outcome(task, call);
@@ -166,6 +166,17 @@ static bool has_failed_before_lookup(const op_call *call, const sluice_error *er
     return op_may_be_transient(error->code) && call->op != &op_load_def && call->op != &op_import_def;
 }
 
+/* A job can run again if it has committed and printed nothing, and has lost none of its input. */
+static bool waits_for_room(const co_host_task *task, const op_call *call, const sluice_error *error)
+{
+    const bool cannot_spill = error->code == SLUICE_RESOURCE_LIMIT && pf_allowance_has_denied_reserve();
+    if (!task->may_wait_for_room || (error->code != SLUICE_QUOTA && !cannot_spill))
+        return false;
+    if (call->receipt.committed || error->committed != SLUICE_FALSE)
+        return false;
+    return (!call->out || pf_output_bytes(call->out) == 0) && host_files_are_repeatable(task->params);
+}
+
 sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err)
 {
     apply_task(task, call);
@@ -184,6 +195,8 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     task->hosting.admin = task->admin;
     task->hosting.keeps_merged = task->unrequested;
     call->hosting = &task->hosting;
+    if (task->is_scheduled)
+        task->account->expirable = 0;
     if (status == SLUICE_OK && call->op->fields != op_query_def.fields)
         status = check_quota(task, call, false, &records, err);
     if (status == SLUICE_OK)
@@ -191,6 +204,11 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     if (status == SLUICE_OK)
         status = host_quota_review(task->account, call, err);
     pf_buffer_free(&records);
+    if (task->is_scheduled) /* the next write must see what was freed */
+        task->account->valid_until_ns = 0;
+    task->lacks_room = status != SLUICE_OK && waits_for_room(task, call, err);
+    if (task->lacks_room)
+        return status;
     /* The client has yet to store the output, and needs the outcome if that fails. With progress it has it already. */
     if (status == SLUICE_OK && task->output >= 0 && !call->progress && call->receipt.committed)
         op_send_receipt(call);
@@ -201,7 +219,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         pf_set_reason(err, PF_REASON_HOST_MEMORY_LIMIT);
     }
     if (status == SLUICE_QUOTA && task->quota > 0)
-        host_quota_explain(call, err);
+        host_quota_explain(task, call, err);
     if (status != SLUICE_OK)
         host_hint_at_restore(err);
     if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {
@@ -247,6 +265,8 @@ static bool ends_trial(void *context)
 /* The exit status with which a job that has failed returns to the queue; 0 if its error is final. */
 static int return_of(const co_host_task *task, const op_call *call, const sluice_error *error)
 {
+    if (task->lacks_room)
+        return HOST_EXIT_FULL;
     if (task->executor && task->executor->impatient && pf_error_is(error, PF_REASON_RESERVED))
         return HOST_EXIT_POSTPONED;
     if (!call->out || pf_output_bytes(call->out) > 0)

@@ -16,6 +16,7 @@
 #include "platform/check.h"
 #include "platform/duckdb.h"
 #include "platform/failpoint.h"
+#include "platform/files/stream_record.h"
 #include "platform/files/user_file.h"
 #include "platform/linux/confine.h"
 #include "platform/process/heap.h"
@@ -192,6 +193,12 @@ static bool is_true(const st_node *params, const char *name)
     return node && node->kind == ST_NODE_BOOL && node->boolean;
 }
 
+/* The descriptors that came from the client. */
+static uint32_t count_given(const work_state *worker)
+{
+    return worker->descriptor_count - worker->order.records;
+}
+
 static void note_failure(work_state *worker, const sluice_error *error)
 {
     worker->answer.code = (uint32_t)error->code;
@@ -230,38 +237,42 @@ static int run(work_state *worker, const st_node *params)
         char **words;
     } given = {.const_words = list};
     bool foreign = worker->order.foreign != 0;
-    co_host_task task = {.command = op,
-                         .graph_path = worker->place->graph_path,
-                         .graph = worker->graph,
-                         .executor = worker->graph ? &worker->executor : NULL,
-                         .params = params,
-                         .looks = worker->order.looks != 0,
-                         .outcome = worker->order.looks || worker->order.attempt > 1 ? CO_HOST_OUTCOME_UNKNOWN
-                                                                                     : CO_HOST_NOT_COMMITTED,
-                         .terminal = is_true(params, "terminal"),
-                         .foreign = foreign,
-                         .is_scheduled = worker->order.is_scheduled != 0,
-                         .unrequested = worker->order.unrequested != 0,
-                         .admin = worker->order.admin != 0,
-                         .output = worker->files.output,
-                         .actor = worker->order.actor[0] ? worker->order.actor : NULL,
-                         .operation = worker->order.operation,
-                         .attempt = worker->order.attempt,
-                         .workers = worker->order.workers,
-                         .account = worker->place->account,
-                         .quota = worker->order.quota,
-                         .memory = worker->order.memory,
-                         .stopped_seconds = worker->order.stopped_seconds,
-                         .began_ns = worker->order.began_ns,
-                         .hosting = {.deadline = worker->order.deadline,
-                                     .kept = worker->graph ? &worker->kept : NULL,
-                                     .has_turn = worker->order.has_turn,
-                                     .reads_all = worker->order.reads_all,
-                                     .lacks_retention = worker->order.lacks_retention != 0,
-                                     .fits_quota = worker->order.fits_quota,
-                                     .after_refusal = worker->order.after_refusal,
-                                     .on_trial = worker->order.on_trial,
-                                     .crowded = worker->order.crowded}};
+    co_host_task task = {
+        .command = op,
+        .graph_path = worker->place->graph_path,
+        .graph = worker->graph,
+        .executor = worker->graph ? &worker->executor : NULL,
+        .params = params,
+        .looks = worker->order.looks != 0,
+        .outcome = worker->order.looks || worker->order.attempt > 1 ? CO_HOST_OUTCOME_UNKNOWN : CO_HOST_NOT_COMMITTED,
+        .terminal = is_true(params, "terminal"),
+        .foreign = foreign,
+        .is_scheduled = worker->order.is_scheduled,
+        .unrequested = worker->order.unrequested,
+        .may_wait_for_room = worker->order.may_wait_for_room,
+        .is_last_attempt = worker->order.room_stage == HOST_ROOM_LAST,
+        .admin = worker->order.admin != 0,
+        .output = worker->files.output,
+        .actor = worker->order.actor[0] ? worker->order.actor : NULL,
+        .operation = worker->order.operation,
+        .attempt = worker->order.attempt,
+        .workers = worker->order.workers,
+        .account = worker->place->account,
+        .quota = worker->order.quota,
+        .memory = worker->order.memory,
+        .stopped_seconds = worker->order.stopped_seconds,
+        .began_ns = worker->order.began_ns,
+        .hosting = {.deadline = worker->order.deadline,
+                    .kept = worker->graph ? &worker->kept : NULL,
+                    .has_turn = worker->order.has_turn,
+                    .reads_all = worker->order.reads_all,
+                    .lacks_retention = worker->order.lacks_retention,
+                    .fits_quota = worker->order.fits_quota,
+                    .after_refusal = worker->order.after_refusal,
+                    .keeps_refused = worker->order.may_wait_for_room && worker->order.room_stage == HOST_ROOM_UNASKED,
+                    .expirable_bytes = &worker->place->account->expirable,
+                    .on_trial = worker->order.on_trial,
+                    .crowded = worker->order.crowded}};
     int exit = 1;
     /* A created graph only borrows its reserve during gc, which must not make a concurrent write fail with QUOTA. */
     pf_usage_exclude(worker->place->graph->created ? ST_RESERVE_FILE : NULL);
@@ -275,7 +286,7 @@ static int run(work_state *worker, const st_node *params)
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
         if (is_true(params, "confirm") && !task.looks)
-            pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
+            pf_inputs_confirm_with(worker->descriptors[count_given(worker) - 1]);
         const char *format = op_member_text(op_member(params, "request"), "format");
         worker->prints = false;
         if (!words && !is_true(params, "output") && format &&
@@ -288,6 +299,7 @@ static int run(work_state *worker, const st_node *params)
                                          &worker->replies);
         else
             exit = host_task_serve(&task);
+        exit = task.lacks_room ? HOST_EXIT_FULL : exit;
         worker->answer.outcome = (uint32_t)task.outcome;
         worker->answer.commit = task.commit;
         note_failure(worker, task.cause.code != SLUICE_OK ? &task.cause : &task.failure);
@@ -345,7 +357,7 @@ static int run_redirected(work_state *worker, const st_node *params)
     int own = -1;
     if (!is_true(params, "output") || worker->order.looks)
         return run(worker, params);
-    int given = worker->descriptors[worker->descriptor_count - 1 - is_true(params, "confirm")];
+    int given = worker->descriptors[count_given(worker) - 1 - is_true(params, "confirm")];
     if (pf_descriptor_copy(1, &own, NULL) != SLUICE_OK)
         return 1;
     int exit = pf_descriptor_become(given, 1, NULL) == SLUICE_OK ? run(worker, params) : 1;
@@ -364,11 +376,15 @@ static int run_order(work_state *worker)
     if (st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) != SLUICE_OK)
         return exit;
     const st_node *params = st_node_member(st_tree_root(tree), "params");
+    /* A load copies its streams into the graph, so one that exceeds the quota cannot fit. */
+    pf_stream_records_set(
+        (pf_stream_records){worker->descriptors + count_given(worker), worker->order.records, worker->order.quota});
     if (host_files_begin(&worker->files, worker->order.looks ? NULL : params, worker->descriptors)) {
         worker->confined = worker->confined || confine(worker, params);
         exit = worker->confined ? run_redirected(worker, params) : -1;
     }
     host_files_end(&worker->files);
+    pf_stream_records_set((pf_stream_records){0});
     st_tree_free(tree);
     return exit;
 }

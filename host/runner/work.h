@@ -14,9 +14,10 @@ typedef struct host_order {
     uint64_t companions; /* bytes of their orders, which follow those */
     uint64_t branches;   /* bytes of the token's patterns and their zero byte, which come last; 0: no limit */
     uint64_t memory, quota;
-    uint16_t lacks_retention;
-    bool fits_quota, after_refusal;
-    uint16_t is_scheduled, unrequested; /* flags, as wide as this to avoid padding */
+    bool lacks_retention, is_scheduled, unrequested;
+    bool fits_quota, after_refusal, may_wait_for_room;
+    uint8_t room_stage; /* a host_room_stage */
+    uint8_t records;    /* the last of the descriptors (platform/files/stream_record.h) */
     pf_id operation;
     pf_id transaction;     /* the operation id of the one that it belongs to */
     pf_deadline deadline;  /* of a statement */

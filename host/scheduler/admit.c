@@ -7,13 +7,14 @@
 
 #define FOLLOWERS_MAX 16u /* of one graph */
 
-/* How many of its kind wait: where writers come one at a time, readers stand in no line with them. The supervisor's own
+/* How many of its kind wait: where writers come one at a time or wait for room, readers stand in no line with them. The supervisor's own
  * jobs are in nobody's way. */
 static uint32_t count_waiting(const host_graph *graph, bool reads)
 {
+    const bool are_apart = host_is_serial(graph) || (reads && host_room_is_awaited(graph));
     uint32_t count = 0;
     for (const host_job *job = graph->queue; job; job = job->queued_next)
-        count += !job->low && job->command != &host_find_commits_def && (!host_is_serial(graph) || job->reads == reads);
+        count += !job->low && job->command != &host_find_commits_def && (!are_apart || job->reads == reads);
     return count;
 }
 

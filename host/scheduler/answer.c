@@ -115,6 +115,10 @@ static void take_answer(host_server *host, host_runner *runner)
         (host->draining ? host_job_postpone : host_job_declined)(host, job);
         return;
     }
+    if (answer.exit == HOST_EXIT_FULL && job->room.stage != HOST_ROOM_LAST) {
+        host_job_await_room(host, job);
+        return;
+    }
     if (answer.exit == HOST_EXIT_POSTPONED) {
         host_job_postpone(host, job);
         return;

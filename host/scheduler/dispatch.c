@@ -47,13 +47,15 @@ static bool is_patient(const host_job *job, int64_t now)
 /* Extra places are bounded by half of the graphs that may be open. Their jobs must pass has_memory like any other. */
 static bool may_take_extra_place(const host_server *host, const host_job *job)
 {
-    return !job->low && !job->graph->outranked && job->graph->in_lane[job->lane] == 0 &&
-           host->extra < host_open_limit(host) / 2 + 1;
+    const bool is_first = !job->low && !job->graph->outranked && job->graph->in_lane[job->lane] == 0;
+    return (is_first || host_maintenance_is_awaited(job)) && host->extra < host_open_limit(host) / 2 + 1;
 }
 
 static bool may_exceed_max_jobs(const host_job *job)
 {
     const uint32_t *running = job->graph->in_lane;
+    if (host_maintenance_is_awaited(job))
+        return true;
     return job->lane == HOST_SMALL && running[HOST_SMALL] == 0 &&
            (job->statement.timed ? job->statement.may_try : running[HOST_LONG] > 0);
 }
@@ -68,6 +70,10 @@ static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane
         if (job->low != low || job->bookmarks)
             continue;
         bool writer = serial && !job->reads;
+        if (host_room_holds_back(job)) {
+            blocked |= writer && !graph->maintenance.last_job; /* which may be further back */
+            continue;
+        }
         if (job->lane == lane && held_until(job) <= now &&
             (writer ? !blocked || (graph->writing == 0 && host_has_turn(job))
                     : lane == HOST_FOLLOW || beside < graph->config.max_jobs + may_exceed_max_jobs(job)))
@@ -79,8 +85,9 @@ static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane
 
 static host_job *first_of_lane(const host_graph *graph, host_lane lane, int64_t now)
 {
-    host_job *job = first_waiting(graph, false, lane, now);
-    return job ? job : first_waiting(graph, true, lane, now);
+    const bool prefers_low = host_room_is_awaited(graph);
+    host_job *job = first_waiting(graph, prefers_low, lane, now);
+    return job ? job : first_waiting(graph, !prefers_low, lane, now);
 }
 
 /* The first waiting job of this lane that its graph lets start now. */

@@ -96,7 +96,7 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     if (!job->low && (host_is_change(job->command) || host_role_of(job->command) == HOST_ADMIN))
         host_audit(host_job_caller(job), op_name(job->command, (char[OP_NAME_BYTES]){0}), job->graph, NULL, job->code);
     note_store(host, job);
-    host_maintenance_note_refusal(job);
+    host_room_note_end(host, job);
     if (job->tell_maker)
         job->tell_maker(host, job);
     job->graph->held -= job->descriptor_count;
@@ -225,6 +225,9 @@ void host_jobs_tick(host_server *host, int64_t now)
             host_job_end(host, job, 0, &error);
         } else if (job->state == HOST_WAITING && job->statement.deadline_ns && now >= job->statement.deadline_ns) {
             host_fail_overdue(&error);
+            host_job_end(host, job, 0, &error);
+        } else if (job->state == HOST_WAITING && now >= job->end_by_ns && job->room.stage != HOST_ROOM_UNASKED) {
+            (void)pf_fail(&error, SLUICE_TIMEOUT, "the job waited for room below the quota until its graph's deadline");
             host_job_end(host, job, 0, &error);
         } else if (job->state == HOST_RUNNING && now >= job->end_by_ns && job->runner) {
             job->late = true;

@@ -74,6 +74,7 @@ void host_group_gather(host_server *host, host_job *carrier, const host_runner *
         next = job->queued_next;
         const host_runner *home = host_step_home(job);
         if (job->group != carrier->group || (home && home != runner) || host_turn_held_until(job) ||
+            host_room_holds_back(job) ||
             (job->statement.deadline_ns && job->statement.deadline_ns < carrier->statement.deadline_ns))
             continue;
         host_job_begin(host, job);

@@ -21,6 +21,10 @@ void host_job_drop_request(host_job *job)
     for (uint32_t i = 0; i < job->descriptor_count; i++)
         pf_descriptor_close(&job->descriptors[i]);
     job->descriptor_count = 0;
+    while (job->room.record_count > 0)
+        pf_scratch_close(job->room.records[--job->room.record_count]);
+    free(job->room.records);
+    job->room.records = NULL;
 }
 
 void host_job_free(host_job *job)

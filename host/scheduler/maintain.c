@@ -13,12 +13,12 @@
  *
  * A round begins early when a graph has used up half of the room that the last round left below its quota, or when
  * a write has failed with QUOTA. A refused load leaves the graph below its quota, so such a round treats it as full. Under
- * "fit_quota", each gc also expires the oldest history of a graph that is near its quota (coord/gc/gc_fit.h).
+ * "fit_quota", each gc also expires the oldest history of a graph that is near its quota (coord/gc/gc_fit.h), and writes
+ * wait for a round instead of failing. While any does, they alone decide when one begins (room.c).
  *
  * While the continuous copy reads commits, gc cannot expire them. So where space is short, any gc first waits until the
  * commits before it are copied, unless the copy fails or takes long.
  */
-#include "coord/gc/gc_fit.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/check.h"
@@ -61,8 +61,9 @@ const char *host_maintenance_state(const host_graph *graph, int64_t now)
 static bool waits_for_copy(const host_job *job)
 {
     const host_graph *graph = job->graph;
-    return job->command == &op_gc_def && graph->config.quota > 0 && graph->disk_bytes >= graph->config.quota / 2 &&
-           graph->copy.followed && !graph->copy.failed && graph->copy.behind_since_ns != 0;
+    const bool is_short = graph->disk_bytes >= graph->config.quota / 2 || host_room_is_awaited(graph);
+    return job->command == &op_gc_def && graph->config.quota > 0 && is_short && graph->copy.followed &&
+           !graph->copy.failed && graph->copy.behind_since_ns != 0;
 }
 
 void host_gc_request_copy(const host_job *job)
@@ -94,14 +95,13 @@ static bool lacks_room(const host_graph *graph)
 /* Has the graph stayed full after a round in which all of its history was old enough to expire? Then only a purge can
  * help, by releasing the active log segment and the last deleted rows. Earlier, or under a retention of several
  * generations, it would only add files and push the user's commits out of the history. Under "fit_quota" all
- * history may expire, so it is enough that the last round has left the graph near its quota. */
+ * history may expire, so a purge is the last resort of a waiting write, once for each state of the graph. */
 static bool needs_purge(const host_graph *graph)
 {
     const host_maintenance *own = &graph->maintenance;
     uint64_t age_seconds = 0;
     if (host_fits_quota(&graph->config))
-        return own->ended_ns != 0 && graph->disk_measured_ns > own->ended_ns &&
-               co_is_near_quota(own->least_bytes, graph->config.quota);
+        return own->is_final && own->room == HOST_ROOM_UNKNOWN;
     (void)host_parse_duration(graph->config.retention.older_than, &age_seconds); /* it may be empty */
     return graph->config.retention.keep <= 1 && own->full_ns != 0 && own->ended_ns > own->full_ns &&
            (uint64_t)((own->ended_ns - own->full_ns) / SECOND_NS) >= age_seconds &&
@@ -183,8 +183,7 @@ static void keep_plan(host_graph *graph)
 static void begin_round(host_graph *graph)
 {
     host_maintenance *own = &graph->maintenance;
-    own->after_refusal = host_has_new_refusal(graph);
-    own->relieved_ns = pf_monotonic_ns();
+    host_room_begin_round(graph);
     own->in_round = true;
     own->changed = false;
     own->busy_ns = 0;
@@ -205,6 +204,7 @@ static void leave_round(host_graph *graph)
 {
     host_maintenance *own = &graph->maintenance;
     const unsigned doublings = own->failures < EARLY_DOUBLINGS ? own->failures : EARLY_DOUBLINGS;
+    host_room_end_round(graph);
     own->in_round = own->round_failed = false;
     own->least_bytes = graph->disk_bytes;
     own->ended_ns = pf_monotonic_ns();
@@ -263,6 +263,7 @@ static void job_ended(host_server *host, host_job *job)
     PF_ASSERT(own->job == job);
     own->job = NULL;
     if (job->cancelled || job->started_ns == 0) {
+        own->after_refusal = own->is_final = false; /* waiting writes get another round */
         leave_round(graph);
         return;
     }
@@ -327,6 +328,7 @@ void host_maintenance_reconfigure(host_server *host, host_graph *graph, const ho
     if (own->task == HOST_GC && (!same_retention || !next->maintenance.gc.on))
         host_maintenance_stop(host, graph);
     own->changed |= !same_retention || old->quota != next->quota;
+    host_room_forget(graph);
     if (old->quota != next->quota) { /* the refused writes may fit now, so no history goes for them */
         own->after_refusal = false;
         own->relieved_ns = pf_monotonic_ns();
@@ -344,6 +346,8 @@ void host_maintenance_reconfigure(host_server *host, host_graph *graph, const ho
 static bool is_at_work(const host_server *host, const host_graph *graph)
 {
     for (const host_job *job = host->newest; job; job = job->previous) {
+        if (job->state == HOST_WAITING && host_room_is_awaited(graph)) /* it may be waiting for this round */
+            continue;
         if (job->graph == graph && job->state != HOST_ENDED &&
             (strcmp(job->command->name, "optimize") == 0 || strcmp(job->command->name, "gc") == 0))
             return true;
@@ -389,7 +393,12 @@ static bool is_due(const host_graph *graph, int64_t now)
     /* Measurements come at any time, so one alone starts no round while a test holds the clock. */
     const bool awaits_step = pf_schedule_is_held() && pf_schedule_between(graph->disk_measured_ns, now) <= 0;
     const bool may_begin_early = pf_schedule_at(now) >= own->early_ns && !awaits_step;
-    if (own->in_round || (may_begin_early && (host_has_new_refusal(graph) || (own->changed && is_filling_up(graph)))))
+    const bool has_changed = own->changed && own->room == HOST_ROOM_UNKNOWN;
+    if (own->in_round)
+        return true;
+    if (host_room_is_awaited(graph))
+        return host_room_needs_round(graph);
+    if (may_begin_early && (host_has_new_refusal(graph) || (has_changed && is_filling_up(graph))))
         return true;
     return pf_schedule_at(now) >= own->next_ns + (is_dormant(graph) ? DORMANT_PAUSES * pause_ns : 0);
 }
@@ -444,6 +453,8 @@ static bool open_if_due(host_server *host, host_graph *graph, int64_t now)
     if (status == SLUICE_OK) {
         start_task(host, graph, now);
     } else if (status != SLUICE_QUEUE_FULL) {
+        if (host_room_is_awaited(graph) && !own->in_round) /* its writes must not wait for ever */
+            begin_round(graph);
         fail_round(graph);
         leave_round(graph);
     }
@@ -452,8 +463,13 @@ static bool open_if_due(host_server *host, host_graph *graph, int64_t now)
 
 void host_maintenance_tick(host_server *host, int64_t now)
 {
-    for (host_graph *graph = host->graphs; graph && !host->draining && host->role == HOST_PRIMARY;
-         graph = graph->next) {
+    if (host->draining || host->role != HOST_PRIMARY)
+        return;
+    for (host_graph *graph = host->active; graph; graph = graph->active_next) {
+        if (host_room_is_awaited(graph)) /* it is open, whatever stops the next loop */
+            (void)open_if_due(host, graph, now);
+    }
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
         host_expire_loads(host, graph, now);
         if (!open_if_due(host, graph, now))
             return;

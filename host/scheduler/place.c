@@ -45,6 +45,11 @@ static bool needs_reserve(const host_job *job)
     return job->command == &op_gc_def || job->command == &op_recover_def;
 }
 
+static bool is_loading(const host_job *job)
+{
+    return job->lane == HOST_POOL && !job->reads && !job->low;
+}
+
 static void enter_lane(host_server *host, const host_job *job)
 {
     job->graph->in_lane[job->lane]++;
@@ -65,6 +70,7 @@ void host_place_take(host_server *host, host_job *job)
 {
     job->graph->running++;
     job->graph->writing += !job->reads;
+    job->graph->loading += is_loading(job);
     job->statement.beyond_max_jobs =
         (job->reads || !host_is_serial(job->graph)) && host_jobs_counted(job->graph) > job->graph->config.max_jobs;
     job->graph->started_ns[job->lane] = pf_monotonic_ns();
@@ -90,6 +96,7 @@ void host_place_release(host_server *host, host_job *job)
 {
     job->graph->running--;
     job->graph->writing -= !job->reads;
+    job->graph->loading -= is_loading(job);
     leave_lane(host, job);
     job->lane = job->lane == HOST_LONG ? HOST_SMALL : job->lane;
     host->memory_used -= reserved_by(job);

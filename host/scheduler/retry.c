@@ -38,6 +38,28 @@ void host_job_postpone(host_server *host, host_job *job)
     host_job_declined(host, job);
 }
 
+static void forget_output(host_job *job)
+{
+    job->output[0].length = job->output[1].length = 0;
+    host_spool_clear(&job->hold.output);
+    job->hold.lost = job->hold.in_line = false;
+    job->truncated[0] = job->truncated[1] = false;
+}
+
+void host_job_await_room(host_server *host, host_job *job)
+{
+    sluice_error error = {0};
+    if (host->draining) {
+        fail_shutdown(job, &error);
+        host_job_end(host, job, 0, &error);
+        return;
+    }
+    forget_output(job);
+    host_room_ask(host, job);
+    job->postponed_until_ns = pf_monotonic_ns(); /* so it keeps its deadline */
+    host_job_declined(host, job);
+}
+
 /* Each crash in a row of a graph's runners doubles the pause before its next job; others go on as before. */
 static void back_off(host_graph *graph)
 {
@@ -104,10 +126,7 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     if (again) {
         host_place_release(host, job);
         job->runner = NULL;
-        job->output[0].length = job->output[1].length = 0;
-        host_spool_clear(&job->hold.output);
-        job->hold.lost = job->hold.in_line = false;
-        job->truncated[0] = job->truncated[1] = false;
+        forget_output(job);
         host_job_enqueue(job, true);
         return;
     }

@@ -275,6 +275,8 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .lacks_retention = !host_is_guest(host) && host_grows_without_retention(job->graph),
                         .fits_quota = host_fits_quota(&job->graph->config),
                         .after_refusal = job->graph->maintenance.after_refusal,
+                        .may_wait_for_room = host_room_may_wait(job),
+                        .room_stage = (uint8_t)job->room.stage,
                         .is_scheduled = job == job->graph->maintenance.job,
                         .unrequested = job->unrequested,
                         .looks = job->outcome_checks > 0};
@@ -303,6 +305,9 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     }
     order.companions = runner->orders.length - sizeof order - job->length - order.branches;
     order.began_ns = runner->began_ns = runner->resumed_ns = pf_monotonic_ns();
+    memcpy(runner->descriptors, job->descriptors, sizeof job->descriptors);
+    order.records = (uint8_t)host_room_list_records(job, runner->descriptors + order.descriptors);
+    order.descriptors += order.records;
     memcpy(runner->orders.data, &order, sizeof order);
     runner->state = HOST_RUNNER_BUSY;
     runner->kept_for = keeps ? job->command : NULL;
@@ -311,7 +316,6 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     runner->jobs++;
     runner->answer.length = 0;
     runner->tail_length[0] = runner->tail_length[1] = 0;
-    memcpy(runner->descriptors, job->descriptors, sizeof job->descriptors);
     runner->descriptor_count = order.descriptors;
     host_runner_send_orders(host, runner);
     return SLUICE_OK;

@@ -52,6 +52,23 @@ void host_regions_tick(host_server *host, int64_t now);
 /* In a forked runner: gives up what is shared with other graphs' runners; also its own region unless it has a slot. */
 void host_regions_leave(host_server *host, const host_graph *own, bool has_slot);
 
+/* ---- room.c ---- */
+
+bool host_room_may_wait(const host_job *job); /* if its next attempt meets the quota */
+/* Lists the records of its streams, and makes them at the first call. They fit behind the job's own descriptors. */
+uint32_t host_room_list_records(host_job *job, int *ret_descriptors);
+void host_room_ask(host_server *host, host_job *job); /* it has met the quota, and is about to return to the queue */
+bool host_room_holds_back(const host_job *job);       /* a waiting job */
+void host_room_note_end(host_server *host, const host_job *job);
+void host_room_forget(host_graph *graph); /* another round may free more than the last */
+bool host_has_new_refusal(const host_graph *graph);
+bool host_room_is_awaited(const host_graph *graph);  /* a write has asked for room, and has not ended */
+bool host_room_needs_round(const host_graph *graph); /* of such a graph */
+void host_room_begin_round(host_graph *graph);
+void host_room_end_round(host_graph *graph);           /* also after a failure */
+bool host_maintenance_is_awaited(const host_job *job); /* writes of its graph wait for it */
+bool host_maintenance_is_urgent(const host_job *job);  /* or soon will */
+
 /* ---- ledger.c ---- */
 
 #define HOST_SLOT_BYTES 1024u
@@ -200,7 +217,8 @@ void host_runner_send_orders(host_server *host, host_runner *runner);
 
 /* Its runner has declined it. It waits again, and that attempt does not count. */
 void host_job_declined(host_server *host, host_job *job);
-void host_job_postpone(host_server *host, host_job *job); /* the same, with a pause that grows with its wait */
+void host_job_postpone(host_server *host, host_job *job);   /* the same, with a pause that grows with its wait */
+void host_job_await_room(host_server *host, host_job *job); /* the same, after HOST_EXIT_FULL */
 /* A runner has found out what became of a job that failed: its end. */
 void host_job_outcome(host_server *host, host_job *job, const host_answer *answer);
 /* Its runner died: once more, or the end. */
@@ -258,11 +276,5 @@ extern const char *const host_outcome_names[HOST_OUTCOMES];
 /* ---- expire.c ---- */
 
 void host_expire_loads(host_server *host, host_graph *graph, int64_t now);
-
-/* ---- refusals.c ---- */
-
-void host_maintenance_note_refusal(const host_job *job); /* it has ended, perhaps with QUOTA */
-bool host_maintenance_is_urgent(const host_job *job);    /* writes of its graph depend on it */
-bool host_has_new_refusal(const host_graph *graph);
 
 #endif

@@ -77,6 +77,8 @@ void host_job_describe(host_job *job, const st_node *params)
         describe_step(job, request, text);
         statement->may_try = job->lane == HOST_SMALL && !op_member_bool(params, "once");
     }
+    if (job->once && op_member_first(params, "inputs"))
+        job->room.inputs = op_member(params, "inputs")->count;
     job->repeatable = statement->may_try ||
                       (job->command == &op_mutate_def && !op_member(params, "words") && job->descriptor_count == 0);
     job->commits =

@@ -5,6 +5,7 @@
 #include "ops/admin/readers.h"
 #include "ops/hosting.h"
 #include "platform/volume/allowance.h"
+#include "platform/volume/disk_usage.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -61,15 +62,16 @@ static sluice_status collect(op_call *call, st_graph *graph, const co_gc_options
 }
 
 /* The second part of a host's own gc, under "fit_quota". */
-static sluice_status expire_early(op_call *call, const co_gc_options *options, co_gc_report *ret_report,
-                                  int64_t *ret_age_us, sluice_error *err)
+static sluice_status expire_early(op_call *call, const co_gc_options *options, co_gc_fitted *ret_fitted,
+                                  sluice_error *err)
 {
     if (!call->hosting || !call->hosting->fits_quota || !pf_allowance_is_scheduled())
         return SLUICE_OK;
-    const co_gc_fit fit = {.quota = pf_allowance_quota(),
-                           .used = pf_allowance_measure(call->path),
-                           .was_refused = call->hosting->after_refusal};
-    return co_gc_to_fit(call->graph, options, &fit, ret_report, ret_age_us, err);
+    co_gc_fit fit = {.quota = pf_allowance_quota(), .was_refused = call->hosting->after_refusal};
+    fit.used = pf_folder_charge(call->path, fit.quota, &fit.exempt);
+    PF_TRY(co_gc_to_fit(call->graph, options, &fit, ret_fitted, err));
+    *call->hosting->expirable_bytes = ret_fitted->left_bytes;
+    return SLUICE_OK;
 }
 
 static void add_report(co_gc_report *sum, const co_gc_report *more)
@@ -145,8 +147,8 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
                              .keeps_merged = call->hosting && call->hosting->keeps_merged,
                              .each = dry ? list_file : count_file,
                              .context = &listing};
-    co_gc_report report = {0}, early = {0};
-    int64_t kept_us = 0;
+    co_gc_report report = {0};
+    co_gc_fitted early = {0};
     if (age && !parse_duration(age, &options.age_us))
         return pf_fail_private(err, SLUICE_USAGE, "--older-than: not a duration",
                                "--older-than: \"%s\" is not a duration: a number and s, m, h, d or w, like 30d", age);
@@ -154,8 +156,8 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     PF_TRY(op_check_cancelled(call, err));
     op_list_begin(call, "paths");
     PF_TRY(collect(call, call->graph, &options, &report, err));
-    PF_TRY(expire_early(call, &options, &early, &kept_us, err));
-    add_report(&report, &early);
+    PF_TRY(expire_early(call, &options, &early, err));
+    add_report(&report, &early.report);
     st_json *json = dry ? op_list_end(call) : op_begin(call);
     op_put_number(json, "files", report.files);
     op_put_number(json, "bytes", report.bytes);
@@ -170,11 +172,11 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     }
     if (report.in_use)
         op_put_number(json, "in_use", report.in_use);
-    if (early.generations) {
+    if (early.report.generations) {
         op_put_object(json, "early");
-        op_put_number(json, "generations", early.generations);
-        op_put_number(json, "bytes", early.bytes);
-        op_put_number(json, "kept_seconds", (uint64_t)kept_us / 1000000);
+        op_put_number(json, "generations", early.report.generations);
+        op_put_number(json, "bytes", early.report.bytes);
+        op_put_number(json, "kept_seconds", (uint64_t)early.age_us / 1000000);
         st_json_object_end(json);
     }
     op_put_bool(json, "dry_run", dry);

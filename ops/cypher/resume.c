@@ -102,9 +102,12 @@ static sluice_status fail_not_kept(op_call *call, const pf_id *operation, sluice
 static sluice_status commit(op_call *call, op_statement *statement, sluice_error *err)
 {
     const bool frees = co_transaction_access(statement->transaction) <= QY_DELETES;
-    PF_TRY(call->hosting ? call->hosting->admit(call, frees, err) : SLUICE_OK);
-    statement->done = true;
-    PF_TRY(op_transaction_commit(call, statement->transaction, NULL, err));
+    sluice_status status = call->hosting ? call->hosting->admit(call, frees, err) : SLUICE_OK;
+    statement->done = status == SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = op_transaction_commit(call, statement->transaction, NULL, err);
+    op_statement_note_refusal(call, statement, status);
+    PF_TRY(status);
     if (call->op == &op_query_schema_def && call->receipt.committed)
         op_follow_commit(call);
     op_begin(call);

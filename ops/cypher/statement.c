@@ -229,6 +229,12 @@ static sluice_status admit(op_call *call, const char *text, sluice_error *err)
     return call->hosting->admit(call, frees, err);
 }
 
+void op_statement_note_refusal(const op_call *call, op_statement *statement, sluice_status status)
+{
+    if (status == SLUICE_QUOTA && call->hosting && call->hosting->fits_quota)
+        statement->done = call->hosting->keeps_refused && !pf_id_is_nil(&statement->kept.id);
+}
+
 static void renew_kept(const op_call *call, op_statement *statement)
 {
     op_kept_transaction *kept = &statement->kept;
@@ -246,7 +252,9 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
     const bool writes = call->op->traits & OP_WRITES, pinned = call->snapshot || op_given(call, "at");
     wk_executor executor;
     PF_TRY(op_open(call, writes ? PF_WRITE : PF_READ, err));
-    PF_TRY(writes && call->hosting ? admit(call, text, err) : SLUICE_OK);
+    const sluice_status admitted = writes && call->hosting ? admit(call, text, err) : SLUICE_OK;
+    op_statement_note_refusal(call, statement, admitted);
+    PF_TRY(admitted);
     const co_query_options options = {.parameters = parameters,
                                       .parameters_length = parameters ? strlen(parameters) : 0,
                                       .encode = statement->encode,

@@ -57,6 +57,10 @@ typedef struct op_statement {
     op_kept_transaction kept;
 } op_statement;
 
+/* After a step that has left its transaction unchanged. If it has lacked room, the transaction stays open for the first
+ * retry only: later, the history that it pins must be able to expire. */
+void op_statement_note_refusal(const op_call *call, op_statement *statement, sluice_status status);
+
 /* Starts the statement of a call with the fields of `query`; a write is committed when this returns. The statement
  * needs call->graph, but not the call, until op_statement_close, which must follow a failure too. It must not move. */
 sluice_status op_statement_start(op_call *call, const char *parameters, op_statement *statement, sluice_error *err);

@@ -9,6 +9,7 @@
 #include "platform/check.h"
 #include "platform/files/confined.h"
 #include "platform/files/path.h"
+#include "platform/files/stream_record.h"
 #include "platform/linux/kernel.h"
 #include "platform/s3/s3.h"
 #ifdef __linux__
@@ -36,6 +37,7 @@ struct pf_input {
     bool regular;
     bool nameless;                    /* `name` is for messages only: no file has it */
     bool end_reported, end_confirmed; /* see pf_inputs_confirm_with */
+    int record;                       /* of a stream (stream_record.h); -1: none */
     uint64_t device, inode;
     const pf_input_part *part; /* the range of `fd` that it is, and then `fd` is borrowed; or NULL */
     uint64_t position;         /* of pf_input_read on a regular file */
@@ -136,6 +138,27 @@ bool pf_input_is_given(const char *name)
     return find_given(name) >= 0;
 }
 
+static int find_record(const char *path)
+{
+    const pf_stream_records records = pf_stream_records_get();
+
+    for (uint32_t i = 0; i < given.count && i < records.count; i++) {
+        if (strcmp(given.names[i], path) == 0)
+            return records.descriptors[i];
+    }
+    return -1;
+}
+
+bool pf_input_is_repeatable(const char *name)
+{
+    const int descriptor = find_given(name);
+    struct stat st;
+
+    if (fstat(descriptor, &st) == 0 && S_ISREG(st.st_mode) && lseek(descriptor, 0, SEEK_CUR) == 0)
+        return true;
+    return pf_stream_record_is_intact(find_record(name));
+}
+
 static bool has_text_at(int descriptor, uint64_t offset, const char *text)
 {
     char head[16];
@@ -191,6 +214,7 @@ sluice_status pf_input_open(const char *path, pf_input **ret_input, sluice_error
         return pf_fail_memory(err);
     input->fd = -1;
     input->nameless = has >= 0;
+    input->record = find_record(path);
     input->name = strdup(strcmp(path, "-") == 0 ? "standard input" : path);
     if (input->name == NULL) {
         status = pf_fail_memory(err);
@@ -232,7 +256,7 @@ static sluice_status adopt(int fd, const pf_input_part *part, const char *name, 
             (void)close(fd);
         return pf_fail_memory(err);
     }
-    **ret_input = (pf_input){.fd = fd, .regular = true, .nameless = true, .part = part, .name = copy};
+    **ret_input = (pf_input){.fd = fd, .regular = true, .nameless = true, .record = -1, .part = part, .name = copy};
     return SLUICE_OK;
 }
 
@@ -507,7 +531,7 @@ sluice_status pf_input_wait(pf_input *input, int timeout_ms, bool *ret_ready, sl
     struct pollfd watched = {.fd = input->fd, .events = POLLIN};
     int ready = 1;
 
-    if (!input->regular)
+    if (!input->regular && !pf_stream_record_has_unread(input->record))
         ready = poll(&watched, 1, timeout_ms);
     *ret_ready = ready > 0;
     if (ready < 0 && errno != EINTR)
@@ -533,9 +557,12 @@ sluice_status pf_input_read(pf_input *input, void *bytes, size_t length, size_t 
         PF_TRY(pf_input_wait(input, -1, &ready, err));
         if (!ready)
             continue;
-        n = read(input->fd, bytes, length);
+        const bool repeats = pf_stream_record_has_unread(input->record);
+        n = read(repeats ? input->record : input->fd, bytes, length);
         if (n < 0 && errno != EINTR && errno != EAGAIN)
             return fail_input(errno, input->name, err);
+        if (n > 0 && !repeats)
+            pf_stream_record_append(input->record, bytes, (size_t)n);
     }
     while (n == 0 && !input->end_confirmed)
         PF_TRY(confirm_end(input, -1, err));

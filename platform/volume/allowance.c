@@ -7,10 +7,13 @@
 
 static pf_allowance allowance;
 static uint64_t unnamed; /* reserved bytes */
+static _Atomic bool has_denied_reserve;
 
 void pf_allowance_set(const pf_allowance *given)
 {
     allowance = given ? *given : (pf_allowance){0};
+    if (has_denied_reserve)
+        has_denied_reserve = false;
 }
 
 uint64_t pf_allowance_quota(void)
@@ -74,7 +77,13 @@ bool pf_allowance_reserve(uint64_t bytes)
     if (!allowance.used || __atomic_load_n(allowance.used, __ATOMIC_RELAXED) + total <= allowance.limit)
         return true;
     pf_allowance_release(bytes);
+    has_denied_reserve = true;
     return false;
+}
+
+bool pf_allowance_has_denied_reserve(void)
+{
+    return has_denied_reserve;
 }
 
 void pf_allowance_release(uint64_t bytes)

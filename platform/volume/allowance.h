@@ -53,6 +53,7 @@ pf_charge pf_allowance_charge(const char *path);
 /* Counts so many more bytes of this process's unnamed files, which no measurement sees. False: they exceed the limit. */
 bool pf_allowance_reserve(uint64_t bytes);
 void pf_allowance_release(uint64_t bytes);
+bool pf_allowance_has_denied_reserve(void); /* since pf_allowance_set */
 /* QUOTA when so much more is not allowed. */
 sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err);
 

@@ -6,6 +6,7 @@ import signal
 
 from bolting import BEGIN, COMMIT, PULL, RECORD, RESET, RUN, SUCCESS, Bare, BoltTest
 from support.program import descendants, main
+from support.seeds import noise
 
 ROLLBACK = 0x13
 
@@ -36,6 +37,22 @@ class Kept(BoltTest):
             step = 2 if ending == "idle" else 0
             self.until("it is rolled back", lambda n=count: [job["state"] for job in self.jobs()] == ["done"] * n, step)
         self.assertEqual(self.command("query", "G", "MATCH (n) RETURN n"), [])
+        self.end()
+
+    def test_a_commit_waits_for_room_below_the_quota(self) -> None:
+        settings = {"quota": "32M", "retention": {"keep": 100, "fit_quota": True}}
+        self.host("G", graph=settings)
+        for _ in range(6):
+            self.write("p.csv", "id,v\n" + "".join(f"{key},x{noise(5000).hex()}\n" for key in range(100)))
+            self.command("import", "G", "P=p.csv", "--mode", "upsert")
+        self.command("optimize", "G", "--purge")  # or the transaction would pin the replaced rows
+        client = self.begin("CREATE (:N)")
+        self.configure_bolt("G", graph={**settings, "quota": "8M"})
+        self.reload()
+        tag, fields = client.ask(COMMIT)
+        self.assertEqual(tag, SUCCESS, fields)
+        self.assertIn("job-needs-room", self.read("log"))
+        self.assertEqual(self.command("query", "G", "MATCH (n:N) RETURN count(n) AS n"), [{"n": 1}])
         self.end()
 
     def test_a_lost_transaction_is_replayed(self) -> None:

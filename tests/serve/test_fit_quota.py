@@ -42,15 +42,6 @@ class FitQuota(ManagedTest):
         self.operator.update("t", maintenance=None)
         return refusal
 
-    def run_early_round(self) -> None:
-        def count_rounds() -> int:
-            return sum(self.graph_status("t")["maintenance"]["gc"].values())
-
-        self.await_rest()
-        rounds = count_rounds()
-        self.elapse(300)  # half of the regular pause
-        self.assertGreater(count_rounds(), rounds)
-
     def is_readable(self, commit: object) -> bool:
         try:
             return bool(self.graph.count("P", at=commit) == 100)
@@ -72,16 +63,6 @@ class FitQuota(ManagedTest):
         self.assertEqual(readable[1:], sorted(readable[1:]))
         self.assertGreaterEqual(sum(map(int, self.list_expiries())), readable.count(False))
         self.replace_rows()
-        self.end()
-
-    def test_a_write_that_never_fits_leaves_some_history(self) -> None:
-        self.begin()
-        for _ in range(2):
-            self.replace_rows(MIB // 4)
-        for _ in range(2):
-            self.assertIn("try again shortly", self.fails("QUOTA", self.replace_rows, TOO_LARGE).hint)
-            self.run_early_round()
-        self.assertEqual((self.is_readable(self.commits[0]), self.list_expiries()), (True, []))
         self.end()
 
     def test_a_larger_quota_settles_the_earlier_refusals(self) -> None:

@@ -2,16 +2,15 @@
 """With the production recipe's settings and a smaller quota, no tenant whose rows take under half of it is locked out.
 
 The long form runs for a year of the test clock, and the short form until each tenant's history has met the quota.
-A tenant is locked out if a write still fails with QUOTA after ten minutes, in which its client retries once a minute.
+No write is retried, so a single QUOTA fails the test.
 """
 
 import json
 import os
 import re
-from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import support.package  # noqa: F401
 import machines
@@ -21,7 +20,7 @@ from support.seeds import noise
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 DAYS, COMMITS, VALUE = (365, 60, 16_000) if LONG else (10, 20, 100_000)  # the last two of the busy tenant
-MIB, DAY, RETRIES = 1 << 20, 86400, 10
+MIB, DAY = 1 << 20, 86400
 QUOTA, ROW = 16 * MIB, 8192
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}}}
 # Of each tenant: its rows, those that it replaces each night, and its small commits of each day.
@@ -38,10 +37,11 @@ def read_values(graph: Any, **place: str) -> dict[int, str]:
 
 
 class Year(machines.MachinesTest):
-    real_time = False  # a round begins only when the test lets time pass
+    real_time = False  # a round begins only when the test lets time pass, or a write waits for it
 
     def setUp(self) -> None:
         super().setUp()
+        self.enterContext(mock.patch("time.time_ns", self.clock.time_ns))  # or the client's operation ids expire
         recipe = read_recipe()
         del recipe["backup"]["destination"]
         settings = {"defaults": {**recipe["defaults"], "quota": QUOTA}, "keep_removed": recipe["keep_removed"]}
@@ -50,7 +50,6 @@ class Year(machines.MachinesTest):
         self.host.boot()
         self.tenants: dict[str, Any] = {}
         self.values: dict[str, dict[int, str]] = {name: {} for name in TENANTS}
-        self.refusals = 0
         for name, (rows, _, _) in TENANTS.items():
             self.host.operator.create(name, SCHEMA)
             token = self.host.operator.grant(name, "app", role="write")["token"]
@@ -62,28 +61,16 @@ class Year(machines.MachinesTest):
         self.clock.skip(seconds)
         self.host.await_rest()
 
-    def insist(self, name: str, write: Callable[[], object]) -> None:
-        for _ in range(RETRIES):
-            try:
-                write()
-                return
-            except sluice.SluiceError as error:
-                self.assertEqual(error.code, "QUOTA", error)
-                refusal = error.message
-            self.refusals += 1
-            self.pass_time(60)
-        self.fail(f"{name} is locked out: {refusal}")
-
     def load(self, name: str, keys: list[int]) -> None:
         rows = {key: noise(ROW // 2).hex() for key in keys}
         file = self.write("rows.csv", "id,v\n" + "".join(f"{key},{value}\n" for key, value in rows.items()))
-        self.insist(name, partial(self.tenants[name].load, {"P": self.path(file)}, mode="upsert"))
+        self.tenants[name].load({"P": self.path(file)}, mode="upsert")
         self.values[name].update(rows)
 
     def update(self, name: str, key: int) -> None:
         value = noise(VALUE // 2).hex()
         change = [{"op": "update", "node": "P", "key": key, "set": {"v": value}}]
-        self.insist(name, partial(self.tenants[name].mutate, change))
+        self.tenants[name].mutate(change)
         self.values[name][key] = value
 
     def test_no_tenant_is_locked_out(self) -> None:
@@ -96,8 +83,12 @@ class Year(machines.MachinesTest):
                 for i in range(commits):
                     self.update(name, (day * commits + i) % 8)
             self.pass_time(DAY)
-        expiries = re.findall(r"history-expired-early graph=(\d+)", self.host.read("log"))
-        print(f"{DAYS} days: {self.refusals} refusals, {len(expiries)} early expiries")
+            if day % 30 == 29:
+                print(f"day {day + 1}", flush=True)
+        log = self.host.read("log")
+        expiries = re.findall(r"history-expired-early graph=(\d+)", log)
+        waits = re.findall(r"job-needs-room graph=\d+ last=(\d)", log)
+        print(f"{DAYS} days: {len(waits)} waits, {waits.count('1')} for a purge, {len(expiries)} early expiries")
         self.assertEqual(len(set(expiries)), len(TENANTS), "a tenant has never met its quota")
         for name, graph in self.tenants.items():
             self.assertTrue(read_values(graph) == self.values[name], name)
