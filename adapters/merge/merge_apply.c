@@ -80,7 +80,7 @@ typedef struct copier {
     mrg_job *job;
     const mrg_block *block;
     mrg_table *table;
-    st_row_cursor source, target;
+    st_row_cursor source, target, base;
     st_column_builder **builders;
     st_column *views;
     uint32_t count; /* of both */
@@ -95,11 +95,12 @@ static sluice_status copy_row(copier *copy, const mrg_change *change, sluice_err
     const uint8_t *marks = mrg_marks(copy->block, change);
     if (change->source != ST_NOWHERE) /* else an undo keeps the row, and each marked cell is a blend */
         PF_TRY(st_row_cursor_move(&copy->source, change->source, err));
+    st_row_cursor *target = change->is_shared ? &copy->base : &copy->target;
     if (change->action == MRG_COMBINE)
-        PF_TRY(st_row_cursor_move(&copy->target, change->target, err));
+        PF_TRY(st_row_cursor_move(target, mrg_target_row(copy->block, change).place, err));
     for (uint32_t i = 0; i < table->count; i++) {
         bool ours = change->action == MRG_COMBINE && (i < table->ends || !st_bit(marks, i - table->ends));
-        const st_row_cursor *from = ours ? &copy->target : &copy->source;
+        const st_row_cursor *from = ours ? target : &copy->source;
         const mrg_blend *blend = change->action == MRG_COMBINE ? change->blends : NULL;
         while (blend && blend->column != i)
             blend = blend->next;
@@ -139,6 +140,7 @@ static sluice_status fill_batch(copier *copy, const mrg_change *changes, uint32_
         st_builder_view(copy->builders[i], &copy->views[i]);
     st_row_cursor_close(&copy->source);
     st_row_cursor_close(&copy->target);
+    st_row_cursor_close(&copy->base);
     *ret_rows = rows;
     return st_watch_step(copy->job->options->watch, rows, err);
 }
@@ -226,6 +228,7 @@ static sluice_status copy_rows(mrg_job *job, mrg_block *block, uint32_t count, s
                    .table = table,
                    .source.reader = table->source,
                    .target.reader = table->target,
+                   .base.reader = block->base,
                    .count = table->count + 2};
     uint32_t sorted = 1;
     while (sorted < count && block->changes[sorted - 1].id < block->changes[sorted].id)
@@ -244,6 +247,7 @@ static sluice_status copy_rows(mrg_job *job, mrg_block *block, uint32_t count, s
     st_converter_free(&copy.converter);
     st_row_cursor_close(&copy.source);
     st_row_cursor_close(&copy.target);
+    st_row_cursor_close(&copy.base);
     for (uint32_t i = 0; copy.builders && i < copy.count; i++)
         st_column_builder_free(copy.builders[i]);
     free(copy.builders);

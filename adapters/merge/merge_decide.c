@@ -318,8 +318,9 @@ static sluice_status report_clash(comparing *with, uint32_t column, sluice_error
 static sluice_status read_elements(comparing *with, sluice_error *err)
 {
     mrg_element *sides = with->elements;
+    const st_element ours = mrg_target_row(with->block, with->change);
     pf_arena_reset(&with->room.arena);
-    PF_TRY(read_element(with, with->table->target, with->change->target, &sides[CO_SIDE_OURS], err));
+    PF_TRY(read_element(with, ours.reader, ours.place, &sides[CO_SIDE_OURS], err));
     PF_TRY(read_element(with, with->table->source, with->change->source, &sides[CO_SIDE_THEIRS], err));
     return read_base_element(with, with->job->base, &sides[CO_SIDE_BASE], err);
 }
@@ -409,7 +410,7 @@ static sluice_status take_side(comparing *with, mrg_element *merged, sluice_erro
 static sluice_status blend(comparing *with, const mrg_element *merged, sluice_error *err)
 {
     const mrg_table *table = with->table;
-    const st_row_cursor *old = &with->cursors[TARGET];
+    const st_row_cursor *old = &with->cursors[with->change->is_shared ? ANCESTORS : TARGET];
     st_datum *cells = NULL;
     PF_TRY(mrg_element_cells(&with->room, merged, table->type, &cells, err));
     with->change->action = MRG_COMBINE;
@@ -623,9 +624,13 @@ static sluice_status decide(comparing *with, mrg_change *change, sluice_error *e
         return SLUICE_OK;
     PF_TRY(read_base(with, with->job->base, &with->base, err));
     PF_TRY(read_row(with, SOURCE, change->source, &with->source, err));
-    PF_TRY(read_row(with, TARGET, change->target, &with->target, err));
+    if (change->is_shared)
+        with->target = with->base;
+    else
+        PF_TRY(read_row(with, TARGET, change->target, &with->target, err));
+    const st_element ours = mrg_target_row(with->block, change);
     if (with->target.exists)
-        PF_TRY(st_place_row_id(with->table->target, change->target, &change->id, err));
+        PF_TRY(st_place_row_id(ours.reader, ours.place, &change->id, err));
     if (!with->source.exists && st_row_set_contains(with->table->kept, change->base))
         return decide_kept(with, err);
     if (!with->source.exists || !with->target.exists)

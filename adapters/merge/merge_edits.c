@@ -83,6 +83,10 @@ static sluice_status put_set(mrg_job *job, const mrg_table *table, ad_verb verb,
     st_row_set *places = NULL;
     sluice_status status =
         (verb == AD_ADD ? mrg_new_rows : mrg_old_rows)(table, tuple.properties, tuple.count, &places, err);
+    if (status == SLUICE_OK && verb == AD_REMOVE && table->source) {
+        status = mrg_prefer_base(job, &keys.reader, &places, err);
+        keys.type = keys.reader->type;
+    }
     keys.places = places;
     if (status == SLUICE_OK)
         status = ad_commit_change(job->write, verb, &keys, err);

@@ -46,6 +46,7 @@
 #include "platform/array.h"
 #include "platform/number_map.h"
 #include "store/diff/diff.h"
+#include "store/labels/rule_values.h"
 #include "store/read/semi_join.h"
 #include "store/schema/evolve.h"
 #include "store/schema/labels.h"
@@ -233,6 +234,7 @@ typedef struct mrg_change {        /* one key */
     uint64_t id;                   /* of the target's row; 0: there is none */
     uint32_t marks;                /* its number in the block's marks */
     mrg_action action;
+    bool is_shared;          /* the target's row is the stored row of the only base, under the same schema */
     const mrg_blend *blends; /* of MRG_COMBINE */
 } mrg_change;
 
@@ -252,6 +254,13 @@ typedef struct mrg_block { /* changes from one base: all deletions in that base'
 static inline uint8_t *mrg_marks(const mrg_block *block, const mrg_change *change)
 {
     return block->marks + change->marks * block->stride;
+}
+
+/* Where to read the target's row. Each reader decompresses and verifies for itself, and that of the base has already done so. */
+static inline st_element mrg_target_row(const mrg_block *block, const mrg_change *change)
+{
+    return change->is_shared ? (st_element){block->base, change->base}
+                             : (st_element){block->table->target, change->target};
 }
 
 /* The side that has the keys of all changes, and the place of one there. */
@@ -333,6 +342,8 @@ sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err)
 sluice_status mrg_take_rows(mrg_job *job, mrg_table *table, const st_diff_rows *rows, sluice_error *err);
 /* Sets table->ours, once. Only with a single base. */
 sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err);
+/* For places of the target: if all are stored rows of the base too, replaces both by the base's, as mrg_target_row does. */
+sluice_status mrg_prefer_base(const mrg_job *job, st_table_reader **reader, st_row_set **places, sluice_error *err);
 
 /* merge_replaced.c: false for a type with a key. */
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);

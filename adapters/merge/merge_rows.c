@@ -2,8 +2,9 @@
  * The source's changes of one table: its diff against each merge base, taken a block at a time. For each block the
  * target's rows with the same keys are found, merge_decide.c compares them, and merge_apply.c applies the outcome.
  *
- * A few rows are looked up in the target. For many rows and a single base, the fragment lists first show which rows the
- * target may have changed. Only those are joined with the blocks; every other change of the source is taken unread.
+ * A few rows are looked up in the target, unless it still has the base's stored row. For many rows and a single base, the
+ * fragment lists first show which rows the target may have changed. Only those are joined with the blocks; every other
+ * change of the source is taken unread.
  */
 #include "adapters/common/deletes.h"
 #include "adapters/common/schema_check.h"
@@ -143,6 +144,55 @@ sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side
     return SLUICE_OK;
 }
 
+/* Does a stored row mean the same in the base and in the target? A large merge has no need to know. */
+static bool may_share_rows(const mrg_job *job)
+{
+    if (job->large || job->base_count != 1 || job->base != 0 || job->cast || job->bases[0].cast)
+        return false;
+    const st_snapshot *base = job->bases[0].snapshot, *target = mrg_target(job);
+    return !base->recast && !target->recast &&
+           pf_sha256_equal(&base->view->schema_identity, &target->view->schema_identity);
+}
+
+/* The place of the same stored row in another reader, or ST_NOWHERE. A fragment mostly keeps its number. */
+static uint64_t find_shared_row(st_element row, const st_table_reader *other)
+{
+    const uint32_t fragment = (uint32_t)(row.place >> 32), position = (uint32_t)row.place;
+    const st_edit_add *own = &row.reader->list.fragments[fragment];
+    for (uint32_t step = 0; step < other->list.count; step++) {
+        const uint32_t i = (fragment + step) % other->list.count;
+        const st_edit_add *add = &other->list.fragments[i];
+        if (add->first_row == own->first_row && strcmp(add->fragment.name, own->fragment.name) == 0)
+            return st_table_reader_row_is_dead(other, i, position) ? ST_NOWHERE : ST_PLACE(i, position);
+    }
+    return ST_NOWHERE;
+}
+
+sluice_status mrg_prefer_base(const mrg_job *job, st_table_reader **reader, st_row_set **places, sluice_error *err)
+{
+    st_row_iterator rows = {.set = *places};
+    st_table_reader *base = NULL;
+    st_row_set *shared = NULL;
+    sluice_status status = SLUICE_OK;
+    if (st_row_set_count(*places) == 0 || !may_share_rows(job))
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(job->bases[0].snapshot, (*reader)->table, &base, err));
+    PF_TRY(st_row_set_new(&shared, err));
+    for (uint64_t place; st_row_next(&rows, &place);) {
+        const uint64_t same = find_shared_row((st_element){*reader, place}, base);
+        if (same == ST_NOWHERE)
+            goto done;
+        PF_GOTO(status, done, st_row_set_add(shared, same, err));
+    }
+    st_row_set_free(*places);
+    *places = shared;
+    *reader = base;
+    return SLUICE_OK;
+done:
+    st_row_set_free(shared);
+    return status;
+}
+
 /* Decides the changes of rows that the target still has as the base had them. Their marks are those of the diff. */
 static sluice_status take_uncontested(mrg_block *block, sluice_error *err)
 {
@@ -212,9 +262,14 @@ static sluice_status find_targets(comparison *with, sluice_error *err)
         return SLUICE_OK;
     if (table->ours.to && !st_join_looks_up(undecided, &target))
         return join_targets(with, target, err);
+    const bool may_share = !table->ours.to && !block->from_target && may_share_rows(with->job);
     for (uint32_t i = 0; i < block->count; i++) {
         mrg_change *change = &block->changes[i];
-        if (change->action == MRG_UNDECIDED)
+        if (may_share && change->base != ST_NOWHERE) {
+            change->target = find_shared_row((st_element){block->base, change->base}, table->target);
+            change->is_shared = change->target != ST_NOWHERE;
+        }
+        if (change->action == MRG_UNDECIDED && !change->is_shared)
             PF_TRY(st_join_first(&keys, mrg_key_place(change), &target, &change->target, err));
         PF_TRY(mrg_step(with->job, i, err));
     }
