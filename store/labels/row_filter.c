@@ -365,7 +365,7 @@ static sluice_status attach_layout(st_filter *filter, const parsing *p, sluice_e
     layout->view = st_properties_of(p->rows->type);
     PF_TRY(mark_reads(filter, p, &layout->view, err));
     layout->has_points = st_schema_has_points(p->rows->schema);
-    layout->has_only_columns = !st_type_spills(p->rows->type) && p->operands.count == filter->width;
+    layout->has_only_columns = p->operands.count == filter->width;
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout->operands, p->operands.count + 1, err));
     for (size_t i = 0; i < p->operands.count; i++)
         layout->operands[i] = p->operands.items[i];

@@ -45,5 +45,7 @@ const char *st_row_filter_member(const st_filter *filter, size_t number);
  * scan may, *mixed becomes that column's property. `mixed` may be NULL. */
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,
                                    uint64_t rows, uint8_t *keep, const st_property **mixed, sluice_error *err);
+/* False if the bounds of a stored batch show that none of its rows passes. It reads no column. */
+bool st_row_filter_may_pass(const st_filter *filter, const st_fragment *fragment, uint32_t batch);
 
 #endif

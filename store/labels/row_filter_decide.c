@@ -3,8 +3,10 @@
  *
  * Rows are not projected as in a scan, since a staged value may fit none of the source's types.
  */
+#include "store/fragment/bounds.h"
 #include "store/labels/row_filter_impl.h"
 #include "store/labels/source_impl.h"
+#include "store/read/skipping.h"
 #include <string.h>
 
 typedef struct row_test {
@@ -173,6 +175,16 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
     return (tested->role == OPERAND_COLUMN ? test_column : test_property)(t, node, ret_meets, err);
 }
 
+static bool has_spilled_values(const st_properties *view, const st_column *columns, uint64_t first, uint64_t rows)
+{
+    if (st_properties_holder(view).column < 0)
+        return false;
+    for (uint64_t row = first; row < first + rows; row++)
+        if (st_properties_may_spill(view, columns, row))
+            return true;
+    return false;
+}
+
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,
                                    uint64_t rows, uint8_t *keep, const st_property **mixed, sluice_error *err)
 {
@@ -182,7 +194,7 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
 
     PF_ASSERT(!filter->decide && (first == 0 || rows == 1));
     PF_ASSERT(filter->width == 0 || columns[filter->width - 1] == &columns[0][filter->width - 1]);
-    if (layout->has_only_columns) {
+    if (layout->has_only_columns && !has_spilled_values(&layout->view, columns[0], first, rows)) {
         const st_filter plain = {.root = layout->root};
         if (first == 0)
             st_filter_apply(&plain, columns, rows, keep);
@@ -203,4 +215,22 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
     st_converter_free(&t.scratch);
     pf_buffer_free(&t.room.buffer);
     return status;
+}
+
+bool st_row_filter_may_pass(const st_filter *filter, const st_fragment *fragment, uint32_t batch)
+{
+    const row_layout *layout = filter->context;
+    const st_type_def *type = layout->view.type;
+    const st_filter plain = {.root = layout->root};
+
+    if (!layout->has_only_columns || !st_filter_can_skip(&plain, type))
+        return true;
+    const int holder = st_properties_holder(&layout->view).column;
+    const int stored = holder < 0 ? -1 : st_layout_find(type, fragment, (uint32_t)holder);
+    if (stored >= 0) { /* a spilled value lies outside the bounds of its column */
+        const st_bounds spilled = st_fragment_bounds(fragment, batch, (uint32_t)stored);
+        if (spilled.least <= spilled.greatest)
+            return true;
+    }
+    return st_batch_may_pass(&plain, type, fragment, batch);
 }

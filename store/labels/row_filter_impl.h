@@ -30,7 +30,7 @@ typedef struct row_layout { /* the context of a filter */
     st_properties view;     /* of no row */
     filter_node *root;      /* the filter's own root is empty, since st_filter_mark knows only columns */
     operand *operands;
-    bool has_only_columns; /* every tested value lies in a column of its comparison's type */
+    bool has_only_columns; /* every operand is a column, so only `_extra` needs a test of single rows */
     bool has_points;       /* the schema does */
     const char **members;
     size_t member_count;

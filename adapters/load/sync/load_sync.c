@@ -13,6 +13,7 @@
  */
 #include "adapters/load/sync/load_sync.h"
 #include "adapters/load/load_redo.h"
+#include "store/labels/row_filter.h"
 #include "store/read/semi_join.h"
 #include "worker/load/complete.h"
 #include <stdio.h>
@@ -121,16 +122,41 @@ static sluice_status read_members(load_job *job, sluice_error *err)
 
 /* ---- fingerprints ---- */
 
+/* False for a slice of stored rows if the bounds of its batches exclude them all. */
+static sluice_status may_meet_filter(const wk_diff *diff, uint32_t slice, bool *ret_may, sluice_error *err)
+{
+    const wk_diff_side *side = &diff->stored;
+
+    *ret_may = !diff->filter || slice < side->first_slice;
+    if (*ret_may)
+        return SLUICE_OK;
+    const uint64_t first = (slice - side->first_slice) * diff->slice_rows, total = side->starts[side->fragments];
+    for (uint64_t row = first; !*ret_may && row < total && row - first < diff->slice_rows;) {
+        const uint64_t place = wk_diff_place(side, row);
+        st_fragment *fragment = NULL;
+        uint64_t offset = 0;
+        uint32_t batch = 0;
+        PF_TRY(st_table_reader_fragment(diff->reader, (uint32_t)(place >> 32), &fragment, err));
+        st_fragment_locate(fragment, (uint32_t)place, &batch, &offset);
+        *ret_may = st_row_filter_may_pass(diff->filter, fragment, batch);
+        row += st_fragment_batch_rows(fragment, batch) - offset;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status fingerprint(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
-    wk_diff_slice slice;
+    wk_diff_slice slice = {.outside = WK_DIFF_NO_ROW};
+    bool is_read = true;
 
     PF_TRY(state_get(job, MEMBERS, err));
     const load_sync_type *sync = load_sync_of(job, job->payload.schema->types);
     while (task->index >= sync->first_slice + sync->diff.slice_count)
         sync++;
-    PF_TRY(wk_diff_fingerprint(&sync->diff, task->index - sync->first_slice, &slice, err));
+    PF_TRY(may_meet_filter(&sync->diff, task->index - sync->first_slice, &is_read, err));
+    if (is_read)
+        PF_TRY(wk_diff_fingerprint(&sync->diff, task->index - sync->first_slice, &slice, err));
     return co_put(&task->result, &slice, sizeof slice, err);
 }
 
