@@ -11,6 +11,7 @@
  *   | identify | each chunk | the stored node that each row names                                          | node_claims.c    |
  *   | resolve  | the leader | the node and the table of each row, also if an earlier row names that node   | node_verdicts.c  |
  *   | nodes    | each chunk | bound rows, and an index of their unique values                              | nodes.c          |
+ *   | seek     | each chunk | for few rows, instead of `list`: the relationships between their endpoints   | seek.c           |
  *   | edges    | each chunk | bound rows                                                                   | edges.c          |
  *   | pair     | hash range | corrections for rows that compete for one relationship or unique value       | pairs.c          |
  *   | grow     | the leader | the schema that takes all bound rows, and their routes                       | growth.c         |

@@ -270,6 +270,7 @@ typedef struct bind_task {
     int64_t *remaining;             /* per input: the stored rows of its name that a sync has matched */
     struct bind_writer *writer;     /* bound_rows.c */
     struct bind_claimant *claimant; /* node_claims.c */
+    struct bind_seeker *seeker;     /* seek.c */
 } bind_task;
 
 typedef struct bind_state {
@@ -304,6 +305,8 @@ typedef struct bind_state {
     bool *sought_rules;  /* per rule of the base: are elements sought by it? */
     bool *indexed_rules; /* per rule of the base: are nodes sought by it? */
     bool uses_index;     /* for those; otherwise each is found by a probe */
+    bool *sought_types;  /* per type of the base: does the phase `seek` list its relationships, instead of `list`? */
+    uint32_t seek_tasks;
     uint32_t partitions[BIND_LISTS];
     bind_index indexes[BIND_CLAIMS];
     bool has_index[BIND_CLAIMS]; /* it was opened, although it may be empty */
@@ -512,7 +515,7 @@ sluice_status bind_keep_unique(bind_state *binder, const st_rule *rule, bool *re
 /* ---- stored_index.c ---- */
 
 extern const co_task_phase bind_list_phase;
-sluice_status bind_plan_indexes(bind_state *binder, sluice_error *err); /* sets `listed`, `slices` and `partitions` */
+sluice_status bind_plan_indexes(bind_state *binder, sluice_error *err); /* sets `listed` and the members after it */
 bind_entry bind_value_entry(const st_rule *rule, st_datum value);
 /* The entry of a relationship's group. `label` is a hash, and `value` the bytes of its `_id` or unique value. */
 sluice_status bind_group_entry(bind_state *binder, const bind_matching *matching, uint64_t label,
@@ -524,6 +527,10 @@ typedef sluice_status bind_entry_fn(void *context, bind_entry entry, sluice_erro
 /* Calls `each` with the entries of the stored relationships among `places`, once for each way to group them. */
 sluice_status bind_list_edges(bind_state *binder, const bind_listed *listed, st_table_reader *reader,
                               const st_row_set *places, bind_entry_fn *each, void *context, sluice_error *err);
+sluice_status bind_pair_hash(bind_state *binder, const bind_element ends[2], uint64_t *ret_hash, sluice_error *err);
+/* Adds those entries to the task's list, for the relationships whose endpoints have one of these hashes. It reads single rows. */
+sluice_status bind_list_between(bind_state *binder, const bind_listed *listed, const st_row_set *places,
+                                const pf_number_map *pairs, sluice_error *err);
 /* Has a sync's filter other premises (load_sync.h) in a later base, which has the same schema? */
 sluice_status bind_compare_filters(const bind_state *binder, const st_type_def *edge, st_snapshot *later,
                                    bool *ret_differ, sluice_error *err);
@@ -577,9 +584,9 @@ sluice_status bind_open_end(bind_state *binder, bind_role end, sluice_error *err
 /* Sets binder->ends[end], or else `wants_label` in the task's summary. */
 sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err);
 
-/* ---- nodes.c, edges.c, pairs.c ---- */
+/* ---- nodes.c, seek.c, edges.c, pairs.c ---- */
 
-extern const co_task_phase bind_identify_phase, bind_nodes_phase, bind_edges_phase, bind_pair_phase;
+extern const co_task_phase bind_identify_phase, bind_nodes_phase, bind_seek_phase, bind_edges_phase, bind_pair_phase;
 /* The text of a declared key with these properties, in binder->element.key. It is empty if the row lacks one. */
 sluice_status bind_make_key(bind_state *binder, const char *const *properties, uint32_t count, sluice_error *err);
 /* In a skipping load: refuses the row if another stored element has one of its unique values. */

@@ -250,6 +250,7 @@ sluice_status bind_load(imp_job *job, bind_need need, co_load_result *result, sl
                                                   &bind_list_phase,
                                                   &bind_identify_phase,
                                                   &bind_nodes_phase,
+                                                  &bind_seek_phase,
                                                   &bind_edges_phase,
                                                   &bind_pair_phase,
                                                   &bind_index_phases[BIND_STORED_NODES],

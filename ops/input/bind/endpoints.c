@@ -10,6 +10,7 @@
 #include "store/arrow/bits.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
+#include <ctype.h>
 
 #define ENDPOINTS 1u /* their set among job->keys */
 
@@ -82,6 +83,15 @@ typedef enum shape {
     WORD      /* it can only be a string */
 } shape;
 
+/* No number, date or JSON has these hyphens. Testing the digits of a UUID would mispredict several branches. */
+static bool has_shape_of_uuid(const wk_cell *cell)
+{
+    const char *text = cell->text;
+
+    return cell->length == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-' &&
+           isxdigit((unsigned char)text[0]) && isxdigit((unsigned char)text[4]);
+}
+
 static shape find_shape(const wk_cell *cell, int64_t *ret_integer)
 {
     const char *text = cell->text;
@@ -89,6 +99,8 @@ static shape find_shape(const wk_cell *cell, int64_t *ret_integer)
 
     if (cell->length == 0 || cell->kind > WK_CELL_NUMBER)
         return DOUBTFUL;
+    if (has_shape_of_uuid(cell))
+        return WORD;
     for (*ret_integer = 0; digits < cell->length && digits < 18 && text[digits] >= '0' && text[digits] <= '9'; digits++)
         *ret_integer = *ret_integer * 10 + (text[digits] - '0');
     if (digits == cell->length)
@@ -251,7 +263,7 @@ static sluice_status recall(bind_state *binder, const imp_key *entry, bind_eleme
     summary->needed |= (entry->line & WAS_NEEDED) != 0;
     summary->names_by_value |= (entry->line & WAS_BY_VALUE) != 0;
     node->type = &binder->verdicts->schema->types[entry->table];
-    node->id = entry->row_hash;
+    node->id = bind_has_id(node->type) ? entry->row_hash : 0;
     node->key.length = 0;
     if (bind_has_id(node->type))
         return SLUICE_OK;

@@ -13,6 +13,7 @@
 #define PARTITION_ENTRIES (1u << 18)
 #define PARTITIONS_MAX    1024u
 #define CACHE_LINE        64u
+#define AHEAD_ENTRIES     ((size_t)16)
 
 _Static_assert(sizeof(bind_entry) == 32, "an entry has no padding");
 
@@ -241,7 +242,30 @@ static void view_table(bind_table *table, const void *bytes)
     table->count = table->starts[table->buckets];
 }
 
-static sluice_status make_table(const gathering *all, bind_table *table, sluice_error *err)
+/* The buckets are sorted. */
+static void drop_repeats(uint32_t *starts, uint32_t buckets, bind_entry *entries)
+{
+    for (uint32_t i = 0, at = 0, kept = 0; i < buckets; i++) {
+        for (; at < starts[i + 1]; at++)
+            if (kept == 0 || memcmp(&entries[kept - 1], &entries[at], sizeof *entries) != 0)
+                entries[kept++] = entries[at];
+        starts[i + 1] = kept;
+    }
+}
+
+/* A table is larger than the processor's cache, so this fetches the bucket of a later entry, and then its place. */
+static void place_entries(bind_entries range, uint32_t *starts, uint32_t buckets, bind_entry *entries)
+{
+    for (size_t i = 0; i < range.count; i++) {
+        if (i + 2 * AHEAD_ENTRIES < range.count) {
+            bind_prefetch(&starts[bind_bucket_of(range.items[i + 2 * AHEAD_ENTRIES].hash, buckets) + 1]);
+            bind_prefetch(&entries[starts[bind_bucket_of(range.items[i + AHEAD_ENTRIES].hash, buckets) + 1]]);
+        }
+        entries[starts[bind_bucket_of(range.items[i].hash, buckets) + 1]++] = range.items[i];
+    }
+}
+
+static sluice_status make_table(const gathering *all, bool has_repeats, bind_table *table, sluice_error *err)
 {
     const uint32_t buckets = (uint32_t)(all->count + 1);
     const size_t head = starts_bytes((size_t)buckets + 2);
@@ -257,10 +281,11 @@ static sluice_status make_table(const gathering *all, bind_table *table, sluice_
             starts[bind_bucket_of(range->items[i].hash, buckets) + 1]++;
     sum_counts(starts, buckets);
     for (const bind_entries *range = all->ranges.items; range < end; range++)
-        for (size_t i = 0; i < range->count; i++)
-            entries[starts[bind_bucket_of(range->items[i].hash, buckets) + 1]++] = range->items[i];
+        place_entries(*range, starts, buckets, entries);
     for (uint32_t i = 0; i < buckets; i++)
         sort_bucket(entries + starts[i], starts[i + 1] - starts[i]);
+    if (has_repeats)
+        drop_repeats(starts, buckets, entries);
     view_table(table, table->block);
     return SLUICE_OK;
 }
@@ -277,7 +302,7 @@ sluice_status bind_table_gather(const bind_exchange *lists, uint32_t partition, 
         PF_GOTO(status, done, bind_file_map(lists->spool, lists->binding, lists->kind, task, &all.lists[task], err));
         PF_GOTO(status, done, add_runs(&all, &all.lists[task], partition, lists->partitions, err));
     }
-    status = make_table(&all, ret_table, err);
+    status = make_table(&all, lists->has_repeats, ret_table, err);
 done:
     for (uint32_t task = 0; task < lists->tasks; task++)
         pf_unmap(&all.lists[task]);

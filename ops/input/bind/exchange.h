@@ -105,6 +105,7 @@ typedef struct bind_exchange { /* the lists of one kind */
     uint32_t binding;
     const char *kind;
     uint32_t tasks, partitions;
+    bool has_repeats; /* several tasks may list one entry, which a table then holds once */
 } bind_exchange;
 
 /* Free the table also on failure. */

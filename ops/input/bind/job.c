@@ -154,6 +154,7 @@ static void free_indexes(bind_state *binder)
     free(binder->slices.items);
     free(binder->indexed_rules);
     free(binder->sought_rules);
+    free(binder->sought_types);
     pf_number_map_free(&binder->facts);
     st_pair_index_free(&binder->pairs);
     st_column_builder_free(binder->id_column);

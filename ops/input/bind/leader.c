@@ -102,7 +102,6 @@ static sluice_status identify_nodes(bind_state *binder, sluice_error *err)
 
     PF_TRY(run_phase(binder, &bind_list_phase, 0, (uint32_t)binder->slices.count, err));
     PF_TRY(bind_index_build(binder, BIND_STORED_NODES, &leader->total, err));
-    PF_TRY(bind_index_build(binder, BIND_STORED_EDGES, &leader->total, err));
     return run_phase(binder, &bind_identify_phase, 0, binder->claim_count > 0 ? binder->node_tasks : 0, err);
 }
 
@@ -116,6 +115,8 @@ static sluice_status bind_rows(bind_state *binder, sluice_error *err)
     PF_TRY(take_own_notes(binder, err));
     PF_TRY(run_phase(binder, &bind_nodes_phase, 0, nodes, err));
     PF_TRY(bind_index_build(binder, BIND_LOADED_NODES, &leader->total, err));
+    PF_TRY(run_phase(binder, &bind_seek_phase, nodes, binder->seek_tasks, err));
+    PF_TRY(bind_index_build(binder, BIND_STORED_EDGES, &leader->total, err));
     PF_TRY(run_phase(binder, &bind_edges_phase, nodes, edges, err));
     if (leader->total.wants_label)
         return SLUICE_OK;

@@ -2,11 +2,13 @@
  * The indexes of a binding's base: the nodes by their unique values, and the relationships by their endpoints (binder.h).
  *
  * Both are one side of a hash join with the inputs. Nodes are indexed only if that costs less than a probe for each row.
+ * Likewise, a type of relationships is listed in full only if that costs less than seeking those of each row (seek.c).
  *
  * A relationship outside a sync's filter is not listed by its endpoints alone, since no row of the input can mean it.
  */
 #include "adapters/load/sync/load_sync.h"
 #include "ops/input/bind/leader.h"
+#include "platform/test_switch.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/labels/row_filter.h"
@@ -14,7 +16,8 @@
 
 #define SLICE_ROWS    (UINT64_C(1) << 18)
 #define LEAST_LOOKUPS 1024u
-#define PROBE_COST    8u /* in indexed rows */
+#define PROBE_COST    8u  /* in indexed rows */
+#define SEEK_COST     32u /* likewise */
 
 /* ---- entries ---- */
 
@@ -63,6 +66,15 @@ sluice_status bind_group_entry(bind_state *binder, const bind_matching *matching
     PF_TRY(pf_buffer_append(bytes, ends[1].key.data, ends[1].key.length, err));
     PF_TRY(pf_buffer_append(bytes, value.bytes, value.length, err));
     *ret_entry = bind_entry_of(bytes->data, bytes->length);
+    return SLUICE_OK;
+}
+
+sluice_status bind_pair_hash(bind_state *binder, const bind_element ends[2], uint64_t *ret_hash, sluice_error *err)
+{
+    bind_entry entry;
+
+    PF_TRY(bind_group_entry(binder, &(bind_matching){0}, 0, ends, (st_datum){0}, &entry, err));
+    *ret_hash = entry.hash;
     return SLUICE_OK;
 }
 
@@ -167,6 +179,32 @@ static uint64_t read_id(const st_column *column, uint64_t row)
     return id;
 }
 
+static sluice_status read_ends(edge_walk *walk, uint64_t row, sluice_error *err)
+{
+    for (int end = 0; end < 2; end++) {
+        walk->ends[end].key.length = 0;
+        if (walk->has_ids[end])
+            walk->ends[end].id = read_id(&walk->columns[end], row);
+        else
+            PF_TRY(st_value_text(&walk->columns[end], row, &walk->ends[end].key, err));
+    }
+    return SLUICE_OK;
+}
+
+/* `ret_row` is as for st_element_column. */
+static sluice_status read_columns(edge_walk *walk, uint64_t place, uint64_t *ret_row, sluice_error *err)
+{
+    const st_element element = {walk->reader, place};
+
+    for (unsigned i = 0; i < EDGE_COLUMNS; i++)
+        if (walk->at[i] >= 0)
+            PF_TRY(st_element_column(element, (uint32_t)walk->at[i], &walk->columns[i], ret_row, err));
+    for (uint32_t i = 0; i < walk->filter.count; i++)
+        if (walk->filter.needed[i])
+            PF_TRY(st_element_column(element, i, &walk->filter.columns[i], ret_row, err));
+    return SLUICE_OK;
+}
+
 static sluice_status list_edge(edge_walk *walk, uint64_t place, uint64_t row, sluice_error *err)
 {
     bind_state *binder = walk->binder;
@@ -177,13 +215,7 @@ static sluice_status list_edge(edge_walk *walk, uint64_t place, uint64_t row, sl
 
     if (walk->filter.parsed)
         PF_TRY(st_row_filter_decide(walk->filter.parsed, walk->filter.pointers, row, 1, &passes, NULL, err));
-    for (int end = 0; end < 2; end++) {
-        walk->ends[end].key.length = 0;
-        if (walk->has_ids[end])
-            walk->ends[end].id = read_id(&walk->columns[end], row);
-        else
-            PF_TRY(st_value_text(&walk->columns[end], row, &walk->ends[end].key, err));
-    }
+    PF_TRY(read_ends(walk, row, err));
     if (walk->at[EDGE_LABEL] >= 0 && !st_column_is_null(labels, row))
         label = pf_xxh64_of(st_column_datum(labels, row).bytes, st_column_datum(labels, row).length);
     for (size_t i = 0; i < walk->listed->matchings.count; i++) {
@@ -209,38 +241,87 @@ static sluice_status list_edge_batch(void *context, uint32_t fragment, uint64_t 
                                      sluice_error *err)
 {
     edge_walk *walk = context;
-    const st_element start = {walk->reader, ST_PLACE(fragment, first)};
+    const uint64_t start = ST_PLACE(fragment, first);
 
-    for (unsigned i = 0; i < EDGE_COLUMNS; i++)
-        if (walk->at[i] >= 0)
-            PF_TRY(st_element_column(start, (uint32_t)walk->at[i], &walk->columns[i], NULL, err));
-    for (uint32_t i = 0; i < walk->filter.count; i++)
-        if (walk->filter.needed[i])
-            PF_TRY(st_element_column(start, i, &walk->filter.columns[i], NULL, err));
+    PF_TRY(read_columns(walk, start, NULL, err));
     for (uint32_t i = 0; i < batch->count; i++)
-        PF_TRY(list_edge(walk, start.place + batch->rows[i], batch->rows[i], err));
+        PF_TRY(list_edge(walk, start + batch->rows[i], batch->rows[i], err));
     return imp_check_in(walk->binder->job, err);
+}
+
+/* Completes a walk that has its first five members. Close it also on failure. */
+static sluice_status open_walk(edge_walk *walk, sluice_error *err)
+{
+    const bind_state *binder = walk->binder;
+    const st_type_def *type = walk->listed->type;
+
+    for (int end = 0; end < 2; end++) {
+        walk->at[end] = end;
+        walk->ends[end].type = &binder->base->types[end ? type->to : type->from];
+        walk->has_ids[end] = bind_has_id(walk->ends[end].type);
+    }
+    walk->at[EDGE_ID] = st_has_generated_key(type) ? (int)type->key[0] + 2 : -1;
+    walk->at[EDGE_LABEL] = st_label_column(type);
+    if (st_type_label_count(type) > 0)
+        walk->own_label = pf_xxh64_of(st_type_label(type, 0), strlen(st_type_label(type, 0)));
+    return open_filter(binder, binder->snapshot, type, &walk->filter, err);
+}
+
+static void close_walk(edge_walk *walk)
+{
+    close_filter(&walk->filter);
+    pf_buffer_free(&walk->ends[0].key);
+    pf_buffer_free(&walk->ends[1].key);
 }
 
 sluice_status bind_list_edges(bind_state *binder, const bind_listed *listed, st_table_reader *reader,
                               const st_row_set *places, bind_entry_fn *each, void *context, sluice_error *err)
 {
-    const st_type_def *type = listed->type;
-    const int id = st_has_generated_key(type) ? (int)type->key[0] + 2 : -1;
-    edge_walk walk = {binder, listed, reader, each, context, .at = {0, 1, id, st_label_column(type)}};
+    edge_walk walk = {binder, listed, reader, each, .context = context};
 
-    for (int end = 0; end < 2; end++) {
-        walk.ends[end].type = &binder->base->types[end ? type->to : type->from];
-        walk.has_ids[end] = bind_has_id(walk.ends[end].type);
-    }
-    if (st_type_label_count(type) > 0)
-        walk.own_label = pf_xxh64_of(st_type_label(type, 0), strlen(st_type_label(type, 0)));
-    sluice_status status = open_filter(binder, binder->snapshot, type, &walk.filter, err);
+    sluice_status status = open_walk(&walk, err);
     if (status == SLUICE_OK)
         status = st_hash_rows(&(st_hash_walk){reader, places, .batch = list_edge_batch, .context = &walk}, err);
-    close_filter(&walk.filter);
-    pf_buffer_free(&walk.ends[0].key);
-    pf_buffer_free(&walk.ends[1].key);
+    close_walk(&walk);
+    return status;
+}
+
+static sluice_status add_edge(void *list, bind_entry entry, sluice_error *err)
+{
+    return bind_list_add(list, entry, err);
+}
+
+static sluice_status list_if_between(edge_walk *walk, uint64_t place, const pf_number_map *pairs, sluice_error *err)
+{
+    uint64_t row = 0, pair;
+
+    for (uint32_t end = 0; end < 2; end++)
+        PF_TRY(st_element_column((st_element){walk->reader, place}, end, &walk->columns[end], &row, err));
+    PF_TRY(read_ends(walk, row, err));
+    PF_TRY(bind_pair_hash(walk->binder, walk->ends, &pair, err));
+    if (pf_number_map_find(pairs, pair) == PF_NO_POSITION)
+        return SLUICE_OK;
+    PF_TRY(read_columns(walk, place, &row, err));
+    return list_edge(walk, place, row, err);
+}
+
+sluice_status bind_list_between(bind_state *binder, const bind_listed *listed, const st_row_set *places,
+                                const pf_number_map *pairs, sluice_error *err)
+{
+    edge_walk walk = {binder, listed, .each = add_edge, .context = &binder->task->lists[BIND_STORED_EDGES]};
+    st_row_iterator rows = {.set = places};
+    sluice_status status;
+
+    PF_TRY(bind_reader_get(binder, (uint32_t)(listed->type - binder->base->types), &walk.reader, err));
+    PF_GOTO(status, done, open_walk(&walk, err));
+    for (uint64_t place, count = 0; st_row_next(&rows, &place);) {
+        PF_GOTO(status, done, list_if_between(&walk, place, pairs, err));
+        st_reader_limit_unpacked(walk.reader, (uint32_t)(place >> 32), &binder->row_bytes);
+        if (++count % ST_WATCH_ROWS == 0)
+            PF_GOTO(status, done, imp_check_in(binder->job, err));
+    }
+done:
+    close_walk(&walk);
     return status;
 }
 
@@ -295,11 +376,6 @@ static sluice_status list_nodes(bind_state *binder, const st_type_def *type, st_
 }
 
 /* ---- the task ---- */
-
-static sluice_status add_edge(void *list, bind_entry entry, sluice_error *err)
-{
-    return bind_list_add(list, entry, err);
-}
 
 /* The slice's share of the table's positions. */
 static sluice_status select_part(const bind_slice *slice, const st_table_list *list, st_row_set *places,
@@ -486,6 +562,47 @@ static sluice_status plan_edges(bind_state *binder, pf_number_map *numbers, slui
     return SLUICE_OK;
 }
 
+/* Adds the input's rows, as a share of the stored relationships of its name, to each type that has those. */
+static sluice_status add_share(const bind_state *binder, const bind_input *input, double *shares, sluice_error *err)
+{
+    const st_source *source = input->source;
+    uint64_t stored = 0;
+
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        uint64_t rows = 0;
+        PF_TRY(st_snapshot_count(binder->snapshot, source->parts[i].type, &rows, err));
+        stored += rows;
+    }
+    for (uint32_t i = 0; i < source->part_count; i++)
+        shares[source->parts[i].type - binder->base->types] += (double)input->rows / (double)(stored + 1);
+    return SLUICE_OK;
+}
+
+/* In builds with failpoints, SLUICE_TEST_SEEK makes the choice. */
+static sluice_status choose_sought_types(bind_state *binder, sluice_error *err)
+{
+    const bool has_few_rows = binder->rows[1] < co_task_work(LEAST_LOOKUPS);
+    double *shares = NULL;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(PF_NEW(binder->sought_types, binder->base->type_count, err));
+    PF_TRY(PF_NEW(shares, binder->base->type_count, err));
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        if (input->edge && binder->mode != CO_LOAD_INSERT)
+            PF_GOTO(status, done, add_share(binder, input, shares, err));
+    for (const bind_listed *listed = binder->listed.items; listed < binder->listed.items + binder->listed.count;
+         listed++) {
+        const size_t at = (size_t)(listed->type - binder->base->types);
+        const bool is_cheaper = has_few_rows || shares[at] * SEEK_COST <= 1;
+        binder->sought_types[at] = listed->matchings.count > 0 && pf_test_switch("SLUICE_TEST_SEEK", is_cheaper);
+        if (binder->sought_types[at])
+            binder->seek_tasks = (uint32_t)binder->tasks.count - 1 - binder->node_tasks;
+    }
+done:
+    free(shares);
+    return status;
+}
+
 static sluice_status divide_slices(bind_state *binder, sluice_error *err)
 {
     const uint64_t most = co_task_work(SLICE_ROWS);
@@ -498,6 +615,10 @@ static sluice_status divide_slices(bind_state *binder, sluice_error *err)
         if (listed->type->edge ? listed->matchings.count == 0 : !binder->uses_index)
             continue;
         PF_TRY(st_snapshot_count(binder->snapshot, listed->type, &rows, err));
+        if (binder->sought_types[listed->type - binder->base->types]) {
+            edges += (rows < binder->rows[1] ? rows : binder->rows[1]) * listed->matchings.count;
+            continue;
+        }
         edges += rows * listed->matchings.count;
         const uint32_t parts = rows <= most ? 1 : most < SLICE_ROWS ? 2 : (uint32_t)(rows / most + 1);
         const size_t count = binder->slices.count;
@@ -528,6 +649,7 @@ sluice_status bind_plan_indexes(bind_state *binder, sluice_error *err)
     PF_GOTO(status, done, plan_nodes(binder, types, err));
     PF_GOTO(status, done, plan_edges(binder, &numbers, err));
     PF_GOTO(status, done, plan_edge_rules(binder, &numbers, err));
+    PF_GOTO(status, done, choose_sought_types(binder, err));
     status = divide_slices(binder, err);
 done:
     pf_number_map_free(&numbers);

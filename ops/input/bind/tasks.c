@@ -22,7 +22,7 @@ bool bind_blames_input(sluice_status status)
 static uint32_t count_writers(const bind_state *binder, bind_list_kind kind)
 {
     const uint32_t counts[BIND_LISTS] = {[BIND_STORED_NODES] = (uint32_t)binder->slices.count,
-                                         [BIND_STORED_EDGES] = (uint32_t)binder->slices.count,
+                                         [BIND_STORED_EDGES] = (uint32_t)binder->slices.count + binder->seek_tasks,
                                          [BIND_LOADED_NODES] = binder->node_tasks,
                                          [BIND_CORRECTIONS] = binder->partitions[BIND_CLAIMS],
                                          [BIND_CLAIMS] = (uint32_t)binder->tasks.count - 1};
@@ -31,8 +31,11 @@ static uint32_t count_writers(const bind_state *binder, bind_list_kind kind)
 
 bind_exchange bind_lists_of(const bind_state *binder, bind_list_kind kind)
 {
-    return (bind_exchange){&binder->load->runner.spool, binder->number, list_names[kind], count_writers(binder, kind),
-                           binder->partitions[kind]};
+    bind_exchange lists = {&binder->load->runner.spool, binder->number, list_names[kind], count_writers(binder, kind),
+                           .partitions = binder->partitions[kind]};
+
+    lists.has_repeats = kind == BIND_STORED_EDGES && binder->seek_tasks > 1;
+    return lists;
 }
 
 const char *bind_log_kind(const co_task_phase *phase, char ret_kind[WK_SPOOL_NAME / 2])
