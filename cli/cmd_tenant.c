@@ -23,7 +23,7 @@ enum {
     TENANT_SHARED_TYPES,
     TENANT_SETTINGS,
     TENANT_FIELDS,
-    TENANT_OPTIONS = TENANT_FIELDS + 6
+    TENANT_OPTIONS = TENANT_FIELDS + 7
 };
 static const op_field tenant_options[TENANT_OPTIONS] = {
     {"socket", 0, OP_TEXT, "PATH", "the host's socket (default: SLUICE_SOCKET)", 0},
@@ -39,6 +39,7 @@ static const op_field tenant_options[TENANT_OPTIONS] = {
     {"expires", 0, OP_TEXT, "TIME", "grant, expire: a time, or a duration from now such as 30d", 0},
     {"branches", 0, OP_LIST, "PATTERN", "grant: the token reads and writes only these branches (repeatable)", 0},
     {"write-branches", 0, OP_LIST, "PATTERN", "grant: the token writes only these branches (repeatable)", 0},
+    {"sha256", 0, OP_TEXT, "HEX", "grant: accept the existing secret that has this digest, and make no new one", 0},
 };
 
 typedef struct tenant_call {
@@ -128,11 +129,12 @@ static sluice_status bind_call(tenant_call *own, sluice_error *err)
     own->graph = count > 1 ? arguments->operands[1] : "";
     if (named)
         op_set_text(&own->call, "name", arguments->operands[2]);
-    if (op_field_index(own->call.op, "sha256") >= 0) {
+    PF_TRY(bind_options(own, err));
+    if (op_field_index(own->call.op, "sha256") >= 0 && !op_given(&own->call, "sha256")) {
         host_token_make(own->secret, own->digest);
         op_set_text(&own->call, "sha256", own->digest);
     }
-    return bind_options(own, err);
+    return SLUICE_OK;
 }
 
 static sluice_status put_params(tenant_call *own, sluice_error *err)
@@ -181,7 +183,7 @@ static sluice_status render(void *context, const st_node *result, sluice_error *
         const cli_column *columns;
     } tables[] = {{"graphs", graph_columns}, {"removed", removed_columns}, {"tokens", token_columns}};
     static const char text[] =
-        "{token?token: {token}\nid: {id}\n{expires?expires: {expires}\n}}"
+        "{token?token: {token}\n}{id?id: {id}\n{expires?expires: {expires}\n}}"
         "{state?{graph}: {state}{disk_bytes?, {disk_bytes:size} on disk}\n{settings?settings: {settings:json}\n}}"
         "{effective?in force: {effective:json}\n}"
         "{retention_missing?warning: it is growing, and no \"retention\" expires its history\n}";

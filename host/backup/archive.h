@@ -202,6 +202,7 @@ void host_transfer_end(host_transfer *transfer);
 /* The first with this id, or if that is NULL with this name; else NULL. */
 const host_known_entry *host_transfer_find(const host_transfer *transfer, const char *id, const char *name);
 bool host_transfer_host_runs(const host_transfer *transfer);
+bool host_takes_graph_of_other_host(const host_transfer *transfer); /* a restore of one graph, as in a move */
 /* Calls a method of the running host for a graph; `entry` may be NULL. It sets nothing if no host runs. The result is a node of
  * *ret_reply, which the caller frees. */
 sluice_status host_transfer_ask(const host_transfer *transfer, const char *method, const char *name, const char *entry,

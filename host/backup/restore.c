@@ -224,12 +224,6 @@ static sluice_status remove_pending(host_transfer *transfer, const char *key, sl
     return host_entry_move(transfer->catalog, key, HOST_LIVE, host_removed_suffix(until, suffix), err);
 }
 
-/* That host may have written the graph again since an earlier attempt to move it here. */
-static bool takes_graph_of_other_host(const host_transfer *transfer)
-{
-    return transfer->call->graph && !pf_id_equal(&transfer->archive.directory, &transfer->directory);
-}
-
 /* `replaced`: the key of a pending graph with this name, or NULL. */
 static sluice_status restore_created(host_transfer *transfer, const host_record *record, const host_document *document,
                                      const char *name, const char *replaced, sluice_error *err)
@@ -260,7 +254,8 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     if ((host_transfer_find(transfer, NULL, name) && !replaced) || find_listed(&transfer->config, name))
         PF_GOTO(status, done, refuse_name(err));
     choose_id(transfer, own, name, strcmp(name, document->config.name) != 0, id);
-    const bool may_be_stale = strcmp(id, record->key) != 0 || takes_graph_of_other_host(transfer);
+    /* Another host may have written the graph again since an earlier attempt to move it here. */
+    const bool may_be_stale = strcmp(id, record->key) != 0 || host_takes_graph_of_other_host(transfer);
     PF_GOTO(status, done, restore_files(transfer, record, id, may_be_stale, &copied, err));
     /* Only now, so that a revocation during the copy counts. */
     PF_GOTO(status, done, host_revocations_find(transfer, record->key, document, &patch, err));

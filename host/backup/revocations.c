@@ -9,7 +9,11 @@
  *   3. the last of those entries that was removed
  *
  * Without any of them, the backup is the latest state.
+ *
+ * A tenant that moves back to this host has lived on elsewhere, so neither the removed entry nor the backup is the later
+ * one in every respect. It gets only the access on which both agree, and a warning names the rest.
  */
+#include "host/access/access.h"
 #include "host/backup/archive.h"
 #include "host/disk/ancestry.h"
 #include "host/disk/entry.h"
@@ -19,6 +23,8 @@ typedef struct latest_state {
     host_document entry;
     st_tree *reply;
     const st_node *shown; /* the result of show_graph, in `reply`; it overrides `entry` */
+    bool is_live;         /* `entry` is not a removed one */
+    const char *returner; /* the key of a tenant that moves back here; NULL in any other restore */
 } latest_state;
 
 /* Keeps the previous entry if this one is missing or invalid, as a host does. */
@@ -62,13 +68,12 @@ static sluice_status find_latest(host_transfer *transfer, const char *key, const
 {
     char id[PF_ID_TEXT];
     const st_node *shown = NULL;
-    bool live = false;
     memcpy(id, key, sizeof id);
     for (bool first = true;; first = false) {
         const host_known_entry *known = host_transfer_find(transfer, id, NULL);
         if (known)
-            PF_TRY(read_entry(transfer->catalog, known, latest, &live, err));
-        if (live)
+            PF_TRY(read_entry(transfer->catalog, known, latest, &latest->is_live, err));
+        if (latest->is_live)
             break;
         if (first)
             PF_TRY(show_graph(transfer, name, &latest->reply, &shown, err));
@@ -132,6 +137,72 @@ static void put_users(st_json *json, const char *name, const st_node *latest)
     }
 }
 
+/* ---- a tenant that moves back ---- */
+
+/* A move makes a tenant read-only before its backup (docs/recipes/move.md). */
+static bool moves_back(const host_transfer *transfer, const host_document *saved, const latest_state *latest)
+{
+    return saved->config.refuses_writes && host_takes_graph_of_other_host(transfer) && !latest->is_live;
+}
+
+static bool is_same_limit(const char *one, const char *other)
+{
+    return one && other ? strcmp(one, other) == 0 : one == other;
+}
+
+static bool grants_same_access(const host_token *one, const host_token *other)
+{
+    return one->role == other->role && one->expires_us == other->expires_us &&
+           is_same_limit(one->branches, other->branches) && is_same_limit(one->write_branches, other->write_branches);
+}
+
+static void put_common_tokens(st_json *json, host_transfer *transfer, const host_document *saved,
+                              const latest_state *latest)
+{
+    op_put_array(json, "tokens");
+    for (uint32_t i = 0; i < saved->config.tokens.count; i++) {
+        const host_token *token = &saved->config.tokens.items[i];
+        const host_token *own = host_token_find(&latest->entry.config.tokens, &token->digest);
+        char digest[PF_SHA256_TEXT];
+        sluice_error warning = {0};
+        pf_sha256_text(&token->digest, digest);
+        if (own && grants_same_access(token, own)) {
+            op_put_node(json, find_token(saved->settings, digest));
+            continue;
+        }
+        pf_fail_private(&warning, SLUICE_PERMISSION, "omitted a token on which the two hosts disagree",
+                        "omitted the token %s, since this host last knew the graph %s; if it should be valid, "
+                        "grant it again with its role and limits, and with --sha256 %s",
+                        token->name, own ? "with another role, expiry or limit for it" : "without it", digest);
+        transfer->call->failed(latest->returner, saved->config.name, &warning);
+        transfer->call->revoked++;
+    }
+    st_json_array_end(json);
+}
+
+static void put_common_users(st_json *json, const char *name, const host_users *users, const host_users *own,
+                             const host_transfer *transfer, const latest_state *latest)
+{
+    if (users->count == 0)
+        return;
+    op_put_array(json, name);
+    for (uint32_t i = 0; i < users->count; i++) {
+        sluice_error warning = {0};
+        if (host_is_among(own, users->uids[i])) {
+            st_json_unsigned(json, users->uids[i]);
+            continue;
+        }
+        pf_fail(&warning, SLUICE_PERMISSION,
+                "omitted user %u from \"%s\", since this host last knew the graph without that user; if the user "
+                "should have access, set the list again",
+                users->uids[i], name);
+        transfer->call->failed(latest->returner, latest->entry.config.name, &warning);
+    }
+    st_json_array_end(json);
+}
+
+/* ---- the patch ---- */
+
 static sluice_status make_patch(host_transfer *transfer, const host_document *saved, const latest_state *latest,
                                 st_tree **ret_patch, sluice_error *err)
 {
@@ -144,6 +215,11 @@ static sluice_status make_patch(host_transfer *transfer, const host_document *sa
     st_json_object(&json);
     if (latest->shown) {
         transfer->call->revoked += put_tokens(&json, saved->settings, latest->shown);
+    } else if (latest->entry.tree && latest->returner) {
+        const host_graph_config *own = &latest->entry.config;
+        put_common_tokens(&json, transfer, saved, latest);
+        put_common_users(&json, "uids", &saved->config.users, &own->users, transfer, latest);
+        put_common_users(&json, "readers", &saved->config.readers, &own->readers, transfer, latest);
     } else if (latest->entry.tree) {
         transfer->call->revoked += put_tokens(&json, saved->settings, latest->entry.settings);
         put_users(&json, "uids", latest->entry.settings);
@@ -162,6 +238,8 @@ sluice_status host_revocations_find(host_transfer *transfer, const char *key, co
 {
     latest_state latest = {0};
     sluice_status status = find_latest(transfer, key, saved->config.name, &latest, err);
+    if (moves_back(transfer, saved, &latest))
+        latest.returner = key;
     if (status == SLUICE_OK)
         status = make_patch(transfer, saved, &latest, ret_patch, err);
     host_document_free(&latest.entry);

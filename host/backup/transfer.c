@@ -93,6 +93,11 @@ bool host_backup_is_elsewhere(const host_config *config, const host_backup_call 
     return config->backup.destination && call->archive && !is_same_place(call->archive, config->backup.destination);
 }
 
+bool host_takes_graph_of_other_host(const host_transfer *transfer)
+{
+    return transfer->call->graph && !pf_id_equal(&transfer->archive.directory, &transfer->directory);
+}
+
 /* The texts are compared too, because the directory may not exist yet. */
 sluice_status host_backup_check(const char *directory, const char *path, sluice_error *err)
 {

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The manual's own commands move a tenant between two hosts, under writes and across interruptions."""
 
+import json
 import logging
 import random
 import re
@@ -13,9 +14,9 @@ from pathlib import Path
 from typing import Any
 
 import neo4j
-from gateway import rows
+from gateway import entry, rows
 from machines import Machine, MachinesTest, sluice
-from serving import insert
+from serving import SCHEMA, insert
 from support.ports import free_port
 from support.program import TIMEOUT, main, seed_of_run
 from support.s3_proxy import in_turn
@@ -109,8 +110,8 @@ class MoveTest(MachinesTest):
         self.token = self.old.tenant("people", 1, 2, 3, quota="1G")
         self.route = self.old
 
-    def step(self, heading: str, failpoint: str = "", code: int = 0) -> None:
-        """Each function runs the command with the directory, the socket and the proxy of its machine."""
+    def step(self, heading: str, failpoint: str = "", code: int = 0) -> str:
+        """Returns the warnings. Each function has the directory, the socket and the proxy of its machine."""
         script = "set -o pipefail -e\n"
         for name, machine in ("old", self.old), ("new", self.new):
             variables = {**machine.environment, "SLUICE_SOCKET": machine.socket_path, "SLUICE_FAILPOINT": failpoint}
@@ -119,6 +120,7 @@ class MoveTest(MachinesTest):
         script += commands_of(heading).replace("serve.json", "c.json").replace("s3://graphs/old", self.old.destination)
         done = subprocess.run(["bash"], input=script, cwd=self.folder, capture_output=True, text=True, timeout=TIMEOUT)
         self.assertEqual(done.returncode, code, (heading, done.stdout, done.stderr))
+        return done.stderr
 
     def write(self, machine: Machine, key: int) -> int:
         status: int = machine.ask("POST", "mutate", insert(key), graph="people", token=self.token).status
@@ -268,6 +270,114 @@ class Interrupted(MoveTest):
         self.assertEqual(refusal["details"], {"read_only": True})
         for heading in (*STEPS[1:], REMOVE):
             self.step(heading)
+        self.assertEqual(self.new.ids("people", self.token), [1, 2, 3, 4])
+        self.end()
+
+
+class KnownTenant(MoveTest):
+    """The host that gets the tenant has had it before."""
+
+    def test_a_return_revives_no_access_and_names_what_it_omits(self) -> None:
+        self.begin()
+        home, away = self.old, self.new
+        tokens = {name: home.operator.grant("people", name)["token"] for name in ("expiring", "leaver", "lingerer")}
+        home.operator.update("people", readers=[7001, 7002, 7003])
+        for heading in STEPS:
+            self.step(heading)
+        home.operator.revoke("people", "lingerer")
+        home.operator.update("people", readers=[7001, 7002])
+        self.step(REMOVE)
+        away.operator.revoke("people", "leaver")
+        away.operator.expire("people", "expiring", "1d")
+        away.operator.update("people", readers=[7001, 7003])
+        tokens["newcomer"] = away.operator.grant("people", "newcomer")["token"]
+
+        self.old, self.new = away, home
+        self.step(STOP)
+        self.step(BACK_UP)
+        warnings = self.step(RESTORE)
+        self.assertEqual([name for name, token in tokens.items() if home.accepts("people", token)], [])
+        self.assertTrue(home.accepts("people", self.token))
+        self.assertEqual(home.operator.show("people")["settings"]["readers"], [7001])
+        self.assertEqual(re.findall(r"omitted the token (\w+)", warnings), ["expiring", "lingerer", "newcomer"])
+        self.assertIn('omitted user 7003 from "readers"', warnings)
+        self.step(VERIFY, code=1)
+
+        for name in "expiring", "lingerer":
+            away.operator.revoke("people", name)
+        away.operator.update("people", readers=[7001])
+        digest = re.findall(r"newcomer, .*--sha256 (\w{64})", warnings)[0]
+        words = "tenant", "grant", "people", "newcomer", "--sha256", digest
+        granted = home.command(*words, "--socket", home.socket_path)
+        self.assertEqual(granted.out, f"id: {home.operator.show('people')['tokens'][-1]['id']}\n")
+        self.step(VERIFY)
+        self.assertTrue(home.accepts("people", tokens["newcomer"]))
+        self.end()
+
+    def test_a_lost_entry_returns_from_the_old_backup_without_undoing_later_changes(self) -> None:
+        self.begin()
+        for heading in STEPS:
+            self.step(heading)
+        new, at_people = self.new, {"graph": "people", "token": self.token}
+        stored = Path(new.path(f"tenants/{new.operator.show('people')['entry']}.json"))
+        for route, body, query in (
+            ("checkpoint_create", None, {"name": "mark"}),
+            ("branch_create", None, {"name": "draft"}),
+            ("mutate", insert(4), {}),
+        ):
+            new.ok("POST", route, body, **at_people, **query)
+            before = [self.get(new, route) for route in ("log", "checkpoint_list", "branch_list")]
+            new.end()
+            stored.unlink()
+            self.step(RESTORE)
+            new.boot()
+            self.assertEqual([self.get(new, route) for route in ("log", "checkpoint_list", "branch_list")], before)
+            self.step(OPEN)
+        self.end()
+
+
+class ListedGraph(MoveTest):
+    def list_graph(self, machine: Machine, *graphs: dict[str, object]) -> None:
+        listed = [{"name": "people", "tokens": [entry(self.token, "write")], **graph} for graph in graphs]
+        machine.write("c.json", {**json.loads(machine.read("c.json")), "graphs": listed})
+
+    def begin_with(self, path: str) -> None:
+        self.old, self.new, self.token = self.host("old"), self.host("new"), "secret"
+        self.old.write("s.json", SCHEMA)
+        self.old.command("init", path, "--schema", "s.json")
+        self.list_graph(self.old, {"path": path})
+        self.old.boot()
+        self.new.boot()
+        self.assertEqual(self.write(self.old, 1), 200)
+
+    def test_a_graph_in_a_directory_moves_through_the_backup(self) -> None:
+        self.begin_with("people")
+        closed = {"path": "people", "read_only": True}
+        self.list_graph(self.old, closed)
+        self.old.reload()
+        self.step(BACK_UP)
+        self.list_graph(self.new, closed)
+        self.assertIn("the graph is restored, but", self.step(RESTORE, code=8))
+        self.new.reload()
+        self.step(VERIFY)
+        self.assertEqual((self.write(self.old, 2), self.write(self.new, 2)), (503, 503))
+        self.list_graph(self.new, {"path": "people"})
+        self.new.reload()
+        self.assertEqual(self.write(self.new, 2), 200)
+        self.assertEqual(self.new.ids("people", self.token), [1, 2])
+        self.end()
+
+    def test_a_graph_on_s3_takes_writes_at_both_hosts_and_applies_a_retry_once(self) -> None:
+        path = self.url("people")
+        self.begin_with(path)
+        self.list_graph(self.new, {"path": path})
+        self.new.reload()
+        for key, order in (2, (self.old, self.new)), (3, (self.new, self.old)):
+            for machine in order:
+                machine.ok("POST", "mutate", insert(key), graph="people", token=self.token, op_id=f"write {key}")
+        self.list_graph(self.old)
+        self.old.reload()
+        self.assertEqual((self.write(self.old, 4), self.write(self.new, 4)), (401, 200))
         self.assertEqual(self.new.ids("people", self.token), [1, 2, 3, 4])
         self.end()
 

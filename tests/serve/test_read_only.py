@@ -123,6 +123,37 @@ class ReadOnly(ManagedTest):
         self.assertEqual(running.receive()["result"]["exit"], 0)
         self.end()
 
+    def test_a_reload_refuses_the_waiting_write_and_the_jobs_show_the_running_one(self) -> None:
+        self.graphs("G")
+        self.configure({"path": "G", "mode": "queued"})
+        self.serve()
+        source, writer = (self.enterContext(end) for end in socket.socketpair())
+        running = self.client().submit("G", "load", {"inputs": ["P=-"]}, [source.fileno()], inputs=["-"], once=True)
+        self.until("the load runs", lambda: [job["state"] for job in self.jobs()] == ["running"])
+        waiting = self.client().submit("G", "query", {"query": CREATE})
+        self.until("the statement waits", lambda: len(self.jobs()) == 2)
+        self.configure({"path": "G", "mode": "queued", "read_only": True})
+        self.command("reload", "--socket", self.socket_path)
+        self.assert_refusal(waiting.receive()["error"]["data"])
+        self.assert_refusal(self.command("query", "G", CREATE, "--json", code=3).error)
+        self.assertRegex(self.command("jobs", "--socket", self.socket_path).out, "load.*running|running.*load")
+        writer.sendall(rows(2, 1).encode())
+        writer.shutdown(socket.SHUT_WR)
+        self.assertEqual(running.receive()["result"]["exit"], 0)
+        self.assertEqual(self.keys(), [2])
+        self.end()
+
+    def test_a_tenant_can_neither_clear_the_setting_nor_pass_a_write_off_as_a_read(self) -> None:
+        self.begin()
+        self.operator.update("t", read_only=True)
+        tenant = sluice.Operator(f"http://127.0.0.1:{self.port}", token=self.token)
+        self.fails("PERMISSION", tenant.update, "t", read_only=None)
+        self.assertTrue(self.operator.show("t")["read_only"])
+        reply = self.client().submit("t", "query", {"query": CREATE}, effect="read").receive()
+        self.assertNotEqual(reply["result"]["exit"], 0)
+        self.assertEqual(self.ids("t", self.token), [1])
+        self.end()
+
     def test_maintenance_pauses(self) -> None:
         self.begin(retention={"keep": 1}, maintenance={"every_seconds": 60, "optimize": {"edits": 1}})
         self.ok("POST", "mutate", insert(2), graph="t", token=self.token)
