@@ -238,6 +238,15 @@ void pf_memory_to_fill(void *block, uint64_t bytes)
         (void)madvise((void *)begin, end - begin, MADV_HUGEPAGE); /* advice: without it all is the same, and slower */
 }
 
+void pf_memory_to_read(const void *mapped, uint64_t bytes)
+{
+    enum { AT_ONCE = 128 << 10 }; /* the kernel ignores what exceeds the device's read-ahead, and this is its default */
+    const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), end = (uintptr_t)mapped + bytes;
+
+    for (uintptr_t at = (uintptr_t)mapped & ~(page - 1); bytes > 0 && at < end; at += AT_ONCE)
+        (void)madvise((void *)at, end - at < AT_ONCE ? end - at : AT_ONCE, MADV_WILLNEED); /* advice too */
+}
+
 /* ---- what is used ---- */
 
 uint64_t pf_memory_of(int64_t pid)

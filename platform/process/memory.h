@@ -34,6 +34,8 @@ uint64_t pf_memory_advise(uint64_t bytes);
 uint64_t pf_memory_part(uint64_t parts, uint64_t least, uint64_t wanted);
 /* A block that is about to be filled: large pages, where the machine has them, save most of its first touches. */
 void pf_memory_to_fill(void *block, uint64_t bytes);
+/* Bytes of a mapped file that are about to be read. The kernel then loads these alone, and not their surroundings. */
+void pf_memory_to_read(const void *mapped, uint64_t bytes);
 /* What the allocator of this process says of itself, in bytes: given out; in pages that are in use for that; in memory
  * at all. False without one that tells. */
 typedef struct pf_heap {

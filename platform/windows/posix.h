@@ -38,7 +38,8 @@ static inline int win_unsupported(int unused, ...)
 #define sigfillset(s)  win_unsupported(0, s)
 #undef pthread_sigmask
 #define pthread_sigmask(...) win_unsupported(0, __VA_ARGS__)
-enum { AT_EACCESS, AT_FDCWD, AT_SYMLINK_FOLLOW, FALLOC_FL_KEEP_SIZE, MADV_HUGEPAGE, MSG_DONTWAIT, MSG_NOSIGNAL };
+enum { AT_EACCESS, AT_FDCWD, AT_SYMLINK_FOLLOW, FALLOC_FL_KEEP_SIZE, MADV_HUGEPAGE, MADV_WILLNEED };
+enum { MSG_DONTWAIT, MSG_NOSIGNAL };
 enum { RLIMIT_AS, RLIMIT_DATA, RLIMIT_NOFILE };
 #define RLIM_INFINITY UINT64_MAX
 typedef int sigset_t;

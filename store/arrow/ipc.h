@@ -84,6 +84,7 @@ typedef struct st_ipc_body {
     const uint8_t *bytes; /* aligned to 8 */
     uint64_t length;
     const st_arrow_batch *batch;
+    bool skips_offsets; /* st_ipc_column reads no offset; its caller checks those that it uses */
 } st_ipc_body;
 
 /* How many nodes and buffers the columns of a spec have. */

@@ -211,10 +211,13 @@ static sluice_status read_text(reader *in, st_column *column, sluice_error *err)
     /* Of no rows there may be no offsets. */
     PF_TRY(next_buffer(in, column->length ? size : 0, size + ST_COLUMN_ALIGNMENT, &offsets, err));
     column->offsets = offsets.bytes && offsets.length >= size ? (const void *)offsets.bytes : none;
-    if (!offsets_ascend(column->offsets, column->length))
-        return pf_fail(err, SLUICE_CORRUPT, "the offsets of buffer %u do not ascend", in->buffer - 1);
-    PF_TRY(next_buffer(in, (uint64_t)column->offsets[column->length], ST_COLUMN_BYTES_MAX + ST_COLUMN_ALIGNMENT, &data,
-                       err));
+    uint64_t end = 0;
+    if (!in->body->skips_offsets) {
+        if (!offsets_ascend(column->offsets, column->length))
+            return pf_fail(err, SLUICE_CORRUPT, "the offsets of buffer %u do not ascend", in->buffer - 1);
+        end = (uint64_t)column->offsets[column->length];
+    }
+    PF_TRY(next_buffer(in, end, ST_COLUMN_BYTES_MAX + ST_COLUMN_ALIGNMENT, &data, err));
     column->data = data.bytes ? data.bytes : (const void *)none; /* empty texts have an address too */
     return SLUICE_OK;
 }

@@ -1,10 +1,9 @@
 /*
- * Reading a few rows of a fragment. On an object store this fetches only the blocks that hold their values; in a directory
- * it is st_fragment_column.
+ * Reading a few rows of a fragment. This fetches, or reads from the disk, and verifies only the blocks that hold them.
  *
- * The result is a column of the whole batch, so rows keep their numbers. But it may be **sparse**: its validity and offsets
- * are complete, and of its values only those of the given rows may be read. SLUICE_TEST_SPARSE checks callers for that
- * (fragment_masks.c).
+ * The result is a column of the whole batch, so rows keep their numbers. But it may be **sparse**: its validity is
+ * complete, and of its values and offsets only those of the given rows may be read. SLUICE_TEST_SPARSE checks callers for
+ * that (fragment_masks.c).
  */
 #ifndef STORE_FRAGMENT_CELLS_H
 #define STORE_FRAGMENT_CELLS_H

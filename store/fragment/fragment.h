@@ -8,8 +8,8 @@
  * SHA-256 of the footer bytes and stands in the table's edit: it binds everything. pyarrow, polars, DuckDB read the
  * file unchanged.
  *
- * Reading: mapped; a buffer is checked against its XXH3-128 when it is first touched, once per process and open handle;
- * damage is CORRUPT and names the file by its relative path (made of ids only).
+ * Reading: mapped; a buffer is checked against its XXH3-128 when it is first touched, once per process and open handle
+ * (cells.h checks less for a few rows); damage is CORRUPT and names the file by its relative path (made of ids only).
  */
 #ifndef STORE_FRAGMENT_FRAGMENT_H
 #define STORE_FRAGMENT_FRAGMENT_H

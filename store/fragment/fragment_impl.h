@@ -17,9 +17,11 @@
 
 typedef struct column_state {
     bool ready;
-    bool is_sparse;    /* not ready, but cached without its values (cells.h) */
-    bool is_owned;     /* it needs memory of `owned` */
-    uint8_t evictions; /* EVICTIONS_MAX: it is read into `spilled` */
+    bool is_sparse;          /* not ready, but cached without its values (cells.h) */
+    bool is_owned;           /* it needs memory of `owned` */
+    uint8_t evictions;       /* EVICTIONS_MAX: it is read into `spilled` */
+    uint8_t cells;           /* rows that were read by their blocks (fragment_blocks.c) */
+    bool has_stored_offsets; /* which each of those must check */
 } column_state;
 
 typedef struct stored_batch {
@@ -72,9 +74,9 @@ struct st_fragment {
     uint32_t id_column;     /* that they describe */
     column_state *states;
     char *block_sums;     /* as in the footer; NULL: it has none */
-    bool *checked_blocks; /* these two only if it was opened from a partial copy */
-    fg_demand *demands;   /* of each own column */
-    uint8_t **masked;     /* only in tests (fragment_masks.c): values of each column of each batch */
+    bool *checked_blocks; /* with `block_sums` */
+    fg_demand *demands;   /* of each own column, if it was opened from a partial copy */
+    uint8_t **masked;     /* only in tests (fragment_masks.c): values and offsets of each column of each batch */
     st_ipc_owned owned, spilled;
     uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
     bool is_streamed;                /* its reader frees decompressed columns as it goes */
@@ -100,6 +102,12 @@ static inline st_byte_range fg_buffer_range(const st_fragment *file, uint32_t ba
     return (st_byte_range){in->block.offset + in->block.metadata_length + at->offset, at->length};
 }
 
+/* The part of a file that has blocks. */
+static inline st_byte_range fg_batches_range(const st_fragment *file)
+{
+    return (st_byte_range){0, file->footer_at - ST_IPC_PREFIX};
+}
+
 static inline uint32_t fg_lender_count(const st_fragment *fragment)
 {
     return fragment->thin ? fragment->thin->footer.borrows.count : 0;
@@ -114,16 +122,27 @@ sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t co
                              st_column *ret_column, sluice_error *err);
 /* Replaces a borrowed column by its lender and its number there. Decodes that file's message of the batch. */
 sluice_status fg_resolve_column(st_fragment **file, uint32_t batch, uint32_t *column, sluice_error *err);
-/* Reads a column into the cache. If `is_sparse`, its last buffer must be plain, and is neither fetched nor checked. */
-sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, bool is_sparse,
+/* Reads a column into the cache. Its last `skipped` buffers, which must be plain, are neither fetched nor checked: 1 for
+ * the values, and 2 for the offsets too. It is then sparse. */
+sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, uint32_t skipped,
                               sluice_error *err);
 /* Does nothing if the lender is open. */
 sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err);
 
-/* ---- fragment_ranges.c ---- */
+/* ---- fragment_blocks.c ---- */
 
 /* After the batches are known. */
-sluice_status fg_ranges_prepare(st_fragment *file, const st_arrow_pairs *metadata, sluice_error *err);
+sluice_status fg_blocks_prepare(st_fragment *file, const st_arrow_pairs *metadata, sluice_error *err);
+/* Checks the blocks of a range that are not checked yet. */
+sluice_status fg_check_blocks(st_fragment *file, st_byte_range range, sluice_error *err);
+bool fg_blocks_are_checked(const st_fragment *file, st_byte_range range);
+sluice_status fg_verify_blocks(st_fragment *file, sluice_error *err);
+/* Makes some rows of a column that is not ready readable in the cache. *ret_done is false if it must be read whole. */
+sluice_status fg_read_by_blocks(st_fragment *fragment, uint32_t batch, uint32_t column, const uint32_t *rows,
+                                uint64_t count, bool *ret_done, sluice_error *err);
+
+/* ---- fragment_ranges.c ---- */
+
 /* Fills an empty buffer with the batch's message if that follows from its rows. Else nothing is allocated. */
 sluice_status fg_compute_message(const st_fragment *file, uint32_t batch, pf_buffer *message, sluice_error *err);
 /* Adds a batch's message to the next fetch, unless it is known. */
@@ -132,7 +151,6 @@ sluice_status fg_want_message(st_fragment *file, uint32_t batch, sluice_error *e
 void fg_want_small_batch(st_fragment *file, uint32_t batch);
 /* Makes an own column of a batch present. */
 sluice_status fg_fetch_column(st_fragment *file, uint32_t batch, uint32_t column, sluice_error *err);
-sluice_status fg_verify_blocks(st_fragment *file, sluice_error *err);
 
 /* ---- fragment_lenders.c ---- */
 

@@ -9,7 +9,6 @@
  * A request costs a server more than its bytes do. The message of an uncompressed batch without nulls and without values
  * of varying length follows from its row count, so it is computed, and fetched only if that fails the footer's checksum.
  */
-#include "platform/array.h"
 #include "store/fragment/blocks.h"
 #include "store/fragment/cells.h"
 #include "store/fragment/fragment_format.h"
@@ -28,67 +27,6 @@
 /* A whole row comes with its batch if either is at most this large. That is one request instead of one for each buffer. */
 #define SMALL_BATCH_BYTES (512u << 10)
 #define NARROW_ROW_BYTES  80u
-
-/* ---- blocks ---- */
-
-static st_byte_range locate_batches(const st_fragment *file)
-{
-    return (st_byte_range){0, file->footer_at - ST_IPC_PREFIX};
-}
-
-static uint64_t count_blocks(const st_fragment *file)
-{
-    return (locate_batches(file).length + ST_BLOCK - 1) / ST_BLOCK;
-}
-
-sluice_status fg_ranges_prepare(st_fragment *file, const st_arrow_pairs *metadata, sluice_error *err)
-{
-    uint32_t length = 0;
-    const char *text = st_arrow_pairs_find(metadata, ST_FRAGMENT_KEY_BLOCKS, &length);
-
-    if (text) {
-        if (length != count_blocks(file) * ST_FRAGMENT_BLOCK_HEX)
-            return st_sealed_damaged(err, file->path, "it has the wrong number of checksums");
-        PF_TRY(PF_NEW(file->block_sums, length, err));
-        memcpy(file->block_sums, text, length);
-    }
-    if (!file->map.is_partial)
-        return SLUICE_OK;
-    PF_TRY(PF_NEW(file->checked_blocks, count_blocks(file), err));
-    return PF_NEW(file->demands, file->own_columns, err);
-}
-
-/* A malformed checksum fails like a wrong one. */
-static sluice_status check_block(st_fragment *file, uint64_t block, sluice_error *err)
-{
-    const st_byte_range range = st_blocks_around(locate_batches(file), (st_byte_range){block * ST_BLOCK, 1});
-    char digits[ST_FRAGMENT_BLOCK_HEX + 1] = {0};
-    bool intact = false;
-
-    memcpy(digits, file->block_sums + block * ST_FRAGMENT_BLOCK_HEX, ST_FRAGMENT_BLOCK_HEX);
-    const st_checksum expected = {.digest.low = strtoull(digits, NULL, 16), .is_short = true};
-    PF_TRY(st_ranged_check(&file->map, range, expected, &intact, err));
-    return intact ? SLUICE_OK
-                  : st_sealed_damaged(err, file->path, "block %llu is not what was written", (unsigned long long)block);
-}
-
-sluice_status fg_verify_blocks(st_fragment *file, sluice_error *err)
-{
-    for (uint64_t block = 0; file->block_sums && block < count_blocks(file); block++)
-        PF_TRY(check_block(file, block, err));
-    return SLUICE_OK;
-}
-
-static sluice_status check_blocks(st_fragment *file, st_byte_range range, sluice_error *err)
-{
-    for (uint64_t block = range.offset / ST_BLOCK; range.length > 0 && block * ST_BLOCK < range.offset + range.length;
-         block++) {
-        if (!file->checked_blocks[block])
-            PF_TRY(check_block(file, block, err));
-        file->checked_blocks[block] = true;
-    }
-    return SLUICE_OK;
-}
 
 /* ---- messages ---- */
 
@@ -266,9 +204,9 @@ static sluice_status fetch_head(const cells *wanted, bool *ret_is_plain, sluice_
     const st_byte_range mark = {locate_values(wanted).offset, has_codec ? ST_CODEC_MARK : 0};
     const uint64_t start = fg_buffer_range(file, wanted->batch, file->buffers[wanted->column]).offset;
 
-    st_ranged_want(&file->map, st_blocks_around(locate_batches(file), mark));
+    st_ranged_want(&file->map, st_blocks_around(fg_batches_range(file), mark));
     PF_TRY(st_ranged_fetch(&file->map, (st_byte_range){start, mark.offset - start}, err));
-    PF_TRY(check_blocks(file, mark, err));
+    PF_TRY(fg_check_blocks(file, mark, err));
     *ret_is_plain = !has_codec || pf_get_u64(file->map.data + mark.offset) == ST_CODEC_PLAIN;
     return SLUICE_OK;
 }
@@ -291,10 +229,10 @@ static void want_row(const cells *wanted)
             st_ranged_want(&file->map, values);
             continue;
         }
-        st_ranged_want(&file->map, st_blocks_around(locate_batches(file), (st_byte_range){values.offset, mark}));
+        st_ranged_want(&file->map, st_blocks_around(fg_batches_range(file), (st_byte_range){values.offset, mark}));
         const st_byte_range value = {values.offset + mark + wanted->rows[0] * width, width};
         if (values.length == mark + file->batches[wanted->batch].rows * width)
-            st_ranged_want(&file->map, st_blocks_around(locate_batches(file), value));
+            st_ranged_want(&file->map, st_blocks_around(fg_batches_range(file), value));
     }
 }
 
@@ -313,14 +251,14 @@ static sluice_status fetch_values(const cells *wanted, const st_column *sparse, 
     bool misses = false;
 
     for (uint64_t i = 0; i < wanted->count; i++) {
-        const st_byte_range blocks = st_blocks_around(locate_batches(file), locate_value(wanted, sparse, i));
+        const st_byte_range blocks = st_blocks_around(fg_batches_range(file), locate_value(wanted, sparse, i));
         if (!st_ranged_has(&file->map, blocks)) {
             st_ranged_want(&file->map, blocks);
             misses = true;
         }
     }
     for (uint64_t i = 0; i < wanted->count; i++)
-        PF_TRY(check_blocks(file, locate_value(wanted, sparse, i), err));
+        PF_TRY(fg_check_blocks(file, locate_value(wanted, sparse, i), err));
     file->demands[wanted->column].cost += misses ? MISS_BYTES : 0;
     return SLUICE_OK;
 }
@@ -346,7 +284,7 @@ static sluice_status read_sparse(st_fragment *fragment, cells wanted, bool *ret_
         PF_TRY(fetch_head(&wanted, &is_plain, err));
         if (!is_plain)
             return SLUICE_OK;
-        PF_TRY(fg_cache_column(fragment, wanted.batch, column, true, err));
+        PF_TRY(fg_cache_column(fragment, wanted.batch, column, 1, err));
     }
     if (wanted.file->map.is_partial)
         PF_TRY(fetch_values(&wanted, &fragment->cache[at], err));
@@ -363,8 +301,12 @@ sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t 
     if (SLUICE_FAILPOINTS && fragment->masked)
         return fg_read_masked(fragment, batch, column, count <= ST_FEW_ROWS ? rows : NULL, count, ret_column, err);
     bool done = batch < fragment->batch_count && fragment->states[at].ready;
-    if (!done && fragment->mode != ST_FETCH_WHOLE && rows && count <= ST_FEW_ROWS && batch < fragment->batch_count)
-        PF_TRY(read_sparse(fragment, (cells){fragment, batch, column, rows, count}, &done, err));
+    if (!done && !fragment->copy && rows && count <= ST_FEW_ROWS && batch < fragment->batch_count) {
+        if (fragment->mode != ST_FETCH_WHOLE)
+            PF_TRY(read_sparse(fragment, (cells){fragment, batch, column, rows, count}, &done, err));
+        if (!done)
+            PF_TRY(fg_read_by_blocks(fragment, batch, column, rows, count, &done, err));
+    }
     if (!done)
         return st_fragment_column(fragment, batch, column, ret_column, err);
     *ret_column = fragment->cache[at];

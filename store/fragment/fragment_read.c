@@ -4,8 +4,9 @@
  * Opening touches the end of the file only: size, the footer against the digest that the edit holds, and that all parts
  * which the footer names follow each other without gaps. A batch's message is checked and decoded when its first column
  * is asked for, a buffer when its own column is, in check_buffers(), which every way to its bytes goes through; the column is
- * then kept. Bytes behind a right digest may still be anything: all that is relied on is checked once more as
- * structure. A lender (borrows.h) is opened when the first of its columns is read.
+ * then kept. Single rows are checked by their blocks instead (fragment_blocks.c). Bytes behind a right digest may still be
+ * anything: all that is relied on is checked once more as structure.
+ * A lender (borrows.h) is opened when the first of its columns is read.
  */
 #include "platform/bytes.h"
 #include "store/bucket/bucket.h"
@@ -284,7 +285,9 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
     take_form(fragment, &footer.metadata);
     PF_GOTO(status, done, take_batches(fragment, &footer, err));
     PF_GOTO(status, done, take_id_ranges(fragment, &footer.metadata, err));
-    status = fg_ranges_prepare(fragment, &footer.metadata, err);
+    PF_GOTO(status, done, fg_blocks_prepare(fragment, &footer.metadata, err));
+    if (fragment->map.is_partial)
+        status = PF_NEW(fragment->demands, fragment->own_columns, err);
 done:
     st_arrow_footer_free(&footer);
     return status;
@@ -677,6 +680,7 @@ sluice_status fg_decode_batch(st_fragment *fragment, uint32_t number, sluice_err
     pf_buffer computed = {0};
     if (!st_ranged_has(&fragment->map, range))
         PF_TRY(fg_compute_message(fragment, number, &computed, err));
+    st_ranged_expect(&fragment->map, range);
     if (!computed.data)
         PF_TRY(fg_check_message(fragment, number + 1, range.offset, range.length, err));
     const sluice_status status = decode_layout(
@@ -749,8 +753,10 @@ static sluice_status check_buffers(st_fragment *file, uint32_t batch, uint32_t f
 {
     for (uint32_t i = first; i < end; i++) {
         const st_checksum expected = {.digest = file->checksums[(size_t)batch * file->buffers_per_batch + i]};
-        bool intact = false;
-        PF_TRY(st_ranged_check(&file->map, fg_buffer_range(file, batch, i), expected, &intact, err));
+        const st_byte_range range = fg_buffer_range(file, batch, i);
+        bool intact = fg_blocks_are_checked(file, range);
+        if (!intact)
+            PF_TRY(st_ranged_check(&file->map, range, expected, &intact, err));
         if (!intact)
             return st_sealed_damaged(err, file->path, "buffer %u of batch %u is not what was written", i, batch);
     }
@@ -768,17 +774,18 @@ sluice_status fg_resolve_column(st_fragment **file, uint32_t batch, uint32_t *co
     return fg_decode_batch(*file, batch, err);
 }
 
-static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_t column, bool is_sparse,
+static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_t column, uint32_t skipped,
                                  st_ipc_owned *owned, st_column *ret_column, sluice_error *err)
 {
     PF_TRY(fg_resolve_column(&fragment, number, &column, err));
     if (!is_row_block(fragment))
-        PF_TRY(check_buffers(fragment, number, fragment->buffers[column], fg_last_buffer(fragment, column) + !is_sparse,
-                             err));
+        PF_TRY(check_buffers(fragment, number, fragment->buffers[column],
+                             fg_last_buffer(fragment, column) + 1 - skipped, err));
     const stored_batch *from = &fragment->batches[number];
     const st_ipc_body body = {.bytes = fragment->map.data + from->block.offset + from->block.metadata_length,
                               .length = from->block.body_length,
-                              .batch = &from->layout};
+                              .batch = &from->layout,
+                              .skips_offsets = skipped > 1};
     PF_ERROR(inner);
     sluice_status status = st_ipc_column(&body, &fragment->specs[column], fragment->nodes[column],
                                          fragment->buffers[column], owned, ret_column, &inner);
@@ -788,7 +795,7 @@ static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_
 sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
                              st_column *ret_column, sluice_error *err)
 {
-    return read_column(fragment, number, column, false, owned, ret_column, err);
+    return read_column(fragment, number, column, 0, owned, ret_column, err);
 }
 
 static sluice_status compute_row_ids(st_fragment *fragment, uint32_t batch, st_column *ret_column, sluice_error *err)
@@ -803,8 +810,10 @@ static sluice_status compute_row_ids(st_fragment *fragment, uint32_t batch, st_c
     return SLUICE_OK;
 }
 
-sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, bool is_sparse, sluice_error *err)
+sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, uint32_t skipped,
+                              sluice_error *err)
 {
+    const bool is_sparse = skipped > 0;
     const size_t at = (size_t)batch * fragment->columns + column;
     const st_ipc_owned before = fragment->owned;
     const bool is_listed = fragment->id_ranges.count > 0 && column == fragment->id_column;
@@ -813,7 +822,7 @@ sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t co
     if (is_listed && !is_sparse && fragment->batches[batch].layout.codec == ST_ARROW_ZSTD)
         status = compute_row_ids(fragment, batch, &fragment->cache[at], err);
     else
-        status = read_column(fragment, batch, column, is_sparse, &fragment->owned, &fragment->cache[at], err);
+        status = read_column(fragment, batch, column, skipped, &fragment->owned, &fragment->cache[at], err);
     st_unpacked_add(fragment->owned.unpacked - before.unpacked);
     PF_TRY(status);
     fragment->states[at].ready = !is_sparse;
@@ -861,7 +870,7 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
             state->evictions = 0;
     }
     if (!state->ready)
-        PF_TRY(fg_cache_column(fragment, batch, column, false, err));
+        PF_TRY(fg_cache_column(fragment, batch, column, 0, err));
     *ret_column = fragment->cache[at];
     return SLUICE_OK;
 }

@@ -1,8 +1,11 @@
 /* See ranged.h. */
 #include "store/fragment/ranged.h"
 #include "platform/check.h"
+#include "platform/process/memory.h"
 #include "store/fragment/blocks.h"
 #include <string.h>
+
+#define PASS_BLOCKS 8u /* a reader that has used so many blocks in a row is left to the kernel's read-ahead */
 
 st_ranged st_ranged_adopt(st_partial *partial, const char *path, uint64_t bytes)
 {
@@ -20,6 +23,8 @@ sluice_status st_ranged_open(pf_volume *volume, const char *path, uint64_t bytes
     if (!partial) {
         PF_TRY(st_sealed_map(volume, path, bytes, &ret_file->whole, err));
         ret_file->data = ret_file->whole.data;
+        if (tail <= bytes)
+            st_ranged_expect(ret_file, (st_byte_range){bytes - tail, tail});
         return SLUICE_OK;
     }
     PF_ASSERT(tail <= bytes);
@@ -80,6 +85,13 @@ void st_ranged_want(st_ranged *file, st_byte_range range)
         st_partial_want(file->partial, range.offset, range.length);
 }
 
+void st_ranged_expect(const st_ranged *file, st_byte_range range)
+{
+    PF_ASSERT(range.offset <= file->length && range.length <= file->length - range.offset);
+    if (file->whole.length >= ST_PARTIAL_FROM_BYTES && !file->is_partial) /* a small file takes one read anyway */
+        pf_memory_to_read(file->data + range.offset, range.length);
+}
+
 sluice_status st_ranged_fetch(st_ranged *file, st_byte_range range, sluice_error *err)
 {
     if (st_ranged_has(file, range))
@@ -134,6 +146,11 @@ st_byte_range st_blocks_around(st_byte_range part, st_byte_range within)
     return (st_byte_range){part.offset + first, within.length ? (end < part.length ? end : part.length) - first : 0};
 }
 
+static bool continues_pass(const st_blocks *blocks, uint64_t block)
+{
+    return block >= PASS_BLOCKS && !memchr(blocks->checked + block - PASS_BLOCKS, 0, PASS_BLOCKS);
+}
+
 sluice_status st_ranged_check_blocks(st_ranged *file, const st_blocks *blocks, st_byte_range within, sluice_error *err)
 {
     PF_TRY(st_ranged_fetch(file, st_blocks_around(blocks->range, within), err));
@@ -141,10 +158,13 @@ sluice_status st_ranged_check_blocks(st_ranged *file, const st_blocks *blocks, s
          within.length > 0 && block * ST_BLOCK < within.offset + within.length; block++) {
         const uint8_t *listed = blocks->digests + ST_BLOCK_DIGEST * block;
         const st_checksum expected = {.digest = {.low = pf_get_u64(listed), .high = pf_get_u64(listed + 8)}};
-        bool intact = blocks->checked[block];
-        if (!intact)
-            PF_TRY(st_ranged_check(file, st_blocks_around(blocks->range, (st_byte_range){block * ST_BLOCK, 1}),
-                                   expected, &intact, err));
+        const st_byte_range range = st_blocks_around(blocks->range, (st_byte_range){block * ST_BLOCK, 1});
+        bool intact = false;
+        if (blocks->checked[block])
+            continue;
+        if (!continues_pass(blocks, block))
+            st_ranged_expect(file, range);
+        PF_TRY(st_ranged_check(file, range, expected, &intact, err));
         if (!intact)
             return st_sealed_damaged(err, file->path, "block %llu is not what was written", (unsigned long long)block);
         blocks->checked[block] = 1;

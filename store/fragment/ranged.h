@@ -33,8 +33,8 @@ typedef struct st_ranged {
     pf_map whole;
 } st_ranged;
 
-/* Opens a sealed file of exactly `bytes` bytes. If that gives a partial copy, its last `tail` bytes are fetched. The caller
- * closes it, also on failure. */
+/* Opens a sealed file of exactly `bytes` bytes. Its last `tail` bytes are fetched, or expected. The caller closes it, also on
+ * failure. */
 sluice_status st_ranged_open(pf_volume *volume, const char *path, uint64_t bytes, st_fetch mode, uint64_t tail,
                              st_ranged *ret_file, sluice_error *err);
 /* Takes over a partial copy. The result has no volume. */
@@ -44,6 +44,9 @@ void st_ranged_close(st_ranged *file); /* on any thread; safe on a zeroed one */
 bool st_ranged_has(const st_ranged *file, st_byte_range range);
 /* Adds a range to the next fetch, so that several share one round of requests. */
 void st_ranged_want(st_ranged *file, st_byte_range range);
+/* Announces a read of a complete copy. If the range is not cached, the disk then reads it alone, where a page fault would
+ * read hundreds of KiB around it. A pass over the file is faster without this. */
+void st_ranged_expect(const st_ranged *file, st_byte_range range);
 /* Makes a range present, but does not verify it. */
 sluice_status st_ranged_fetch(st_ranged *file, st_byte_range range, sluice_error *err);
 

@@ -506,8 +506,15 @@ static sluice_status measure_piece(st_scan *scan, const living *rows, uint64_t *
         if (scan->columns[i].at >= 0 && st_type_has_offsets(scan->specs[i].type))
             PF_TRY(st_fragment_cells(scan->fragment, scan->next_batch, (uint32_t)scan->columns[i].at, scan->picks.rows,
                                      scan->picks.count, &column, err));
-        if (column.offsets)
-            *ret_bytes += (uint64_t)(column.offsets[rows->start + rows->rows] - column.offsets[rows->start]);
+        if (!column.offsets)
+            continue;
+        const uint64_t end = rows->start + rows->rows;
+        if (!scan->picks.rows || scan->picks.count > ST_FEW_ROWS) {
+            *ret_bytes += (uint64_t)(column.offsets[end] - column.offsets[rows->start]);
+            continue;
+        }
+        for (uint64_t k = 0; k < scan->picks.count && scan->picks.rows[k] < end; k++) /* it may be sparse */
+            *ret_bytes += st_column_datum(&column, scan->picks.rows[k]).length;
     }
     return SLUICE_OK;
 }

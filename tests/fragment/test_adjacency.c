@@ -314,6 +314,40 @@ static void no_damage_goes_unseen(void **state)
     table_dir_remove(&dir);
 }
 
+/* A lookup uses blocks of the nodes, of their first entries and marks, and of the entries. */
+static void a_lookup_checks_its_blocks_and_no_others(void **state)
+{
+    (void)state;
+    enum { BLOCK = 65536 };
+    table_dir dir = table_dir_make();
+    sluice_error err = {0};
+    st_run_info info = {0};
+    unsigned refused = 0;
+    graph g = graph_make(60000, 0);
+    ASSERT_OK(graph_write(&g, dir.volume, NAME, &info, &err));
+    pf_buffer whole = table_dir_read(&dir, "indexes/" NAME);
+    assert_true(whole.length > (size_t)12 * BLOCK);
+    for (size_t at = 100; at < whole.length - 1024; at += BLOCK) {
+        st_adjacency *adjacency = NULL;
+        uint64_t first = 0, end = 0;
+        st_adjacent found;
+        whole.data[at] ^= 1;
+        table_dir_write(&dir, "indexes/" NAME, whole.data, whole.length);
+        whole.data[at] ^= 1;
+        ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &info, ST_ADJACENCY_OUT, &adjacency, &err));
+        if (st_adjacency_find(adjacency, g.near[7], &first, &end, NULL) == SLUICE_CORRUPT ||
+            st_adjacency_get(adjacency, first, &found, NULL) == SLUICE_CORRUPT)
+            refused++;
+        else
+            expect_edges(&g, adjacency, g.near[7]);
+        st_adjacency_close(adjacency);
+    }
+    assert_in_range(refused, 3, 6);
+    pf_buffer_free(&whole);
+    graph_free(&g);
+    table_dir_remove(&dir);
+}
+
 /* Bytes that are not what they should be under checksums that are right: what a defect would write. (A wrong far end,
  * or a position within the order, is told only beside the edges themselves: store/verify/verify_index.c.) */
 static void wrong_content_is_told_by_verify(void **state)
@@ -356,6 +390,7 @@ int main(void)
         cmocka_unit_test(nodes_take_the_bits_that_their_keys_need),
         cmocka_unit_test(the_entries_of_a_fragment_are_its_run),
         cmocka_unit_test(no_damage_goes_unseen),
+        cmocka_unit_test(a_lookup_checks_its_blocks_and_no_others),
         cmocka_unit_test(wrong_content_is_told_by_verify),
     };
     int failed = 0;

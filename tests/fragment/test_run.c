@@ -275,6 +275,42 @@ static void one_flipped_byte_anywhere_is_found(void **state)
     table_dir_remove(&dir);
 }
 
+/* A lookup uses a block of the filter and one or two of packets. */
+static void a_lookup_checks_its_blocks_and_no_others(void **state)
+{
+    (void)state;
+    enum { COUNT = 60000, BLOCK = 65536 };
+    table_dir dir = table_dir_make();
+    st_run_entry *entries = random_entries(COUNT, 0, 5);
+    const st_run_info info = write_run(&dir, NAME, entries, COUNT);
+    pf_buffer bytes = table_dir_read(&dir, "keys/" NAME);
+    unsigned refused = 0;
+    sluice_error err = {0};
+    assert_true(bytes.length > (size_t)7 * BLOCK);
+    for (size_t at = 100; at < bytes.length - 8192; at += BLOCK) {
+        st_run *run = NULL;
+        st_run_cursor cursor;
+        const st_run_entry *entry = NULL;
+        bool may = false;
+        bytes.data[at] ^= 1;
+        table_dir_write(&dir, "keys/" NAME, bytes.data, bytes.length);
+        bytes.data[at] ^= 1;
+        ASSERT_OK(st_run_open_on_demand(dir.volume, TABLE, &info, &run, &err));
+        if (st_run_may_contain(run, entries[7].hash, &may, NULL) == SLUICE_CORRUPT ||
+            st_run_seek(run, entries[7].hash, entries[7].hash, &cursor, NULL) == SLUICE_CORRUPT) {
+            refused++;
+        } else {
+            ASSERT_OK(st_run_next(&cursor, &entry, &err));
+            assert_true(may && entry && entry->position == 7);
+        }
+        st_run_close(run);
+    }
+    assert_in_range(refused, 2, 3);
+    pf_buffer_free(&bytes);
+    free(entries);
+    table_dir_remove(&dir);
+}
+
 /* Bytes that carry their own right digests: no crash, typed errors only. */
 static void hostile_bytes_are_refused_or_harmless(void **state)
 {
@@ -339,6 +375,7 @@ int main(void)
         cmocka_unit_test(the_filter_rules_out_most_absent_hashes),
         cmocka_unit_test(a_seek_reads_one_block),
         cmocka_unit_test(one_flipped_byte_anywhere_is_found),
+        cmocka_unit_test(a_lookup_checks_its_blocks_and_no_others),
         cmocka_unit_test(hostile_bytes_are_refused_or_harmless),
         cmocka_unit_test(an_edit_that_says_otherwise_is_corruption),
     };
