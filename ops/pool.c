@@ -60,6 +60,7 @@ sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err)
     const co_fork fork = {.tasks = {&reading, &job, pool->tasks, 0},
                           .graph = call->graph,
                           .base = call->snapshot,
+                          .precedes_write = pool->is_followed,
                           .pool = {.workers = pool->workers, .progress = show_progress, .progress_context = &job},
                           .descriptors = pool->descriptors,
                           .descriptor_count = pool->descriptor_count};

@@ -32,6 +32,7 @@ typedef struct op_pool {
     op_work work;           /* the unit and total of what the watches count */
     const int *descriptors; /* that the tasks use */
     uint32_t descriptor_count;
+    bool is_followed; /* by more work, so an interrupt after the last task still cancels */
 } op_pool;
 
 co_caller op_caller(const op_call *call);

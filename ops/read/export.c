@@ -1,6 +1,10 @@
 /*
  * export: one file per type and a hidden one with the schema, or one GraphML file, from one snapshot. Importing them
  * gives an equal graph, up to row ids.
+ *
+ * Workers write whole types. A type that would keep the others waiting is shared among them instead, if the format is
+ * lines of text. That goes in rounds: each task formats one slice into an unnamed file, and the caller appends these in
+ * order. So the bytes do not depend on the workers, and the temporary files hold one round at most.
  */
 #include "ops/read/export.h"
 #include "ops/operation.h"
@@ -11,7 +15,9 @@
 #include "ops/read/label_warning.h"
 #include "ops/sql/sql.h"
 #include "platform/s3/s3_files.h"
+#include "store/read/scan_slice.h"
 #include "store/state/footprint.h"
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,11 +35,15 @@ static const op_field fields[] = {
 static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet", "graphml"};
 static const op_format formats[] = {OP_FORMAT_CSV, OP_FORMAT_JSONL, OP_FORMAT_ARROW_FILE};
 
-#define WORKER_BYTES (UINT64_C(16) << 20) /* stored bytes that are worth a worker */
+#define WORKER_BYTES (UINT64_C(16) << 20) /* stored bytes that are worth a worker, and the most of a slice */
+#define SLICE_ROWS   131072u
+#define ROUND_SLICES 2u /* for each worker */
+#define ROUND_MAX    (ROUND_SLICES * OP_POOL_WORKERS_MAX)
 
 typedef struct exported {
     uint64_t rows, bytes;
     bool has_formula;
+    bool is_shared; /* among the workers */
 } exported;
 
 typedef struct export_job {
@@ -44,6 +54,7 @@ typedef struct export_job {
     op_csv csv;
     bool to_s3;
     pf_s3_files s3;
+    const exported *files; /* of each type */
 } export_job;
 
 static sluice_status show_progress(export_job *job, uint64_t rows, const pf_output *out, sluice_error *err)
@@ -72,9 +83,21 @@ static sluice_status find_hidden_null(export_job *job, const st_type_def *type, 
     return status;
 }
 
-static sluice_status write_rows(export_job *job, const st_type_def *type, op_format format, pf_output *out,
+static int drop_bytes(void *context, const void *bytes, size_t length)
+{
+    (void)context;
+    (void)bytes;
+    (void)length;
+    return 0;
+}
+
+/* `slice` NULL: all rows. Only the first slice has the header. */
+static sluice_status write_rows(export_job *job, const st_type_def *type, const st_slice *slice, pf_output *out,
                                 uint64_t *ret_rows, sluice_error *err)
 {
+    const op_format format = formats[op_number(job->call, "format")];
+    const bool has_header = !slice || slice->first == 0;
+    pf_output *nowhere = NULL;
     st_scan *scan = NULL;
     op_rows rows = {0};
     const st_column_spec **specs = NULL;
@@ -92,9 +115,16 @@ static sluice_status write_rows(export_job *job, const st_type_def *type, op_for
     }
     for (uint32_t i = 0; i < count; i++)
         specs[i] = &layout[i];
-    for (uint32_t i = 0; format == OP_FORMAT_CSV && i < count; i++)
+    if (slice)
+        st_scan_only_slice(scan, *slice);
+    for (uint32_t i = 0; format == OP_FORMAT_CSV && has_header && i < count; i++)
         PF_GOTO(status, done, find_hidden_null(job, type, i, err));
-    PF_GOTO(status, done, op_rows_begin(&rows, format, out, specs, count, op_has_row_id(type), &job->csv, err));
+    if (!has_header)
+        PF_GOTO(status, done, pf_output_open_sink(drop_bytes, NULL, &nowhere, err));
+    PF_GOTO(
+        status, done,
+        op_rows_begin(&rows, format, has_header ? out : nowhere, specs, count, op_has_row_id(type), &job->csv, err));
+    rows.out = out;
     for (;;) {
         const st_batch *batch;
         PF_GOTO(status, done, st_scan_next(scan, &batch, err));
@@ -110,11 +140,148 @@ static sluice_status write_rows(export_job *job, const st_type_def *type, op_for
     status = op_rows_end(&rows, err);
 done:
     op_rows_free(&rows);
+    pf_output_discard(nowhere);
     st_scan_close(scan);
     free(specs);
     free(columns);
     return status;
 }
+
+/* ---- a type that the workers share ---- */
+
+typedef struct export_round {
+    const export_job *job;
+    uint32_t type, count;
+    st_slice slices[ROUND_MAX];
+    pf_scratch *files[ROUND_MAX];
+    exported written[ROUND_MAX];
+} export_round;
+
+static int put_in_scratch(void *file, const void *bytes, size_t length)
+{
+    return pf_scratch_append(file, bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
+}
+
+/* Writes over whatever an earlier try left in the file. */
+static sluice_status slice_task(const op_task *task, void *context, sluice_error *err)
+{
+    const export_round *round = context;
+    export_job job = *round->job;
+    exported *written = task->result;
+    pf_output *out = NULL;
+
+    job.call = task->call;
+    job.watch = task->watch;
+    const st_type_def *type = &st_snapshot_view(job.call->snapshot)->schema->types[round->type];
+    PF_TRY(pf_output_open_sink(put_in_scratch, round->files[task->index], &out, err));
+    sluice_status status = write_rows(&job, type, &round->slices[task->index], out, &written->rows, err);
+    if (status == SLUICE_OK)
+        status = pf_output_flush(out, err);
+    written->bytes = pf_output_bytes(out);
+    written->has_formula = job.csv.has_formula;
+    pf_output_discard(out);
+    return status;
+}
+
+static sluice_status format_round(export_round *round, unsigned workers, const pf_output *out, sluice_error *err)
+{
+    int descriptors[ROUND_MAX];
+    op_pool pool = {.run = slice_task,
+                    .context = round,
+                    .tasks = round->count,
+                    .workers = workers < round->count ? workers : round->count,
+                    .results = round->written,
+                    .result_size = sizeof *round->written,
+                    .work = round->job->count,
+                    .descriptors = descriptors,
+                    .descriptor_count = round->count,
+                    .is_followed = true};
+
+    pool.work.bytes += pf_output_bytes(out);
+    for (uint32_t i = 0; i < round->count; i++) {
+        PF_TRY(pf_scratch_open(&round->files[i], err));
+        descriptors[i] = pf_scratch_descriptor(round->files[i]);
+    }
+    return op_pool_run(round->job->call, &pool, err);
+}
+
+static sluice_status append_file(pf_scratch *file, uint64_t bytes, pf_output *out, sluice_error *err)
+{
+    enum { AT_ONCE = 256 << 10 };
+    sluice_status status = SLUICE_OK;
+    uint8_t *block = malloc(AT_ONCE);
+
+    if (!block)
+        return pf_fail_memory(err);
+    for (uint64_t at = 0; at < bytes && status == SLUICE_OK; at += AT_ONCE) {
+        const size_t length = bytes - at < AT_ONCE ? (size_t)(bytes - at) : AT_ONCE;
+        size_t got = 0;
+        status = pf_scratch_read_at(file, at, block, length, &got, err);
+        if (status == SLUICE_OK && got < length)
+            status = pf_fail(err, SLUICE_IO, "a temporary file of the export is truncated");
+        if (status == SLUICE_OK)
+            status = pf_output_write(out, block, length, err);
+    }
+    free(block);
+    return status;
+}
+
+/* *ret_formatted is false, and nothing is written, if the workers have failed. */
+static sluice_status write_round(export_job *job, export_round *round, unsigned workers, pf_output *out,
+                                 bool *ret_formatted, sluice_error *err)
+{
+    sluice_status status = format_round(round, workers, out, err);
+
+    *ret_formatted = status == SLUICE_OK;
+    for (uint32_t i = 0; i < round->count; i++) {
+        if (status == SLUICE_OK) {
+            status = append_file(round->files[i], round->written[i].bytes, out, err);
+            job->count.done += round->written[i].rows;
+            job->csv.has_formula |= round->written[i].has_formula;
+        }
+        pf_scratch_close(round->files[i]);
+    }
+    if (!*ret_formatted && status != SLUICE_CANCELLED) {
+        pf_error_clear(err);
+        status = SLUICE_OK;
+    }
+    return status;
+}
+
+/* An export needs no temporary disk, nor more memory than one process has. So if the workers fail, this process writes
+ * the rest, and meets any damage itself. */
+static sluice_status write_shared(export_job *job, const st_type_def *type, unsigned workers, pf_output *out,
+                                  uint64_t *ret_rows, sluice_error *err)
+{
+    const uint32_t number = (uint32_t)(type - st_snapshot_view(job->call->snapshot)->schema->types);
+    const uint64_t before = job->count.done;
+    const uint64_t rows = co_task_work(SLICE_ROWS) > 1 ? SLICE_ROWS : 500; /* tests have small graphs */
+    st_table_reader *reader = NULL;
+    uint64_t rest_rows = 0;
+
+    PF_TRY(st_table_reader_get(job->call->snapshot, type->table, &reader, err));
+    const st_table_list *list = st_table_reader_list(reader);
+    st_slice rest = {0, (uint64_t)list->count << 32};
+    PF_ASSERT(rest.first < rest.end && workers <= OP_POOL_WORKERS_MAX);
+    for (bool formatted = true; formatted && rest.first < rest.end;) {
+        export_round round = {.job = job, .type = number};
+        uint64_t next = rest.first;
+        for (; round.count < ROUND_SLICES * workers && next < rest.end; round.count++) {
+            round.slices[round.count] = st_slice_from(list, next, rows, WORKER_BYTES);
+            next = round.slices[round.count].end;
+        }
+        PF_TRY(write_round(job, &round, workers, out, &formatted, err));
+        if (formatted)
+            rest.first = next;
+    }
+    if (rest.first < rest.end)
+        PF_TRY(write_rows(job, type, &rest, out, &rest_rows, err));
+    *ret_rows = job->count.done - before + rest_rows;
+    job->count.done = before; /* the caller adds the whole file */
+    return SLUICE_OK;
+}
+
+/* ---- files ---- */
 
 /* DIRECTORY/ `stem` `dot` EXTENSION `end` */
 static sluice_status open_path(export_job *job, const char *stem, const char *dot, const char *end, pf_output **ret_out,
@@ -167,7 +334,9 @@ static sluice_status export_schema(export_job *job, sluice_error *err)
     return close_file(job, out, status, err);
 }
 
-static sluice_status export_type(export_job *job, const st_type_def *type, exported *ret_file, sluice_error *err)
+/* `workers` share the type, if they are several. */
+static sluice_status export_type(export_job *job, const st_type_def *type, unsigned workers, exported *ret_file,
+                                 sluice_error *err)
 {
     op_call *call = job->call;
     uint64_t which = op_number(call, "format");
@@ -177,8 +346,10 @@ static sluice_status export_type(export_job *job, const st_type_def *type, expor
     ret_file->rows = job->count.total;
     if (!type)
         status = op_write_graphml(call, ret_file->rows, out, err);
+    else if (workers > 1)
+        status = write_shared(job, type, workers, out, &ret_file->rows, err);
     else if (which < sizeof formats / sizeof *formats)
-        status = write_rows(job, type, formats[which], out, &ret_file->rows, err);
+        status = write_rows(job, type, NULL, out, &ret_file->rows, err);
     else if ((status = st_snapshot_count(call->snapshot, type, &ret_file->rows, err)) == SLUICE_OK)
         status = op_write_parquet(call, type, out, err);
     ret_file->bytes = pf_output_bytes(out);
@@ -193,17 +364,53 @@ static sluice_status export_task(const op_task *task, void *context, sluice_erro
     export_job job = *(const export_job *)context;
     job.call = task->call;
     job.watch = task->watch;
-    return export_type(&job, &st_snapshot_view(job.call->snapshot)->schema->types[task->index], task->result, err);
+    if (job.files[task->index].is_shared) {
+        *(exported *)task->result = job.files[task->index];
+        return SLUICE_OK;
+    }
+    return export_type(&job, &st_snapshot_view(job.call->snapshot)->schema->types[task->index], 1, task->result, err);
 }
 
-/* A worker writes whole types, so the largest one limits what more of them gain. DuckDB has its own threads. */
-static sluice_status count_workers(const op_call *call, unsigned *ret_workers, sluice_error *err)
+/* Writes each type that has well more than one worker's part of the bytes. */
+static sluice_status export_shared_types(export_job *job, exported *files, sluice_error *err)
 {
+    const op_call *call = job->call;
+    const st_view *view = st_snapshot_view(call->snapshot);
+    const uint64_t which = op_number(call, "format");
+    uint64_t bytes = 0, own = 0;
+    unsigned all_workers = 1, workers = 1;
+
+    if (which >= sizeof formats / sizeof *formats || formats[which] == OP_FORMAT_ARROW_FILE)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < view->table_count; i++) {
+        PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+        bytes += own;
+    }
+    PF_TRY(op_pool_workers(call, bytes, WORKER_BYTES, &all_workers, err));
+    for (uint32_t i = 0; all_workers > 1 && i < view->table_count; i++) {
+        const st_type_def *type = st_schema_find_table(view->schema, view->tables[i].id);
+        PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+        PF_TRY(op_pool_workers(call, own, WORKER_BYTES, &workers, err));
+        if (!type || workers < 2 || own < bytes / all_workers * 3 / 2)
+            continue;
+        exported *file = &files[type - view->schema->types];
+        PF_TRY(export_type(job, type, workers, file, err));
+        file->is_shared = true;
+    }
+    return SLUICE_OK;
+}
+
+/* For the other types. The largest one limits what more workers gain. DuckDB has its own threads. */
+static sluice_status count_workers(const export_job *job, unsigned *ret_workers, sluice_error *err)
+{
+    const op_call *call = job->call;
     const st_view *view = st_snapshot_view(call->snapshot);
     uint64_t bytes = 0, largest = 0;
     for (uint32_t i = 0; op_number(call, "format") < sizeof formats / sizeof *formats && i < view->table_count; i++) {
+        const st_type_def *type = st_schema_find_table(view->schema, view->tables[i].id);
         uint64_t own = 0;
-        PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+        if (type && !job->files[type - view->schema->types].is_shared)
+            PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
         bytes += own;
         largest = own > largest ? own : largest;
     }
@@ -219,8 +426,7 @@ static sluice_status export_all(export_job *job, bool one_file, exported *files,
                     .context = job,
                     .tasks = schema->type_count,
                     .results = files,
-                    .result_size = sizeof *files,
-                    .work = job->count};
+                    .result_size = sizeof *files};
     /* A local file gets its name only when it is complete, since part of one would load without an error. That would
      * replace an existing file, so the names are tried first. */
     for (uint32_t i = 0; !job->to_s3 && job->mode == PF_OUTPUT_NEW && i < (one_file ? 1 : schema->type_count); i++) {
@@ -231,11 +437,16 @@ static sluice_status export_all(export_job *job, bool one_file, exported *files,
     if (!job->to_s3)
         job->mode = PF_OUTPUT_SWAP;
     if (one_file)
-        return export_type(job, NULL, files, err);
-    if (!job->to_s3)
-        PF_TRY(count_workers(job->call, &pool.workers, err));
+        return export_type(job, NULL, 1, files, err);
+    job->files = files;
+    if (!job->to_s3) {
+        PF_TRY(export_shared_types(job, files, err));
+        PF_TRY(count_workers(job, &pool.workers, err));
+    }
     for (uint32_t i = 0; pool.workers < 2 && i < schema->type_count; i++)
-        PF_TRY(export_type(job, &schema->types[i], &files[i], err));
+        if (!files[i].is_shared)
+            PF_TRY(export_type(job, &schema->types[i], 1, &files[i], err));
+    pool.work = job->count;
     return pool.workers < 2 ? SLUICE_OK : op_pool_run(job->call, &pool, err);
 }
 

@@ -24,6 +24,7 @@
 #include "store/fragment/unpacked.h"
 #include "store/read/key_tiers.h"
 #include "store/read/reader.h"
+#include "store/read/scan_slice.h"
 #include "store/read/selection.h"
 #include "store/read/skipping.h"
 #include <stdlib.h>
@@ -48,6 +49,7 @@ struct st_scan {
     uint32_t count;
     const st_table_list *list; /* `own`, or the snapshot's reader's */
     st_table_list own;
+    st_slice slice;                                 /* `end` 0: none */
     st_table_reader *keeper;                        /* keeps fragments open, and has the list; NULL: nobody does */
     st_table_reader *supplier;                      /* of a detached scan, while it is being opened */
     enum { NOT_LENT, LENT_FIRST, LENT_AGAIN } loan; /* of `fragment` */
@@ -224,6 +226,13 @@ void st_scan_only_range(st_scan *scan, uint32_t first, uint32_t end)
     PF_ASSERT(first <= end && end <= scan->list->count);
     scan->next_fragment = first;
     scan->end = end;
+}
+
+void st_scan_only_slice(st_scan *scan, st_slice slice)
+{
+    PF_ASSERT(!scan->selector && slice.first < slice.end);
+    st_scan_only_range(scan, (uint32_t)(slice.first >> 32), (uint32_t)((slice.end - 1) >> 32) + 1);
+    scan->slice = slice;
 }
 
 void st_scan_skip_row_ids(st_scan *scan)
@@ -653,6 +662,12 @@ sluice_status st_scan_retry_detached(st_scan *scan, const st_batch **ret_batch, 
     return status;
 }
 
+static bool is_outside_slice(const st_scan *scan)
+{
+    const uint64_t place = (uint64_t)scan->fragment_number << 32 | scan->first;
+    return scan->slice.end > 0 && (place < scan->slice.first || place >= scan->slice.end);
+}
+
 sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_error *err)
 {
     *ret_batch = NULL;
@@ -661,6 +676,10 @@ sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_err
             PF_TRY(next_fragment(scan, &any, err));
             if (!any)
                 return SLUICE_OK;
+            continue;
+        }
+        if (is_outside_slice(scan)) {
+            scan->first += st_fragment_batch_rows(scan->fragment, scan->next_batch++);
             continue;
         }
         PF_TRY(next_piece(scan, &any, err));

@@ -8,6 +8,7 @@ import pathlib
 import shutil
 import signal
 import time
+from unittest import mock
 
 from support.program import SANITIZED, ProgramTest, main, some
 
@@ -67,6 +68,21 @@ class BatchJobs(ProgramTest):
                     found, trace = self.outcome(words, 2, failpoint)
                     self.assertIn(" kill", trace)
                     self.assertTrue(found == expected)
+
+    def test_workers_share_a_large_type_and_the_export_keeps_its_bytes(self):
+        self.fill(300)
+        self.write("e.csv", "from,to,w\n" + "".join("k%d,k0,%d\n" % (i % 9 * 6, i) for i in range(9000)))
+        self.load("E=e.csv", "--compress")  # several batches in one fragment
+        self.load("E=" + self.write("e.csv", "from,to,w\nk6,k9,1\n"))
+        for form in "csv", "jsonl":
+            words = ("export", "G", "out", "--json", "--format", form)
+            expected, _ = self.outcome(words, 1)
+            found, trace = self.outcome(words, 3)
+            self.assertGreater(trace.count("worker.after_take"), 2 * 3)  # more than one round
+            self.assertTrue(found == expected)
+            with mock.patch.dict(BULK, TMPDIR=self.path("missing")):
+                self.assertTrue(self.outcome(words, 3)[0] == expected)
+        self.assertTrue(self.outcome(words, 3, "worker.before_done=kill@2")[0] == expected)
 
     def test_workers_find_damage_in_every_file(self):
         self.fill()
