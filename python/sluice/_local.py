@@ -37,10 +37,11 @@ if TYPE_CHECKING:
     import pyarrow
 
 _T = TypeVar("_T")
-POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
+POOL_BYTES = 16 << 20  # of inputs or stored rows, from which starting the command pays off
 _SMALL_BYTES = 14336  # of a mutation that fits the commit queue
 _SHORT_READS = ("branch_list", "checkpoint_list", "imports_show", "log", "search")
 _LONG_READS = ("describe", "diff", "export", "scan", "snapshot_diff", "status", "verify")
+_OVER_STORED_ROWS = ("index", "optimize", "schema_apply", "verify")
 _TRAVERSALS = ("neighbors", "path")
 _WARN_OF_REREAD = None if missing else ffi.callback("void(void)", lambda: warnings.warn(
     "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
@@ -53,6 +54,19 @@ def _are_large(inputs: Iterable[Input]) -> bool:
         return any(total >= POOL_BYTES for total in itertools.accumulate(sizes))
     except OSError:  # the library reports it
         return False
+
+
+def _are_regular_files(inputs: Iterable[Input]) -> bool:
+    """Whether the inputs can be read twice, and have the same digest in the library and in the command."""
+    try:
+        return all(isinstance(each.rows, str) and all(part.regular or part.skipped for part in search(each.rows))
+                   for each in inputs)
+    except OSError:
+        return False
+
+
+def _has_default_resources(operation: Operation) -> bool:
+    return operation.request.get("workers") is None and operation.request.get("memory") is None
 
 
 def _may_share_swap(operation: Operation) -> bool:
@@ -133,6 +147,33 @@ class Local:
         except OSError:
             return False
 
+    def _measure_types(self, operation: Operation) -> int:
+        """The stored bytes of the types that an operation names. Any other name, such as a label, counts as all."""
+        status = Operation("status", {})
+        try:
+            call_library(status, path=self._path)
+        except SluiceError:  # the operation reports it
+            return 0
+        branch = operation.request.get("branch") or "main"
+        sizes = {each["type"]: each["bytes"] for listed in status.document["branches"] if listed["branch"] == branch
+                 for each in listed.get("types") or ()}
+        named = operation.request.get("types") or ()
+        chosen = named if named and all(isinstance(name, str) and name in sizes for name in named) else sizes
+        return sum(sizes[name] for name in chosen)
+
+    def _is_large(self, operation: Operation, stored_bytes: int) -> bool:
+        request = operation.request
+        is_maintenance = operation.name in _OVER_STORED_ROWS
+        has_other_credentials = self._store_settings is not None and self._store_settings != _read_store_settings()
+        if has_other_credentials and (is_maintenance or request.get("op_id")):
+            return False
+        if is_maintenance:
+            return not request.get("quick") and self._is_at_path() and self._measure_types(operation) >= POOL_BYTES
+        if request.get("op_id"):
+            # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
+            return _are_large(operation.inputs) and _are_regular_files(operation.inputs)
+        return stored_bytes >= POOL_BYTES or _are_large(operation.inputs)
+
     def uses_pool(self, operation: Operation, stored_bytes: int = 0) -> bool:
         """`stored_bytes` are those of the inputs that the parts of a distributed load have stored."""
         request = operation.request
@@ -141,10 +182,9 @@ class Local:
             return False
         if not _command.HAS_WORKERS:
             return False
-        if request.get("workers") is None and request.get("memory") is None:
-            # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
-            return (not request.get("op_id") and (stored_bytes >= POOL_BYTES or _are_large(operation.inputs))
-                    and self._writable and self._is_at_path() and _command.find() is not None)
+        if _has_default_resources(operation):
+            return (self._is_large(operation, stored_bytes) and (self._writable or not operation.writes)
+                    and self._is_at_path() and _command.find() is not None)
         if ((operation.writes or operation.name == "backup") and not self._writable) or not self._is_at_path():
             raise refusal("USAGE", "worker processes need a graph that this process opened for writing, and that has "
                                    "not moved since", "open the graph again")
@@ -208,19 +248,38 @@ class Local:
         else:
             _command.run(operation, self._path)
 
+    def _try_pool(self, operation: Operation) -> bool:
+        """False if the library must run the job after all. Only the pool limits memory, and nobody has asked for that."""
+        info, rejects = len(operation.info), len(operation.rejects or ())
+        try:
+            self.run_in_pool(operation)
+        except SluiceError as error:
+            if (error.code != "RESOURCE_LIMIT" or error.committed or not _has_default_resources(operation)
+                    or not (error.committed is False or operation.idempotent)
+                    or not _are_regular_files(operation.inputs)):
+                raise
+            del operation.info[info:]
+            operation.reported = {place for place in operation.reported if place < info}
+            if operation.rejects:
+                del operation.rejects[rejects:]
+            return False
+        return True
+
+    def _run_in_library(self, operation: Operation) -> None:
+        if operation.name in _LONG_READS and self._is_at_path():
+            call_library(operation, path=self._path)
+        elif self._writers and _may_share_swap(operation) and self._is_at_path():
+            self._writers.mutate(functools.partial(call_library, operation), self._open_spare)
+        else:
+            self.run_alone(lambda: call_library(operation, self.writer))
+
     def run(self, operation: Operation) -> Operation:
         if operation.name in _SHORT_READS:
             call_library(operation, self.reader)
             return operation
         with rows_in_files(operation):
-            if self.uses_pool(operation):
-                self.run_in_pool(operation)
-            elif operation.name in _LONG_READS and self._is_at_path():
-                call_library(operation, path=self._path)
-            elif self._writers and _may_share_swap(operation) and self._is_at_path():
-                self._writers.mutate(functools.partial(call_library, operation), self._open_spare)
-            else:
-                self.run_alone(lambda: call_library(operation, self.writer))
+            if not (self.uses_pool(operation) and self._try_pool(operation)):
+                self._run_in_library(operation)
         return operation
 
 

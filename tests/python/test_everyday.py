@@ -8,6 +8,7 @@ import concurrent.futures
 import datetime
 import decimal
 import gc
+import json
 import os
 import pathlib
 import signal
@@ -425,6 +426,47 @@ class Workers(Case):
             self.graph.load({"P": nodes(100, 200)})
             self.assertEqual((spy.call_count, self.graph.count("P")), (1, 299))
 
+    def test_maintenance_of_large_types_uses_the_pool_unasked(self):
+        self.graph.load({"P": nodes(5000)})
+        wider = {**SCHEMA, "nodes": {"P": {"key": "id", "properties": {**SCHEMA["nodes"]["P"]["properties"],
+                                                                       "n": "string?"}}}}
+        with mock.patch("subprocess.Popen", wraps=subprocess.Popen) as spy:
+            verified = self.graph.verify()
+            with mock.patch("sluice._local.POOL_BYTES", 9000):
+                self.graph.verify(quick=True)
+                self.graph.index("E")
+                self.graph.index(workers=0)
+                self.assertEqual(spy.call_count, 0)
+                with sluice.Graph.open(self.graph.path, write=False) as reader:
+                    self.assertEqual(reader.verify(), verified)
+                    self.assertRaises(sluice.SluiceError, reader.optimize)
+                self.assertEqual(spy.call_count, 1)
+                self.graph.index()
+                self.assertIsNotNone(self.graph.apply_schema(wider).commit)
+                self.graph.optimize("P")
+                self.assertEqual(spy.call_count, 4)
+
+    def test_a_load_of_files_with_an_operation_id_may_change_sides(self):
+        with mock.patch("sluice._local.POOL_BYTES", 9), mock.patch("subprocess.Popen", wraps=subprocess.Popen) as spy:
+            for key, (first, second) in enumerate([(0, None), (None, 0)]):
+                rows = {"P": self.write("p.csv", f"id,s\n{key},some text\n")}
+                receipt = self.graph.load(rows, operation=f"night-{key}", workers=first)
+                again = self.graph.load(rows, operation=f"night-{key}", workers=second)
+                self.assertEqual((again.repeated, again.commit, spy.call_count), (True, receipt.commit, key + 1))
+            self.graph.load({"P": nodes(100, 2)}, operation="frame")
+            self.assertEqual(spy.call_count, 2)
+
+    def test_a_pool_that_nobody_asked_for_does_not_fail_a_job_for_memory(self):
+        rows, rejects = {"P": self.write("p.csv", "id\n1\nbad\n2\n")}, []
+        with mock.patch("sluice._local.POOL_BYTES", 1), mock.patch("subprocess.Popen", wraps=subprocess.Popen) as spy:
+            with mock.patch("sluice._command.to_json", lambda request: json.dumps({**request, "memory": "8M"})):
+                with self.assertRaises(sluice.SluiceError) as caught:
+                    self.graph.load(rows, on_error="skip", workers=2)
+                self.assertEqual(caught.exception.code, "RESOURCE_LIMIT")
+                self.assertEqual(self.graph.load(rows, on_error="skip", rejects=rejects, operation="a").inserted, 2)
+                self.graph.optimize(compress=True)
+            self.assertEqual((spy.call_count, len(rejects)), (3, 1))
+
     def test_a_killed_command_leaves_the_outcome_unknown(self):
         command = self.write("sluice", "#!/bin/sh\necho oops >&2\nkill -9 $$\n")
         command.chmod(0o700)
@@ -432,6 +474,32 @@ class Workers(Case):
             with self.assertRaisesRegex(sluice.SluiceError, "oops") as caught:
                 self.graph.load({"P": nodes(1)}, workers=1)
         self.assertIsNone(caught.exception.committed)
+
+
+class WideReads(Case):
+    def test_they_conflict_with_a_change_of_what_they_read_and_with_no_other(self):
+        """The commit hashes whole batches of keys, also those of the relationships that were not read."""
+        ends = [i % 100 for i in range(3000)]
+        for number, key in enumerate([{}, {"key": ["k"]}]):
+            schema = {"nodes": {"P": {"key": "id", "properties": {"id": "string"}}},
+                      "edges": {"E": {"from": "P", "to": "P", "properties": {"k": "int64", "w": "int64"}, **key}}}
+            with sluice.Graph.create(self.folder / str(number), schema) as graph:
+                graph.load({"P": {"id": [f"p{i}" for i in range(100)]},
+                            "E": {"from": [f"p{i}" for i in ends], "to": ["p99"] * 3000, "k": list(range(3000)),
+                                  "w": [1] * 3000}})
+                changes = [(2910, "SET e.w = 2", "w", True), (2910, "SET e.w = 3", "k", False),
+                           (2911, "DELETE e", "k", True),
+                           (2960, "SET e.w = 2", "w", False), (2961, "DELETE e", "w", False)]
+                for k, change, read, conflicts in changes:
+                    with self.subTest(key=key, change=change, k=k, read=read):
+                        transaction = graph.transaction()
+                        transaction.query(f"UNWIND range(0, 49) AS i MATCH (:P {{id: 'p' + toString(i)}})-[e:E]->() "
+                                          f"WITH sum(e.{read}) AS s CREATE (:P {{id: randomUUID()}}) RETURN s").single()
+                        graph.query(f"MATCH (:P {{id: 'p{k % 100}'}})-[e:E {{k: {k}}}]->() {change}")
+                        if conflicts:
+                            self.assertRaises(sluice.SluiceError, transaction.commit)
+                        else:
+                            transaction.commit()
 
 
 class NestedValues(Case):
