@@ -249,7 +249,7 @@ class Local:
             _command.run(operation, self._path)
 
     def _try_pool(self, operation: Operation) -> bool:
-        """False if the library must run the job after all. Only the pool limits memory, and nobody has asked for that."""
+        """False if the library must run the job after all. Only the pool limits memory, which nobody asked for."""
         info, rejects = len(operation.info), len(operation.rejects or ())
         try:
             self.run_in_pool(operation)

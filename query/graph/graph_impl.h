@@ -301,6 +301,10 @@ static inline bool qy_row_is_deleted(const qy_table *table, uint64_t id)
 
 /* Adds the rows whose recording was deferred to graph->probes. */
 sluice_status qy_record_read_rows(qy_graph *graph, sluice_error *err);
+#define QY_NOTED_MAX 256u
+/* As qy_note_row for each of at most QY_NOTED_MAX stored rows of an open table, but much faster. For the commit. */
+sluice_status qy_note_rows(qy_graph *graph, qy_table *table, qy_probe_kind kind, const uint64_t *places, size_t count,
+                           sluice_error *err);
 /* Only for a table with stored rows. */
 sluice_status qy_table_open(qy_graph *graph, qy_table *table, sluice_error *err);
 /* `column` may be -1, whose cells are null. `_extra` reads as a map. `shown`: by qy_show_datum. */

@@ -4,7 +4,7 @@
  * The read set has the node's edges, and each of them as present. That covers the far nodes, which cannot go without them.
  */
 #include "platform/sabotage.h"
-#include "query/graph/graph_impl.h"
+#include "query/graph/graph_reads.h"
 
 static sluice_status open_links(qy_graph *graph, qy_table *edges, sluice_error *err)
 {
@@ -60,31 +60,53 @@ sluice_status qy_links_expect(qy_graph *graph, qy_table *edges, uint64_t lookups
     return st_links_charge(edges->links, lookups, err);
 }
 
-static sluice_status record(qy_graph *graph, const qy_table *edges, uint32_t end, uint64_t node, sluice_error *err)
+static sluice_status record_present(qy_graph *graph, qy_table *edges, uint32_t end, const uint64_t *nodes, size_t count,
+                                    sluice_error *err)
 {
-    graph->links.count = 0;
-    if (qy_probe_needs_keys(graph, edges, QY_PROBE_PRESENT))
-        PF_TRY(
-            st_links_list(edges->links, &(st_link_range){end, node, ST_NO_PLACE, 0, UINT64_MAX}, &graph->links, err));
-    for (size_t i = 0; i < graph->links.count; i++) {
-        PF_TRY(qy_note_row(graph, qy_row(edges, graph->links.items[i].edge), QY_PROBE_PRESENT, err));
+    uint64_t places[QY_NOTED_MAX];
+    size_t held = 0;
+    for (size_t i = 0; i < count && qy_probe_needs_keys(graph, edges, QY_PROBE_PRESENT); i++) {
+        graph->links.count = 0;
+        PF_TRY(st_links_list_edges(edges->links, end, nodes[i], &graph->links, err));
+        for (size_t k = 0; k < graph->links.count; k++) {
+            places[held++] = graph->links.items[k].edge;
+            if (held == QY_NOTED_MAX) {
+                PF_TRY(qy_note_rows(graph, edges, QY_PROBE_PRESENT, places, held, err));
+                held = 0;
+            }
+        }
         PF_TRY(qy_graph_step(graph, err));
     }
-    if (PF_SABOTAGE(new_edges_not_watched))
-        return SLUICE_OK;
-    return qy_note_row(graph, qy_row(edges->ends[end].nodes, node), QY_PROBE_EDGES, err);
+    return qy_note_rows(graph, edges, QY_PROBE_PRESENT, places, held, err);
+}
+
+/* Only the topology counts edges much faster than it lists them. */
+static void expect_edges(qy_graph *graph, const qy_table *edges, uint32_t end, uint64_t first_node)
+{
+    const st_topology *topology = &edges->links->topology;
+    uint64_t nodes[QY_NOTED_MAX], total = 0;
+    if (!st_topology_is_ready(topology) || !qy_probe_needs_keys(graph, edges, QY_PROBE_PRESENT))
+        return;
+    for (uint64_t next = first_node, count;
+         (count = st_row_set_read(edges->ends[end].unrecorded, next, nodes, QY_NOTED_MAX)) > 0;
+         next = nodes[count - 1] + 1)
+        for (uint64_t i = 0; i < count; i++)
+            total += st_topology_degree(topology, end, nodes[i], UINT64_MAX);
+    qy_expect_rows(graph, edges, QY_PROBE_PRESENT, total);
 }
 
 static sluice_status record_end(qy_graph *graph, qy_table *edges, uint32_t end, sluice_error *err)
 {
-    uint64_t nodes[ST_ROW_WINDOW];
+    uint64_t nodes[QY_NOTED_MAX];
     for (uint64_t next = 0, count;
-         (count = st_row_set_read(edges->ends[end].unrecorded, next, nodes, ST_ROW_WINDOW)) > 0;
-         next = nodes[count - 1] + 1)
-        for (uint64_t i = 0; i < count; i++) {
-            PF_TRY(record(graph, edges, end, nodes[i], err));
-            PF_TRY(qy_graph_step(graph, err));
-        }
+         (count = st_row_set_read(edges->ends[end].unrecorded, next, nodes, QY_NOTED_MAX)) > 0;
+         next = nodes[count - 1] + 1) {
+        PF_TRY(record_present(graph, edges, end, nodes, count, err));
+        if (next == 0 && count == QY_NOTED_MAX)
+            expect_edges(graph, edges, end, nodes[count - 1] + 1);
+        if (!PF_SABOTAGE(new_edges_not_watched))
+            PF_TRY(qy_note_rows(graph, edges->ends[end].nodes, QY_PROBE_EDGES, nodes, count, err));
+    }
     return SLUICE_OK;
 }
 

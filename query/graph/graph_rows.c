@@ -5,21 +5,25 @@
  */
 #include "platform/check.h"
 #include "platform/test_switch.h"
-#include "query/graph/graph_impl.h"
+#include "query/graph/graph_reads.h"
 #include "query/graph/graph_vectors.h"
 #include "query/value/stored_instants.h"
+#include "store/arrow/bits.h"
 #include "store/read/cell.h"
 #include "store/schema/points.h"
 
-#define LISTED_MAX  ((size_t)1 << 18) /* hashes of one probe */
-#define VALUES_MAX  ((size_t)1 << 14)
-#define EAGER_READS 16u   /* of a fragment, which are recorded at once; */
-#define EAGER_SHARE 4096u /* and one more for so many of its rows, to pay for a bitmap */
+#define LISTED_MAX   ((size_t)1 << 16) /* hashes of one probe: a commit lists no more (AD_LISTED_MAX) */
+#define VALUES_MAX   ((size_t)1 << 14)
+#define EAGER_READS  16u   /* of a fragment, which are recorded at once; */
+#define EAGER_SHARE  4096u /* and one more for so many of its rows, to pay for a bitmap */
+#define HASHED_SHARE 32u   /* once the read set has this part of a fragment, hashing whole batches is cheaper */
 
 typedef struct qy_fragment {
     st_fragment *file;
     uint64_t recorded;    /* reads of its rows */
     uint64_t *unrecorded; /* bits for rows that were read, until the read set is needed; NULL while reads are few */
+    uint64_t hashed;      /* rows that were hashed singly for the read set */
+    uint64_t *hashes;     /* of each row's key, or 0 if not known yet; NULL while `hashed` is small */
     const st_column *columns[]; /* by batch and layout column; NULL until it is read */
 } qy_fragment;
 
@@ -43,8 +47,18 @@ sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind
         PF_TRY(PF_ARRAY_PUSH(&graph->probes, err, (qy_probe){.kind = kind, .table = table->id, .unique = unique}));
     *first = *first ? *first : (uint32_t)at + 1;
     qy_probe *probe = &graph->probes.items[at];
-    probe->whole = probe->hashes.count == LISTED_MAX;
-    return hash && !probe->whole && !table->scanned ? PF_ARRAY_PUSH(&probe->hashes, err, *hash) : SLUICE_OK;
+    if (!hash || table->scanned)
+        return SLUICE_OK;
+    probe->whole |= probe->hashes.count == LISTED_MAX;
+    return probe->whole ? SLUICE_OK : PF_ARRAY_PUSH(&probe->hashes, err, *hash);
+}
+
+void qy_expect_rows(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint64_t count)
+{
+    if (table->first_probe[kind] == 0 || !qy_probe_needs_keys(graph, table, kind))
+        return;
+    qy_probe *probe = &graph->probes.items[table->first_probe[kind] - 1];
+    probe->whole = probe->hashes.count > 0 && count > LISTED_MAX - probe->hashes.count;
 }
 
 bool qy_probe_needs_keys(const qy_graph *graph, const qy_table *table, qy_probe_kind kind)
@@ -187,22 +201,111 @@ static sluice_status record_read(qy_graph *graph, qy_table *table, qy_ref row, s
     return qy_note_row(graph, row, QY_PROBE_ROW, err);
 }
 
-static sluice_status record_fragment(qy_graph *graph, const qy_table *table, uint32_t number, sluice_error *err)
+/* Reads the columns that qy_key_add_row would. */
+static sluice_status hash_batch(qy_graph *graph, qy_table *table, qy_fragment *fragment, uint32_t position,
+                                sluice_error *err)
+{
+    const uint32_t ends = qy_first_property(table), count = ends + table->type->key_count;
+    const size_t width = ends + table->stored->property_count;
+    const st_column *key[ST_KEY_MEMBERS_MAX + 2];
+    uint32_t batch = 0;
+    uint64_t row = 0;
+    st_fragment_locate(fragment->file, position, &batch, &row);
+    PF_ALWAYS(batch != UINT32_MAX && count <= sizeof key / sizeof *key);
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t column = i < ends ? i : ends + table->type->key[i - ends];
+        const st_column **cached = &fragment->columns[batch * width + column];
+        st_column room;
+        if (!*cached)
+            PF_TRY(open_column(graph, table, (st_row_at){fragment->file, batch, ST_EVERY_ROW}, column, &room, cached,
+                               err));
+        key[i] = *cached;
+    }
+    st_key_hash_rows(key, count, st_fragment_batch_rows(fragment->file, batch), fragment->hashes + (position - row));
+    return SLUICE_OK;
+}
+
+/* Without memory for a fragment's hashes, its rows are still hashed one by one. */
+static sluice_status hash_keyed_row(qy_graph *graph, qy_table *table, uint64_t place, uint64_t *ret_hash,
+                                    sluice_error *err)
+{
+    qy_key key;
+    key.count = 0;
+    PF_TRY(qy_key_add_row(graph, &key, qy_row(table, place), err)); /* opens the fragment, and checks the position */
+    *ret_hash = qy_key_hash(&key);
+    qy_fragment *fragment = table->fragments[place >> 32];
+    const uint64_t rows = fragment_rows(table, place >> 32), bytes = rows * sizeof *fragment->hashes;
+    if (++fragment->hashed == EAGER_READS + rows / HASHED_SHARE && qy_may_cache(graph, bytes) &&
+        pf_budget_has_room(graph->cache.budget, bytes))
+        fragment->hashes = pf_arena_alloc(&graph->cache, rows, sizeof *fragment->hashes);
+    if (!fragment->hashes || *ret_hash == 0)
+        return SLUICE_OK;
+    PF_TRY(hash_batch(graph, table, fragment, (uint32_t)place, err));
+    PF_ASSERT(fragment->hashes[(uint32_t)place] == *ret_hash);
+    return SLUICE_OK;
+}
+
+static sluice_status hash_rows(qy_graph *graph, qy_table *table, const uint64_t *places, size_t count,
+                               uint64_t *ret_hashes, sluice_error *err)
+{
+    if (qy_is_keyless(table->type)) {
+        uint64_t ids[QY_NOTED_MAX];
+        const st_column column = {.type = ST_ROW_ID, .length = count, .values = ids}, *key = &column;
+        for (size_t i = 0; i < count; i++)
+            PF_TRY(st_reader_row_id(table->reader, (uint32_t)(places[i] >> 32), (uint32_t)places[i], &ids[i], err));
+        st_key_hash_rows(&key, 1, count, ret_hashes);
+        return SLUICE_OK;
+    }
+    const st_edit_add *listed = st_table_reader_list(table->reader)->fragments;
+    for (size_t i = 0; i < count; i++) {
+        const uint32_t number = (uint32_t)(places[i] >> 32), position = (uint32_t)places[i];
+        const qy_fragment *fragment = table->fragments[number];
+        const bool may_be_known = fragment && fragment->hashes && position < listed[number].fragment.rows;
+        ret_hashes[i] = may_be_known ? fragment->hashes[position] : 0;
+        if (ret_hashes[i] == 0)
+            PF_TRY(hash_keyed_row(graph, table, places[i], &ret_hashes[i], err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_note_rows(qy_graph *graph, qy_table *table, qy_probe_kind kind, const uint64_t *places, size_t count,
+                           sluice_error *err)
+{
+    uint64_t hashes[QY_NOTED_MAX];
+    PF_ASSERT(graph->writable && table->stored && count <= QY_NOTED_MAX);
+    if (count == 0)
+        return SLUICE_OK;
+    if (!qy_probe_needs_keys(graph, table, kind))
+        return qy_note(graph, table, kind, 0, NULL, err);
+    PF_TRY(hash_rows(graph, table, places, count, hashes, err));
+    PF_TRY(qy_note(graph, table, kind, 0, hashes, err));
+    qy_probe *probe = &graph->probes.items[table->first_probe[kind] - 1];
+    PF_ASSERT(probe->table == table->id && probe->kind == kind);
+    const size_t room = LISTED_MAX - probe->hashes.count;
+    probe->whole |= count - 1 > room;
+    PF_TRY(PF_ARRAY_EXTEND(&probe->hashes, hashes + 1, count - 1 > room ? room : count - 1, err));
+    graph->steps += (uint32_t)count;
+    return graph->steps % ST_WATCH_ROWS < count ? st_watch_step(graph->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
+}
+
+static sluice_status record_fragment(qy_graph *graph, qy_table *table, uint32_t number, sluice_error *err)
 {
     const uint64_t *unrecorded = table->fragments[number]->unrecorded, words = fragment_rows(table, number) / 64 + 1;
-    for (uint64_t word = 0; word < words && qy_probe_needs_keys(graph, table, QY_PROBE_ROW); word++)
-        for (uint64_t rest = unrecorded[word]; rest; rest &= rest - 1) {
-            const uint64_t position = 64 * word + (unsigned)__builtin_ctzll(rest);
-            PF_TRY(qy_note_row(graph, qy_row(table, ST_PLACE(number, position)), QY_PROBE_ROW, err));
-            PF_TRY(qy_graph_step(graph, err));
-        }
+    qy_expect_rows(graph, table, QY_PROBE_ROW, st_bits_count((const uint8_t *)unrecorded, 0, 64 * words));
+    for (uint64_t word = 0; word < words && qy_probe_needs_keys(graph, table, QY_PROBE_ROW); word++) {
+        uint64_t places[64];
+        size_t count = 0;
+        for (uint64_t rest = unrecorded[word]; rest; rest &= rest - 1)
+            places[count++] = ST_PLACE(number, 64 * word + (unsigned)__builtin_ctzll(rest));
+        PF_TRY(qy_note_rows(graph, table, QY_PROBE_ROW, places, count, err));
+    }
     return SLUICE_OK;
 }
 
 sluice_status qy_record_read_rows(qy_graph *graph, sluice_error *err)
 {
     for (size_t i = 0; i < graph->tables.count; i++) {
-        const qy_table *table = graph->tables.items[i];
+        qy_table *table = graph->tables.items[i];
         for (uint32_t number = 0; table->fragments && number < st_table_reader_fragments(table->reader); number++)
             if (table->fragments[number] && table->fragments[number]->unrecorded)
                 PF_TRY(record_fragment(graph, table, number, err));

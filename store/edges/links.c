@@ -380,6 +380,13 @@ sluice_status st_links_list(st_links *links, const st_link_range *range, st_link
                            : list_by_key(links, range, listed, err);
 }
 
+sluice_status st_links_list_edges(st_links *links, uint32_t end, uint64_t node, st_link_array *listed,
+                                  sluice_error *err)
+{
+    return is_ready(links) ? st_topology_list_edges(&links->topology, end, node, listed, err)
+                           : list_by_key(links, &(st_link_range){end, node, ST_NO_PLACE, 0, UINT64_MAX}, listed, err);
+}
+
 sluice_status st_links_degree(st_links *links, uint32_t end, uint64_t node, uint64_t limit, uint64_t *ret_count,
                               sluice_error *err)
 {

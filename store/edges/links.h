@@ -51,6 +51,9 @@ sluice_status st_links_charge(st_links *links, uint64_t lookups, sluice_error *e
 
 /* As st_topology_list, except that any number of edges may exceed the limit. */
 sluice_status st_links_list(st_links *links, const st_link_range *range, st_link_array *listed, sluice_error *err);
+/* Appends all edges of a node. That is faster, since their `far` may mean nothing. */
+sluice_status st_links_list_edges(st_links *links, uint32_t end, uint64_t node, st_link_array *listed,
+                                  sluice_error *err);
 /* As st_topology_degree. */
 sluice_status st_links_degree(st_links *links, uint32_t end, uint64_t node, uint64_t limit, uint64_t *ret_count,
                               sluice_error *err);

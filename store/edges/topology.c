@@ -284,6 +284,13 @@ sluice_status st_topology_list_hashes(const st_topology *topology, uint32_t end,
     return SLUICE_OK;
 }
 
+sluice_status st_topology_list_edges(const st_topology *topology, uint32_t end, uint64_t node, st_link_array *links,
+                                     sluice_error *err)
+{
+    return list_numbers(topology, &(st_link_range){.end = end, .limit = UINT64_MAX},
+                        number_of(topology->kept->nodes[end], node), UINT32_MAX, links, err);
+}
+
 sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
                                sluice_error *err)
 {

@@ -65,6 +65,9 @@ typedef struct st_link_range {
 /* Appends live edges in the order of their places. More can follow only if there are exactly `limit`. */
 sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
                                sluice_error *err);
+/* Appends all edges of a node, but their `far` means nothing. */
+sluice_status st_topology_list_edges(const st_topology *topology, uint32_t end, uint64_t node, st_link_array *links,
+                                     sluice_error *err);
 /* Likewise for the hash of a key, with the hashes of the far nodes' keys instead of their places. */
 sluice_status st_topology_list_hashes(const st_topology *topology, uint32_t end, uint64_t hash, uint64_t limit,
                                       st_link_array *links, sluice_error *err);

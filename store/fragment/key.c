@@ -13,7 +13,8 @@
 
 #include <stdlib.h>
 
-#define XXH_INLINE_ALL /* keys are short: the call would cost more than the hash */
+#define XXH_INLINE_ALL            /* keys are short: the call would cost more than the hash */
+#define XXH_FORCE_MEMORY_ACCESS 1 /* unaligned loads without memcpy, which only -O2 removes */
 #include <xxhash.h>
 
 #define NULL_LENGTH UINT32_MAX
@@ -236,6 +237,50 @@ static bool hash_texts(const leaf *only, uint64_t rows, uint64_t *restrict ret_h
     return true;
 }
 
+#define TUPLE_GROUP 32u
+#define TUPLE_ROOM  128u
+
+/* Appends a member to the canonical bytes of each row of a group, as far as they fit. */
+static void encode_member(const leaf *member, uint64_t first, uint64_t count, uint8_t (*bytes)[TUPLE_ROOM],
+                          size_t *sizes)
+{
+    const st_column *column = member->column;
+    const bool has_nulls = column->validity || (member->parent && member->parent->validity);
+
+    if (has_nulls || !is_integer_like(column->type) || st_type_width(column->type) != WORD_BYTES) {
+        for (uint64_t i = 0; i < count; i++) {
+            const size_t at = sizes[i] < TUPLE_ROOM ? sizes[i] : TUPLE_ROOM;
+            sizes[i] += encode(member, 1, first + i, bytes[i] + at, TUPLE_ROOM - at);
+        }
+        return;
+    }
+    const uint64_t *words = (const uint64_t *)column->values + first;
+    for (uint64_t i = 0; i < count; i++) {
+        const size_t at = sizes[i];
+        sizes[i] = at + 4 + WORD_BYTES;
+        if (sizes[i] <= TUPLE_ROOM) {
+            pf_put_u32(bytes[i] + at, WORD_BYTES);
+            pf_put_u64(bytes[i] + at + 4, words[i]);
+        }
+    }
+}
+
+/* Several members, in groups for the same reason. */
+static void hash_tuples(const leaf *leaves, uint32_t leaf_count, uint64_t rows, uint64_t *restrict ret_hashes)
+{
+    uint8_t bytes[TUPLE_GROUP][TUPLE_ROOM];
+
+    for (uint64_t first = 0; first < rows; first += TUPLE_GROUP) {
+        const uint64_t count = rows - first < TUPLE_GROUP ? rows - first : TUPLE_GROUP;
+        size_t sizes[TUPLE_GROUP] = {0};
+        for (uint32_t m = 0; m < leaf_count; m++)
+            encode_member(&leaves[m], first, count, bytes, sizes);
+        for (uint64_t i = 0; i < count; i++)
+            ret_hashes[first + i] =
+                sizes[i] <= TUPLE_ROOM ? XXH3_64bits(bytes[i], sizes[i]) : hash_leaves(leaves, leaf_count, first + i);
+    }
+}
+
 void st_key_hash_rows(const st_column *const *columns, uint32_t count, uint64_t rows, uint64_t *ret_hashes)
 {
     leaf leaves[ST_KEY_LEAVES_MAX];
@@ -249,6 +294,10 @@ void st_key_hash_rows(const st_column *const *columns, uint32_t count, uint64_t 
     if (leaf_count == 1 && !leaves[0].parent &&
         (hash_integers(leaves[0].column, rows, ret_hashes) || hash_texts(&leaves[0], rows, ret_hashes)))
         return;
+    if (leaf_count > 1) {
+        hash_tuples(leaves, leaf_count, rows, ret_hashes);
+        return;
+    }
     for (uint64_t i = 0; i < rows; i++)
         ret_hashes[i] = hash_leaves(leaves, leaf_count, i);
 }

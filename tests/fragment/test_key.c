@@ -201,6 +201,35 @@ static void negative_zero_is_zero(void **state)
     st_column_builder_free(narrow);
 }
 
+/* The lengths pass the room that a group has for each row, in each member. */
+static void many_tuples_hash_as_each_alone(void **state)
+{
+    (void)state;
+    enum { ROWS = 150 };
+    static const char text[ROWS] = "some text";
+    sluice_error err = {0};
+    st_column_builder *builders[] = {builder_of(ST_INT64), builder_of(ST_STRING), builder_of(ST_INT64),
+                                     builder_of(ST_INT32)};
+    st_column views[4];
+    uint64_t hashes[ROWS];
+    for (int i = 0; i < ROWS; i++) {
+        ASSERT_OK(st_append_i64(builders[0], -i, &err));
+        ASSERT_OK(st_append_bytes(builders[1], text, (size_t)i, &err));
+        ASSERT_OK(i % 7 ? st_append_i64(builders[2], i, &err) : st_append_null(builders[2], &err));
+        ASSERT_OK(st_append_i32(builders[3], -i, &err));
+    }
+    for (int i = 0; i < 4; i++)
+        st_builder_view(builders[i], &views[i]);
+    const st_column *const key[] = {&views[0], &views[1], &views[0], &views[2], &views[3]};
+    for (uint32_t count = 2; count <= 5; count++) {
+        st_key_hash_rows(key, count, ROWS, hashes);
+        for (uint64_t row = 0; row < ROWS; row++)
+            assert_true(hashes[row] == st_key_hash_row(key, count, row));
+    }
+    for (int i = 0; i < 4; i++)
+        st_column_builder_free(builders[i]);
+}
+
 static void a_struct_is_its_members_in_a_row(void **state)
 {
     (void)state;
@@ -296,6 +325,7 @@ int main(void)
         cmocka_unit_test(one_integer_is_mixed_by_the_bijection_of_the_format),
         cmocka_unit_test(a_key_follows_from_its_exact_hash),
         cmocka_unit_test(negative_zero_is_zero),
+        cmocka_unit_test(many_tuples_hash_as_each_alone),
         cmocka_unit_test(a_struct_is_its_members_in_a_row),
         cmocka_unit_test(long_keys_hash_but_do_not_encode),
     };
