@@ -83,7 +83,7 @@ static sluice_status put_set(mrg_job *job, const mrg_table *table, ad_verb verb,
     st_row_set *places = NULL;
     sluice_status status =
         (verb == AD_ADD ? mrg_new_rows : mrg_old_rows)(table, tuple.properties, tuple.count, &places, err);
-    if (status == SLUICE_OK && verb == AD_REMOVE && table->source) {
+    if (status == SLUICE_OK && verb == AD_REMOVE && table->source && st_row_set_count(places) <= keys.listed_max) {
         status = mrg_prefer_base(job, &keys.reader, &places, err);
         keys.type = keys.reader->type;
     }

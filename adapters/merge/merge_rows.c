@@ -144,10 +144,10 @@ sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side
     return SLUICE_OK;
 }
 
-/* Does a stored row mean the same in the base and in the target? A large merge has no need to know. */
+/* Does a stored row mean the same in the base and in the target? */
 static bool may_share_rows(const mrg_job *job)
 {
-    if (job->large || job->base_count != 1 || job->base != 0 || job->cast || job->bases[0].cast)
+    if (job->base_count != 1 || job->base != 0 || job->cast || job->bases[0].cast)
         return false;
     const st_snapshot *base = job->bases[0].snapshot, *target = mrg_target(job);
     return !base->recast && !target->recast &&
@@ -262,7 +262,7 @@ static sluice_status find_targets(comparison *with, sluice_error *err)
         return SLUICE_OK;
     if (table->ours.to && !st_join_looks_up(undecided, &target))
         return join_targets(with, target, err);
-    const bool may_share = !table->ours.to && !block->from_target && may_share_rows(with->job);
+    const bool may_share = !with->job->large && !block->from_target && !table->ours.to && may_share_rows(with->job);
     for (uint32_t i = 0; i < block->count; i++) {
         mrg_change *change = &block->changes[i];
         if (may_share && change->base != ST_NOWHERE) {

@@ -33,6 +33,12 @@ class SharedRows(ProgramTest):
         rows = self.done("query", "G", "MATCH (n:N) RETURN count(n), sum(n.v)", "--format", "csv").out.split()[1:]
         self.assertEqual(rows, [f"{ROWS - 1},4"])
 
+        self.done("branch", "create", "G", "many")  # enough for the route of large merges
+        gone = self.write("gone.csv", "k\n" + "".join(f"n{k}\n" for k in range(10, 5010)))
+        self.load(":N=" + gone, "--mode", "delete", "--branch", "many")
+        self.done("query", "G", "MATCH (a:N {k: 'n3'}) SET a.v = 4")
+        self.assertEqual(self.count_mappings(files, "merge", "G", "many"), once)
+
 
 if __name__ == "__main__":
     main()
