@@ -1,5 +1,8 @@
 #include "store/arrow/codec.h"
 
+#include "platform/digest.h"
+#include "platform/process/span.h"
+#include "platform/test_switch.h"
 #include <lz4frame.h>
 #include <stdatomic.h>
 #include <zstd.h>
@@ -25,6 +28,8 @@ static sluice_status unpack_zstd(const void *bytes, size_t length, void *to, siz
     ZSTD_DCtx *zstd = atomic_exchange(&spare_zstd, NULL);
     if (!zstd && !(zstd = ZSTD_createDCtx()))
         return pf_fail_memory(err);
+    if (size >= (size_t)pf_test_switch("SLUICE_TEST_TRACE_ZSTD", INT64_MAX))
+        pf_span_end(0, "unpack", "zstd", (uint32_t)pf_xxh64_of(bytes, length));
     size_t got = ZSTD_decompressDCtx(zstd, to, size, bytes, length);
     ZSTD_freeDCtx(atomic_exchange(&spare_zstd, zstd));
     return ZSTD_isError(got) || got != size ? damaged(err) : SLUICE_OK;

@@ -84,7 +84,8 @@ static sluice_status sort_matches(completing *c, sluice_error *err)
         if (place >= PASSED)
             continue;
         PF_TRY(st_reader_row_id(c->upsert.reader, (uint32_t)(place >> 32), (uint32_t)place, &c->matches[at].row, err));
-        PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->upsert.reader, (uint32_t)(place >> 32), err));
+        PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->upsert.reader, (uint32_t)(place >> 32),
+                                c->staged->add.fragment.rows, err));
         c->matches[at++].position = position;
     }
     qsort(c->matches, c->match_count, sizeof *c->matches, by_row);

@@ -25,6 +25,8 @@ void wk_group_clear(wk_group *group, bool exact)
         memset(group->table, 0xff, group->table_size * sizeof *group->table);
     group->members.count = 0;
     group->exact = exact;
+    if (group->deferred)
+        wk_deferred_end_class(group->deferred);
 }
 
 /* A hash that nobody outside this process can predict: seeded anew for each group. */
@@ -78,6 +80,10 @@ sluice_status wk_group_find(wk_group *group, const wk_place *place, const wk_run
     if (group->exact || group->members.count == 0) {
         *ret_member = group->members.count ? 0 : NONE;
         return SLUICE_OK;
+    }
+    if (group->deferred && group->members.count == 1) {
+        *ret_member = 0;
+        return wk_deferred_assume(group->deferred, group->members.items, group->plans[0], place, plan, err);
     }
     PF_TRY(wk_side_key(place->side, plan, place->fragment, place->position, &key, err));
     if (group->members.count <= FEW) {

@@ -5,7 +5,7 @@
 #ifndef WORKER_LOAD_GROUP_H
 #define WORKER_LOAD_GROUP_H
 
-#include "worker/load/stream.h"
+#include "worker/load/deferred.h"
 
 typedef struct wk_group {
     bool exact;                /* an equal hash is an equal key: there is only one key */
@@ -18,6 +18,7 @@ typedef struct wk_group {
     uint64_t seed;    /* of these hashes; 0: not drawn yet */
     uint32_t table_size;
     pf_buffer scratch;
+    wk_deferred *deferred; /* NULL, or gets the comparisons with an only member, which count as equal */
 } wk_group;
 
 void wk_group_free(wk_group *group); /* safe on a zeroed one */

@@ -73,10 +73,18 @@ static sluice_status open_base_keys(matching *m, wk_range all, sluice_error *err
                   : wk_lookup_open(m->base, ST_RUN_KEY, 0, all, request->high - request->low, &m->lookup, err);
 }
 
+static sluice_status relieve_base(const matching *m, uint32_t fragment, sluice_error *err)
+{
+    const wk_match *request = m->request;
+
+    return wk_plain_relieve(request->spool, request->type, m->reader, fragment, request->staged->add.fragment.rows,
+                            err);
+}
+
 static sluice_status find_in_base(matching *m, uint64_t hash, bool exact, sluice_error *err)
 {
     for (uint32_t i = 0; !exact && i < m->found.count; i++) /* whose keys were compared for the hash before */
-        PF_TRY(wk_plain_relieve(m->request->spool, m->request->type, m->reader, m->found.items[i].fragment, err));
+        PF_TRY(relieve_base(m, m->found.items[i].fragment, err));
     m->found.count = 0;
     PF_TRY(m->lookup ? wk_lookup_find(m->lookup, hash, exact, &m->found, err)
                      : wk_directory_find(&m->directory, hash, &m->found, err));
@@ -143,27 +151,43 @@ static sluice_status match_block(void *context, uint32_t fragment, const st_run_
     return SLUICE_OK;
 }
 
-/* Compares the keys in the order of the chunk: in the order of their hashes, each row would miss the caches. */
-static sluice_status confirm_matches(matching *m, sluice_error *err)
+/* Of the i-th row of the slice. */
+static sluice_status confirm_match(matching *m, uint64_t i, sluice_error *err)
 {
-    const wk_match *request = m->request;
     uint32_t member;
 
-    for (uint64_t i = 0; i < request->high - request->low; i++) {
-        if (m->places[i] == WK_MATCH_NONE)
-            continue;
-        wk_place staged = {m->load, 0, (uint32_t)(request->low + i)};
-        wk_place stored = {m->base, (uint32_t)(m->places[i] >> 32), (uint32_t)m->places[i]};
-        wk_group_clear(&m->group, false);
-        PF_TRY(wk_group_add(&m->group, &stored, &m->plans[0], err));
-        PF_TRY(wk_group_find(&m->group, &staged, &m->plans[0], &member, err));
-        PF_TRY(wk_plain_relieve(request->spool, request->type, m->reader, stored.fragment, err));
-        if (member == UINT32_MAX) {
-            m->places[i] = WK_MATCH_NONE;
-            m->count--;
-        }
+    if (m->places[i] == WK_MATCH_NONE)
+        return SLUICE_OK;
+    wk_place staged = {m->load, 0, (uint32_t)(m->request->low + i)};
+    wk_place stored = {m->base, (uint32_t)(m->places[i] >> 32), (uint32_t)m->places[i]};
+    wk_group_clear(&m->group, false);
+    PF_TRY(wk_group_add(&m->group, &stored, &m->plans[0], err));
+    PF_TRY(wk_group_find(&m->group, &staged, &m->plans[0], &member, err));
+    if (member == UINT32_MAX) {
+        m->places[i] = WK_MATCH_NONE;
+        m->count--;
     }
-    return SLUICE_OK;
+    return relieve_base(m, stored.fragment, err);
+}
+
+/* Compares the keys in the order of the chunk: in the order of their hashes, each row would miss the caches. Few rows get
+ * no plain copy of the base, so they go in its order. */
+static sluice_status confirm_matches(matching *m, sluice_error *err)
+{
+    const uint64_t rows = m->request->high - m->request->low;
+    st_run_entry *order = NULL; /* a stored place as the hash, and a row of the slice as the position */
+    sluice_status status = SLUICE_OK;
+
+    if (wk_plain_is_few(m->request->staged->add.fragment.rows)) {
+        PF_TRY(PF_NEW(order, rows, err));
+        for (uint64_t i = 0; i < rows; i++)
+            order[i] = (st_run_entry){m->places[i], i};
+        pf_items_sort(order, rows, sizeof *order, pf_compare_u64);
+    }
+    for (uint64_t i = 0; i < rows && status == SLUICE_OK; i++)
+        status = confirm_match(m, order ? order[i].position : i, err);
+    free(order);
+    return status;
 }
 
 static sluice_status match(matching *m, wk_catalogue *alone, sluice_error *err)

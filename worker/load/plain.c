@@ -2,6 +2,8 @@
 
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "platform/test_switch.h"
+#include "store/read/reader.h"
 #include "store/state/layout.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
@@ -10,6 +12,8 @@
 #include <string.h>
 
 #define UNPACKED_PART 8u /* of the process's memory */
+#define COPY_WAIT_MS  30000
+#define FEW_ROWS      4096u
 
 /* Which columns of a fragment are copied, by their indexes in it. */
 typedef struct copied {
@@ -100,10 +104,40 @@ static sluice_status make_copy(const wk_spool *spool, const st_type_def *type, b
 
     (void)snprintf(file, sizeof file, "local-copy-%016" PRIx64, pf_random_u64());
     wk_spool_path(spool, file, path);
-    PF_TRY(write_copy(spool, type, whole, from, path, &info, err));
+    sluice_status status = write_copy(spool, type, whole, from, path, &info, err);
     (void)snprintf(info.name, sizeof info.name, "%s", file);
-    PF_TRY(wk_spool_put(spool, name, &info, sizeof info, &first, err));
-    return first ? SLUICE_OK : pf_remove(spool->volume, path, err);
+    if (status == SLUICE_OK)
+        status = wk_spool_put(spool, name, &info, sizeof info, &first, err);
+    if (!first) /* gives the space back; what stays is removed with the attempt */
+        (void)pf_remove(spool->volume, path, NULL);
+    return status;
+}
+
+/* The lock only saves work, so a process that has waited too long makes the copy too. */
+static sluice_status make_copy_once(const wk_spool *spool, const st_type_def *type, bool whole,
+                                    const st_fragment_info *from, const char *name, sluice_error *err)
+{
+    char path[WK_SPOOL_PATH];
+    pf_file *locks = NULL;
+    bool found = false;
+
+    wk_spool_path(spool, "local-copies.lock", path);
+    sluice_status status = pf_create(spool->volume, path, &locks, err);
+    if (status == SLUICE_ALREADY_EXISTS) {
+        pf_error_clear(err);
+        status = pf_open(spool->volume, path, PF_WRITE, &locks, err);
+    }
+    PF_TRY(status);
+    status = pf_lock(locks, pf_xxh64_of(name, strlen(name)) >> 2, 1, PF_LOCK_EXCLUSIVE,
+                     pf_deadline_in_ms(COPY_WAIT_MS), err);
+    if (status == SLUICE_OK || status == SLUICE_LIVE_WRITER_CONTENTION) {
+        pf_error_clear(err);
+        status = wk_spool_has(spool, name, &found, err);
+    }
+    if (status == SLUICE_OK && !found)
+        status = make_copy(spool, type, whole, from, name, err);
+    (void)pf_close(locks, NULL); /* only locked */
+    return status;
 }
 
 static sluice_status open_copy(const wk_spool *spool, const st_type_def *type, bool whole, const st_fragment_info *info,
@@ -118,7 +152,7 @@ static sluice_status open_copy(const wk_spool *spool, const st_type_def *type, b
     (void)snprintf(name, sizeof name, "local-%s-%" PRIu64 "-%s", whole ? "whole" : "plain", type->table, info->name);
     PF_GOTO(status, done, wk_spool_get(spool, name, &buffer, &found, err));
     if (!found) {
-        PF_GOTO(status, done, make_copy(spool, type, whole, info, name, err));
+        PF_GOTO(status, done, make_copy_once(spool, type, whole, info, name, err));
         PF_GOTO(status, done, wk_spool_get(spool, name, &buffer, &found, err));
     }
     if (!found || buffer.length != sizeof copy) {
@@ -136,7 +170,13 @@ done:
 sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
                             st_fragment **ret_copy, sluice_error *err)
 {
-    return open_copy(spool, type, false, info, ret_copy, err);
+    const sluice_status status = open_copy(spool, type, false, info, ret_copy, err);
+
+    if (status != SLUICE_QUOTA && status != SLUICE_NO_SPACE)
+        return status;
+    pf_error_clear(err);
+    *ret_copy = NULL;
+    return SLUICE_OK;
 }
 
 sluice_status wk_plain_open_whole(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
@@ -145,14 +185,32 @@ sluice_status wk_plain_open_whole(const wk_spool *spool, const st_type_def *type
     return open_copy(spool, type, true, info, ret_copy, err);
 }
 
+bool wk_plain_is_few(uint64_t rows)
+{
+    return rows <= FEW_ROWS && !pf_test_without("few-stored-rows");
+}
+
+static void drop_unpacked(st_table_reader *reader)
+{
+    for (uint32_t i = 0; i < reader->list.count; i++)
+        if (reader->opened[i].fragment) {
+            st_fragment_drop_unpacked(reader->opened[i].fragment);
+            (void)st_table_reader_unpacked(reader, i);
+        }
+}
+
 sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,
-                               uint32_t fragment, sluice_error *err)
+                               uint32_t fragment, uint64_t rows, sluice_error *err)
 {
     uint64_t unpacked = st_table_reader_unpacked(reader, fragment);
     st_fragment *copy = NULL;
 
     if (unpacked == 0 || unpacked <= pf_memory_part(UNPACKED_PART, 0, UINT64_MAX))
         return SLUICE_OK;
+    if (wk_plain_is_few(rows)) {
+        drop_unpacked(reader);
+        return SLUICE_OK;
+    }
     st_table_reader_replace(reader, fragment, NULL); /* copying needs the room */
     PF_TRY(open_copy(spool, type, true, &st_table_reader_list(reader)->fragments[fragment].fragment, &copy, err));
     st_table_reader_replace(reader, fragment, copy);

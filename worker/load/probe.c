@@ -2,6 +2,7 @@
 
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/test_switch.h"
 #include "store/state/layout.h"
 #include "worker/load/ends.h"
 #include "worker/load/group.h"
@@ -157,6 +158,10 @@ wk_range wk_probe_range(uint32_t ranges, uint32_t number)
 
 /* ---- checking ---- */
 
+typedef struct found_rows { /* of an event; a place without a side is absent */
+    wk_place place, other;
+} found_rows;
+
 typedef struct checking {
     const wk_probe_run *run;
     const wk_probe *probe;
@@ -171,13 +176,24 @@ typedef struct checking {
     wk_group group;
     struct ordered_place *same; /* entries of one hash, where they do not come in order of the input */
     uint32_t same_count, same_room, same_next;
+    wk_run_plan joined_plan; /* delete: where the rows of the base hold the key */
+    /* Keys are compared later (deferred.h), and events wait for that. If keys with equal hashes then differ, the check
+     * starts again and compares at once. It finds the same events first, and passes over those that were delivered. */
+    wk_deferred deferred;
+    PF_ARRAY(found_rows) waiting;
+    uint64_t capacity;
+    uint64_t delivered, passed_over;
+    bool has_collision;
 } checking;
 
-static sluice_status report(checking *c, const wk_place *place, const wk_place *other, sluice_error *err)
+static sluice_status deliver(checking *c, const found_rows *found, sluice_error *err)
 {
+    const wk_place *place = &found->place, *other = &found->other;
     wk_event event = {.probe = c->run->number};
 
-    if (place) {
+    if (c->delivered++ < c->passed_over)
+        return SLUICE_OK;
+    if (place->side) {
         event.item = wk_side_item(place->side, place->fragment);
         event.position = place->position;
         wk_origin origin;
@@ -185,13 +201,57 @@ static sluice_status report(checking *c, const wk_place *place, const wk_place *
         event.argument = origin.chunk->argument;
         event.record = origin.record;
     }
-    if (other) {
+    if (other->side) {
         event.has_other = true;
         event.other_in_base = wk_side_is_base(other->side);
         event.other_item = event.other_in_base ? other->fragment : wk_side_item(other->side, other->fragment);
         event.other_position = other->position;
     }
     return c->run->each(c->run->context, &event, err);
+}
+
+/* After a collision it returns CANCELLED without setting `err`. */
+static sluice_status confirm_waiting(checking *c, sluice_error *err)
+{
+    bool equal = false;
+
+    PF_TRY(wk_deferred_confirm(&c->deferred, &equal, err));
+    c->has_collision = !equal;
+    if (c->has_collision)
+        return SLUICE_CANCELLED;
+    for (size_t i = 0; i < c->waiting.count; i++)
+        PF_TRY(deliver(c, &c->waiting.items[i], err));
+    c->waiting.count = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status confirm_if_full(checking *c, sluice_error *err)
+{
+    if (c->deferred.rows + c->waiting.count <= c->capacity)
+        return SLUICE_OK;
+    c->deferred.has_overflowed = true;
+    return confirm_waiting(c, err);
+}
+
+static sluice_status report(checking *c, const wk_place *place, const wk_place *other, sluice_error *err)
+{
+    found_rows found = {0};
+
+    if (place)
+        found.place = *place;
+    if (other)
+        found.other = *other;
+    if (c->deferred.rows == 0 && c->waiting.count == 0)
+        return deliver(c, &found, err);
+    PF_TRY(PF_ARRAY_PUSH(&c->waiting, err, found));
+    return confirm_if_full(c, err);
+}
+
+static sluice_status find_member(checking *c, const wk_place *place, const wk_run_plan *plan, uint32_t *ret_member,
+                                 sluice_error *err)
+{
+    PF_TRY(wk_group_find(&c->group, place, plan, ret_member, err));
+    return confirm_if_full(c, err);
 }
 
 /* ---- entries of one hash, in order of the input ---- */
@@ -264,7 +324,7 @@ static sluice_status check_new(checking *c, uint64_t hash, wk_place place, sluic
         PF_TRY(wk_group_add(&c->group, &c->places.items[i], plan, err));
     while (any) {
         uint32_t member;
-        PF_TRY(wk_group_find(&c->group, &place, plan, &member, err));
+        PF_TRY(find_member(c, &place, plan, &member, err));
         if (member == UINT32_MAX) {
             PF_TRY(wk_group_add(&c->group, &place, plan, err));
         } else {
@@ -341,7 +401,7 @@ static sluice_status run_last(checking *c, sluice_error *err)
             rows++;
             if (is_weak(c, &place))
                 continue;
-            PF_TRY(wk_group_find(&c->group, &place, plan, &member, err));
+            PF_TRY(find_member(c, &place, plan, &member, err));
             if (member == UINT32_MAX)
                 PF_TRY(wk_group_add(&c->group, &place, plan, err));
             else
@@ -353,7 +413,7 @@ static sluice_status run_last(checking *c, sluice_error *err)
         PF_TRY(wk_stream_skip(c->behind, hash, err));
         while (wk_stream_peek(c->behind, &next) && next == hash) {
             PF_TRY(wk_stream_next(c->behind, &place, err));
-            PF_TRY(wk_group_find(&c->group, &place, plan, &member, err));
+            PF_TRY(find_member(c, &place, plan, &member, err));
             if (member != UINT32_MAX && is_earlier(&place, &c->group.members.items[member]))
                 PF_TRY(report(c, &place, &c->group.members.items[member], err));
         }
@@ -382,7 +442,7 @@ static sluice_status run_ends(checking *c, sluice_error *err)
         while (wk_stream_peek(c->stream, &next) && next == hash) {
             uint32_t member;
             PF_TRY(wk_stream_next(c->stream, &place, err));
-            PF_TRY(wk_group_find(&c->group, &place, &c->probe->plan, &member, err));
+            PF_TRY(find_member(c, &place, &c->probe->plan, &member, err));
             if (member == UINT32_MAX)
                 PF_TRY(c->probe->rule == WK_RULE_STRANDED ? report(c, NULL, &place, err)
                                                           : report(c, &place, NULL, err));
@@ -455,7 +515,7 @@ static sluice_status count_one(checking *c, const wk_place *place, uint64_t *ret
 {
     uint32_t member;
 
-    PF_TRY(wk_group_find(&c->group, place, &c->probe->plan, &member, err));
+    PF_TRY(find_member(c, place, &c->probe->plan, &member, err));
     if (member == UINT32_MAX) {
         PF_TRY(wk_group_add(&c->group, place, &c->probe->plan, err));
         member = c->group.members.count - 1;
@@ -466,7 +526,7 @@ static sluice_status count_one(checking *c, const wk_place *place, uint64_t *ret
 
 static sluice_status run_counts(checking *c, sluice_error *err)
 {
-    uint64_t hash, next, count;
+    uint64_t hash, next, count = 0;
     wk_place place;
 
     while (wk_stream_peek(c->stream, &hash)) {
@@ -481,6 +541,8 @@ static sluice_status run_counts(checking *c, sluice_error *err)
             if (count > c->probe->limit)
                 PF_TRY(report(c, &place, NULL, err));
         }
+        if (count <= c->probe->limit) /* different keys would have fewer still */
+            wk_deferred_forget_class(&c->deferred);
     }
     return SLUICE_OK;
 }
@@ -532,30 +594,31 @@ static sluice_status check_stranded(checking *c, uint64_t expected, sluice_error
 /* Of a repeated key, the first row is reported. */
 static sluice_status check_delete(checking *c, uint64_t expected, sluice_error *err)
 {
-    wk_run_plan joined = {.use = c->probe->joined_use};
+    wk_run_plan *joined = &c->joined_plan;
     uint64_t hash, next;
     uint32_t member;
     wk_place place;
 
-    joined.count = st_run_columns(c->probe->joined, joined.use, 0, joined.columns);
-    if (joined.use == ST_RUN_KEY)
-        joined = c->probe->plan;
+    joined->use = c->probe->joined_use;
+    joined->count = st_run_columns(c->probe->joined, joined->use, 0, joined->columns);
+    if (joined->use == ST_RUN_KEY)
+        *joined = c->probe->plan;
     PF_TRY(side_of_base(c->run, c->probe->joined, &c->base, err));
     if (c->probe->node)
         return run_row_ids(c, err);
-    PF_TRY(wk_lookup_open(c->base, joined.use, 0, c->run->range, expected, &c->lookup_base, err));
+    PF_TRY(wk_lookup_open(c->base, joined->use, 0, c->run->range, expected, &c->lookup_base, err));
     while (wk_stream_peek(c->stream, &hash)) {
         c->places.count = 0;
         PF_TRY(find_in(c->lookup_base, hash, false, &c->places, err));
         wk_group_clear(&c->group, c->exact);
         while (wk_stream_peek(c->stream, &next) && next == hash) {
             PF_TRY(wk_stream_next(c->stream, &place, err));
-            PF_TRY(wk_group_find(&c->group, &place, &c->probe->plan, &member, err));
+            PF_TRY(find_member(c, &place, &c->probe->plan, &member, err));
             if (member == UINT32_MAX)
                 PF_TRY(wk_group_add(&c->group, &place, &c->probe->plan, err));
         }
         for (uint32_t i = 0; i < c->places.count; i++) {
-            PF_TRY(wk_group_find(&c->group, &c->places.items[i], &joined, &member, err));
+            PF_TRY(find_member(c, &c->places.items[i], joined, &member, err));
             if (member != UINT32_MAX)
                 PF_TRY(report(c, &c->group.members.items[member], &c->places.items[i], err));
         }
@@ -616,21 +679,40 @@ static sluice_status check(checking *c, sluice_error *err)
     return probe->rule == WK_RULE_COUNTS ? run_counts(c, err) : run_new(c, err);
 }
 
+static void free_checking(checking *c)
+{
+    wk_group_free(&c->group);
+    wk_deferred_free(&c->deferred);
+    free(c->waiting.items);
+    wk_places_free(&c->places);
+    free(c->same);
+    wk_lookup_close(c->lookup_load);
+    wk_lookup_close(c->lookup_base);
+    wk_stream_close(c->stream);
+    wk_stream_close(c->behind);
+    wk_side_close(c->load);
+    wk_side_close(c->base);
+    wk_side_close(c->node_load);
+    wk_side_close(c->node_base);
+}
+
 sluice_status wk_probe_check(const wk_probe_run *run, sluice_error *err)
 {
-    checking c = {.run = run, .probe = run->probe};
-    sluice_status status = check(&c, err);
+    checking c = {.run = run,
+                  .probe = run->probe,
+                  .deferred = {.ranges = wk_probe_ranges(run->probe), .start = run->range.low},
+                  .capacity = wk_deferred_capacity()};
 
-    wk_group_free(&c.group);
-    wk_places_free(&c.places);
-    free(c.same);
-    wk_lookup_close(c.lookup_load);
-    wk_lookup_close(c.lookup_base);
-    wk_stream_close(c.stream);
-    wk_stream_close(c.behind);
-    wk_side_close(c.load);
-    wk_side_close(c.base);
-    wk_side_close(c.node_load);
-    wk_side_close(c.node_base);
+    if (!pf_test_without("deferred-keys"))
+        c.group.deferred = &c.deferred;
+    sluice_status status = check(&c, err);
+    if (status == SLUICE_OK)
+        status = confirm_waiting(&c, err);
+    free_checking(&c);
+    if (!c.has_collision)
+        return status;
+    c = (checking){.run = run, .probe = run->probe, .passed_over = c.delivered};
+    status = check(&c, err);
+    free_checking(&c);
     return status;
 }

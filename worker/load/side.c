@@ -5,6 +5,7 @@
 #include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
 #include "store/fragment/unpacked.h"
+#include "store/read/reader.h"
 #include "store/state/layout.h"
 #include "worker/load/plain.h"
 #include <stdlib.h>
@@ -20,7 +21,7 @@ _Static_assert(WK_SIDE_KEPT <= ST_READER_KEPT, "keys of the base lie in the read
 typedef struct open_fragment {
     st_fragment *fragment;    /* a staged one, or the plain copy of a compressed one; NULL: neither */
     bool is_copy, is_readers; /* of the base: the reader has it */
-    bool copies_later;        /* compressed, and the reader's only within the budget for decompressed columns */
+    bool copies_later;        /* compressed, and read in place by a scan or within the budget for decompressed columns */
     uint64_t used;
     const st_run_ref *named; /* of a staged one: the first run that was asked for, which stays open */
     st_run *run;
@@ -37,6 +38,7 @@ struct wk_side {
     uint64_t held, room;           /* bytes of those that are open */
     uint64_t clock;
     const wk_spool *spool;
+    bool lacks_room; /* for plain copies */
     st_table_reader *reader; /* of the base */
     const st_row_set *hidden;
     st_row_set *const *except;
@@ -257,6 +259,13 @@ sluice_status wk_side_entries(wk_side *side, uint32_t fragment, st_run_use use, 
     return pf_fail(err, SLUICE_INTERNAL, "a staged fragment has no run of use %d", (int)use);
 }
 
+static void close_one(wk_side *side, open_fragment *at)
+{
+    side->held -= st_fragment_memory(at->fragment);
+    st_fragment_close(at->fragment);
+    at->fragment = NULL;
+}
+
 /* Closes what was not read for the longest time, until there is room; what was read last stays. */
 static void make_room(wk_side *side, uint64_t more)
 {
@@ -269,9 +278,7 @@ static void make_room(wk_side *side, uint64_t more)
         }
         if (oldest == NULL)
             return;
-        side->held -= st_fragment_memory(oldest->fragment);
-        st_fragment_close(oldest->fragment);
-        oldest->fragment = NULL;
+        close_one(side, oldest);
     }
 }
 
@@ -281,41 +288,42 @@ static const st_fragment_info *info_of(const wk_side *side, uint32_t fragment)
                         : &side->catalogue->items[side->items[fragment]].add.fragment;
 }
 
-/* Fills open[fragment]. */
-static sluice_status open_one(wk_side *side, uint32_t fragment, sluice_error *err)
+/* Is a plain copy cheaper than so many reads of a compressed fragment? */
+static bool is_worth_copying(const st_fragment *fragment, uint64_t reads)
+{
+    return reads / 2 > st_fragment_batches(fragment);
+}
+
+/* Fills open[fragment]. A compressed one is read through its plain copy if there will be many `reads`, and room for it. */
+static sluice_status open_one(wk_side *side, uint32_t fragment, uint64_t reads, sluice_error *err)
 {
     open_fragment *at = &side->open[fragment];
     const st_fragment_info *info = info_of(side, fragment);
-    st_fragment *opened = NULL;
+    st_fragment *opened = NULL, *copy = NULL;
     bool compressed = false;
-    sluice_status status;
 
+    PF_ASSERT(at->fragment == NULL);
     if (side->reader)
         PF_TRY(st_table_reader_fragment(side->reader, fragment, &opened, err));
     else if (side->spool)
         PF_TRY(wk_fragment_open(side->spool, side->type->table, info, &opened, err));
     else
         PF_TRY(st_fragment_open(side->volume, side->type->table, info, &opened, err));
-    status = st_fragment_is_compressed(opened, &compressed, err);
-    const bool may_copy = status == SLUICE_OK && compressed && side->spool && !info->attached;
-    at->copies_later =
-        may_copy && side->reader && !at->is_copy && !st_unpacked_is_over_budget(); /* a few keys need few batches */
-    at->is_readers = false;
-    if (may_copy && !at->copies_later) {
-        if (!side->reader)
-            st_fragment_close(opened);
-        PF_TRY(wk_plain_open(side->spool, side->type, info, &at->fragment, err));
-        at->is_copy = true;
-    } else if (status == SLUICE_OK && side->reader) {
-        at->is_readers = true;
+    sluice_status status = st_fragment_is_compressed(opened, &compressed, err);
+    const bool may_copy = status == SLUICE_OK && compressed && side->spool && !side->lacks_room && !info->attached;
+    const bool copies = may_copy && is_worth_copying(opened, reads);
+    if (copies)
+        status = wk_plain_open(side->spool, side->type, info, &copy, err);
+    if (!side->reader && (copy || status != SLUICE_OK))
+        st_fragment_close(opened);
+    PF_TRY(status);
+    side->lacks_room |= copies && !copy;
+    at->is_copy = copy != NULL;
+    at->is_readers = side->reader && !copy;
+    at->copies_later = may_copy && !copies;
+    if (at->is_readers)
         return SLUICE_OK;
-    } else if (status == SLUICE_OK) {
-        at->fragment = opened;
-    } else {
-        if (!side->reader)
-            st_fragment_close(opened);
-        return status;
-    }
+    at->fragment = copy ? copy : opened;
     make_room(side, st_fragment_memory(at->fragment));
     side->held += st_fragment_memory(at->fragment);
     return SLUICE_OK;
@@ -355,21 +363,19 @@ static sluice_status read_column(wk_side *side, const open_fragment *at, uint32_
     return st_table_reader_column(side->reader, readers, batch, column, ret_column, err);
 }
 
-sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position, wk_key *ret_key,
-                          sluice_error *err)
+/* The fragment must be open. */
+static sluice_status read_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position,
+                              wk_key *ret_key, uint64_t *ret_batch_rows, sluice_error *err)
 {
-    open_fragment *at = &side->open[fragment];
+    const open_fragment *at = &side->open[fragment];
     st_fragment *opened = at->fragment;
     uint32_t batch = 0;
 
-    PF_ASSERT(fragment < side->count);
-    at->used = ++side->clock;
-    if ((opened == NULL && !at->is_readers) || (at->copies_later && st_unpacked_is_over_budget()))
-        PF_TRY(open_one(side, fragment, err));
-    opened = at->fragment;
     if (at->is_readers)
         PF_TRY(st_table_reader_fragment(side->reader, fragment, &opened, err));
     st_fragment_locate(opened, position, &batch, &ret_key->row);
+    if (ret_batch_rows && batch < st_fragment_batches(opened))
+        *ret_batch_rows = st_fragment_batch_rows(opened, batch);
     ret_key->count = 0;
     for (uint32_t i = 0; i < plan->count; i++) {
         st_column found;
@@ -383,4 +389,72 @@ sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragm
         }
     }
     return SLUICE_OK;
+}
+
+sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position, wk_key *ret_key,
+                          sluice_error *err)
+{
+    open_fragment *at = &side->open[fragment];
+
+    PF_ASSERT(fragment < side->count);
+    at->used = ++side->clock;
+    if (!at->fragment && (!at->is_readers || (at->copies_later && st_unpacked_is_over_budget()))) {
+        const bool unpacks = side->reader && !at->is_copy && !st_unpacked_is_over_budget(); /* few keys, few batches */
+        PF_TRY(open_one(side, fragment, unpacks ? 0 : UINT64_MAX, err));
+    }
+    return read_key(side, plan, fragment, position, ret_key, NULL, err);
+}
+
+/* ---- scans ---- */
+
+sluice_status wk_scan_begin(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t repeated_reads,
+                            wk_scan *ret_scan, sluice_error *err)
+{
+    open_fragment *at = &side->open[fragment];
+
+    PF_ASSERT(fragment < side->count);
+    *ret_scan = (wk_scan){.side = side, .plan = plan, .fragment = fragment};
+    at->used = ++side->clock;
+    return at->fragment ? SLUICE_OK : open_one(side, fragment, at->is_copy ? UINT64_MAX : repeated_reads, err);
+}
+
+static void drop_batches(const wk_scan *scan)
+{
+    const wk_side *side = scan->side;
+    st_fragment *opened = side->open[scan->fragment].fragment;
+
+    if (opened) {
+        st_fragment_drop_unpacked(opened);
+    } else if (side->reader && (!scan->keeps || st_unpacked_is_over_budget())) {
+        opened = side->reader->opened[scan->fragment].fragment;
+        if (opened)
+            st_fragment_drop_unpacked(opened);
+        (void)st_table_reader_unpacked(side->reader, scan->fragment);
+    }
+}
+
+sluice_status wk_scan_seek(wk_scan *scan, uint64_t position, sluice_error *err)
+{
+    uint64_t rows = 0;
+
+    PF_ASSERT(position >= scan->first);
+    if (position < scan->end) {
+        scan->key.row = position - scan->first;
+        return SLUICE_OK;
+    }
+    if (scan->end > 0)
+        drop_batches(scan);
+    PF_TRY(read_key(scan->side, scan->plan, scan->fragment, position, &scan->key, &rows, err));
+    scan->first = position - scan->key.row;
+    scan->end = scan->first + rows;
+    return SLUICE_OK;
+}
+
+void wk_scan_end(wk_scan *scan)
+{
+    open_fragment *at = &scan->side->open[scan->fragment];
+
+    drop_batches(scan);
+    if (at->fragment && at->copies_later) /* a staged one: reads in no order need its copy */
+        close_one(scan->side, at);
 }

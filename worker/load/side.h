@@ -103,4 +103,21 @@ typedef struct wk_key {
 sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position, wk_key *ret_key,
                           sluice_error *err);
 
+/* Reads the keys of one fragment by ascending position, so a compressed batch is decompressed once and needs no copy.
+ * Nothing else may read the side meanwhile, and no key that was read before stays valid. */
+typedef struct wk_scan {
+    wk_side *side;
+    const wk_run_plan *plan;
+    uint32_t fragment;
+    bool keeps;          /* decompressed batches of the base stay, within the process's budget; at first false */
+    uint64_t first, end; /* the positions of the batch in `key` */
+    wk_key key;
+} wk_scan;
+/* `repeated_reads`: how many rows many scans of the job will read of it, or 0. If these would decompress each batch
+ * several times, it reads a plain copy. Call wk_scan_end also if this fails. */
+sluice_status wk_scan_begin(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t repeated_reads,
+                            wk_scan *ret_scan, sluice_error *err);
+sluice_status wk_scan_seek(wk_scan *scan, uint64_t position, sluice_error *err); /* sets scan->key */
+void wk_scan_end(wk_scan *scan);
+
 #endif
