@@ -38,6 +38,7 @@ sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error
 /* For a mode: makes these the checked rows, and the probes those that an insert of them needs. */
 sluice_status load_probes_of(load_job *job, const wk_catalogue *rows, sluice_error *err);
 sluice_status load_probes_get(load_job *job, sluice_error *err);
+wk_probe_run load_probe_run(load_job *job, const wk_probe *probe); /* without a range */
 /* A task is one range of one probe. */
 uint32_t load_probe_tasks(const load_job *job, wk_rule rule);
 sluice_status load_probe_of_task(load_job *job, wk_rule rule, uint32_t task, wk_probe_run *ret_run, sluice_error *err);
@@ -55,6 +56,12 @@ sluice_status load_list_find(load_job *job, const co_task_phase *phase, uint32_t
 void load_refusal_note(load_refusal *refusal, const wk_event *event);
 /* Ends the load if `row` is present or a probe of the rule has refused a row, with the least of these faults. */
 sluice_status load_fail_least(load_job *job, wk_rule rule, const wk_fault *row, sluice_error *err);
+
+/* load_scatter.c */
+extern const co_task_phase load_scatter_phase, load_release_phase;
+sluice_status load_scatter_plan(load_job *job, sluice_error *err); /* gives the plan's probes their files */
+/* The leader: runs the tasks of a rule's probes. */
+sluice_status load_probes_run(load_job *job, const co_task_phase *phase, wk_rule rule, sluice_error *err);
 
 /* load_strict.c */
 extern const co_task_phase load_strict_phase;

@@ -9,6 +9,7 @@
  *   | rows       | payload | the same (load_tasks.h)        | what was staged                       |
  *   | rewrite    | plan    | some stored fragments          | their rows, retyped (load_rewrite.c)  |
  *   | the mode's | plan    |                                |                                       |
+ *   | scatter    | plan    | some endpoints or node keys    | a file of them (load_scatter.c)       |
  *   | probe      | plan    | a range of a probe             | the first refused row (load_strict.c) |
  *   | a rule     | plan    | a range of a probe             | all refused rows (load_rules.c)       |
  *   | rejects    | plan    | a staged item                  | the messages for its skipped rows     |
@@ -92,6 +93,7 @@ typedef struct load_plan {
     const wk_catalogue *checked, *added;
     wk_probe *probes;
     uint32_t probe_count;
+    uint32_t scatter_files;  /* of all probes */
     load_refusal *refusals;  /* per probe; NULL until the probes are made */
     uint32_t dead_below;     /* the catalogue's dead rows are those that the rules below this one refuse; 0: unknown */
     st_row_set **superseded; /* per item: dead rows that another row replaces, which are not reported; may be NULL */

@@ -28,6 +28,7 @@ sluice_status load_probes_get(load_job *job, sluice_error *err)
         if (!probe->alone && !probe->node_alone && !probe->of_names)
             PF_TRY(st_snapshot_count(job->plan.base, searched, &probe->searched, err));
     }
+    PF_TRY(load_scatter_plan(job, err));
     return PF_NEW(job->plan.refusals, job->plan.probe_count, err);
 }
 
@@ -53,6 +54,17 @@ uint32_t load_probe_tasks(const load_job *job, wk_rule rule)
     return tasks;
 }
 
+wk_probe_run load_probe_run(load_job *job, const wk_probe *probe)
+{
+    return (wk_probe_run){.volume = job->runner.spool.volume,
+                          .spool = &job->runner.spool,
+                          .base = job->plan.base,
+                          .catalogue = load_probe_rows(job, probe),
+                          .probe = probe,
+                          .plan = job->plan.number,
+                          .number = (uint32_t)(probe - job->plan.probes)};
+}
+
 sluice_status load_probe_of_task(load_job *job, wk_rule rule, uint32_t task, wk_probe_run *ret_run, sluice_error *err)
 {
     PF_TRY(load_probes_get(job, err));
@@ -62,13 +74,8 @@ sluice_status load_probe_of_task(load_job *job, wk_rule rule, uint32_t task, wk_
         if (task < (ranges = ranges_of(probe, rule)))
             break;
     }
-    *ret_run = (wk_probe_run){.volume = job->runner.spool.volume,
-                              .spool = &job->runner.spool,
-                              .base = job->plan.base,
-                              .catalogue = load_probe_rows(job, probe),
-                              .probe = probe,
-                              .number = (uint32_t)(probe - job->plan.probes),
-                              .range = wk_probe_range(wk_probe_ranges(probe), task)};
+    *ret_run = load_probe_run(job, probe);
+    ret_run->range = wk_probe_range(wk_probe_ranges(probe), task);
     return SLUICE_OK;
 }
 

@@ -92,7 +92,7 @@ static sluice_status check_damage(load_job *job, sluice_error *err)
 
 static sluice_status run_rule(load_job *job, wk_rule rule, sluice_error *err)
 {
-    PF_TRY(co_phase_run(&job->runner, &load_rule_phases[rule], load_probe_tasks(job, rule), err));
+    PF_TRY(load_probes_run(job, &load_rule_phases[rule], rule, err));
     if (job->spec->mode->rules)
         PF_TRY(job->spec->mode->rules->settle(job, rule, err));
     PF_TRY(load_dead_get(job, (wk_rule)(rule + 1), err));

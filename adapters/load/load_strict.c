@@ -68,7 +68,7 @@ sluice_status load_strict_run(load_job *job, sluice_error *err)
     PF_TRY(find_bad_row(job, &row, err));
     const uint32_t tasks = load_probe_tasks(job, LOAD_ALL_RULES);
     PF_TRY(PF_FAILPOINT(LOAD_BEFORE_KEY_CHECK, err));
-    PF_TRY(co_phase_run(&job->runner, &load_strict_phase, tasks, err));
+    PF_TRY(load_probes_run(job, &load_strict_phase, LOAD_ALL_RULES, err));
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_KEY_CHECK, err));
     PF_TRY(co_phase_collect(&job->runner, &load_strict_phase, tasks, err));
     return load_fail_least(job, LOAD_ALL_RULES, &row, err);

@@ -76,6 +76,66 @@ class Passes(ProgramTest):
         self.assertEqual((copies, set(unpacked.values())), (2, {1}))
         self.assertEqual(self.count("()-[:E]->()"), sum(map(gone.isdisjoint, self.pairs)))
 
+    def phases(self):
+        return [line.split()[2] for line in self.read("trace").splitlines() if line.split()[1] == "phase"]
+
+    def traced(self, **switches):
+        self.write("trace", "")
+        return {"SLUICE_TASK_TRACE": self.path("trace"), "SLUICE_TEST_RANGE": "500", **switches}
+
+    def test_all_ranges_together_read_the_endpoints_once(self):
+        self.build(3000, 0, "--compress")
+        self.pairs = [(self.chance.choice(self.keys), self.chance.choice(self.keys)) for _ in range(6000)]
+        edges = self.csv("E", "from,to", map(",".join, self.pairs))
+        unpacked, copies = self.observe(edges, "--compress", "--workers", "2", env={"SLUICE_TEST_RANGE": "500"})
+        self.assertEqual((copies, self.count("()-[:E]->()")), (0, 6000))
+        self.assertGreater(len(unpacked), 10)
+        self.assertLessEqual(max(unpacked.values()), 2)  # a batch may be split between two files
+
+    def test_scattered_keys_refuse_the_same_rows(self):
+        self.build(300, 0)
+        self.done("load", "G", self.csv("N", "id", self.keys[:5]), *DELETE)
+        added = [f"new{i}" for i in range(300)]
+        known = self.keys + added + ["none"]
+        self.pairs = [(self.chance.choice(known), self.chance.choice(known)) for _ in range(1500)]
+        good = sum(map({"none", *self.keys[:5]}.isdisjoint, self.pairs))
+        inputs = self.csv("N", "id,v", [key + ",0" for key in added]), self.csv("E", "from,to", map(",".join, self.pairs))
+        answers = set()
+        for switches in ({"SLUICE_TEST_WITHOUT": "scattered-keys,deferred-keys"}, {}):
+            strict = self.run_program("load", "G", *inputs, env=self.traced(**switches))
+            self.assertNotEqual(strict.code, 0)
+            self.done("load", "G", *inputs, "--on-error", "skip", "--dry-run", "--rejects", f"bad{len(answers)}.csv",
+                      env=self.traced(**switches))
+            self.assertEqual("scatter" in self.phases(), "SLUICE_TEST_WITHOUT" not in switches)
+            answers.add((strict.err, self.read(f"bad{len(answers)}.csv")))
+        self.assertEqual(len(answers), 1)
+        self.done("load", "G", *inputs, "--on-error", "skip", env=self.traced())
+        self.assertEqual(self.count("()-[:E]->()"), good)
+
+    def test_scattered_keys_are_removed_and_may_be_lost(self):
+        self.build(100, 0)
+        edges = self.csv("E", "from,to", [f"{key},{key}" for key in self.keys] * 15 + [f"none,{self.keys[0]}"])
+        words = "load", "G", edges, "--on-error", "skip", "--workers", "1"
+        self.done(*words, "--dry-run", env=self.traced())
+        tasks = [line.split()[2] for line in self.read("trace").splitlines() if line.split()[1] == "task"]
+        last = tasks.index("ends")  # the number of the last task that scatters
+        process = self.start(*words, env=self.traced(SLUICE_FAILPOINT=f"load.after_task_result=stop@{last}"))
+        worker = self.stopped_worker(process)
+        files = self.temporary("scatter-*")
+        self.assertEqual(len(files), 6)
+        os.remove(files[0])
+        os.kill(worker, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+
+        process = self.start(*words, env=self.traced(
+            SLUICE_FAILPOINT=f"load.after_task_result=kill@{last},load.after_key_check=stop@1"))
+        worker = self.stopped_worker(process)
+        self.assertEqual((self.phases().count("release"), self.temporary("scatter-*")), (1, []))
+        os.kill(worker, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertEqual(self.count("()-[:E]->()"), 3000)
+        self.clean()
+
 
 if __name__ == "__main__":
     main()

@@ -15,6 +15,7 @@
 /* Few entries in a large base cost what they read of its runs: each about so many entries, in up to so many ranges. */
 #define SEARCH_ENTRIES 128u
 #define SEARCH_RANGES  8u
+#define SCATTER_RANGES 3u /* from so many on, copying the keys costs less than reading them for each range */
 
 /* ---- what is to be checked ---- */
 
@@ -149,11 +150,38 @@ uint32_t wk_probe_ranges(const wk_probe *probe)
 
 wk_range wk_probe_range(uint32_t ranges, uint32_t number)
 {
-    uint64_t width = ranges > 1 ? UINT64_MAX / ranges : UINT64_MAX;
+    const uint64_t first = ((uint64_t)number << WK_BUCKET_BITS) / ranges;
+    const uint64_t last = (((uint64_t)number + 1) << WK_BUCKET_BITS) / ranges - 1;
 
-    PF_ASSERT(number < ranges);
-    return (wk_range){.low = number == 0 ? 0 : number * width + 1,
-                      .high = number + 1 == ranges ? UINT64_MAX : (number + 1) * width};
+    PF_ASSERT(number < ranges && ranges <= 1u << WK_BUCKET_BITS);
+    return (wk_range){first << (64 - WK_BUCKET_BITS), last << (64 - WK_BUCKET_BITS) | UINT64_MAX >> WK_BUCKET_BITS};
+}
+
+/* At least two, so that small tests have several. */
+static uint32_t count_files(uint64_t rows)
+{
+    return (uint32_t)(rows / RANGE_ENTRIES) + 2;
+}
+
+sluice_status wk_probe_count_files(wk_probe *probe, st_snapshot *base, const wk_catalogue *catalogue, sluice_error *err)
+{
+    const uint64_t ranges = probe->entries / range_entries() + 1;
+    bool exact = false;
+
+    PF_ASSERT(probe->rule == WK_RULE_ENDS || probe->rule == WK_RULE_STRANDED);
+    if (ranges < SCATTER_RANGES || !wk_type_has_key(probe->node) || pf_test_without("scattered-keys"))
+        return SLUICE_OK;
+    PF_TRY(wk_run_is_exact(st_snapshot_view(base)->schema, probe->type, &probe->plan, &exact, err));
+    uint64_t nodes = entries_of(catalogue, probe->node, &(wk_run_plan){.use = ST_RUN_KEY});
+    uint64_t stored = 0;
+    if (!probe->node_alone)
+        PF_TRY(st_snapshot_count(base, probe->node, &stored, err));
+    nodes += stored;
+    if (exact || nodes / probe->entries > 2 * ranges) /* then the ranges together read less than a copy of the nodes */
+        return SLUICE_OK;
+    probe->end_files.count = count_files(probe->entries);
+    probe->node_files.count = count_files(nodes);
+    return SLUICE_OK;
 }
 
 /* ---- checking ---- */
@@ -176,6 +204,7 @@ typedef struct checking {
     wk_group group;
     struct ordered_place *same; /* entries of one hash, where they do not come in order of the input */
     uint32_t same_count, same_room, same_next;
+    wk_missing missing;      /* ends: if known, only these hashes need checking */
     wk_run_plan joined_plan; /* delete: where the rows of the base hold the key */
     /* Keys are compared later (deferred.h), and events wait for that. If keys with equal hashes then differ, the check
      * starts again and compares at once. It finds the same events first, and passes over those that were delivered. */
@@ -421,13 +450,35 @@ static sluice_status run_last(checking *c, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Passes over the hashes whose endpoints are known to exist. *next is the first missing hash that may still come. */
+static sluice_status skip_confirmed(checking *c, size_t *next, bool *ret_any, uint64_t *ret_hash, sluice_error *err)
+{
+    const wk_missing *missing = &c->missing;
+
+    while ((*ret_any = wk_stream_peek(c->stream, ret_hash)) && missing->is_known) {
+        while (*next < missing->hashes.count && missing->hashes.items[*next] < *ret_hash)
+            ++*next;
+        *ret_any = *next < missing->hashes.count;
+        if (!*ret_any || missing->hashes.items[*next] == *ret_hash)
+            break;
+        PF_TRY(wk_stream_skip(c->stream, missing->hashes.items[*next], err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status run_ends(checking *c, sluice_error *err)
 {
-    uint64_t hash, next;
+    uint64_t hash = 0, next;
+    size_t next_missing = 0;
     wk_place place;
 
-    PF_TRY(wk_lookup_follow(c->lookup_base, c->stream, c->exact ? c->lookup_load : NULL, c->exact, err));
-    while (wk_stream_peek(c->stream, &hash)) {
+    if (!c->missing.is_known)
+        PF_TRY(wk_lookup_follow(c->lookup_base, c->stream, c->exact ? c->lookup_load : NULL, c->exact, err));
+    for (;;) {
+        bool any = false;
+        PF_TRY(skip_confirmed(c, &next_missing, &any, &hash, err));
+        if (!any)
+            break;
         c->places.count = 0;
         PF_TRY(find_in(c->lookup_load, hash, c->exact, &c->places, err));
         if (!c->exact || c->places.count == 0)
@@ -547,7 +598,7 @@ static sluice_status run_counts(checking *c, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status open_nodes(checking *c, uint64_t expected, sluice_error *err)
+static sluice_status open_node_sides(checking *c, sluice_error *err)
 {
     const st_type_def *node = c->probe->node;
 
@@ -555,11 +606,21 @@ static sluice_status open_nodes(checking *c, uint64_t expected, sluice_error *er
     for (uint32_t i = 0; i < node->key_count; i++)
         c->node_plan.columns[c->node_plan.count++] = node->key[i];
     PF_TRY(side_of_load(c->run, node, &c->node_load, err));
-    PF_TRY(wk_lookup_open(c->node_load, ST_RUN_KEY, 0, c->run->range, expected, &c->lookup_load, err));
     if (c->probe->node_alone)
         return SLUICE_OK;
     PF_TRY(side_of_base(c->run, node, &c->node_base, err));
     wk_side_hide(c->node_base, c->probe->removed);
+    return SLUICE_OK;
+}
+
+static sluice_status open_nodes(checking *c, uint64_t expected, sluice_error *err)
+{
+    if (c->missing.is_known)
+        expected = c->missing.hashes.count;
+    PF_TRY(open_node_sides(c, err));
+    PF_TRY(wk_lookup_open(c->node_load, ST_RUN_KEY, 0, c->run->range, expected, &c->lookup_load, err));
+    if (!c->node_base)
+        return SLUICE_OK;
     return wk_lookup_open(c->node_base, ST_RUN_KEY, 0, c->run->range, expected, &c->lookup_base, err);
 }
 
@@ -568,6 +629,8 @@ static sluice_status check_ends(checking *c, uint64_t expected, sluice_error *er
     bool there = false;
 
     PF_TRY(open_nodes(c, expected, err));
+    if (c->missing.is_known)
+        return run_ends(c, err);
     wk_ends ends = {.edges = c->load,
                     .end = &c->probe->plan,
                     .nodes = {c->node_load, c->node_base},
@@ -635,15 +698,10 @@ static const st_row_set *find_hidden(const wk_catalogue *catalogue, const st_typ
     return NULL;
 }
 
-static sluice_status check(checking *c, sluice_error *err)
+static sluice_status open_load(checking *c, sluice_error *err)
 {
     const wk_probe *probe = c->probe;
-    uint64_t expected = probe->entries / wk_probe_ranges(probe) + 1;
 
-    if (!probe->of_names)
-        PF_TRY(wk_run_is_exact(st_snapshot_view(c->run->base)->schema, probe->type, &probe->plan, &c->exact, err));
-    if (probe->rule == WK_RULE_STRANDED)
-        return check_stranded(c, expected, err);
     if (probe->rule == WK_RULE_ENDS || probe->rule == WK_RULE_COUNTS || /* edges never move */
         (probe->removed && probe->rule != WK_RULE_UNIQUE))
         PF_TRY(wk_side_of_added(c->run->volume, probe->type, c->run->catalogue, &c->load, err));
@@ -651,6 +709,24 @@ static sluice_status check(checking *c, sluice_error *err)
         PF_TRY(wk_side_of_load(c->run->volume, probe->type, c->run->catalogue, &c->load, err));
     wk_side_set_spool(c->load, c->run->spool);
     wk_side_except(c->load, c->run->except);
+    return SLUICE_OK;
+}
+
+static sluice_status check(checking *c, sluice_error *err)
+{
+    const wk_probe *probe = c->probe;
+    uint64_t expected = probe->entries / wk_probe_ranges(probe) + 1;
+
+    if (probe->end_files.count > 0)
+        PF_TRY(wk_scatter_join((wk_scatter){c->run->spool, c->run->plan}, probe->end_files, probe->node_files,
+                               c->run->range, &c->missing, err));
+    if (c->missing.is_known && c->missing.hashes.count == 0)
+        return SLUICE_OK;
+    if (!probe->of_names)
+        PF_TRY(wk_run_is_exact(st_snapshot_view(c->run->base)->schema, probe->type, &probe->plan, &c->exact, err));
+    if (probe->rule == WK_RULE_STRANDED)
+        return check_stranded(c, expected, err);
+    PF_TRY(open_load(c, err));
     PF_TRY(wk_stream_open(c->load, probe->plan.use, probe->plan.unique, c->run->range, &c->stream, err));
     if (!wk_stream_peek(c->stream, &(uint64_t){0})) /* such as the endpoints of a load that only updates edges */
         return SLUICE_OK;
@@ -684,6 +760,7 @@ static void free_checking(checking *c)
     wk_group_free(&c->group);
     wk_deferred_free(&c->deferred);
     free(c->waiting.items);
+    free(c->missing.hashes.items);
     wk_places_free(&c->places);
     free(c->same);
     wk_lookup_close(c->lookup_load);
@@ -713,6 +790,30 @@ sluice_status wk_probe_check(const wk_probe_run *run, sluice_error *err)
         return status;
     c = (checking){.run = run, .probe = run->probe, .passed_over = c.delivered};
     status = check(&c, err);
+    free_checking(&c);
+    return status;
+}
+
+static sluice_status scatter_keys(checking *c, uint32_t file, sluice_error *err)
+{
+    const wk_scatter scatter = {c->run->spool, c->run->plan};
+    const wk_probe *probe = c->probe;
+
+    if (file - probe->node_files.first < probe->node_files.count) {
+        PF_TRY(open_node_sides(c, err));
+        return wk_scatter_write(scatter, probe->node_files, file, (wk_side *[]){c->node_load, c->node_base},
+                                &c->node_plan, err);
+    }
+    PF_TRY(probe->rule == WK_RULE_STRANDED ? side_of_base(c->run, probe->type, &c->base, err) : open_load(c, err));
+    return wk_scatter_write(scatter, probe->end_files, file, (wk_side *[]){c->base ? c->base : c->load, NULL},
+                            &probe->plan, err);
+}
+
+sluice_status wk_probe_scatter(const wk_probe_run *run, uint32_t file, sluice_error *err)
+{
+    checking c = {.run = run, .probe = run->probe};
+    const sluice_status status = scatter_keys(&c, file, err);
+
     free_checking(&c);
     return status;
 }

@@ -17,7 +17,7 @@
 #ifndef WORKER_LOAD_PROBE_H
 #define WORKER_LOAD_PROBE_H
 
-#include "worker/load/stream.h"
+#include "worker/load/scatter.h"
 
 typedef enum wk_rule { /* in the order of the phases of a skipping load; also wk_fault.rule */
                        WK_RULE_ROW,
@@ -50,6 +50,7 @@ typedef struct wk_probe {
     const st_row_set *removed;
     const st_type_def *joined; /* delete: the type in the base, */
     st_run_use joined_use;     /* and where its rows hold the key */
+    wk_scatter_files end_files, node_files; /* ends and stranded: its scattered keys, if it has any */
 } wk_probe;
 
 /* A row that a rule refuses. `stranded` refuses no row of the load: `other` is the edge of the base. */
@@ -74,7 +75,11 @@ sluice_status wk_probe_make_stranded(const st_type_def *type, const st_type_def 
 /* Into how many ranges a probe is cut: by its entries and the searched rows, never by the number of workers. (In builds with failpoints
  * SLUICE_TEST_RANGE=ENTRIES makes ranges smaller.) */
 uint32_t wk_probe_ranges(const wk_probe *probe);
-wk_range wk_probe_range(uint32_t ranges, uint32_t number);
+wk_range wk_probe_range(uint32_t ranges, uint32_t number); /* whole buckets (scatter.h) */
+/* Sets how many files of scattered keys a probe of ends or stranded edges has: none unless they pay. The caller numbers
+ * them. */
+sluice_status wk_probe_count_files(wk_probe *probe, st_snapshot *base, const wk_catalogue *catalogue,
+                                   sluice_error *err);
 
 typedef struct wk_probe_run {
     pf_volume *volume;
@@ -86,11 +91,14 @@ typedef struct wk_probe_run {
     st_row_set *const *weak;   /* likewise, last_counts: rows that never count while another row of their key can */
     const st_row_set *hidden; /* unique: rows of the base that give their tuple up, as wk_row_code has them; NULL: those
                                  of the catalogue */
+    uint32_t plan;            /* names the files of scattered keys */
     uint32_t number;          /* goes into the events */
     wk_range range;
     wk_event_fn *each;
     void *context;
 } wk_probe_run;
 sluice_status wk_probe_check(const wk_probe_run *run, sluice_error *err);
+/* Writes one of the probe's files of scattered keys. It needs no range and reports nothing. */
+sluice_status wk_probe_scatter(const wk_probe_run *run, uint32_t file, sluice_error *err);
 
 #endif

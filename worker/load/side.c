@@ -288,6 +288,11 @@ static const st_fragment_info *info_of(const wk_side *side, uint32_t fragment)
                         : &side->catalogue->items[side->items[fragment]].add.fragment;
 }
 
+uint64_t wk_side_rows(const wk_side *side, uint32_t fragment)
+{
+    return info_of(side, fragment)->rows;
+}
+
 /* Is a plain copy cheaper than so many reads of a compressed fragment? */
 static bool is_worth_copying(const st_fragment *fragment, uint64_t reads)
 {

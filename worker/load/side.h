@@ -76,6 +76,7 @@ sluice_status wk_side_origin(wk_side *side, uint32_t fragment, uint64_t position
                              sluice_error *err);
 bool wk_side_is_base(const wk_side *side);
 uint32_t wk_side_count(const wk_side *side);
+uint64_t wk_side_rows(const wk_side *side, uint32_t fragment); /* dead ones too */
 /* The item of the catalogue that a staged fragment is. */
 uint32_t wk_side_item(const wk_side *side, uint32_t fragment);
 bool wk_side_may_have_dead(const wk_side *side, uint32_t fragment);
