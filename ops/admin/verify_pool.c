@@ -1,6 +1,9 @@
 /*
  * See verify_pool.h. Each of N shares is two tasks. One checks its share of the rows of every branch (st_verify_share).
  * The other walks all logs and lists, and checks the data files whose names hash to its share.
+ *
+ * Before that, each large node type with text keys gets a pool of its own, whose workers inherit the set of its keys and
+ * divide its edges (st_verify_shared_nodes).
  */
 #include "ops/admin/verify_pool.h"
 #include "store/bucket/bucket.h"
@@ -8,6 +11,7 @@
 #include "store/verify/verify.h"
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* stored bytes that are worth a worker */
+#define SHARED_ENDS  (UINT64_C(1) << 20)  /* endpoints of a node type that are worth a pool */
 
 typedef struct finding {
     bool damaged;
@@ -23,6 +27,7 @@ typedef struct share_check {
     sluice_status status; /* of is_skipped, which cannot fail */
     sluice_error *err;
     st_seen_entries rows_seen;
+    const st_seen_entries *nodes_seen;
 } share_check;
 
 static sluice_status note_damage(void *context, const char *object, const char *type, const char *problem,
@@ -78,7 +83,8 @@ static sluice_status check_branch(void *context, const char *name, uint64_t inca
                         .watch = poll_cancelled,
                         .context = check,
                         .share = check->share,
-                        .rows_seen = check->rows_seen};
+                        .rows_seen = check->rows_seen,
+ .nodes_seen = check->nodes_seen};
     if (!name || check->found->damaged) /* the other task reports an unreadable ref */
         return SLUICE_OK;
     sluice_status status = st_verify_rows(&verify, name, incarnation, err);
@@ -92,10 +98,68 @@ static sluice_status check_share(const op_task *task, void *context, sluice_erro
     uint32_t shares = task->count / 2;
     share_check check = {
         .task = task, .found = task->result, .share = {.index = task->index % shares, .count = shares}, .err = err};
-    (void)context;
+    check.nodes_seen = context;
     sluice_status status =
         task->index < shares ? st_ref_list(task->call->graph, check_branch, &check, err) : check_files(&check, err);
     st_seen_entries_free(&check.rows_seen);
+    return status;
+}
+
+/* ---- node types with a pool of their own ---- */
+
+typedef struct shared_nodes {
+    share_check check; /* first, for note_damage */
+    op_call *call;
+    const op_pool *pool;
+    st_seen_entries seen;
+    uint64_t table; /* at hand, */
+    st_key_set *keys;
+} shared_nodes;
+
+static sluice_status check_slice(const op_task *task, void *context, sluice_error *err)
+{
+    const shared_nodes *nodes = context;
+    share_check check = {.task = task, .found = task->result};
+    st_verify verify = {.graph = task->call->graph,
+                        .each = note_damage,
+                        .watch = poll_cancelled,
+                        .context = &check,
+                        .share = {task->index, task->count}};
+    const sluice_status status = st_verify_endpoints(&verify, task->call->snapshot, nodes->table, nodes->keys, err);
+    st_path_set_free(&verify.reported);
+    return status;
+}
+
+static sluice_status check_ends(void *context, const st_type_def *node, st_key_set *keys, sluice_error *err)
+{
+    shared_nodes *nodes = context;
+    op_pool pool = *nodes->pool;
+    nodes->table = node->table;
+    nodes->keys = keys;
+    pool.run = check_slice;
+    pool.context = nodes;
+    PF_TRY(op_pool_run(nodes->call, &pool, err));
+    for (uint32_t i = 0; i < pool.tasks; i++)
+        nodes->check.found->damaged |= ((const finding *)pool.results)[i].damaged;
+    return SLUICE_OK;
+}
+
+static sluice_status check_nodes_of_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    shared_nodes *nodes = context;
+    op_call *call = nodes->call;
+    st_verify verify = {.graph = call->graph, .each = note_damage, .watch = poll_cancelled, .context = nodes};
+    (void)incarnation;
+    PF_ASSERT(!call->snapshot);
+    /* The shares report what cannot be opened. */
+    if (!name || nodes->check.found->damaged ||
+        st_snapshot_open(call->graph, name, NULL, &call->snapshot, NULL) != SLUICE_OK)
+        return SLUICE_OK;
+    const sluice_status status =
+        st_verify_shared_nodes(&verify, call->snapshot, co_task_work(SHARED_ENDS), &nodes->seen, check_ends, err);
+    st_snapshot_close(call->snapshot);
+    call->snapshot = NULL;
+    st_path_set_free(&verify.reported);
     return status;
 }
 
@@ -128,11 +192,17 @@ sluice_status op_verify_in_pool(op_call *call, op_work objects, bool *ret_intact
     if (pool.workers < 2)
         return SLUICE_OK;
     pool.tasks = 2 * pool.workers;
-    sluice_status status = op_pool_run(call, &pool, err);
+    finding first = {0};
+    shared_nodes nodes = {.check = {.task = &(op_task){.call = call}, .found = &first}, .call = call, .pool = &pool};
+    pool.context = &nodes.seen;
+    sluice_status status = st_ref_list(call->graph, check_nodes_of_branch, &nodes, err);
+    if (status == SLUICE_OK && !first.damaged)
+        status = op_pool_run(call, &pool, err);
+    st_seen_entries_free(&nodes.seen);
     if (status == SLUICE_CANCELLED)
         return status;
     pf_error_clear(err); /* one process meets the same failure, or has the memory that a worker lacked */
-    *ret_intact = status == SLUICE_OK;
+    *ret_intact = status == SLUICE_OK && !first.damaged;
     for (uint32_t i = 0; i < pool.tasks && *ret_intact; i++)
         *ret_intact = !found[i].damaged;
     *ret_checked = *ret_intact ? found[pool.workers].checked : 0;

@@ -126,7 +126,21 @@ static bool is_wanted(const st_hash_walk *walk, uint32_t fragment, uint64_t firs
     return !walk->only || st_row_set_count_range(walk->only, ST_PLACE(fragment, first), rows) > 0;
 }
 
-static sluice_status hash_fragment(const st_hash_walk *walk, uint32_t i, pf_buffer *room, sluice_error *err)
+typedef struct positions { /* of one fragment: a walk takes the batches that start in [low, high) */
+    uint64_t low, high;
+} positions;
+
+/* For the fragment that has `before` of the table's `rows` in front of it. */
+static positions slice_of(const st_hash_walk *walk, uint64_t rows, uint64_t before)
+{
+    const uint64_t share = rows / walk->slices + 1;
+    const uint64_t low = walk->slice * share, high = low + share;
+
+    return (positions){low > before ? low - before : 0, high > before ? high - before : 0};
+}
+
+static sluice_status hash_fragment(const st_hash_walk *walk, uint32_t i, positions slice, pf_buffer *room,
+                                   sluice_error *err)
 {
     st_fragment *fragment = NULL;
     uint64_t first = 0;
@@ -134,7 +148,7 @@ static sluice_status hash_fragment(const st_hash_walk *walk, uint32_t i, pf_buff
     PF_TRY(st_table_reader_fragment(walk->reader, i, &fragment, err));
     bool transient = st_table_reader_pin(walk->reader, i); /* callbacks may read any number of other fragments */
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
-        if (is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
+        if (first >= slice.low && first < slice.high && is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
             status = hash_batch(walk, i, fragment, batch, first, room, err);
         first += st_fragment_batch_rows(fragment, batch);
     }
@@ -147,12 +161,18 @@ sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
 {
     pf_buffer room = {0};
     sluice_status status = SLUICE_OK;
+    uint64_t all = 0, before = 0;
+    for (uint32_t i = 0; walk->slices > 1 && i < walk->reader->list.count; i++)
+        all += walk->reader->list.fragments[i].fragment.rows;
     for (uint32_t i = 0; i < walk->reader->list.count && status == SLUICE_OK; i++) {
         const uint64_t rows = walk->reader->list.fragments[i].fragment.rows;
-        if (walk->reader->list.dead_count[i] == rows || !is_wanted(walk, i, 0, rows))
+        const positions slice = walk->slices > 1 ? slice_of(walk, all, before) : (positions){0, rows};
+        before += rows;
+        if (walk->reader->list.dead_count[i] == rows || slice.low >= rows || slice.high == 0 ||
+            !is_wanted(walk, i, 0, rows))
             continue;
         bool passing = walk->batch && i >= KEPT_FRAGMENTS && !walk->reader->opened[i].fragment;
-        status = hash_fragment(walk, i, &room, err);
+        status = hash_fragment(walk, i, slice, &room, err);
         if (passing)
             st_table_reader_replace(walk->reader, i, NULL);
     }

@@ -5,6 +5,7 @@
 #ifndef STORE_VERIFY_VERIFY_H
 #define STORE_VERIFY_VERIFY_H
 
+#include "store/fragment/key_set.h"
 #include "store/read/reader.h"
 #include "store/state/gone.h"
 #include "store/state/seen.h"
@@ -43,6 +44,7 @@ typedef struct st_verify {
     st_path_set seen;                               /* objects that were checked already */
     st_path_set reported;                           /* files below tables/ that were named as damaged */
     st_seen_entries rows_seen;                      /* tables whose rows were checked, on any branch */
+    const st_seen_entries *nodes_seen; /* by st_verify_shared_nodes; may be NULL */
     st_schema *schema;                              /* of the record at hand */
     pf_sha256 schema_identity;
     st_index_sums index_sums[2]; /* by direction */
@@ -88,6 +90,17 @@ sluice_status st_verify_report_run(st_verify *verify, uint64_t table, const char
 bool st_verify_is_deleted(const st_verify *verify, const char *branch, uint64_t incarnation);
 /* The rows of a branch's head: totals; in full mode keys, unique tuples and ends too. */
 sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t incarnation, sluice_error *err);
+
+/*
+ * A share of the hashes must still read every key, which is costly for texts. So for a node type with many edges, one
+ * process builds the set of its keys, and `check_ends` has others call st_verify_endpoints with it, each for its own rows.
+ * Types whose keys and endpoints were checked so are added to `seen`. It skips those with fewer than `least` endpoints.
+ */
+typedef sluice_status st_check_ends_fn(void *context, const st_type_def *node, st_key_set *keys, sluice_error *err);
+sluice_status st_verify_shared_nodes(st_verify *verify, st_snapshot *snapshot, uint64_t least, st_seen_entries *seen,
+                                     st_check_ends_fn *check_ends, sluice_error *err);
+sluice_status st_verify_endpoints(st_verify *verify, st_snapshot *snapshot, uint64_t node_table, st_key_set *keys,
+                                  sluice_error *err);
 
 /* st_graph_verify while somebody looks on; all functions get `context`. */
 sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each, st_problem_fn *each_mismatch,

@@ -14,16 +14,20 @@
 #include <string.h>
 
 #define NAMED_MAX 5u /* problems of one kind that are named one by one */
+#define TEXT_SHARES 4u /* at most so many shares read the same keys, unless these are integers */
+#define ENDS_PER_NODE 2u /* from so many on, it pays that one process builds the set of nodes for all */
 
 typedef struct rows_check {
     st_verify *verify;
     st_snapshot *snapshot;
+    bool divides_rows; /* the shares have the same set of all nodes, and divide the edges by rows instead of hashes */
 } rows_check;
 
 typedef struct column_check {
     st_verify *verify;
     st_join_side side;
     uint32_t columns[ST_RUN_COLUMNS_MAX];
+    st_verify_share share; /* of the hashes */
     st_key_set *nodes; /* for endpoints */
     uint64_t problems;
     const char *branch; /* for a violated rule */
@@ -53,12 +57,32 @@ static sluice_status keep_watching(void *context, uint64_t rows, sluice_error *e
     return verify->watch ? verify->watch(verify->context, verify->seen.count, err) : SLUICE_OK;
 }
 
+static bool has_exact_hashes(st_join_side side)
+{
+    const st_type_def *type = side.reader->type;
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    const uint32_t count = st_run_columns(type, side.use, side.unique, columns);
+    return count == 0 || (count == 1 && st_key_type_is_exact(type->properties[columns[0] - (type->edge ? 2 : 0)].type));
+}
+
+/* This process's share of the hashes of a key or unique tuple. Different ones go to different processes. False: it has
+ * none. */
+static bool find_share(const st_verify *verify, st_join_side side, st_verify_share *ret_share)
+{
+    *ret_share = verify->share;
+    if (verify->share.count <= TEXT_SHARES || has_exact_hashes(side))
+        return true;
+    const uint64_t turn = (side.reader->table + (side.use == ST_RUN_UNIQUE ? side.unique + 1 : 0)) * TEXT_SHARES;
+    *ret_share = (st_verify_share){(uint32_t)((verify->share.index + turn) % verify->share.count), TEXT_SHARES};
+    return ret_share->index < TEXT_SHARES;
+}
+
 /* Over this process's share of the values. */
 static st_hash_walk walk_of(column_check *check)
 {
     st_hash_walk walk = st_join_walk(&check->side, (st_watch){keep_watching, check->verify}, check->columns);
-    walk.part = check->verify->share.index;
-    walk.parts = check->verify->share.count;
+    walk.part = check->share.index;
+    walk.parts = check->share.count;
     walk.context = check;
     return walk;
 }
@@ -84,6 +108,8 @@ static sluice_status report_group(void *context, const uint64_t *places, uint64_
 static sluice_status check_duplicates(st_verify *verify, st_join_side side, sluice_error *err)
 {
     column_check check = {.verify = verify, .side = side};
+    if (!find_share(verify, side, &check.share))
+        return SLUICE_OK;
     const st_hash_walk walk = walk_of(&check);
     if (walk.column_count > 0)
         PF_TRY(st_key_groups(walk, 1, report_group, &check, err));
@@ -115,17 +141,22 @@ static bool ends_in(const st_schema *schema, const st_type_def *edge, const st_t
 
 /* The endpoints of all edges that end in this type of node. */
 static sluice_status check_endpoints(const rows_check *rows, const st_type_def *node, st_key_set *keys,
+                                     st_verify_share share,
                                      sluice_error *err)
 {
     const st_schema *schema = rows->snapshot->view->schema;
     for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++) {
         for (st_run_use end = ST_RUN_FROM; edge->edge && end <= ST_RUN_TO; end++) {
-            column_check check = {.verify = rows->verify, .side.use = end, .nodes = keys};
+            column_check check = {.verify = rows->verify, .side.use = end, .share = share, .nodes = keys};
             if (&schema->types[end == ST_RUN_FROM ? edge->from : edge->to] != node)
                 continue;
             PF_TRY(st_table_reader_get(rows->snapshot, edge->table, &check.side.reader, err));
             st_hash_walk walk = walk_of(&check);
             walk.batch = check_batch;
+            if (rows->divides_rows) {
+                walk.slice = rows->verify->share.index;
+                walk.slices = rows->verify->share.count;
+            }
             PF_TRY(st_hash_rows(&walk, err));
             PF_TRY(report_more(&check, "a missing endpoint", err));
         }
@@ -138,11 +169,13 @@ static sluice_status check_nodes(const rows_check *rows, const st_type_def *type
 {
     column_check check = {.verify = rows->verify, .side = key};
     st_key_set keys = {0};
+    if (!find_share(rows->verify, key, &check.share))
+        return SLUICE_OK;
     sluice_status status = st_key_set_of(walk_of(&check), &keys, err);
     if (status == SLUICE_OK && keys.duplicates > 0)
         status = check_duplicates(rows->verify, key, err);
     if (status == SLUICE_OK)
-        status = check_endpoints(rows, type, &keys, err);
+        status = check_endpoints(rows, type, &keys, check.share, err);
     st_key_set_free(&keys);
     return status;
 }
@@ -263,13 +296,80 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
     if (check->verify->quick)
         return SLUICE_OK;
     const st_join_side key = {.reader = reader, .use = ST_RUN_KEY};
-    PF_TRY(has_edges(check->snapshot->view->schema, type) ? check_nodes(check, type, key, err)
-                                                          : check_duplicates(check->verify, key, err));
+    if (!has_edges(check->snapshot->view->schema, type))
+        PF_TRY(check_duplicates(check->verify, key, err));
+    else if (!check->verify->nodes_seen || !st_seen_entries_have(check->verify->nodes_seen, &state))
+        PF_TRY(check_nodes(check, type, key, err));
     for (uint32_t i = 0; i < type->unique_count; i++)
         if (!type->uniques[i].lookup)
             PF_TRY(
                 check_duplicates(check->verify, (st_join_side){reader, NULL, ST_RUN_UNIQUE, type->uniques[i].id}, err));
     return SLUICE_OK;
+}
+
+/* ---- nodes whose set of keys the shares have in common ---- */
+
+static uint64_t count_rows(const st_view *view, const st_type_def *type)
+{
+    const st_table_entry *entry = st_view_table(view, type->table);
+    return entry ? entry->rows : 0;
+}
+
+static uint64_t count_endpoints(const st_view *view, const st_type_def *node)
+{
+    const st_schema *schema = view->schema;
+    uint64_t ends = 0;
+    for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++) {
+        if (edge->edge && &schema->types[edge->from] == node)
+            ends += count_rows(view, edge);
+        if (edge->edge && &schema->types[edge->to] == node)
+            ends += count_rows(view, edge);
+    }
+    return ends;
+}
+
+static sluice_status share_nodes(st_verify *verify, st_join_side key, st_check_ends_fn *check_ends, sluice_error *err)
+{
+    column_check check = {.verify = verify, .side = key};
+    st_key_set keys = {0};
+    sluice_status status = st_key_set_of(walk_of(&check), &keys, err);
+    if (status == SLUICE_OK && keys.duplicates > 0)
+        status = check_duplicates(verify, key, err);
+    if (status == SLUICE_OK)
+        status = check_ends(verify->context, key.reader->type, &keys, err);
+    st_key_set_free(&keys);
+    return status;
+}
+
+sluice_status st_verify_shared_nodes(st_verify *verify, st_snapshot *snapshot, uint64_t least, st_seen_entries *seen,
+                                     st_check_ends_fn *check_ends, sluice_error *err)
+{
+    const st_view *view = snapshot->view;
+    const st_schema *schema = view->schema;
+    PF_ASSERT(verify->share.count == 0 && least > 0);
+    for (const st_type_def *node = schema->types; node < schema->types + schema->type_count; node++) {
+        const uint64_t ends = node->edge ? 0 : count_endpoints(view, node);
+        st_join_side key = {.use = ST_RUN_KEY};
+        pf_sha256 state;
+        if (ends < least || ends / ENDS_PER_NODE < count_rows(view, node))
+            continue;
+        PF_TRY(key_of(view, node, &state, err));
+        PF_TRY(st_table_reader_get(snapshot, node->table, &key.reader, err));
+        if (has_exact_hashes(key) || st_seen_entries_have(seen, &state))
+            continue;
+        PF_TRY(share_nodes(verify, key, check_ends, err));
+        PF_TRY(st_seen_entries_add(seen, &state, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_verify_endpoints(st_verify *verify, st_snapshot *snapshot, uint64_t node_table, st_key_set *keys,
+                                  sluice_error *err)
+{
+    const rows_check rows = {verify, snapshot, .divides_rows = true};
+    const st_type_def *node = st_schema_find_table(snapshot->view->schema, node_table);
+    PF_ALWAYS(node);
+    return check_endpoints(&rows, node, keys, (st_verify_share){0}, err);
 }
 
 /* ---- the rules of labels ---- */
