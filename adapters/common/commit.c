@@ -66,6 +66,16 @@ static sluice_status add_hash(void *context, uint32_t fragment, uint64_t positio
     return SLUICE_OK;
 }
 
+static sluice_status add_hashes(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
+                                sluice_error *err)
+{
+    st_change *set = context;
+    (void)fragment, (void)first, (void)err;
+    for (uint32_t i = 0; i < batch->count; i++)
+        set->hashes[set->hash_count++] = batch->hashes[batch->rows[i]];
+    return SLUICE_OK;
+}
+
 static sluice_status list_places(const ad_keys *keys, st_change *set, sluice_error *err)
 {
     uint32_t columns[ST_RUN_COLUMNS_MAX];
@@ -75,7 +85,8 @@ static sluice_status list_places(const ad_keys *keys, st_change *set, sluice_err
                          .column_count = st_run_columns(keys->type, keys->use, keys->unique, columns),
                          .parts = 1,
                          .skips_nulls = keys->use == ST_RUN_UNIQUE,
-                         .row = add_hash,
+                         .row = keys->frees_columns ? NULL : add_hash,
+                         .batch = keys->frees_columns ? add_hashes : NULL,
                          .context = set};
     return st_hash_rows(&walk, err);
 }
@@ -206,15 +217,39 @@ sluice_status ad_commit_claim(co_write *write, const ad_keys *keys, sluice_error
     return limit == ST_NO_LIMIT ? SLUICE_OK : ad_commit_read(write, CO_READ_COUNT, keys, err);
 }
 
+/* The rows are read once for both sets, since each may cost a decompressed batch. */
+static sluice_status remove_keys(co_write *write, ad_keys keys, sluice_error *err)
+{
+    /* A ROW read of all keys would also meet every insert and update. Neither matters here: deletion is by row id, and
+     * all unique tuples count as freed. */
+    const co_read_kind kind = ad_keys_count(&keys) > keys.listed_max ? CO_READ_KEY_PRESENT : CO_READ_ROW;
+    st_change listed = {0};
+    sluice_status status = SLUICE_OK;
+
+    if (kind == CO_READ_ROW)
+        status = fill_set(write, &keys, &listed, err);
+    if (listed.hash_count > 0) {
+        keys.hashes = listed.hashes;
+        keys.hash_count = listed.hash_count;
+        keys.places = NULL;
+    }
+    if (status == SLUICE_OK)
+        status = ad_commit_read(write, kind, &keys, err);
+    if (status == SLUICE_OK)
+        status = ad_commit_change(write, AD_REMOVE, &keys, err);
+    return drop_set(&listed, status);
+}
+
 sluice_status ad_commit_delete(co_write *write, st_table_reader *reader, const st_row_set *places, uint64_t listed_max,
                                sluice_error *err)
 {
-    ad_keys keys = {
-        .type = reader->type, .use = ST_RUN_KEY, .listed_max = listed_max, .reader = reader, .places = places};
-    /* A ROW read of all keys would also meet every insert and update. Neither matters here: deletion is by row id, and
-     * all unique tuples count as freed. */
-    PF_TRY(ad_commit_read(write, ad_keys_count(&keys) > listed_max ? CO_READ_KEY_PRESENT : CO_READ_ROW, &keys, err));
-    PF_TRY(ad_commit_change(write, AD_REMOVE, &keys, err));
+    ad_keys keys = {.type = reader->type,
+                    .use = ST_RUN_KEY,
+                    .listed_max = listed_max,
+                    .reader = reader,
+                    .places = places,
+                    .frees_columns = true};
+    PF_TRY(remove_keys(write, keys, err));
     keys.use = ST_RUN_UNIQUE;
     for (uint32_t i = 0; i < keys.type->unique_count; i++) {
         keys.unique = keys.type->uniques[i].id;

@@ -32,6 +32,7 @@ typedef struct ad_keys {
     /* or as places (store/read/key_pass.h), */
     st_table_reader *reader;
     const st_row_set *places;
+    bool frees_columns; /* the caller holds no column of the reader, so decompressed ones may be freed */
     /* or as staged fragments with runs, whose dead rows count too. Hashes may come with them: beyond the limit the runs
      * stand for those as well. */
     const st_edit_add *const *fragments;

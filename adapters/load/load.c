@@ -168,9 +168,10 @@ static void add_phases(load_spec *spec, size_t *count, const co_task_phase *cons
 
 static void list_phases(load_spec *spec)
 {
-    static const co_task_phase *const common[] = {&load_spool_phase, &load_boundaries_phase, &load_named_phase,
-                                                  &load_rows_phase,  &load_strict_phase,     &load_rejects_phase,
-                                                  &load_index_phase, &load_rewrite_phase,    &load_piece_phase, &load_scatter_phase, &load_release_phase};
+    static const co_task_phase *const common[] = {&load_spool_phase,   &load_boundaries_phase, &load_named_phase,
+                                                  &load_rows_phase,    &load_strict_phase,     &load_rejects_phase,
+                                                  &load_index_phase,   &load_rewrite_phase,    &load_piece_phase,
+                                                  &load_scatter_phase, &load_release_phase};
     size_t count = sizeof common / sizeof(co_task_phase *);
 
     memcpy(spec->phases, common, sizeof common);

@@ -59,7 +59,6 @@ sluice_status load_fail_least(load_job *job, wk_rule rule, const wk_fault *row, 
 
 /* load_scatter.c */
 extern const co_task_phase load_scatter_phase, load_release_phase;
-sluice_status load_scatter_plan(load_job *job, sluice_error *err); /* gives the plan's probes their files */
 /* The leader: runs the tasks of a rule's probes. */
 sluice_status load_probes_run(load_job *job, const co_task_phase *phase, wk_rule rule, sluice_error *err);
 

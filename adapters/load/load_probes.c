@@ -14,6 +14,44 @@ sluice_status load_probes_of(load_job *job, const wk_catalogue *rows, sluice_err
     return wk_probes_make(job->payload.schema, rows, &job->plan.probes, &job->plan.probe_count, err);
 }
 
+/* A skipping load checks rule by rule, and each has its own dead rows. */
+static bool is_scattered(const load_job *job, const wk_probe *probe)
+{
+    return probe->rule == WK_RULE_ENDS || (probe->rule == WK_RULE_STRANDED && !job->spec->options->skip_bad_rows);
+}
+
+static bool has_same_nodes(const wk_probe *a, const wk_probe *b)
+{
+    return a->node == b->node && a->node_alone == b->node_alone && a->removed == b->removed;
+}
+
+/* Numbers the files of scattered keys (load_scatter.c). Probes of the same nodes share theirs. */
+static sluice_status number_files(load_job *job, sluice_error *err)
+{
+    load_plan *plan = &job->plan;
+
+    plan->scatter_files = 0;
+    for (wk_probe *probe = plan->probes; probe < plan->probes + plan->probe_count; probe++) {
+        const wk_probe *earlier = plan->probes;
+        if (!is_scattered(job, probe))
+            continue;
+        PF_TRY(wk_probe_count_files(probe, plan->base, load_probe_rows(job, probe), err));
+        if (probe->end_files.count == 0)
+            continue;
+        probe->end_files.first = plan->scatter_files;
+        plan->scatter_files += probe->end_files.count;
+        while (earlier < probe && !(earlier->end_files.count > 0 && has_same_nodes(earlier, probe)))
+            earlier++;
+        if (earlier < probe) {
+            probe->node_files = earlier->node_files;
+            continue;
+        }
+        probe->node_files.first = plan->scatter_files;
+        plan->scatter_files += probe->node_files.count;
+    }
+    return SLUICE_OK;
+}
+
 sluice_status load_probes_get(load_job *job, sluice_error *err)
 {
     if (job->plan.refusals)
@@ -28,7 +66,7 @@ sluice_status load_probes_get(load_job *job, sluice_error *err)
         if (!probe->alone && !probe->node_alone && !probe->of_names)
             PF_TRY(st_snapshot_count(job->plan.base, searched, &probe->searched, err));
     }
-    PF_TRY(load_scatter_plan(job, err));
+    PF_TRY(number_files(job, err));
     return PF_NEW(job->plan.refusals, job->plan.probe_count, err);
 }
 

@@ -9,43 +9,6 @@
 
 #define REMOVERS 8u /* freeing large files takes long enough to share */
 
-/* A skipping load checks rule by rule, and each has its own dead rows. */
-static bool is_scattered(const load_job *job, const wk_probe *probe)
-{
-    return probe->rule == WK_RULE_ENDS || (probe->rule == WK_RULE_STRANDED && !job->spec->options->skip_bad_rows);
-}
-
-static bool has_same_nodes(const wk_probe *a, const wk_probe *b)
-{
-    return a->node == b->node && a->node_alone == b->node_alone && a->removed == b->removed;
-}
-
-sluice_status load_scatter_plan(load_job *job, sluice_error *err)
-{
-    load_plan *plan = &job->plan;
-
-    plan->scatter_files = 0;
-    for (wk_probe *probe = plan->probes; probe < plan->probes + plan->probe_count; probe++) {
-        const wk_probe *earlier = plan->probes;
-        if (!is_scattered(job, probe))
-            continue;
-        PF_TRY(wk_probe_count_files(probe, plan->base, load_probe_rows(job, probe), err));
-        if (probe->end_files.count == 0)
-            continue;
-        probe->end_files.first = plan->scatter_files;
-        plan->scatter_files += probe->end_files.count;
-        while (earlier < probe && !(earlier->end_files.count > 0 && has_same_nodes(earlier, probe)))
-            earlier++;
-        if (earlier < probe) {
-            probe->node_files = earlier->node_files;
-            continue;
-        }
-        probe->node_files.first = plan->scatter_files;
-        plan->scatter_files += probe->node_files.count;
-    }
-    return SLUICE_OK;
-}
-
 static bool has_file(wk_scatter_files files, uint32_t number)
 {
     return number - files.first < files.count;

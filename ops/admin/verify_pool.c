@@ -84,7 +84,7 @@ static sluice_status check_branch(void *context, const char *name, uint64_t inca
                         .context = check,
                         .share = check->share,
                         .rows_seen = check->rows_seen,
- .nodes_seen = check->nodes_seen};
+                        .nodes_seen = check->nodes_seen};
     if (!name || check->found->damaged) /* the other task reports an unreadable ref */
         return SLUICE_OK;
     sluice_status status = st_verify_rows(&verify, name, incarnation, err);
@@ -138,6 +138,7 @@ static sluice_status check_ends(void *context, const st_type_def *node, st_key_s
     nodes->keys = keys;
     pool.run = check_slice;
     pool.context = nodes;
+    pool.is_followed = true;
     PF_TRY(op_pool_run(nodes->call, &pool, err));
     for (uint32_t i = 0; i < pool.tasks; i++)
         nodes->check.found->damaged |= ((const finding *)pool.results)[i].damaged;

@@ -148,7 +148,8 @@ static sluice_status hash_fragment(const st_hash_walk *walk, uint32_t i, positio
     PF_TRY(st_table_reader_fragment(walk->reader, i, &fragment, err));
     bool transient = st_table_reader_pin(walk->reader, i); /* callbacks may read any number of other fragments */
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
-        if (first >= slice.low && first < slice.high && is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
+        if (first >= slice.low && first < slice.high &&
+            is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
             status = hash_batch(walk, i, fragment, batch, first, room, err);
         first += st_fragment_batch_rows(fragment, batch);
     }

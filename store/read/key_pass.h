@@ -23,9 +23,9 @@ typedef struct st_hash_walk {
     const st_row_set *only;  /* places; NULL: all rows */
     const uint32_t *columns; /* of the type's layout; none: the row id */
     uint32_t column_count;
-    uint32_t part, parts; /* one of so many equal shares of the hashes, for a worker; both 0: all */
+    uint32_t part, parts;   /* one of so many equal shares of the hashes, for a worker; both 0: all */
     uint32_t slice, slices; /* one of so many runs of consecutive batches, of about equal rows; both 0: all */
-    bool skips_nulls;     /* unique tuples: one with a null never collides */
+    bool skips_nulls;       /* unique tuples: one with a null never collides */
     st_hashed_row_fn *row;
     /* Instead of `row`. Decompressed columns may be freed after each call: hold none of this reader's. */
     st_hashed_batch_fn *batch;

@@ -44,7 +44,7 @@ typedef struct st_verify {
     st_path_set seen;                               /* objects that were checked already */
     st_path_set reported;                           /* files below tables/ that were named as damaged */
     st_seen_entries rows_seen;                      /* tables whose rows were checked, on any branch */
-    const st_seen_entries *nodes_seen; /* by st_verify_shared_nodes; may be NULL */
+    const st_seen_entries *nodes_seen;              /* by st_verify_shared_nodes; may be NULL */
     st_schema *schema;                              /* of the record at hand */
     pf_sha256 schema_identity;
     st_index_sums index_sums[2]; /* by direction */

@@ -92,6 +92,7 @@ static sluice_status check_cover(st_verify *verify, uint64_t table, const st_edi
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
         status = add_batch(add, direction, fragment, batch, at, path, &sum, err);
         at += st_fragment_batch_rows(fragment, batch);
+        st_fragment_drop_unpacked(fragment);
     }
     st_fragment_close(fragment);
     if (status == SLUICE_OK && sum != sums[ordinal])

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMED_MAX 5u /* problems of one kind that are named one by one */
-#define TEXT_SHARES 4u /* at most so many shares read the same keys, unless these are integers */
+#define NAMED_MAX     5u /* problems of one kind that are named one by one */
+#define TEXT_SHARES   4u /* at most so many shares read the same keys, unless these are integers */
 #define ENDS_PER_NODE 2u /* from so many on, it pays that one process builds the set of nodes for all */
 
 typedef struct rows_check {
@@ -28,7 +28,7 @@ typedef struct column_check {
     st_join_side side;
     uint32_t columns[ST_RUN_COLUMNS_MAX];
     st_verify_share share; /* of the hashes */
-    st_key_set *nodes; /* for endpoints */
+    st_key_set *nodes;     /* for endpoints */
     uint64_t problems;
     const char *branch; /* for a violated rule */
 } column_check;
@@ -141,8 +141,7 @@ static bool ends_in(const st_schema *schema, const st_type_def *edge, const st_t
 
 /* The endpoints of all edges that end in this type of node. */
 static sluice_status check_endpoints(const rows_check *rows, const st_type_def *node, st_key_set *keys,
-                                     st_verify_share share,
-                                     sluice_error *err)
+                                     st_verify_share share, sluice_error *err)
 {
     const st_schema *schema = rows->snapshot->view->schema;
     for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++) {

@@ -5,6 +5,7 @@ import collections
 import glob
 import os
 import random
+import re
 import signal
 
 from support.program import ProgramTest, main, seed_of_run
@@ -66,14 +67,18 @@ class Passes(ProgramTest):
         unpacked, copies = self.observe(self.csv("N", "id", gone), *DELETE, *LOW_MEMORY)
         self.assertEqual((copies, self.count("()-[:E]->()")), (0, sum(map(gone.isdisjoint, self.pairs))))
         self.assertGreater(len(unpacked), 30)
-        self.assertLessEqual(max(unpacked.values()), 2)  # node keys are checked and then joined
+        times = collections.Counter(unpacked.values())
+        self.assertLessEqual(max(times), 3)  # node keys beyond the budget: checked, joined and declared
+        self.assertGreater(times[1], len(unpacked) * 0.6)  # the endpoints
 
     def test_workers_share_the_copies_of_a_large_delete(self):
         self.build(4000, 12_000, "--compress")
+        fragments = glob.glob(os.path.join(glob.escape(self.path("G")), "tables/*/fragments/*"))
         gone = set(self.keys[::2])
         unpacked, copies = self.observe(self.csv("N", "id", gone), *DELETE, "--workers", "4",
                                         env={"SLUICE_TEST_RANGE": "250"})
-        self.assertEqual((copies, set(unpacked.values())), (2, {1}))
+        self.assertEqual(copies, len(fragments))
+        self.assertLessEqual(max(unpacked.values()), 2)  # the leader declares the deleted node keys
         self.assertEqual(self.count("()-[:E]->()"), sum(map(gone.isdisjoint, self.pairs)))
 
     def phases(self):
@@ -81,7 +86,7 @@ class Passes(ProgramTest):
 
     def traced(self, **switches):
         self.write("trace", "")
-        return {"SLUICE_TASK_TRACE": self.path("trace"), "SLUICE_TEST_RANGE": "500", **switches}
+        return {"SLUICE_TASK_TRACE": self.path("trace"), "SLUICE_TEST_RANGE": "300", **switches}
 
     def test_all_ranges_together_read_the_endpoints_once(self):
         self.build(3000, 0, "--compress")
@@ -99,7 +104,8 @@ class Passes(ProgramTest):
         known = self.keys + added + ["none"]
         self.pairs = [(self.chance.choice(known), self.chance.choice(known)) for _ in range(1500)]
         good = sum(map({"none", *self.keys[:5]}.isdisjoint, self.pairs))
-        inputs = self.csv("N", "id,v", [key + ",0" for key in added]), self.csv("E", "from,to", map(",".join, self.pairs))
+        nodes = self.csv("N", "id,v", [key + ",0" for key in added])
+        inputs = nodes, self.csv("E", "from,to", map(",".join, self.pairs))
         answers = set()
         for switches in ({"SLUICE_TEST_WITHOUT": "scattered-keys,deferred-keys"}, {}):
             strict = self.run_program("load", "G", *inputs, env=self.traced(**switches))
@@ -107,7 +113,7 @@ class Passes(ProgramTest):
             self.done("load", "G", *inputs, "--on-error", "skip", "--dry-run", "--rejects", f"bad{len(answers)}.csv",
                       env=self.traced(**switches))
             self.assertEqual("scatter" in self.phases(), "SLUICE_TEST_WITHOUT" not in switches)
-            answers.add((strict.err, self.read(f"bad{len(answers)}.csv")))
+            answers.add((re.search("sluice: .*", strict.err)[0], self.read(f"bad{len(answers)}.csv")))
         self.assertEqual(len(answers), 1)
         self.done("load", "G", *inputs, "--on-error", "skip", env=self.traced())
         self.assertEqual(self.count("()-[:E]->()"), good)
@@ -135,6 +141,17 @@ class Passes(ProgramTest):
         self.assertEqual(self.finish(process).code, 0)
         self.assertEqual(self.count("()-[:E]->()"), 3000)
         self.clean()
+
+    def test_the_workers_of_verify_divide_the_endpoints(self):
+        self.build(2000, 6000, "--compress")
+        counts = []
+        for workers in "1", "8":
+            switches = self.traced(SLUICE_TEST_BULK="1", SLUICE_TEST_TRACE_ZSTD="100000")
+            self.done("verify", "G", "--workers", workers, env=switches)
+            counts.append(self.read("trace").count(" unpack "))
+        self.assertIn(" watch pool 8 ", self.read("trace"))
+        self.assertGreater(counts[0], 10)
+        self.assertEqual(counts[1], counts[0])
 
 
 if __name__ == "__main__":

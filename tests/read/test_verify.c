@@ -314,6 +314,56 @@ static void shares_find_each_broken_row_once(void **state)
     }
 }
 
+typedef struct sliced {
+    problems all; /* first, for note_problem */
+    st_snapshot *snapshot;
+    st_graph *graph;
+    uint32_t calls;
+} sliced;
+
+static sluice_status check_in_slices(void *context, const st_type_def *node, st_key_set *keys, sluice_error *err)
+{
+    sliced *run = context;
+    run->calls++;
+    for (uint32_t index = 0; index < 3; index++) {
+        st_verify check = {.graph = run->graph, .each = note_problem, .context = run, .share = {index, 3}};
+        PF_TRY(st_verify_endpoints(&check, run->snapshot, node->table, keys, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Forced hashes make the fixture's integers count as texts. */
+static void texts_are_divided_by_rows_or_among_few_shares(void **state)
+{
+    graph_fixture *fixture = *state;
+    sluice_error err = {0};
+    if (st_key_type_is_exact(ST_INT64))
+        skip();
+    add_rows(fixture, PERSON, rows_persons(fixture, 1, 4, 9, true));
+    add_rows(fixture, PERSON, rows_persons(fixture, 1, 1, 9, true)); /* a key again */
+    for (int64_t from = 1; from <= 4; from++)                        /* there is no person 0 */
+        add_rows(fixture, KNOWS, rows_knows(fixture, (int64_t[]){from, from}, (int64_t[]){0, 1}, 2));
+    problems all = {0};
+    for (uint32_t index = 0; index < 7; index++)
+        verify_share(fixture->graph, index, 7, &all);
+    assert_int_equal(all.count, 5);
+
+    sliced run = {.graph = fixture->graph};
+    st_seen_entries seen = {0};
+    st_verify check = {.graph = fixture->graph, .each = note_problem, .context = &run};
+    ASSERT_OK(st_snapshot_open(fixture->graph, NULL, NULL, &run.snapshot, &err));
+    for (unsigned i = 0; i < 2; i++)
+        ASSERT_OK(st_verify_shared_nodes(&check, run.snapshot, 1, &seen, check_in_slices, &err));
+    assert_int_equal(run.calls, 1);
+    assert_int_equal(run.all.count, 5);
+    check.nodes_seen = &seen;
+    ASSERT_OK(st_verify_rows(&check, "main", ST_MAIN_INCARNATION, &err));
+    assert_int_equal(run.all.count, 5); /* nothing is checked twice */
+    st_seen_entries_free(&check.rows_seen);
+    st_seen_entries_free(&seen);
+    st_snapshot_close(run.snapshot);
+}
+
 static void totals_that_do_not_fit_are_found(void **state)
 {
     graph_fixture *fixture = *state;
@@ -335,6 +385,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_missing_file_is_named, make, unmake),
         cmocka_unit_test_setup_teardown(rows_that_break_rules_are_found, make, unmake),
         cmocka_unit_test_setup_teardown(shares_find_each_broken_row_once, make, unmake),
+        cmocka_unit_test_setup_teardown(texts_are_divided_by_rows_or_among_few_shares, make, unmake),
         cmocka_unit_test_setup_teardown(totals_that_do_not_fit_are_found, make, unmake),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

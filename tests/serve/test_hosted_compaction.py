@@ -25,6 +25,26 @@ class HostedCompaction(ServeTest):  # type: ignore[misc]
             self.assertEqual([(t["rows"], t["fragments"]) for t in types if t["type"] == "P"], [(2700, fragments)])
             self.clean(graph)
 
+    def test_a_load_needs_no_quota_for_a_copy_of_its_keys(self) -> None:
+        keys = [noise(200).hex() for _ in range(3000)]
+        self.write("n.csv", "id\n" + "".join(key + "\n" for key in keys))
+        self.write("e.csv", "from,to\n" + "".join(f"{keys[i % 3000]},{keys[i % 2999]}\n" for i in range(6000)))
+        tasks = []
+        for graph, quota in ("G", "10M"), ("H", "64M"):  # the rows and the copy take 6 MB each
+            self.init({"nodes": {"N": {"key": "id", "properties": {"id": "string"}}},
+                       "edges": {"E": {"from": "N", "to": "N"}}}, graph)
+            self.configure({"path": graph, "quota": quota})
+            trace = self.write(graph + "/trace", "")  # where a confined runner can write
+            self.serve(env={"SLUICE_TEST_RANGE": "1000", "SLUICE_FAILPOINT_TRACE": self.path(trace)})
+            said = self.say(self.start("load", graph, "N=n.csv", "E=e.csv", "--workers", "1"))
+            self.assertEqual(said.code, 0, said.err)
+            self.end()
+            tasks.append(self.read(trace).count("load.after_task_result"))
+            os.remove(self.path(trace))
+        self.assertLess(tasks[0], tasks[1])  # the quota has refused a file
+        self.assertEqual(len(self.rows("E")), 6000)
+        self.clean()
+
     def count_omitted_bytes(self) -> int:
         total = 0
         for path in glob.glob(self.path("G/**"), recursive=True, include_hidden=True):

@@ -128,8 +128,8 @@ static sluice_status make_copy_once(const wk_spool *spool, const st_type_def *ty
         status = pf_open(spool->volume, path, PF_WRITE, &locks, err);
     }
     PF_TRY(status);
-    status = pf_lock(locks, pf_xxh64_of(name, strlen(name)) >> 2, 1, PF_LOCK_EXCLUSIVE,
-                     pf_deadline_in_ms(COPY_WAIT_MS), err);
+    status = pf_lock(locks, pf_xxh64_of(name, strlen(name)) >> 2, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(COPY_WAIT_MS),
+                     err);
     if (status == SLUICE_OK || status == SLUICE_LIVE_WRITER_CONTENTION) {
         pf_error_clear(err);
         status = wk_spool_has(spool, name, &found, err);

@@ -15,7 +15,7 @@
 /* Few entries in a large base cost what they read of its runs: each about so many entries, in up to so many ranges. */
 #define SEARCH_ENTRIES 128u
 #define SEARCH_RANGES  8u
-#define SCATTER_RANGES 3u /* from so many on, copying the keys costs less than reading them for each range */
+#define SCATTER_RANGES 5u /* fewer ranges each read the keys in place, which costs less than a copy */
 
 /* ---- what is to be checked ---- */
 

@@ -208,7 +208,7 @@ sluice_status wk_scatter_remove(const wk_spool *spool, sluice_error *err)
 
 #define PIECE_BYTES   (UINT64_C(2) << 20) /* of the nodes of a piece, unless one bucket has more */
 #define PIECE_BUCKETS 64u                 /* at most, which bounds what is read of a segment at once */
-#define NODES_PART    4u                  /* of the process's memory, for the nodes of a piece and again for the slots */
+#define NODES_PART    4u /* of the process's memory, for the nodes of a piece and again for the slots */
 #define MISSING_PART  16u
 #define STEPS_MAX     1024u /* from a slot to a key: hashes that were made to collide are left to the probe */
 #define AT_ONCE       32u   /* endpoints whose cache misses overlap */

@@ -21,7 +21,7 @@ _Static_assert(WK_SIDE_KEPT <= ST_READER_KEPT, "keys of the base lie in the read
 typedef struct open_fragment {
     st_fragment *fragment;    /* a staged one, or the plain copy of a compressed one; NULL: neither */
     bool is_copy, is_readers; /* of the base: the reader has it */
-    bool copies_later;        /* compressed, and read in place by a scan or within the budget for decompressed columns */
+    bool copies_later; /* compressed, and read in place by a scan or within the budget for decompressed columns */
     uint64_t used;
     const st_run_ref *named; /* of a staged one: the first run that was asked for, which stays open */
     st_run *run;
@@ -38,7 +38,7 @@ struct wk_side {
     uint64_t held, room;           /* bytes of those that are open */
     uint64_t clock;
     const wk_spool *spool;
-    bool lacks_room; /* for plain copies */
+    bool lacks_room;         /* for plain copies */
     st_table_reader *reader; /* of the base */
     const st_row_set *hidden;
     st_row_set *const *except;
