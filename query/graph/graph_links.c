@@ -80,19 +80,24 @@ static sluice_status record_present(qy_graph *graph, qy_table *edges, uint32_t e
     return qy_note_rows(graph, edges, QY_PROBE_PRESENT, places, held, err);
 }
 
-/* Only the topology counts edges much faster than it lists them. */
-static void expect_edges(qy_graph *graph, const qy_table *edges, uint32_t end, uint64_t first_node)
+/* Counting edges is much faster than listing and hashing them. */
+static sluice_status expect_edges(qy_graph *graph, qy_table *edges, uint32_t end, uint64_t next, sluice_error *err)
 {
-    const st_topology *topology = &edges->links->topology;
     uint64_t nodes[QY_NOTED_MAX], total = 0;
-    if (!st_topology_is_ready(topology) || !qy_probe_needs_keys(graph, edges, QY_PROBE_PRESENT))
-        return;
-    for (uint64_t next = first_node, count;
-         (count = st_row_set_read(edges->ends[end].unrecorded, next, nodes, QY_NOTED_MAX)) > 0;
-         next = nodes[count - 1] + 1)
-        for (uint64_t i = 0; i < count; i++)
-            total += st_topology_degree(topology, end, nodes[i], UINT64_MAX);
-    qy_expect_rows(graph, edges, QY_PROBE_PRESENT, total);
+    while (qy_probe_needs_keys(graph, edges, QY_PROBE_PRESENT)) {
+        const uint64_t count = st_row_set_read(edges->ends[end].unrecorded, next, nodes, QY_NOTED_MAX);
+        if (count == 0)
+            break;
+        for (uint64_t i = 0; i < count; i++) {
+            uint64_t degree = 0;
+            PF_TRY(st_links_degree(edges->links, end, nodes[i], UINT64_MAX, &degree, err));
+            PF_TRY(qy_graph_step(graph, err));
+            total += degree;
+        }
+        qy_expect_rows(graph, edges, QY_PROBE_PRESENT, total);
+        next = nodes[count - 1] + 1;
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status record_end(qy_graph *graph, qy_table *edges, uint32_t end, sluice_error *err)
@@ -103,7 +108,7 @@ static sluice_status record_end(qy_graph *graph, qy_table *edges, uint32_t end, 
          next = nodes[count - 1] + 1) {
         PF_TRY(record_present(graph, edges, end, nodes, count, err));
         if (next == 0 && count == QY_NOTED_MAX)
-            expect_edges(graph, edges, end, nodes[count - 1] + 1);
+            PF_TRY(expect_edges(graph, edges, end, nodes[count - 1] + 1, err));
         if (!PF_SABOTAGE(new_edges_not_watched))
             PF_TRY(qy_note_rows(graph, edges->ends[end].nodes, QY_PROBE_EDGES, nodes, count, err));
     }
