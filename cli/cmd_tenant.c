@@ -1,6 +1,7 @@
 /*
  * tenant: an operator's methods (host/manage/manage.h), over the control socket or the HTTP API.
  */
+#include "cli/error.h"
 #include "cli/hosted.h"
 #include "cli/render.h"
 #include "host/access/access.h"
@@ -197,6 +198,9 @@ static sluice_status render(void *context, const st_node *result, sluice_error *
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
         if (op_member_first(result, tables[i].member) || (i == 0 && op_member(result, "graphs")))
             PF_TRY(cli_render_table(own->run, tables[i].columns, op_member_first(result, tables[i].member), err));
+    for (const st_node *warning = op_member_first(result, "warnings"); warning; warning = warning->next)
+        if (warning->kind == ST_NODE_STRING)
+            cli_note("warning: %s", warning->text);
     return SLUICE_OK;
 }
 

@@ -554,13 +554,27 @@ sluice_status host_manage_begin(host_managing *request, sluice_error *err)
 /* The host may have lost its role during the store step. The change is then in force here, but not on the new primary. */
 static sluice_status apply_stored(host_managing *request, sluice_status status, sluice_error *err)
 {
-    if (request->stored.attempted && !request->is_local && request->host->role != HOST_PRIMARY) {
+    if (request->stored.attempted && !request->is_local && host_visible_role(request->host) != HOST_PRIMARY) {
         status = host_require_primary(request->host, err);
         (void)request->apply(request, status, &(sluice_error){.code = status}); /* it only reads what is on disk */
         err->committed = SLUICE_UNKNOWN;
         return status;
     }
     return request->apply(request, status, err);
+}
+
+/* NOT_FOUND needs the remedy too: the token may be one of the new primary's, or the request may be a retry. */
+static void report_local_effect(host_managing *request, sluice_status status, sluice_error *err)
+{
+    if (status == SLUICE_NOT_FOUND)
+        pf_hint(err, "another host has taken over from this one, so revoke the token at the primary host");
+    if (status != SLUICE_OK)
+        return;
+    op_put_bool(&request->json, "copied", false);
+    op_put_array(&request->json, "warnings");
+    st_json_text(&request->json, "another host has taken over from this one, and the token still works there: revoke "
+                                 "it at the primary host too");
+    st_json_array_end(&request->json);
 }
 
 void host_managing_free(host_managing *request)
@@ -577,6 +591,8 @@ sluice_status host_manage_end(host_managing *request, sluice_status status, slui
     const host_management *method = request->method;
     if (request->apply)
         status = apply_stored(request, status, err);
+    if (request->is_local)
+        report_local_effect(request, status, err);
     if (method->op.traits & OP_WRITES && !request->job) { /* a job is logged when it ends */
         host_audit(request->caller, method->op.name, request->graph,
                    pf_sha256_equal(&request->subject, &none) ? NULL : &request->subject, status);

@@ -87,6 +87,8 @@ class Peers(MachinesTest):  # type: ignore[misc]
         self.assertEqual([each.fetch("/healthz?role=primary")[0] for each in (a, b)], [503, 200])
         self.assertIn('sluice_role{role="primary"} 0', a.fetch("/metrics")[1])
         self.assertEqual(a.ask("POST", "mutate", insert(2), token=self.token).outcome[1], "FENCED")
+        refusal = a.ask("POST", "/v1/graphs/G/token_revoke", token="operator", name="any").document["error"]
+        self.assertEqual((refusal["code"], refusal["hint"]), ("FENCED", "send the request to the primary host"))
         for token in self.token, b.operator.grant("G", "late")["token"]:
             self.assertEqual(a.ask("GET", "count", token=token).outcome, (503, "WRITER_BUSY"))
         self.assertEqual(self.readers(a, a, b), [False, True])
@@ -163,6 +165,23 @@ class Peers(MachinesTest):  # type: ignore[misc]
         b.run_host("restore", "--take-over")
         b.boot()
         self.assertEqual(b.count(token=self.token), 2)
+
+    def test_a_token_that_is_stored_while_its_host_is_superseded_is_not_acknowledged(self) -> None:
+        is_honest = threading.Event()
+        peer = self.mock_peer(
+            lambda request: prove(a, request.path.removeprefix("/term/"), 9 if is_honest.is_set() else 1))
+        (a,) = self.peers(1, {"peers": [peer]}, lag_seconds=0.1, heartbeat_seconds=0.2)
+        a.boot(failpoint="catalog.before_replace=stop")
+        a.operator.create("G")
+        a.until("it is copied", lambda: a.status()["lag_seconds"] == 0)
+        a.cut()
+        waiting = a.send("POST", "/v1/graphs/G/token_create", token="operator", name="late")
+        editor = a.stopped()
+        is_honest.set()
+        a.await_role("fenced")
+        os.kill(editor, signal.SIGCONT)
+        error = json.load(waiting.getresponse())["error"]
+        self.assertEqual((error["code"], error["committed"]), ("FENCED", None))
 
     def test_only_a_proven_higher_term_counts_and_the_store_overrules_it(self) -> None:
         answers = [lambda challenge: "9 0 " + "0" * 64 + "\n",

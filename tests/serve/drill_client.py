@@ -104,8 +104,7 @@ class Client(threading.Thread):
             except (OSError, http.client.HTTPException):
                 self.refusal = {"code": "disconnected"}
                 return
-            is_fenced = reply.headers.get("Sluice-Role", "").startswith("fenced")
-            if reply.status < 300 and is_fenced and write.route.endswith("token_revoke"):
+            if reply.status < 300 and write.route.endswith("token_revoke") and reply.document.get("copied") is False:
                 self.refusal = {"code": "FENCED"}  # such a host revokes the token only for itself
                 return
             if reply.status < 300:

@@ -94,7 +94,7 @@ class LostCopy(MachinesTest):
 
     def test_a_standby_refuses_a_backup_and_a_fenced_host_revokes(self) -> None:
         a, b, token = self.pair(destination=self.path("backup"))
-        reader = a.operator.grant("t", "reader")["token"]
+        reader, *_ = (a.operator.grant("t", name)["token"] for name in ("reader", "by-command", "by-python"))
         b.boot("--standby")
         b.until("it follows", lambda: b.names() == ["t"])
         for flags in (), ("--follow",):
@@ -103,8 +103,19 @@ class LostCopy(MachinesTest):
         self.assertEqual(write(a, token, 2), "FENCED")
         reply = a.ok("POST", "/v1/graphs/t/token_revoke", token="operator", name="reader")
         self.assertRegex(reply.headers["Sluice-Role"], "^fenced")
+        remedy = "revoke (it|the token) at the primary host"
+        self.assertIs(reply.document["copied"], False)
+        self.assertRegex(reply.document["warnings"][0], remedy)
+        revoke = "tenant", "revoke", "t", "--socket", a.socket_path
+        self.assertRegex(a.command(*revoke, "by-command").err, "warning: .*" + remedy)
+        self.assertRegex(a.command(*revoke, "reader", code=8).err, remedy)
+        with self.assertLogs("sluice.tenants", "WARNING") as logs:
+            a.operator.revoke("t", "by-python")
+        self.assertRegex(logs.output[0], remedy)
         self.assertEqual([a.ask("GET", "count", graph="t", token=each).status for each in (reader, token)], [401, 200])
         self.assertTrue(b.accepts("t", reader))
+        reply = b.ok("POST", "/v1/graphs/t/token_revoke", token="operator", name="reader")
+        self.assertEqual(list(reply.document), ["tokens"])
 
     @unittest.skipUnless(os.environ.get("SLUICE_LONG"), "waits for ten seconds")
     def test_a_standby_of_a_frozen_store_is_degraded(self) -> None:
