@@ -186,12 +186,18 @@ static void advance_peer(host_server *host, uint32_t position)
         take_reply(host, position, &(peer_reply){.is_complete = true, .status = status});
 }
 
+static uint32_t count_peers(const host_server *host)
+{
+    uint32_t count = 0;
+    while (*find_peer(host, count))
+        count++;
+    return count;
+}
+
 /* The first questions wait, since most faults pass at once. Without memory, the next tick tries again. */
 static void open_inquiry(host_server *host)
 {
-    host_inquiry inquiry = {.role = host->role};
-    while (*find_peer(host, inquiry.peer_count))
-        inquiry.peer_count++;
+    host_inquiry inquiry = {.role = host->role, .peer_count = count_peers(host)};
     if (PF_NEW(inquiry.peers, inquiry.peer_count, NULL) != SLUICE_OK || PF_NEW(host->inquiry, 1, NULL) != SLUICE_OK) {
         free(inquiry.peers);
         return;
@@ -217,7 +223,8 @@ void host_inquiry_tick(host_server *host, bool is_following)
     if (host->superseded_ns)
         await_store(host);
     const bool asks = has_question(host, is_following);
-    if (host->inquiry && (!asks || host->inquiry->role != host->role))
+    const host_inquiry *own = host->inquiry;
+    if (own && (!asks || own->role != host->role || own->peer_count != count_peers(host))) /* a reload may add one */
         host_inquiry_close(host);
     if (asks && !host->inquiry)
         open_inquiry(host);

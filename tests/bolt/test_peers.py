@@ -114,6 +114,16 @@ class Peers(MachinesTest):  # type: ignore[misc]
         self.start_cut_off(a)
         a.await_role("fenced")
 
+    def test_a_peer_that_is_added_during_an_outage_is_asked(self) -> None:
+        (a,) = self.peers(1, {"peers": [self.mock_peer(lambda request: "")]}, lag_seconds=0.1, heartbeat_seconds=0.2)
+        self.start_cut_off(a)
+        a.until("it has asked", lambda: "peer-not-heard" in a.read("log"))
+        config = json.loads(a.read("c.json"))
+        config["bolt"]["peers"].append(self.mock_peer(lambda request: prove(a, request.path.removeprefix("/term/"), 2)))
+        a.write("c.json", config)
+        a.server.send_signal(signal.SIGHUP)
+        a.await_role("fenced")
+
     def test_a_peer_that_never_answers_delays_neither_the_host_nor_the_other_peers(self) -> None:
         questions: list[Any] = []  # the connections to the silent peer
 
