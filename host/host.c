@@ -268,6 +268,9 @@ static void close_host(host_server *host)
         host_clients_end_input(host);
     host_edits_close(host);
     if (host->watch)
+        host_clients_flush(host);
+    host_presence_close(host, has_drained); /* nothing changes any more, so a standby need not wait for slow clients */
+    if (host->watch)
         send_last_words(host);
     for (uint32_t i = 0; i < HOST_CONNECTIONS_MAX; i++) {
         if (host->clients[i])
@@ -283,7 +286,6 @@ static void close_host(host_server *host)
     host_bookmarks_close(host);
     host_gateway_close(host, host->over && !has_drained);
     host_inquiry_close(host);
-    host_presence_close(host, has_drained);
     host_follow_close(host);
     host_graphs_close(host);
     host_backups_stop(host);

@@ -25,6 +25,12 @@ static bool yields_to_editor(const host_server *host, const host_followed *item)
     return item->graph && host_graph_is_pending(item->graph) && host_graph_has_editor(item->graph);
 }
 
+/* Such a graph has nothing to copy, so an exit leaves it to the next owner. */
+static bool awaits_takeover(const host_followed *item)
+{
+    return item->graph && host_graph_is_pending(item->graph) && !host_graph_is_leaving(item->graph);
+}
+
 static int64_t due_at(const host_server *host, const host_followed *item)
 {
     const bool is_head = item == &host->follow->head;
@@ -33,8 +39,9 @@ static int64_t due_at(const host_server *host, const host_followed *item)
     if (host->role == HOST_FENCED ? !is_head && (!item->wanted || !item->graph || item->graph->writing > 0)
                                   : !is_head && !host->follow->connected)
         return NEVER;
-    if (item->failures > 2 && item->graph && host_graph_is_pending(item->graph) &&
-        !host_graph_is_leaving(item->graph)) /* a retry may download much */
+    if (host->draining && awaits_takeover(item) && !is_awaited(item))
+        return NEVER;
+    if (item->failures > 2 && awaits_takeover(item)) /* a retry may download much */
         return item->ended_ns + (100 * MS << earlier(item->failures, 6)) +
                earlier(4 * (item->ended_ns - item->began_ns), HOST_OWNER_CHECK_NS);
     if (item->failures > 0)
@@ -182,8 +189,7 @@ static void pass(host_server *host, int64_t now)
         /* A revocation is stored before the files are fetched, and must not wait for them. */
         follow->relists |= host->role == HOST_STANDBY && item->graph && item->running &&
                            is_long_task(item->began_ns, now) && now - follow->relist_ns > 2 * HOST_LONG_TASK_NS;
-        if (!item->graph || !host_graph_is_pending(item->graph) ||
-            host_graph_is_leaving(item->graph)) /* else it has nothing to copy */
+        if (!awaits_takeover(item))
             busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
         item->due_ns = due_at(host, item);
         if (item->due_ns <= now)

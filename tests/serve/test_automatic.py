@@ -6,6 +6,7 @@ import itertools
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import socket
@@ -341,6 +342,52 @@ class Promotion(Hosts):
         self.assertEqual(b.ids("t", self.token), [1])
         self.reconfigure(a, restart_seconds=5)
         self.assertIn("no standby waits", a.say(a.start("serve", "--config", "c.json", "--check")).err)
+
+    def test_the_last_heartbeat_does_not_wait_for_a_slow_client(self) -> None:
+        a, is_connected = self.primary(hand_over=True), []
+        client = self.enterContext(socket.create_connection(("127.0.0.1", a.port), TIMEOUT))
+        client.sendall(b"POST /v1/graphs/t/token_create HTTP/1.1\r\nHost: 127.0.0.1\r\nExpect: 100-continue\r\n"
+                       b"Authorization: Bearer operator\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n")
+        self.assertIn(b" 100 ", client.recv(100))
+
+        def observe(request: Request) -> None:
+            if "hosts/term-" in request.key and b'"stopped"' in request.body:
+                is_connected.append(not select.select([client], [], [], 0)[0])
+
+        a.proxy.rule = observe
+        a.end()
+        self.assertEqual(is_connected[:1], [True])
+
+    def test_a_stopping_primary_starts_no_takeover(self) -> None:
+        a, b = self.primary(), self.make(acknowledge="local", accept_loss=True)
+        a.tenant("idle")
+        idle, attempts, beats = a.operator.show("idle")["entry"], [], threading.Semaphore(0)
+        holds_round = threading.Event()
+
+        def prolong_exit(request: Request) -> tuple[int, str] | None:
+            """The takeover fails once the exit has begun, and the last round outlasts the pause before a retry."""
+            if request.method == "PUT" and "hosts/term-" in request.key and "event=draining" in b.read("log"):
+                beats.release()
+            elif request.method == "PUT" and f"records/{idle}" in request.key:
+                attempts.append(request)
+                b.until("it drains", lambda: "event=draining" in b.read("log"))
+                return DENIED
+            elif request.method == "PUT" and request.key.endswith("/ROOT") and holds_round.is_set():
+                holds_round.clear()
+                for _ in range(6):
+                    beats.acquire(timeout=TIMEOUT)
+            return None
+
+        b.environment["SLUICE_TEST_EAGER_KEYS"] = "0"
+        b.proxy.rule = prolong_exit
+        b.boot(*ARMED)
+        self.expect(b, "failover=armed")
+        a.kill()
+        self.poll(b, "takeover", lambda: attempts and write(b, self.token, 2) == "ok")
+        holds_round.set()
+        self.assertEqual(write(b, self.token, 3), "ok")
+        b.end()
+        self.assertEqual((len(attempts), holds_round.is_set()), (1, False))
 
     @slow
     def test_long_a_stopped_primary_is_replaced_after_its_grace_period(self) -> None:
