@@ -129,6 +129,10 @@ class Graphs(Case):
         """The target of a merge or an undo has another commit, so that neither can just take an existing state."""
         branch = self.create_branch(graph)
         ran = self.load_files(graph, *LOADS.get(work, LOADS[DELETE_NODES]), "--branch", branch, "--json")
+        result = json.loads(ran.output)  # the sync of a type without a key replaces the edges that a label's updates
+        counts = [result[kind] + result["updated"] for kind in ("inserted", "deleted")]
+        if not any(counts) or self.answers.setdefault(work, counts) != counts:
+            raise measure.Failed(f"{work}, {graph}, changes no rows, or other ones than before: {counts}")
         if work in LOADS:
             return ran
         target = self.create_branch(graph) if work == MERGE else branch
