@@ -166,9 +166,24 @@ static void release_client(host_server *host, const host_edit *edit)
     host_client_touch(host, client);
 }
 
+static const char *name_of(const host_edit *edit)
+{
+    const char *name = op_member_text(edit->request.params, "graph");
+    return name ? name : "";
+}
+
+/* The edit may have granted or restored tokens that a waiting revocation names. */
+static void suspend_again(host_server *host, const host_edit *edit)
+{
+    for (const host_edit *later = edit->next; later && !edit->revokes; later = later->next)
+        if (later->revokes && strcmp(name_of(later), name_of(edit)) == 0)
+            (void)host_manage_suspend(host, later->request.method, later->request.params);
+}
+
 static void finish_edit(host_server *host, host_edit *edit, sluice_status status, sluice_error *error)
 {
     status = host_manage_end(&edit->request, status, error);
+    suspend_again(host, edit);
     if (edit->answer)
         edit->answer(&edit->asker, &edit->request, status == SLUICE_OK ? NULL : error);
     release_client(host, edit);
@@ -184,12 +199,6 @@ static void begin_edit(host_server *host, host_edit *edit)
         status = start_store_step(host, edit, &error);
     if (edit->editor.pid == 0)
         finish_edit(host, edit, status, &error);
-}
-
-static const char *name_of(const host_edit *edit)
-{
-    const char *name = op_member_text(edit->request.params, "graph");
-    return name ? name : "";
 }
 
 static bool may_begin(const host_server *host, const host_edit *edit)

@@ -59,7 +59,7 @@ extern const host_management host_managements[HOST_MANAGEMENTS];
 const host_management *host_management_find(const char *method); /* NULL: unknown */
 extern const host_management host_finish_clearing;               /* the supervisor's own edit, for host->clear_ns */
 
-/* On the arrival of a request: if it is a revocation that this host accepts, suspends its tokens and returns true. */
+/* Before a request's turn: if it is a revocation that this host accepts, suspends its tokens and returns true. */
 bool host_manage_suspend(host_server *host, const host_management *method, const st_node *params);
 /* The steps in the supervisor. The second follows the first or the store step, whose outcome it takes, and completes the
  * result unless it sets request->job. */

@@ -6,7 +6,7 @@
  * acknowledged. If the write fails, the graph gets the settings that are on disk.
  *
  * A revocation fails closed: the supervisor *suspends* its tokens when the request arrives, whatever becomes of it. They are
- * refused until the entry no longer has them, they are granted again, or the supervisor restarts.
+ * refused until the entry no longer has them, a later request grants them again, or the supervisor drops the graph or restarts.
  */
 #include "host/backup/reduce.h"
 #include "host/base/audit.h"
@@ -421,7 +421,7 @@ static sluice_status apply_revocation(host_managing *request, sluice_status stat
 sluice_status host_revoke_token(host_managing *request, sluice_error *err)
 {
     PF_TRY(host_managed_graph(request, true, err));
-    /* The changes before it may have granted further ones. */
+    /* A reload or a promotion may have brought further ones since the request arrived. */
     host_suspend_tokens(request->host, request->graph, op_text(&request->call, "name"));
     return plan_steps(request, store_revocation, apply_revocation, err);
 }

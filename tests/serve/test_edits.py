@@ -124,6 +124,20 @@ class Edits(ManagedTest):
         self.assertTrue(self.accepts("a", token))
         self.end()
 
+    def test_an_earlier_grant_does_not_revive_a_token_whose_revocation_waits(self):
+        self.begin("catalog.before_replace=stop@*")
+        token = self.spare["a"]
+        grant = {"name": "spare", "sha256": hashlib.sha256(token.encode()).hexdigest()}
+        for connection in (self.request("create_token", "a", request=grant),
+                           self.request("update_graph", "a", settings={"weight": 2}),
+                           self.request("revoke_token", "a", request={"name": "spare"})):
+            editor = self.stopped()
+            self.assertFalse(self.accepts("a", token))
+            os.kill(editor, signal.SIGCONT)
+            self.assertIn("result", connection.receive())
+        self.assertFalse(self.accepts("a", token))
+        self.end()
+
     def test_an_editor_finishes_the_clearing_of_a_mark(self):
         self.begin("")
         cleared = "tenants/.pending/%s.cleared" % self.operator.show("a")["entry"]
