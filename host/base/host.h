@@ -177,7 +177,7 @@ typedef enum host_room_stage { HOST_ROOM_UNASKED, HOST_ROOM_ASKED, HOST_ROOM_LAS
 
 typedef struct host_room_wait { /* of a write, for room below the quota (host/scheduler/room.c) */
     host_room_stage stage;
-    bool awaits_round;
+    bool awaits_round, had_final_round;
     uint32_t inputs;      /* of a job that may have streams; else 0 */
     pf_scratch **records; /* of those inputs (platform/files/stream_record.h); or NULL */
     uint32_t record_count;

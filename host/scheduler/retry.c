@@ -54,6 +54,11 @@ void host_job_await_room(host_server *host, host_job *job)
         host_job_end(host, job, 0, &error);
         return;
     }
+    /* Either may have changed while it ran. No round would come, and waiting writes are refused (revoke.c). */
+    if (host_require_primary(host, &error) != SLUICE_OK || host_check_writable(job, &error) != SLUICE_OK) {
+        host_job_end(host, job, 0, &error);
+        return;
+    }
     forget_output(job);
     host_room_ask(host, job);
     job->postponed_until_ns = pf_monotonic_ns(); /* so it keeps its deadline */

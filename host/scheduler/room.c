@@ -3,7 +3,7 @@
  *
  * Without "fit_quota", such a write fails, and a round begins early. With it, the write reports nothing and returns to the
  * queue, where it holds no slot, lock or file of the graph. It has committed nothing, and keeps its operation id and its
- * deadline. It runs at most three times:
+ * timeout. The graph's deadline bounds each attempt with the wait after it. It runs at most three times:
  *
  *   stage               it starts                                              if it lacks room
  *   HOST_ROOM_UNASKED   like any job                                           it goes to the next stage, or to the last
@@ -20,6 +20,7 @@
  *
  * A final round's result holds until a write succeeds, a reader that it has met ends, a runner dies, or the pause of an early round has
  * passed. So a client that keeps sending writes to a full graph starts no more rounds than that pause allows, and no purge.
+ * But a job waits for one final round at most, or readers that keep ending before it gets a slot would starve it.
  */
 #include "coord/gc/gc_fit.h"
 #include "host/disk/change.h"
@@ -100,6 +101,11 @@ static bool is_reserved(const host_graph *graph)
     return graph->maintenance.last_job && graph->loading == 0;
 }
 
+static bool needs_final_round(const host_maintenance *own)
+{
+    return own->room != HOST_ROOM_EXHAUSTED && !own->last_job->room.had_final_round;
+}
+
 bool host_room_holds_back(const host_job *job)
 {
     const host_graph *graph = job->graph;
@@ -107,7 +113,7 @@ bool host_room_holds_back(const host_job *job)
     if (own->refused_jobs == 0 || !can_make_room(graph) || !is_users_write(job))
         return false;
     if (job == own->last_job)
-        return own->room != HOST_ROOM_EXHAUSTED || own->in_round || graph->writing > 0;
+        return needs_final_round(own) || own->in_round || graph->writing > 0;
     if ((own->last_job && job->room.stage == HOST_ROOM_LAST) || job->room.awaits_round)
         return true;
     return is_reserved(graph) || (own->last_job && job->lane == HOST_POOL);
@@ -142,6 +148,8 @@ void host_room_forget(host_graph *graph)
 {
     graph->maintenance.room = HOST_ROOM_UNKNOWN;
     graph->maintenance.is_final = false;
+    if (graph->maintenance.last_job)
+        graph->maintenance.last_job->room.had_final_round = false;
 }
 
 bool host_has_new_refusal(const host_graph *graph)
@@ -158,7 +166,7 @@ bool host_room_needs_round(const host_graph *graph)
 {
     const host_maintenance *own = &graph->maintenance;
     if (is_reserved(graph))
-        return own->last_job->state == HOST_WAITING && own->room != HOST_ROOM_EXHAUSTED && graph->writing == 0;
+        return own->last_job->state == HOST_WAITING && needs_final_round(own) && graph->writing == 0;
     for (const host_job *job = graph->queue; job; job = job->queued_next) {
         if (job->room.awaits_round)
             return true;
@@ -184,6 +192,8 @@ void host_room_end_round(host_graph *graph)
     host_maintenance *own = &graph->maintenance;
     if (own->is_final)
         own->room = HOST_ROOM_EXHAUSTED;
+    if (own->is_final && own->last_job)
+        own->last_job->room.had_final_round = true;
     for (host_job *job = graph->queue; job && own->after_refusal; job = job->queued_next)
         job->room.awaits_round = false;
 }

@@ -7,11 +7,16 @@
 
 static pf_stream_records current;
 
+static void set_position(int record, off_t position)
+{
+    PF_ALWAYS(lseek(record, position, SEEK_SET) == position);
+}
+
 void pf_stream_records_set(pf_stream_records records)
 {
     current = records;
     for (uint32_t i = 0; i < records.count; i++)
-        PF_ALWAYS(lseek(records.descriptors[i], 0, SEEK_SET) == 0);
+        set_position(records.descriptors[i], 0);
 }
 
 pf_stream_records pf_stream_records_get(void)
@@ -40,28 +45,36 @@ bool pf_stream_record_has_unread(int record)
     return count_unread(record) > 0;
 }
 
-static bool write_all(int record, const char *bytes, size_t length)
+static bool write_all(int record, const char *bytes, size_t length, off_t offset)
 {
     while (length > 0) {
-        const ssize_t written = write(record, bytes, length);
+        const ssize_t written = pwrite(record, bytes, length, offset);
         if (written < 0 && errno == EINTR)
             continue;
         if (written <= 0)
             return false;
         bytes += written;
+        offset += written;
         length -= (size_t)written;
     }
     return true;
 }
 
-void pf_stream_record_append(int record, const void *bytes, size_t length)
+int64_t pf_stream_record_read(int record, int stream, void *bytes, size_t length)
 {
-    if (!pf_stream_record_is_intact(record))
-        return;
-    PF_ASSERT(!pf_stream_record_has_unread(record));
-    if ((uint64_t)lseek(record, 0, SEEK_CUR) + length <= current.limit && write_all(record, bytes, length))
-        return;
-    PF_ALWAYS(lseek(record, 1, SEEK_END) > 0);
-    if (ftruncate(record, 0) != 0) /* then it only keeps its space until the job ends */
+    const int64_t unread = count_unread(record);
+    if (unread != 0)
+        return read(unread > 0 ? record : stream, bytes, length);
+
+    const off_t end = lseek(record, 0, SEEK_CUR);
+    set_position(record, end + (off_t)length + 1); /* abandoned, until it has what this read takes */
+    const ssize_t got = read(stream, bytes, length);
+    const int read_error = errno;
+    const size_t taken = got > 0 ? (size_t)got : 0;
+    if ((uint64_t)end + taken <= current.limit && write_all(record, bytes, taken, end))
+        set_position(record, end + (off_t)taken);
+    else if (ftruncate(record, 0) != 0) /* then it only keeps its space until the job ends */
         PF_ASSERT(!pf_stream_record_is_intact(record));
+    errno = read_error;
+    return got;
 }

@@ -5,8 +5,11 @@
  * first, and then appends what it takes from the stream. The read position is the descriptor's, so forked readers share it
  * as they share the stream.
  *
- * A record that cannot be written, or would pass its limit, is *abandoned*: it is empty, with a position beyond its end.
+ * A record that cannot be written, or would pass its limit, is *abandoned*: its position is beyond its end.
  * The stream is still read in full, but cannot be repeated.
+ *
+ * Crash rule: a pool may kill a reader at any point. So a record counts as abandoned from before each read of its stream
+ * until it has those bytes, and a repetition never has a gap. Only one process reads a stream at a time.
  */
 #ifndef PLATFORM_FILES_STREAM_RECORD_H
 #define PLATFORM_FILES_STREAM_RECORD_H
@@ -30,6 +33,6 @@ bool pf_input_is_repeatable(const char *name);
 /* For user_file.c. A `record` of -1 is absent. */
 bool pf_stream_record_is_intact(int record);
 bool pf_stream_record_has_unread(int record);
-void pf_stream_record_append(int record, const void *bytes, size_t length);
+int64_t pf_stream_record_read(int record, int stream, void *bytes, size_t length); /* returns as read() does */
 
 #endif

@@ -557,12 +557,9 @@ sluice_status pf_input_read(pf_input *input, void *bytes, size_t length, size_t 
         PF_TRY(pf_input_wait(input, -1, &ready, err));
         if (!ready)
             continue;
-        const bool repeats = pf_stream_record_has_unread(input->record);
-        n = read(repeats ? input->record : input->fd, bytes, length);
+        n = (ssize_t)pf_stream_record_read(input->record, input->fd, bytes, length);
         if (n < 0 && errno != EINTR && errno != EAGAIN)
             return fail_input(errno, input->name, err);
-        if (n > 0 && !repeats)
-            pf_stream_record_append(input->record, bytes, (size_t)n);
     }
     while (n == 0 && !input->end_confirmed)
         PF_TRY(confirm_end(input, -1, err));

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Disk images, old backups, direct writers and replaced hosts change nothing that belongs to the primary."""
 
+import json
 import os
 import shutil
+import socket
 import threading
 import time
 import unittest
@@ -13,6 +15,7 @@ import sluice
 from machines import Machine, MachinesTest
 from serving import insert
 from support.program import TIMEOUT, main
+from support.seeds import noise
 
 
 def write(machine: Machine, token: str, key: int, tenant: str = "t") -> str:
@@ -53,6 +56,25 @@ class Fencing(MachinesTest):
         a.until("its round is refused", lambda: "code=FENCED" in a.read("log"))
         a.proxy.rule = lambda request: None
         self.assertEqual(waiting.getresponse().status, 503)
+
+    def test_a_replaced_host_lets_no_write_wait_for_room(self) -> None:
+        a = self.host()
+        a.boot()
+        retention = {"keep": 9, "fit_quota": True}
+        token, other = a.tenant("t", mode="queued", quota="8M", retention=retention), a.tenant("u")
+        row = {"op": "insert", "node": "P", "set": {"id": 1, "v": noise(1_000_000).hex()}}
+        a.ok("POST", "mutate", json.dumps(row), graph="t", token=token)
+        source, feeder = (self.enterContext(end) for end in socket.socketpair())
+        load = a.connect().submit("t", "load", {"inputs": ["P=-"]}, [source.fileno()], inputs=["-"], once=True)
+        self.addCleanup(load.close)
+        source.close()
+        a.until("the load runs, so it cannot be cancelled", lambda: a.graph_status("t")["running"] == 1)
+        self.image(a).boot()
+        self.assertNotEqual(write(a, other, 1, "u"), "ok")
+        a.await_role("fenced")
+        with self.assertRaises(ConnectionError):
+            feeder.sendall(b"id,v\n" + b"2,x\n" * 4_000_000)
+        self.assertIn("FENCED", json.dumps(load.receive()))
 
     def test_an_outdated_image_does_not_disturb_the_primary(self) -> None:
         a = self.host()

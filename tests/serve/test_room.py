@@ -7,6 +7,7 @@ The schedule clock is held, so every round of maintenance here begins for a wait
 import json
 import os
 import signal
+import socket
 import subprocess
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -33,8 +34,9 @@ def make_rows(first: int, size: int) -> str:
 class Room(ManagedTest):
     real_time = False
 
-    def begin(self, failpoint: str = "", **settings: object) -> None:
-        self.manage(defaults={**PACKAGED, "quota": QUOTA, "maintenance": {"optimize": OPTIMIZE}}, failpoint=failpoint)
+    def begin(self, failpoint: str = "", workers: int = 2, **settings: object) -> None:
+        defaults = {**PACKAGED, "quota": QUOTA, "maintenance": {"optimize": OPTIMIZE}}
+        self.manage(defaults=defaults, failpoint=failpoint, workers=workers)
         self.token = self.tenant("t", **settings)
         self.graph = self.open()
 
@@ -64,8 +66,8 @@ class Room(ManagedTest):
         self.assertEqual(self.graph.count("P"), before + rows)
 
     def pipe(self, rows: str) -> Any:
-        socket = {"SLUICE_SOCKET": self.socket_path}
-        process = self.start("load", "t", "P=-", "--json", stdin=subprocess.PIPE, env=socket)
+        environment = {"SLUICE_SOCKET": self.socket_path}
+        process = self.start("load", "t", "P=-", "--json", stdin=subprocess.PIPE, env=environment)
         out, err = process.communicate(rows.encode())
         return process.returncode, out.decode() + err.decode()
 
@@ -202,15 +204,68 @@ class Room(ManagedTest):
         self.load(1000, 4 * MIB)
         self.end()
 
-    def test_a_purge_frees_deleted_rows_that_the_log_holds(self) -> None:
-        self.begin(quota="32M")
+    def fill_the_log(self) -> None:
+        """Only a purge makes room afterwards."""
         self.load(0, 7 * MIB)
         for key in range(1000, 1030):
             self.graph.mutate([{"op": "insert", "node": "P", "set": {"id": key, "v": noise(20_000).hex()}}])
             self.graph.mutate([{"op": "delete", "node": "P", "key": key}])
         self.operator.update("t", quota=QUOTA)
+
+    def test_a_purge_frees_deleted_rows_that_the_log_holds(self) -> None:
+        self.begin(quota="32M")
+        self.fill_the_log()
         self.assert_waits(lambda: self.graph.mutate(insert(2000)), 1)
         self.assertIn("last=1", self.read("log"))
+        self.end()
+
+    def test_readers_that_hold_every_slot_do_not_starve_the_last_attempt(self) -> None:
+        self.begin("purge.after_commit=stop", workers=1, quota="32M")
+        self.fill_the_log()
+        writer = self.connect().submit("t", "mutate", {"text": insert(2000)})
+        purge = self.stopped_process(self.server)
+        reader = self.connect().submit("t", "query", {"query": "MATCH (p:P) RETURN p.v"}, stream=True)
+        reader.receive()  # it runs, and then blocks on the unread rows
+        os.kill(purge, signal.SIGCONT)
+        self.until("the final round has ended", lambda: self.count_rounds() == 2)
+        self.assertEqual(self.graph_status("t")["queued"], 1)
+        reader.close()
+        self.assertEqual(writer.receive()["result"]["exit"], 0)
+        writer.close()
+        self.assertEqual(self.count_rounds(), 2)
+        self.end()
+
+    def test_the_deadline_of_the_graph_ends_a_wait(self) -> None:
+        self.begin("gc.before_boundary=stop", deadline_seconds=600)
+        self.fill()
+        writer = self.connect().submit("t", "mutate", {"text": insert(1000)})
+        self.stopped()
+        self.clock.skip(601)  # which ends the stopped gc too
+        error = writer.receive()["error"]["data"]
+        writer.close()
+        self.assertEqual((error["code"], error["committed"]), ("TIMEOUT", False))
+        self.assertIn("waited for room", error["message"])
+        self.graph.mutate(insert(1001))
+        self.assertEqual([row["id"] for row in self.graph.query(NEW_ROWS)], [1001])
+        self.end()
+
+    def test_a_write_does_not_begin_again_once_the_graph_is_read_only(self) -> None:
+        self.begin()
+        self.fill(6)
+        source, feeder = (self.enterContext(end) for end in socket.socketpair())
+        load = self.connect().submit("t", "load", {"inputs": ["P=-"]}, [source.fileno()], inputs=["-"], once=True)
+        source.close()
+        self.until("the load runs", lambda: self.graph_status("t")["running"] == 1)
+        operator = self.connect()
+        operator.send("update_graph", graph="t", settings={"read_only": True})
+        self.until("it is in force", lambda: self.operator.show("t").get("read_only"))
+        with self.assertRaises(ConnectionError):
+            feeder.sendall(make_rows(1000, 6 * MIB).encode())
+        self.assertIn('"read_only": true', json.dumps(load.receive()))
+        self.assertTrue(operator.receive()["result"]["read_only"])
+        self.assertEqual(self.graph.count("P"), 100)
+        load.close()
+        operator.close()
         self.end()
 
     def test_writes_keep_their_order_in_queued_mode(self) -> None:
