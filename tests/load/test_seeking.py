@@ -30,15 +30,25 @@ class Seeking(ProgramTest):
     def ask(self, statement, graph="G"):
         return self.done("query", graph, statement, "--format", "csv").out.splitlines()[1:]
 
-    def indexed(self, content, *flags):
-        """Loads the rows, and returns about how many stored relationships the binder has indexed."""
+    def index_sizes(self, content, *flags, env=()):
+        """Loads the rows, and returns the bytes in each partition of the binder's index of stored relationships."""
         words = ("load", "G", "[:E]=" + self.write("few.csv", content), *flags)
-        process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_binding=stop@1"})
+        process = self.start(*words, env={**dict(env), "SLUICE_FAILPOINT": "load.after_binding=stop@1"})
         stopped = self.stopped_process(process)
-        size = sum(file.stat().st_size for file in Path(self.path("G")).rglob("*groups-index*"))
+        sizes = [file.stat().st_size for file in Path(self.path("G")).rglob("*groups-index*")]
         os.kill(stopped, signal.SIGCONT)
         self.assertEqual(self.finish(process).code, 0)
-        return size // ENTRY_BYTES
+        return sizes
+
+    def indexed(self, content, *flags):
+        return sum(self.index_sizes(content, *flags)) // ENTRY_BYTES
+
+    def test_the_partitions_follow_the_relationships_that_were_found(self):
+        """A worker holds a partition in memory, and one row can mean any number of parallel relationships."""
+        self.create(3, [(0, 1, w) for w in range(50)])
+        env = {"SLUICE_TEST_BULK": "1", "SLUICE_TEST_SEEK": "1"}  # which allows at most three
+        self.assertEqual(len(self.index_sizes("from,to\nn0,n1\n", "--mode", "delete", env=env)), 3)
+        self.assertEqual(self.ask("MATCH ()-[e]->() RETURN count(e)"), ["0"])
 
     def test_the_index_follows_the_input(self):
         """Node 0 is a hub at both endpoints, and 500 parallel relationships lead from 1 to 2."""
@@ -135,6 +145,16 @@ class Seeking(ProgramTest):
                 words = ("[:E]=" + self.write("e.jsonl", "\n".join(map(json.dumps, rows))), "--mode", "upsert")
                 code, _, edges = self.assert_same_on_all_routes(*words)
                 self.assertEqual((code, sorted(edge[-1] for edge in edges)), (0, list("111222222")))
+
+    def test_both_routes_agree_on_a_key_that_no_input_can_spell(self):
+        properties = {"k": "string", "n": "int64", "u": "string"}
+        self.init({"nodes": {"N": {"key": ["k", "n"], "properties": properties, "unique": [["u"]]}}})
+        self.done("schema", "open", "G")
+        self.ask(r"CREATE (:N {k: 'a\u0000b', n: 1, u: 'x'}), (:N {k: 'a', n: 1, u: 'y'})")
+        self.ask("MATCH (a:N), (b:N) CREATE (a)-[:E {w: 0}]->(b)")
+        self.ask("MATCH (:N {u: 'x'})-[e]->() SET e.w = 1")
+        words = ("[:E]=" + self.write("e.csv", "from.u,to.u,w\nx,y,2\ny,x,2\ny,y,2\n"), "--mode", "upsert")
+        self.assertEqual(self.assert_same_on_all_routes(*words)[:2], (0, [0, 3, 0, 0]))
 
 
 if __name__ == "__main__":

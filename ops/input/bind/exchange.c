@@ -130,6 +130,15 @@ uint32_t bind_partitions_for(uint64_t entries)
     return (uint32_t)(entries / each < most ? entries / each + 1 : most);
 }
 
+void bind_exchange_fit(bind_exchange *lists, uint64_t entries)
+{
+    const uint32_t wanted = bind_partitions_for(entries);
+
+    lists->span = wanted < lists->partitions ? lists->partitions / wanted : 1;
+    while (lists->partitions % lists->span != 0)
+        lists->span--;
+}
+
 static size_t starts_bytes(size_t count)
 {
     return (count * sizeof(uint32_t) + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE;
@@ -185,16 +194,17 @@ typedef struct gathering {
     size_t count;
 } gathering;
 
-static sluice_status add_runs(gathering *all, const pf_map *list, uint32_t partition, uint32_t partitions,
+static sluice_status add_runs(gathering *all, const pf_map *list, const bind_exchange *lists, uint32_t partition,
                               sluice_error *err)
 {
-    const size_t head = starts_bytes((size_t)partitions + 1);
+    const uint32_t first = partition * lists->span;
+    const size_t head = starts_bytes((size_t)lists->partitions + 1);
 
     for (size_t at = 0; at < list->length;) {
         const uint32_t *starts = (const void *)(list->data + at);
         const bind_entry *entries = (const void *)(list->data + at + head);
-        const bind_entries range = {entries + starts[partition], starts[partition + 1] - starts[partition]};
-        at += head + starts[partitions] * sizeof *entries;
+        const bind_entries range = {entries + starts[first], starts[first + lists->span] - starts[first]};
+        at += head + starts[lists->partitions] * sizeof *entries;
         PF_ALWAYS(at <= list->length);
         if ((all->count += range.count) > UINT32_MAX / 2)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a load by label has too many rows with equal values");
@@ -300,7 +310,7 @@ sluice_status bind_table_gather(const bind_exchange *lists, uint32_t partition, 
     PF_TRY(PF_NEW(all.lists, lists->tasks, err));
     for (uint32_t task = 0; task < lists->tasks; task++) {
         PF_GOTO(status, done, bind_file_map(lists->spool, lists->binding, lists->kind, task, &all.lists[task], err));
-        PF_GOTO(status, done, add_runs(&all, &all.lists[task], partition, lists->partitions, err));
+        PF_GOTO(status, done, add_runs(&all, &all.lists[task], lists, partition, err));
     }
     status = make_table(&all, lists->has_repeats, ret_table, err);
 done:
@@ -355,9 +365,9 @@ sluice_status bind_index_open(const bind_exchange *lists, bind_index *ret_index,
     char kind[WK_SPOOL_NAME / 2];
 
     *ret_index = (bind_index){0};
-    PF_TRY(PF_NEW(ret_index->tables, lists->partitions, err));
-    ret_index->partitions = lists->partitions;
-    for (uint32_t i = 0; i < lists->partitions; i++) {
+    PF_TRY(PF_NEW(ret_index->tables, bind_table_count(lists), err));
+    ret_index->partitions = bind_table_count(lists);
+    for (uint32_t i = 0; i < ret_index->partitions; i++) {
         bind_table *table = &ret_index->tables[i];
         PF_TRY(bind_file_map(lists->spool, lists->binding, index_kind(lists, kind), i, &table->map, err));
         if (table->map.length == 0)

@@ -105,8 +105,16 @@ typedef struct bind_exchange { /* the lists of one kind */
     uint32_t binding;
     const char *kind;
     uint32_t tasks, partitions;
+    uint32_t span;    /* the adjacent partitions of the lists that form one of a table; it divides `partitions` */
     bool has_repeats; /* several tasks may list one entry, which a table then holds once */
 } bind_exchange;
+
+/* Lists are partitioned for the most entries that they could have. This sets `span` to suit those that they do have. */
+void bind_exchange_fit(bind_exchange *lists, uint64_t entries);
+static inline uint32_t bind_table_count(const bind_exchange *lists)
+{
+    return lists->partitions / lists->span;
+}
 
 /* Free the table also on failure. */
 sluice_status bind_table_gather(const bind_exchange *lists, uint32_t partition, bind_table *ret_table,

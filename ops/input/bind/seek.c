@@ -8,7 +8,8 @@
  * Invariants:
  *   1. Each group that the phase `edges` seeks has the same entries as if the phase `list` had read the whole table.
  *   2. The phase reports no fault of the input and decides nothing: `edges` meets the same rows, and does that in their order.
- *   3. A task looks up all relationships of a hub at most once, and reads stored rows in the order of their places.
+ *   3. A task looks up an endpoint at most once for each limit, and once more for keep_common, however many rows name it.
+ *   4. It reads stored rows in the order of their places.
  */
 #include "ops/input/bind/verdicts.h"
 #include "ops/input/bind/window.h"
@@ -17,10 +18,12 @@
 
 #define FIRST_LIMIT  32u /* of the relationships that are looked up at one endpoint, before the other has its turn */
 #define LIMIT_FACTOR 8u
+#define COMPARED     1u /* in place of a limit: keep_common has looked the endpoint up */
 
 typedef struct sought_type {
     st_row_set *places;  /* of the candidates; NULL: the task has not met the type */
     pf_number_map pairs; /* the endpoints of the rows, as bind_pair_hash gives them */
+    bool has_all;        /* every relationship is a candidate */
 } sought_type;
 
 typedef struct bind_seeker {
@@ -36,7 +39,7 @@ typedef struct endpoint_key { /* it points into itself */
     st_column column; /* as a relationship stores it */
     int32_t offsets[2];
     pf_xxh128 hash;
-    bool is_valid; /* otherwise no stored node has it */
+    bool is_valid; /* its text could be parsed */
 } endpoint_key;
 
 static sluice_status parse_key(bind_state *binder, const st_type_def *type, const pf_buffer *text, endpoint_key *key,
@@ -128,6 +131,12 @@ static bool is_known(const lookup *own, int end, uint64_t limit)
     return pf_number_map_find(degrees, question_of(own, end, limit)) == answer_of(own, end);
 }
 
+static sluice_status note_known(const lookup *own, int end, uint64_t limit, sluice_error *err)
+{
+    bind_seeker *seeker = own->binder->task->seeker;
+    return pf_number_map_add(&seeker->degrees, question_of(own, end, limit), answer_of(own, end), err);
+}
+
 static sluice_status find_at_end(lookup *own, int end, sluice_error *err)
 {
     const st_column *key = &own->keys[end].column;
@@ -144,6 +153,8 @@ static sluice_status keep_common(lookup *own, sluice_error *err)
 
     PF_ASSERT(count <= FIRST_LIMIT);
     memcpy(first, seeker->found.items, count * sizeof *first);
+    PF_TRY(note_known(own, BIND_FROM, COMPARED, err));
+    PF_TRY(note_known(own, BIND_TO, COMPARED, err));
     PF_TRY(find_at_end(own, BIND_TO, err));
     if (seeker->found.count > own->limit)
         return st_row_set_add_many(own->places, first, count, err);
@@ -154,23 +165,24 @@ static sluice_status keep_common(lookup *own, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* The endpoints take turns with a growing limit, so a hub costs only a few times as much as the other endpoint. */
+/* The endpoints take turns with a growing limit, so a hub costs only a few times as much as the other endpoint. No limit bounds
+ * the deleted relationships that a lookup passes, so keep_common, whose result serves only one row, takes no endpoint twice. */
 static sluice_status look_up_ends(lookup *own, sluice_error *err)
 {
     bind_seeker *seeker = own->binder->task->seeker;
 
     if (is_known(own, BIND_FROM, 0) || is_known(own, BIND_TO, 0))
         return SLUICE_OK;
+    const bool may_compare = !is_known(own, BIND_FROM, COMPARED) && !is_known(own, BIND_TO, COMPARED);
     for (own->limit = FIRST_LIMIT;; own->limit *= LIMIT_FACTOR)
         for (int end = 0; end < 2; end++) {
             if (is_known(own, end, own->limit))
                 continue;
             PF_TRY(find_at_end(own, end, err));
             const bool is_complete = seeker->found.count <= own->limit;
-            if (is_complete && end == BIND_FROM && own->limit == FIRST_LIMIT && seeker->found.count > 1)
+            if (may_compare && is_complete && end == BIND_FROM && own->limit == FIRST_LIMIT && seeker->found.count > 1)
                 return keep_common(own, err);
-            const uint64_t question = question_of(own, end, is_complete ? 0 : own->limit);
-            PF_TRY(pf_number_map_add(&seeker->degrees, question, answer_of(own, end), err));
+            PF_TRY(note_known(own, end, is_complete ? 0 : own->limit, err));
             if (is_complete)
                 return keep_found(own, err);
             PF_TRY(imp_check_in(own->binder->job, err));
@@ -189,17 +201,32 @@ static sluice_status look_up_id(lookup *own, sluice_error *err)
     return keep_found(own, err);
 }
 
+/* A stored node may have a key whose text cannot be parsed, such as one with U+0000 in a member. */
+static sluice_status keep_all(const lookup *own, sluice_error *err)
+{
+    const st_table_list *list = &own->reader->list;
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        for (uint64_t position = 0; position < list->fragments[i].fragment.rows; position++)
+            if (!st_table_reader_row_is_dead(own->reader, i, position))
+                PF_TRY(st_row_set_add(own->places, ST_PLACE(i, position), err));
+        PF_TRY(imp_check_in(own->binder->job, err));
+    }
+    return SLUICE_OK;
+}
+
 /* ---- a row ---- */
 
-static sluice_status look_up(lookup *own, const st_type_def *type, sluice_error *err)
+static sluice_status look_up(lookup *own, const st_type_def *type, sought_type *sought, sluice_error *err)
 {
     bind_state *binder = own->binder;
 
     for (int end = 0; end < 2; end++) {
         const st_type_def *node = &binder->base->types[end == BIND_TO ? type->to : type->from];
         PF_TRY(make_key(binder, node, &binder->ends[end], &own->keys[end], err));
-        if (!own->keys[end].is_valid)
-            return SLUICE_OK;
+        sought->has_all = !own->keys[end].is_valid;
+        if (sought->has_all)
+            return keep_all(own, err);
     }
     if (binder->input->matching.identity == BIND_BY_ID && st_has_generated_key(type))
         return look_up_id(own, err);
@@ -218,8 +245,10 @@ static sluice_status seek_in_type(bind_state *binder, const st_type_def *type, s
     own.places = sought->places;
     PF_TRY(bind_pair_hash(binder, binder->ends, &pair, err));
     PF_TRY(pf_number_map_add(&sought->pairs, pair, 0, err));
+    if (sought->has_all)
+        return SLUICE_OK;
     PF_TRY(bind_reader_get(binder, position, &own.reader, err));
-    const sluice_status status = look_up(&own, type, err);
+    const sluice_status status = look_up(&own, type, sought, err);
     st_key_values_free(&own.keys[0].parsed);
     st_key_values_free(&own.keys[1].parsed);
     return status;

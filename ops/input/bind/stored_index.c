@@ -615,11 +615,9 @@ static sluice_status divide_slices(bind_state *binder, sluice_error *err)
         if (listed->type->edge ? listed->matchings.count == 0 : !binder->uses_index)
             continue;
         PF_TRY(st_snapshot_count(binder->snapshot, listed->type, &rows, err));
-        if (binder->sought_types[listed->type - binder->base->types]) {
-            edges += (rows < binder->rows[1] ? rows : binder->rows[1]) * listed->matchings.count;
+        edges += rows * listed->matchings.count; /* all of them may join the endpoints of a few rows */
+        if (binder->sought_types[listed->type - binder->base->types])
             continue;
-        }
-        edges += rows * listed->matchings.count;
         const uint32_t parts = rows <= most ? 1 : most < SLICE_ROWS ? 2 : (uint32_t)(rows / most + 1);
         const size_t count = binder->slices.count;
         if (count > 0 && binder->slices.items[count - 1].parts == 1 && binder->slices.items[count - 1].end == i &&

@@ -31,8 +31,12 @@ static uint32_t count_writers(const bind_state *binder, bind_list_kind kind)
 
 bind_exchange bind_lists_of(const bind_state *binder, bind_list_kind kind)
 {
-    bind_exchange lists = {&binder->load->runner.spool, binder->number, list_names[kind], count_writers(binder, kind),
-                           .partitions = binder->partitions[kind]};
+    bind_exchange lists = {&binder->load->runner.spool,
+                           binder->number,
+                           list_names[kind],
+                           count_writers(binder, kind),
+                           .partitions = binder->partitions[kind],
+                           .span = 1};
 
     lists.has_repeats = kind == BIND_STORED_EDGES && binder->seek_tasks > 1;
     return lists;
@@ -173,11 +177,34 @@ void bind_note_id(bind_id_range *range, int64_t id)
 
 /* ---- indexes ---- */
 
+static const char *index_note(const bind_state *binder, bind_list_kind kind, char name[WK_SPOOL_NAME])
+{
+    bind_file_name(binder->number, "summary", kind, name);
+    return name;
+}
+
+/* `ret_total` is zeroed if there is no index. */
+static sluice_status read_index_note(const bind_state *binder, bind_list_kind kind, bind_exchange *ret_lists,
+                                     bind_summary *ret_total, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+
+    *ret_lists = bind_lists_of(binder, kind);
+    *ret_total = (bind_summary){0};
+    PF_TRY(co_note_get(ret_lists->spool, index_note(binder, kind, name), 0, ret_total, sizeof *ret_total, &(bool){0},
+                       err));
+    bind_exchange_fit(ret_lists, ret_total->listed[kind]);
+    return SLUICE_OK;
+}
+
 static sluice_status write_index(void *context, co_task *task, sluice_error *err)
 {
-    const bind_exchange lists =
-        bind_lists_of(((load_job *)context)->binding, (bind_list_kind)(task->phase->id - INDEX_PHASE_ID));
-    return bind_index_write(&lists, task->index, err);
+    const bind_list_kind kind = (bind_list_kind)(task->phase->id - INDEX_PHASE_ID);
+    bind_exchange lists;
+    bind_summary total;
+
+    PF_TRY(read_index_note(((load_job *)context)->binding, kind, &lists, &total, err));
+    return total.listed[kind] > 0 ? bind_index_write(&lists, task->index, err) : bind_fail_missing_file(err);
 }
 
 #define INDEX_PHASE(kind, name)                                                                                        \
@@ -187,37 +214,32 @@ const co_task_phase bind_index_phases[BIND_CLAIMS] = {
     INDEX_PHASE(BIND_STORED_NODES, "index-stored"), INDEX_PHASE(BIND_STORED_EDGES, "index-groups"),
     INDEX_PHASE(BIND_LOADED_NODES, "index-loaded"), INDEX_PHASE(BIND_CORRECTIONS, "index-fixes")};
 
-static const char *index_note(const bind_state *binder, bind_list_kind kind, char name[WK_SPOOL_NAME])
-{
-    bind_file_name(binder->number, "summary", kind, name);
-    return name;
-}
-
-/* Other processes learn from a note that there is an index, and which ids its nodes have. */
+/* Other processes learn from a note how many entries an index has, and which ids its nodes have. No task opens the index
+ * before this returns. */
 sluice_status bind_index_build(bind_state *binder, bind_list_kind kind, const bind_summary *total, sluice_error *err)
 {
     const co_runner *runner = &binder->load->runner;
-    const bind_exchange lists = bind_lists_of(binder, kind);
+    const bool has_ids = total->ids.any && (kind == BIND_STORED_NODES || kind == BIND_LOADED_NODES);
+    bind_exchange lists = bind_lists_of(binder, kind);
     char name[WK_SPOOL_NAME];
 
-    if (total->listed[kind] > 0) {
-        PF_TRY(co_phase_run(runner, &bind_index_phases[kind], binder->partitions[kind], err));
-        PF_TRY(bind_lists_remove(&lists, err));
-    } else if (!total->ids.any || (kind != BIND_STORED_NODES && kind != BIND_LOADED_NODES)) {
+    if (total->listed[kind] > 0 || has_ids)
+        PF_TRY(co_note_put(&runner->spool, index_note(binder, kind, name), 0, total, sizeof *total, NULL, err));
+    if (total->listed[kind] == 0)
         return SLUICE_OK;
-    }
-    return co_note_put(&runner->spool, index_note(binder, kind, name), 0, total, sizeof *total, NULL, err);
+    bind_exchange_fit(&lists, total->listed[kind]);
+    PF_TRY(co_phase_run(runner, &bind_index_phases[kind], bind_table_count(&lists), err));
+    return bind_lists_remove(&lists, err);
 }
 
 sluice_status bind_index_get(bind_state *binder, bind_list_kind kind, sluice_error *err)
 {
-    const bind_exchange lists = bind_lists_of(binder, kind);
-    bind_summary total = {0};
-    char name[WK_SPOOL_NAME];
+    bind_exchange lists;
+    bind_summary total;
 
     if (binder->has_index[kind])
         return SLUICE_OK;
-    PF_TRY(co_note_get(lists.spool, index_note(binder, kind, name), 0, &total, sizeof total, &(bool){0}, err));
+    PF_TRY(read_index_note(binder, kind, &lists, &total, err));
     if (total.ids.any) {
         bind_note_id(&binder->ids, total.ids.least);
         bind_note_id(&binder->ids, total.ids.greatest);
