@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import re
@@ -28,6 +29,25 @@ def find() -> str | None:
     directory = _library.directory
     beside = directory and os.pathsep.join(os.path.join(directory, each) for each in ("", "../bin", "../../bin"))
     return shutil.which("sluice", path=beside)
+
+
+@functools.lru_cache(maxsize=1)
+def _read_version(command: str, *identity: int) -> bytes:
+    """`identity` tells a replaced file from the one that has answered."""
+    printed = subprocess.run([command, "--version"], stdin=subprocess.DEVNULL, capture_output=True, check=True).stdout
+    return printed.partition(b"\n")[0]
+
+
+def is_usable() -> bool:
+    """Whether the command starts and has the library's version. An upgrade may replace it while a program runs."""
+    command = find()
+    if command is None:
+        return False
+    try:
+        file = os.stat(command)
+        return _read_version(command, file.st_ino, file.st_mtime_ns) == f"sluice {_library.version()}".encode()
+    except (OSError, subprocess.CalledProcessError):
+        return False
 
 
 def scratch_directory() -> str:
@@ -99,13 +119,13 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
                       "install the package with pip, or pass workers=0")
     request, records, descriptors = dict(operation.request), None, []
     with contextlib.ExitStack() as files:
-        if operation.name in ("mutate", "schema_apply"):  # too long for an argument
+        if operation.name == "mutate":  # too long for an argument
             records = files.enter_context(tempfile.TemporaryFile(dir=scratch_directory()))
             records.write(request.pop("text").encode())
             records.seek(0)
             request["file"] = "-"
         text = to_json(request)
-        if operation.name in ("load_commit", "query"):  # so are the results of parts, and parameters
+        if operation.name in ("load_commit", "query", "schema_apply"):  # so are parts' results, parameters and schemas
             records = files.enter_context(tempfile.TemporaryFile(dir=scratch_directory()))
             records.write(text.encode())
             records.seek(0)
@@ -123,6 +143,7 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
         output = operation.sink or files.enter_context(tempfile.TemporaryFile())
         try:
             with started(words, records, output, descriptors, environment) as process:
+                operation.has_reached_command = True
                 _follow(process, operation)
         except SluiceError as error:
             output.seek(0)

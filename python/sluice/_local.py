@@ -69,6 +69,17 @@ def _has_default_resources(operation: Operation) -> bool:
     return operation.request.get("workers") is None and operation.request.get("memory") is None
 
 
+def _is_safe_to_rerun(operation: Operation, error: SluiceError | OSError) -> bool:
+    """Whether the pool has failed for a need of its own, and a second run cannot commit the job twice."""
+    if not _are_regular_files(operation.inputs):
+        return False
+    if not isinstance(error, SluiceError):
+        return not operation.has_reached_command
+    if error.code != "RESOURCE_LIMIT" or error.committed:
+        return False
+    return error.committed is False or operation.idempotent
+
+
 def _may_share_swap(operation: Operation) -> bool:
     request = operation.request
     return (operation.name == "mutate" and not request.get("if_head")
@@ -183,8 +194,8 @@ class Local:
         if not _command.HAS_WORKERS:
             return False
         if _has_default_resources(operation):
-            return (self._is_large(operation, stored_bytes) and (self._writable or not operation.writes)
-                    and self._is_at_path() and _command.find() is not None)
+            return (self._is_large(operation, stored_bytes) and (self._writable or operation.name == "verify")
+                    and self._is_at_path() and _command.is_usable())
         if ((operation.writes or operation.name == "backup") and not self._writable) or not self._is_at_path():
             raise refusal("USAGE", "worker processes need a graph that this process opened for writing, and that has "
                                    "not moved since", "open the graph again")
@@ -249,14 +260,15 @@ class Local:
             _command.run(operation, self._path)
 
     def _try_pool(self, operation: Operation) -> bool:
-        """False if the library must run the job after all. Only the pool limits memory, which nobody asked for."""
+        """False if the library must run the job after all.
+
+        Only the pool limits memory and needs processes and temporary files, which nobody has asked for.
+        """
         info, rejects = len(operation.info), len(operation.rejects or ())
         try:
             self.run_in_pool(operation)
-        except SluiceError as error:
-            if (error.code != "RESOURCE_LIMIT" or error.committed or not _has_default_resources(operation)
-                    or not (error.committed is False or operation.idempotent)
-                    or not _are_regular_files(operation.inputs)):
+        except (SluiceError, OSError) as error:
+            if not (_has_default_resources(operation) and _is_safe_to_rerun(operation, error)):
                 raise
             del operation.info[info:]
             operation.reported = {place for place in operation.reported if place < info}

@@ -64,6 +64,7 @@ class Operation:
     read_schema: Callable[[], Document] | None = None  # of the graph that receives the inputs
     listing: list[CodedWarning] = dataclasses.field(default_factory=list)  # of finding the files for a host
     label: str | None = None  # such as ":Doc", if a bare name was read as that
+    has_reached_command: bool = False  # before that, the command cannot have done any of it
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 
     def __post_init__(self) -> None:

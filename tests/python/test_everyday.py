@@ -351,6 +351,10 @@ class Maintenance(Case):
 
 
 class Workers(Case):
+    def setUp(self):
+        super().setUp()
+        self.assertTrue(sluice._command.is_usable())  # asks once, so that the tests count only jobs
+
     def test_the_pool_gives_the_same_receipts_rejects_and_errors(self):
         data = {"P": [self.write("p.txt", "id;n\n1;1\n2;x\n"), nodes(3)]}
 
@@ -466,6 +470,33 @@ class Workers(Case):
                 self.assertEqual(self.graph.load(rows, on_error="skip", rejects=rejects, operation="a").inserted, 2)
                 self.graph.optimize(compress=True)
             self.assertEqual((spy.call_count, len(rejects)), (3, 1))
+
+    def test_the_command_takes_a_schema_as_the_library_does(self):
+        with mock.patch("sluice._local.POOL_BYTES", 0), mock.patch("subprocess.Popen", wraps=subprocess.Popen) as spy:
+            self.assertIsNotNone(self.graph.set_merge_rules({"P.s": "ours"}).commit)
+            with self.assertRaisesRegex(sluice.SluiceError, "^schema:1: not valid JSON"):
+                self.graph.apply_schema('{"nodes": ')
+        self.assertEqual(spy.call_count, 2)
+
+    def test_a_pool_that_nobody_asked_for_does_not_need_a_usable_command(self):
+        stranger = self.write("sluice", "#!/bin/sh\necho sluice 0.0.1\ntest $1 = --version\n")
+        stranger.chmod(0o700)
+        obstacles = [mock.patch("sluice._command.find", return_value=stranger),
+                     mock.patch("sluice._library.version", return_value="0.0.1"),
+                     mock.patch("subprocess.Popen", side_effect=PermissionError),
+                     mock.patch("tempfile.TemporaryFile", side_effect=FileNotFoundError)]
+        for key, obstacle in enumerate(obstacles):
+            rows = {"P": self.write("p.csv", f"id\n{key}\n")}
+            with self.subTest(key), mock.patch("sluice._local.POOL_BYTES", 0), obstacle:
+                self.assertEqual(self.graph.load(rows, operation=f"night-{key}").inserted, 1)
+                self.assertEqual(self.graph.verify(), self.graph.verify(workers=0))
+                self.assertRaises((sluice.SluiceError, OSError), self.graph.verify, workers=2)
+
+    def test_a_job_that_reached_the_command_does_not_run_again_for_an_error_of_the_caller(self):
+        with mock.patch("sluice._local.POOL_BYTES", 0), mock.patch("sluice._local.Local._run_in_library") as rerun:
+            with mock.patch("sluice._command._follow", side_effect=BrokenPipeError):
+                self.assertRaises(BrokenPipeError, self.graph.optimize)
+        rerun.assert_not_called()
 
     def test_a_killed_command_leaves_the_outcome_unknown(self):
         command = self.write("sluice", "#!/bin/sh\necho oops >&2\nkill -9 $$\n")
