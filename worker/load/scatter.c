@@ -146,6 +146,14 @@ static sluice_status add_rows(writer *w, wk_side *const sides[2], const wk_run_p
     return write_segment(w, err);
 }
 
+static sluice_status write_trailer(writer *w, sluice_error *err)
+{
+    uint8_t trailer[sizeof(uint64_t)];
+
+    pf_put_u64(trailer, w->file.length + sizeof trailer);
+    return wk_spool_append(&w->file, trailer, sizeof trailer, err);
+}
+
 static sluice_status make_segment(writer *w, uint64_t rows, sluice_error *err)
 {
     const uint64_t wanted = rows < SEGMENT_MOST / ROW_BYTES ? rows * ROW_BYTES : SEGMENT_MOST;
@@ -177,6 +185,8 @@ sluice_status wk_scatter_write(wk_scatter scatter, wk_scatter_files files, uint3
     PF_GOTO(status, done, make_segment(w, share, err));
     PF_GOTO(status, done, wk_spool_begin(scatter.spool, name, &w->file, err));
     status = add_rows(w, sides, plan, low, low + share, err);
+    if (status == SLUICE_OK)
+        status = write_trailer(w, err);
     if (status == SLUICE_OK)
         status = wk_spool_end(&w->file, NULL, err);
     else
@@ -260,30 +270,45 @@ static sluice_status open_file(joining *j, uint32_t number, sluice_error *err)
     return give_up(j);
 }
 
-static sluice_status fail_damaged(sluice_error *err)
+/* Of the segments of the open file. */
+static sluice_status read_length(const joining *j, uint64_t *ret_length, sluice_error *err)
 {
-    return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
+    uint8_t trailer[sizeof(uint64_t)];
+    pf_stat stat;
+
+    PF_TRY(pf_file_stat(j->file, &stat, err));
+    if (stat.size < sizeof trailer)
+        return give_up(j);
+    *ret_length = stat.size - sizeof trailer;
+    PF_TRY(pf_read_exact(j->file, *ret_length, trailer, sizeof trailer, err));
+    return pf_get_u64(trailer) == stat.size ? SLUICE_OK : give_up(j);
 }
 
 static sluice_status list_segments(joining *j, uint32_t number, reader *r, sluice_error *err)
 {
     uint8_t offsets[OFFSET_BYTES];
-    pf_stat stat;
+    uint64_t length = 0;
 
     PF_TRY(open_file(j, number, err));
-    PF_TRY(pf_file_stat(j->file, &stat, err));
-    for (uint64_t at = 0; at < stat.size; at += pf_get_u32(offsets + OFFSET_BYTES - sizeof(uint32_t))) {
+    PF_TRY(read_length(j, &length, err));
+    for (uint64_t at = 0; at < length;) {
+        if (length - at < sizeof offsets)
+            return give_up(j);
         PF_TRY(pf_read_exact(j->file, at, offsets, sizeof offsets, err));
         at += sizeof offsets;
+        const uint32_t bytes = pf_get_u32(offsets + OFFSET_BYTES - sizeof bytes);
+        if (bytes == 0 || bytes > length - at)
+            return give_up(j);
         PF_TRY(PF_ARRAY_PUSH(&r->segments, err, (segment){number, at}));
         uint32_t before = 0;
         for (uint32_t bucket = j->first; bucket <= j->first + j->buckets; bucket++) {
             const uint32_t start = bucket > 0 ? pf_get_u32(offsets + (bucket - 1) * sizeof start) : 0;
-            if (start < before || start > stat.size - at)
-                return fail_damaged(err);
+            if (start < before || start > bytes)
+                return give_up(j);
             PF_TRY(PF_ARRAY_PUSH(&r->starts, err, start));
             before = start;
         }
+        at += bytes;
     }
     return SLUICE_OK;
 }
@@ -325,7 +350,7 @@ static sluice_status index_nodes(joining *j, sluice_error *err)
 
     for (size_t at = 0; at < j->keys.length; at += record_bytes(j->keys.data + at), count++)
         if (!is_whole_record(&j->keys, at))
-            return fail_damaged(err);
+            return give_up(j);
     while (size < 2 * count)
         size *= 2;
     j->slots.count = 0;
@@ -385,7 +410,7 @@ static sluice_status look_up_slice(const joining *j, sluice_error *err)
         unsigned count = 0;
         for (; count < AT_ONCE && at < j->slice.length; at += record_bytes(records[count++])) {
             if (!is_whole_record(&j->slice, at))
-                return fail_damaged(err);
+                return give_up(j);
             records[count] = j->slice.data + at;
             slots[count] = pf_get_u64(records[count]);
             __builtin_prefetch(&j->slots.items[slots[count] & (j->slots.count - 1)]);

@@ -8,8 +8,9 @@
  * A *bucket* holds the hashes with equal leading bits. A file is a sequence of segments. Each has the offsets of its
  * buckets' ends (u32, from the end of these offsets), and then the buckets. A bucket has records in any order: the hash
  * (u64), the key's length (u16), and the key, which is a single string as it is, or else its canonical bytes.
+ * The file ends with its own size (u64), since a truncated one would hide endpoints from the check.
  *
- * The files only save work. If one is missing, the join decides nothing, and the probe reads the fragments.
+ * The files only save work. If one is missing or malformed, the join decides nothing, and the probe reads the fragments.
  *
  * Crash rule: a file is complete or absent, is never synced, and is removed with the attempt at the latest.
  */
@@ -41,7 +42,7 @@ typedef struct wk_missing {
     PF_ARRAY(uint64_t) hashes; /* ascending, perhaps repeated; the caller frees them */
 } wk_missing;
 /* Finds the hashes of the endpoints in a range of whole buckets that equal no node's key. They stay unknown if a file is
- * absent, or if they or the nodes of one bucket do not fit into memory. */
+ * absent or malformed, or if they or the nodes of one bucket do not fit into memory. */
 sluice_status wk_scatter_join(wk_scatter scatter, wk_scatter_files ends, wk_scatter_files nodes, wk_range range,
                               wk_missing *missing, sluice_error *err);
 
