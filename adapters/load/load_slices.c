@@ -4,6 +4,7 @@
  */
 #include "adapters/load/load_upsert.h"
 #include "worker/load/condition.h"
+#include "worker/load/plain.h"
 #include <stdio.h>
 
 #define NAMES_PER_TASK (UINT64_C(1) << 20) /* of fragments: more slices than a chunk has rows for */
@@ -108,6 +109,16 @@ const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SP
                                                                                                             : NULL;
 }
 
+bool load_has_few_rows(const load_job *job, const st_type_def *type)
+{
+    uint64_t rows = 0;
+
+    for (uint32_t i = 0; i < job->catalogue.count && rows <= WK_PLAIN_FEW_ROWS; i++)
+        if (job->catalogue.items[i].table == type->table)
+            rows += job->catalogue.items[i].add.fragment.rows;
+    return rows <= WK_PLAIN_FEW_ROWS;
+}
+
 wk_complete load_complete_request(const load_job *job, const st_type_def *type, const wk_staged *chunk, uint32_t number,
                                   load_chunk_names *names)
 {
@@ -125,6 +136,7 @@ wk_complete load_complete_request(const load_job *job, const st_type_def *type, 
                          .stem = names->stem,
                          .prefix = names->prefix,
                          .number = (uint64_t)number * NAMES_PER_TASK,
+                         .has_few_rows = load_has_few_rows(job, type),
                          .compression = job->spec->options->compression,
                          .if_same = job->spec->options->if_same,
                          .if_same_count = job->spec->options->if_same_count};

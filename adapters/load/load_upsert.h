@@ -39,6 +39,8 @@ void load_slice_stem(const load_job *job, uint32_t item, uint32_t slice, char re
 typedef struct load_chunk_names {
     char stem[LOAD_STEM_ROOM], prefix[48], absent[WK_SPOOL_NAME];
 } load_chunk_names;
+/* Has the load at most WK_PLAIN_FEW_ROWS rows of the type? */
+bool load_has_few_rows(const load_job *job, const st_type_def *type);
 /* The request for the first slice of the chunk with this number, but for its rows. It refers to `names`. */
 wk_complete load_complete_request(const load_job *job, const st_type_def *type, const wk_staged *chunk, uint32_t number,
                                   load_chunk_names *names);

@@ -71,7 +71,8 @@ static sluice_status make_whole(void *context, co_task *task, sluice_error *err)
                               .prefix = prefix,
                               .number = (uint64_t)task->index * WK_SINK_NAMES,
                               .item = task->index,
-                              .slice = load_slice_rows()};
+                              .slice = load_slice_rows(),
+                              .has_few_rows = load_has_few_rows(job, job->files[staged->argument].columns.type)};
     sluice_status status = wk_whole_make(&request, &whole, err);
     if (status == SLUICE_OK)
         status = co_put_staged(&task->result, &whole, err);

@@ -128,7 +128,7 @@ static sluice_status delete_row(comparison *c, uint64_t place, sluice_error *err
         status = load_wide_copy_row(&diff->arena, c->type, cursor.columns, cursor.row, NULL, &record, err);
     free(cursor.columns);
     PF_TRY(status);
-    PF_TRY(wk_plain_relieve(c->upsert.slice.spool, c->type, cursor.reader, (uint32_t)(place >> 32), UINT64_MAX, err));
+    PF_TRY(wk_plain_relieve(c->upsert.slice.spool, c->type, cursor.reader, (uint32_t)(place >> 32), false, err));
     PF_TRY(check_memory(c, err));
     diff->detaches |= record.detach;
     return PF_ARRAY_PUSH(&diff->deletes, err, record);

@@ -15,6 +15,7 @@
 #include "worker/ingest/rows.h"
 #include "worker/load/borrow.h"
 #include "worker/load/complete.h"
+#include "worker/load/plain.h"
 #include "worker/load/row_array.h"
 #include <stdio.h>
 
@@ -256,6 +257,7 @@ static sluice_status copy_rows(update_task *own, const given_rows *given, sluice
                                  .prefix = own->prefix,
                                  .number = given->number,
                                  .high = given->rows,
+                                 .has_few_rows = given->rows <= WK_PLAIN_FEW_ROWS,
                                  .compression = ST_COMPRESSION_UNSET,
                                  .cells = &own->cells};
     wk_completed completed;

@@ -4,6 +4,7 @@
 import collections
 import glob
 import os
+import pathlib
 import random
 import re
 import signal
@@ -71,6 +72,25 @@ class Passes(ProgramTest):
         self.assertLessEqual(max(times), 3)  # node keys beyond the budget: checked, joined and declared
         self.assertGreater(times[1], len(unpacked) * 0.6)  # the endpoints
 
+        # A large upsert is not many small ones, however few rows each of its chunks has.
+        kept = [key + ",2" for key in self.keys if key not in gone]
+        unpacked, copies = self.observe(self.csv("N", "id,v", self.chance.sample(kept, 5000)), "--mode", "upsert",
+                                        *LOW_MEMORY, env={"SLUICE_TEST_CHUNK": "200000"})
+        self.assertLessEqual(max(unpacked.values()), 4)
+        self.assertEqual(self.count("(:N {v: 2})"), 5000)
+
+    def test_a_worker_may_die_while_others_wait_for_its_copy(self):
+        self.build(500, 1500, "--compress")
+        gone = set(self.keys[::2])
+        switches = {"SLUICE_TEST_RANGE": "30", "SLUICE_FAILPOINT": "load.after_fragment_write=stop@2"}
+        process = self.start("load", "G", self.csv("N", "id", gone), *DELETE, "--workers", "3", env=switches)
+        worker = self.stopped_worker(process)
+        self.assertTrue(self.temporary("local-copy-*"))
+        os.kill(worker, signal.SIGKILL)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertEqual(self.count("()-[:E]->()"), sum(map(gone.isdisjoint, self.pairs)))
+        self.clean()
+
     def test_workers_share_the_copies_of_a_large_delete(self):
         self.build(4000, 12_000, "--compress")
         fragments = glob.glob(os.path.join(glob.escape(self.path("G")), "tables/*/fragments/*"))
@@ -118,20 +138,23 @@ class Passes(ProgramTest):
         self.done("load", "G", *inputs, "--on-error", "skip", env=self.traced())
         self.assertEqual(self.count("()-[:E]->()"), good)
 
-    def test_scattered_keys_are_removed_and_may_be_lost(self):
+    def test_scattered_keys_are_removed_and_may_be_lost_or_truncated(self):
         self.build(100, 0)
         edges = self.csv("E", "from,to", [f"{key},{key}" for key in self.keys] * 15 + [f"none,{self.keys[0]}"])
         words = "load", "G", edges, "--on-error", "skip", "--workers", "1"
         self.done(*words, "--dry-run", env=self.traced())
         tasks = [line.split()[2] for line in self.read("trace").splitlines() if line.split()[1] == "task"]
         last = tasks.index("ends")  # the number of the last task that scatters
-        process = self.start(*words, env=self.traced(SLUICE_FAILPOINT=f"load.after_task_result=stop@{last}"))
-        worker = self.stopped_worker(process)
-        files = self.temporary("scatter-*")
-        self.assertEqual(len(files), 6)
-        os.remove(files[0])
-        os.kill(worker, signal.SIGCONT)
-        self.assertEqual(self.finish(process).code, 0)
+        for damage in (os.remove, lambda path: os.truncate(path, 0), lambda path: os.truncate(path, 4100),
+                       lambda path: pathlib.Path(path).write_bytes(bytes(8192))):
+            process = self.start(*words, env=self.traced(SLUICE_FAILPOINT=f"load.after_task_result=stop@{last}"))
+            worker = self.stopped_worker(process)
+            files = self.temporary("scatter-*")
+            self.assertEqual(len(files), 6)
+            for path in files:
+                damage(path)
+            os.kill(worker, signal.SIGCONT)
+            self.assertEqual(self.finish(process).code, 0)
 
         process = self.start(*words, env=self.traced(
             SLUICE_FAILPOINT=f"load.after_task_result=kill@{last},load.after_key_check=stop@1"))
@@ -139,7 +162,7 @@ class Passes(ProgramTest):
         self.assertEqual((self.phases().count("release"), self.temporary("scatter-*")), (1, []))
         os.kill(worker, signal.SIGCONT)
         self.assertEqual(self.finish(process).code, 0)
-        self.assertEqual(self.count("()-[:E]->()"), 3000)
+        self.assertEqual(self.count("()-[:E]->()"), 5 * 1500)
         self.clean()
 
     def test_the_workers_of_verify_divide_the_endpoints(self):

@@ -61,7 +61,8 @@ static wk_match match_of(const wk_complete *request)
                       .staged = request->staged,
                       .dead = request->dead,
                       .low = request->low,
-                      .high = request->high};
+                      .high = request->high,
+                      .has_few_rows = request->has_few_rows};
 }
 
 static int by_row(const void *a, const void *b)
@@ -85,7 +86,7 @@ static sluice_status sort_matches(completing *c, sluice_error *err)
             continue;
         PF_TRY(st_reader_row_id(c->upsert.reader, (uint32_t)(place >> 32), (uint32_t)place, &c->matches[at].row, err));
         PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->upsert.reader, (uint32_t)(place >> 32),
-                                c->staged->add.fragment.rows, err));
+                                c->request->has_few_rows, err));
         c->matches[at++].position = position;
     }
     qsort(c->matches, c->match_count, sizeof *c->matches, by_row);

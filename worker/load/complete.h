@@ -36,6 +36,7 @@ typedef struct wk_complete {
     const char *prefix;      /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */
     uint64_t number;
     uint64_t low, high; /* the positions of the slice */
+    bool has_few_rows;  /* see wk_match */
     bool all_new; /* the base has no key of the chunk (wk_complete_any_known); nothing is dead; the slice is the whole
                      of it */
     st_compression compression; /* ST_COMPRESSION_UNSET: the table's */

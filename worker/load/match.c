@@ -77,8 +77,7 @@ static sluice_status relieve_base(const matching *m, uint32_t fragment, sluice_e
 {
     const wk_match *request = m->request;
 
-    return wk_plain_relieve(request->spool, request->type, m->reader, fragment, request->staged->add.fragment.rows,
-                            err);
+    return wk_plain_relieve(request->spool, request->type, m->reader, fragment, request->has_few_rows, err);
 }
 
 static sluice_status find_in_base(matching *m, uint64_t hash, bool exact, sluice_error *err)
@@ -178,7 +177,7 @@ static sluice_status confirm_matches(matching *m, sluice_error *err)
     st_run_entry *order = NULL; /* a stored place as the hash, and a row of the slice as the position */
     sluice_status status = SLUICE_OK;
 
-    if (wk_plain_is_few(m->request->staged->add.fragment.rows)) {
+    if (m->request->has_few_rows) {
         PF_TRY(PF_NEW(order, rows, err));
         for (uint64_t i = 0; i < rows; i++)
             order[i] = (st_run_entry){m->places[i], i};

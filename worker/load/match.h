@@ -17,6 +17,7 @@ typedef struct wk_match {
     const wk_staged *staged; /* of the chunk */
     st_row_set *dead;        /* positions that are passed over; NULL: none */
     uint64_t low, high;      /* the positions that are looked at */
+    bool has_few_rows;       /* the job, in all its chunks of the type (WK_PLAIN_FEW_ROWS) */
 } wk_match;
 
 /* The chunks of a type are matched `slice` rows at a time. Is merging the keys of the base into a directory first less

@@ -1,8 +1,8 @@
 #include "worker/load/plain.h"
 
 #include "platform/check.h"
+#include "platform/failpoint.h"
 #include "platform/process/memory.h"
-#include "platform/test_switch.h"
 #include "store/read/reader.h"
 #include "store/state/layout.h"
 #include "worker/sink/sink.h"
@@ -13,7 +13,6 @@
 
 #define UNPACKED_PART 8u /* of the process's memory */
 #define COPY_WAIT_MS  30000
-#define FEW_ROWS      4096u
 
 /* Which columns of a fragment are copied, by their indexes in it. */
 typedef struct copied {
@@ -107,6 +106,8 @@ static sluice_status make_copy(const wk_spool *spool, const st_type_def *type, b
     sluice_status status = write_copy(spool, type, whole, from, path, &info, err);
     (void)snprintf(info.name, sizeof info.name, "%s", file);
     if (status == SLUICE_OK)
+        status = PF_FAILPOINT(LOAD_AFTER_FRAGMENT_WRITE, err);
+    if (status == SLUICE_OK)
         status = wk_spool_put(spool, name, &info, sizeof info, &first, err);
     if (!first) /* gives the space back; what stays is removed with the attempt */
         (void)pf_remove(spool->volume, path, NULL);
@@ -185,11 +186,6 @@ sluice_status wk_plain_open_whole(const wk_spool *spool, const st_type_def *type
     return open_copy(spool, type, true, info, ret_copy, err);
 }
 
-bool wk_plain_is_few(uint64_t rows)
-{
-    return rows <= FEW_ROWS && !pf_test_without("few-stored-rows");
-}
-
 static void drop_unpacked(st_table_reader *reader)
 {
     for (uint32_t i = 0; i < reader->list.count; i++)
@@ -200,14 +196,14 @@ static void drop_unpacked(st_table_reader *reader)
 }
 
 sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,
-                               uint32_t fragment, uint64_t rows, sluice_error *err)
+                               uint32_t fragment, bool has_few_rows, sluice_error *err)
 {
     uint64_t unpacked = st_table_reader_unpacked(reader, fragment);
     st_fragment *copy = NULL;
 
     if (unpacked == 0 || unpacked <= pf_memory_part(UNPACKED_PART, 0, UINT64_MAX))
         return SLUICE_OK;
-    if (wk_plain_is_few(rows)) {
+    if (has_few_rows) {
         drop_unpacked(reader);
         return SLUICE_OK;
     }

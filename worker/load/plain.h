@@ -24,12 +24,12 @@ sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, cons
 /* The same with all columns. */
 sluice_status wk_plain_open_whole(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
                                   st_fragment **ret_copy, sluice_error *err);
-/* Are so many rows of the input too few to pay for a copy of stored ones, even if each decompresses a batch? */
-bool wk_plain_is_few(uint64_t rows);
+/* Up to so many rows of a job do not pay for a copy of the stored ones, even if each decompresses a batch. */
+#define WK_PLAIN_FEW_ROWS 4096u
 /* After a row of this fragment of the base was read, and with no column of it in hand: once the reader holds more
  * unpacked than its part of the memory, it gets a plain copy of all columns ("local-whole-…") in that fragment's place.
- * If the `rows` of the caller's chunk are few, it frees what it has unpacked instead. */
+ * For a job with few rows it frees what it has unpacked instead. */
 sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,
-                               uint32_t fragment, uint64_t rows, sluice_error *err);
+                               uint32_t fragment, bool has_few_rows, sluice_error *err);
 
 #endif

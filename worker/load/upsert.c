@@ -195,8 +195,7 @@ static sluice_status read_stored(wk_upsert *upsert, uint64_t place, sluice_error
             PF_TRY(st_layout_append(slice->type, i, opened, st_layout_find(slice->type, opened, i), (uint32_t)place,
                                     upsert->stored_builders[i], err));
     }
-    const uint64_t rows = slice->staged ? slice->staged->add.fragment.rows : UINT64_MAX;
-    PF_TRY(wk_plain_relieve(slice->spool, slice->type, upsert->reader, fragment, rows, err));
+    PF_TRY(wk_plain_relieve(slice->spool, slice->type, upsert->reader, fragment, slice->has_few_rows, err));
     for (uint32_t i = 0; i < upsert->count; i++)
         st_builder_view(upsert->stored_builders[i], &upsert->stored[i]);
     return SLUICE_OK;

@@ -120,7 +120,8 @@ static sluice_status open_all(making *m, sluice_error *err)
                             .type = request->type,
                             .base = request->base,
                             .staged = request->staged,
-                            .high = rows};
+                            .high = rows,
+                            .has_few_rows = request->has_few_rows};
     char name[WK_SPOOL_NAME];
     uint64_t found = 0;
 

@@ -29,8 +29,9 @@ typedef struct wk_whole {
     const char *weak;        /* the name of the list */
     const char *prefix;      /* of the names of fragment and runs, which have WK_SINK_NAMES numbers from `number` */
     uint64_t number;
-    uint32_t item;  /* of the catalogue, in the list */
-    uint64_t slice; /* rows that are in memory at a time */
+    uint32_t item;     /* of the catalogue, in the list */
+    uint64_t slice;    /* rows that are in memory at a time */
+    bool has_few_rows; /* see wk_match */
 } wk_whole;
 
 sluice_status wk_whole_make(const wk_whole *request, wk_staged *ret_whole, sluice_error *err);
