@@ -30,9 +30,9 @@ typedef struct ad_keys {
     uint64_t hash_count;
     bool unsorted; /* they are part of a set that the caller sorts later */
     /* or as places (store/read/key_pass.h), */
+    bool frees_columns; /* the caller holds no column of the reader, so decompressed ones may be freed */
     st_table_reader *reader;
     const st_row_set *places;
-    bool frees_columns; /* the caller holds no column of the reader, so decompressed ones may be freed */
     /* or as staged fragments with runs, whose dead rows count too. Hashes may come with them: beyond the limit the runs
      * stand for those as well. */
     const st_edit_add *const *fragments;
