@@ -22,8 +22,9 @@ typedef struct op_hosting {
     bool lacks_retention; /* status warns that the graph grows */
     bool keeps_merged;    /* a gc that no setting asks for must not change what `log --all` lists */
     bool fits_quota;      /* the host's own gc expires history early (coord/gc/gc_fit.h), */
-    bool after_refusal; /* and does so however much the graph uses, if its round is for a write that has lacked room */
-    bool keeps_refused; /* a kept transaction stays after QUOTA, because its request will run again */
+    bool after_refusal;  /* and does so however much the graph uses, if its round is for a write that has lacked room */
+    bool in_final_round; /* that write fails unless this round makes room, and other writes are paused */
+    bool keeps_refused;  /* a kept transaction stays after QUOTA, because its request will run again */
     _Atomic uint64_t *expirable_bytes; /* where that gc leaves the size of the remaining history */
     /* Applies the quota to a statement that writes, or again to a part. `frees`: it adds no rows. */
     sluice_status (*admit)(op_call *call, bool frees, sluice_error *err);

@@ -327,9 +327,19 @@ typedef struct host_account { /* shared by a graph's runners; zero at first */
     _Atomic uint64_t expirable;       /* bytes of history that the last of those runs could have freed too */
 } host_account;
 
+#define HOST_MOVES 32u
+typedef struct host_moves { /* the latest transactions that went on in another runner (host/scheduler/transaction.c) */
+    _Atomic uint64_t count; /* of all so far. The supervisor raises it after it has written an item */
+    struct host_move {
+        pf_id transaction;
+        int64_t home_pid; /* the runner that they have left */
+    } items[HOST_MOVES];
+} host_moves;
+
 typedef struct host_shared { /* by the supervisor and a graph's runners; zero at first */
     pf_tallies tallies;
     host_account account;
+    host_moves moves;
 } host_shared;
 
 typedef struct host_damage { /* that scrubbing has found in a graph's copy, and could not repair; zero: none */

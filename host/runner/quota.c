@@ -18,8 +18,13 @@
 #define SMALL_BYTES  (UINT64_C(256) << 10) /* of new files, for a replacement that frees space */
 #define FEW_FILES    512u
 #define RECORD_NODES 65536u
+#define LARGE_PART   8u /* of the quota, from which a hint names what holds it */
+
+#define NO_ROOM_HINT  "expiring history cannot make enough room: "
+#define OPERATOR_HINT "ask the host's operator for a larger \"quota\""
 
 static const char *const staged[] = {"tables/", "attempts/", "derived/", NULL};
+static uint64_t admitted_at; /* the disk use when this process last admitted a job */
 
 static bool has_many_files(const char *path)
 {
@@ -122,13 +127,15 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
         !(op->traits & OP_COMMITS || is_load(op) || op == &op_branch_create_def || op == &op_checkpoint_create_def))
         return SLUICE_OK;
     uint64_t used = measure(account, quota, call);
+    admitted_at = used;
     pf_allowance allowance = {.used = &account->used,
                               .limit = quota,
                               .quota = quota,
                               .folder = call->path,
                               .limited = staged,
                               .exempt = &account->exempt,
-                              .is_scheduled = pf_allowance_is_scheduled()};
+                              .is_scheduled = pf_allowance_is_scheduled(),
+                              .fits_quota = pf_allowance_fits_quota()};
     if (op == &op_mutate_def && used + SMALL_BYTES >= quota)
         PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, storage, err));
     if (frees || frees_space(call))
@@ -187,13 +194,44 @@ static void hint_at_parts(const op_call *call, sluice_error *err)
         pf_hint(err, "%s", hint);
 }
 
+/* Names only the remedies that would free a good part of the quota. */
+static void hint_at_holders(const op_call *call, const op_space_holders *found, uint64_t quota, sluice_error *err)
+{
+    const uint64_t much = quota / LARGE_PART;
+    const bool has_history = found->log_bytes + found->other_bytes >= much;
+    const char *job = "", *rows = "", *checkpoints = "", *branches = "", *readers = "";
+
+    if (found->job_bytes + found->table_bytes + found->log_bytes + found->other_bytes < quota - much ||
+        found->job_bytes >= much)
+        job = is_load(call->op) ? "load less at a time, since a load stages its input uncompressed, and an upsert or a "
+                                  "sync then writes the changed rows too; or "
+                                : "write less at a time; or ";
+    if (found->table_bytes >= much)
+        rows = "delete rows; or ";
+    if (has_history && found->checkpoints > 0)
+        checkpoints = "delete checkpoints, which keep their logs and rows; or ";
+    if (has_history && found->other_branches > 0)
+        branches = "delete branches; or ";
+    if (has_history && found->readers > 0)
+        readers = "try again when the open transactions, reads and backups have ended; or ";
+    pf_hint(err, NO_ROOM_HINT "%s%s%s%s%s" OPERATOR_HINT, job, readers, checkpoints, branches, rows);
+}
+
 void host_quota_explain(const co_host_task *task, const op_call *call, sluice_error *err)
 {
-    if (call->hosting->reads_all) /* the sizes and counts cover all branches */
-        op_name_space_holders(call, err);
-    if (task->is_last_attempt)
-        pf_hint(err, "expiring history cannot make enough room. Write less at a time, delete the rows, branches and "
-                     "checkpoints that you do not need, or ask the host's operator for a larger \"quota\"");
+    const uint64_t refused_at = __atomic_load_n(&task->account->used, __ATOMIC_RELAXED);
+    const uint64_t began_at = task->is_last_attempt ? admitted_at : UINT64_MAX; /* else other writes have added too */
+    op_space_holders found;
+    /* The sizes and counts cover all branches. If they cannot be read, the refusal is still the error to report. */
+    const bool is_known =
+        call->hosting->reads_all && op_find_space_holders(call, began_at, refused_at, &found, NULL) == SLUICE_OK;
+
+    if (is_known)
+        op_name_space_holders(&found, err);
+    if (task->is_last_attempt && is_known)
+        hint_at_holders(call, &found, task->quota, err);
+    else if (task->is_last_attempt)
+        pf_hint(err, NO_ROOM_HINT "write less at a time; or delete rows, branches or checkpoints; or " OPERATOR_HINT);
     else if (call->hosting->fits_quota)
         pf_hint(err,
                 "the host now expires the oldest history, so try again shortly. If the write keeps failing, delete "

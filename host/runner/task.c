@@ -190,7 +190,9 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         pf_memory_bound(2 * task->memory + QUERY_ENGINE_BYTES);
     sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;
     /* It counts nothing; `status` reports it. */
-    pf_allowance_set(&(pf_allowance){.quota = task->quota, .is_scheduled = task->is_scheduled && task->quota > 0});
+    pf_allowance_set(&(pf_allowance){.quota = task->quota,
+                                     .is_scheduled = task->is_scheduled && task->quota > 0,
+                                     .fits_quota = task->hosting.fits_quota});
     task->hosting.admit = admit_statement;
     task->hosting.admin = task->admin;
     task->hosting.keeps_merged = task->unrequested;

@@ -65,6 +65,7 @@ typedef struct work_state {
     uint32_t descriptor_count;
     bool worked_long;
     uint64_t collections; /* of the account, when the handle last released its history */
+    uint64_t moves;       /* how many of the place's it has read */
 } work_state;
 
 static pf_access access_of(const work_state *worker)
@@ -92,6 +93,21 @@ static bool receive(work_state *worker, void *bytes, size_t length)
     return true;
 }
 
+/* An item that is overwritten meanwhile costs a replay at worst, or leaves a copy to time out. */
+static void trim_kept(work_state *worker, const pf_id *spared, uint64_t bytes)
+{
+    const host_moves *moves = worker->place->moves;
+    const uint64_t count = moves->count;
+    if (count - worker->moves > HOST_MOVES)
+        worker->moves = count - HOST_MOVES;
+    for (; worker->moves < count; worker->moves++) {
+        const struct host_move move = moves->items[worker->moves % HOST_MOVES];
+        if (move.home_pid == pf_pid())
+            op_kept_close(&worker->kept, &move.transaction);
+    }
+    op_kept_trim(&worker->kept, spared, bytes);
+}
+
 static bool next_order(work_state *worker)
 {
     const int channel[2] = {worker->place->channel, -1};
@@ -99,7 +115,7 @@ static bool next_order(work_state *worker)
     if (worker->worked_long && pf_await_input(channel, -1, PURGE_AFTER_MS, ready) && !ready[0])
         pf_heap_purge();
     while (worker->kept.count > 0 && pf_await_input(channel, -1, TRIM_EVERY_MS, ready) && !ready[0])
-        op_kept_trim(&worker->kept, NULL, UINT64_MAX);
+        trim_kept(worker, NULL, UINT64_MAX);
     if (!receive(worker, &worker->order, sizeof worker->order))
         return false;
     PF_ALWAYS(worker->order.length <= HOST_LINE_MAX);
@@ -268,7 +284,8 @@ static int run(work_state *worker, const st_node *params)
                     .reads_all = worker->order.reads_all,
                     .lacks_retention = worker->order.lacks_retention,
                     .fits_quota = worker->order.fits_quota,
-                    .after_refusal = worker->order.after_refusal,
+                    .after_refusal = worker->order.round_stage != HOST_ROOM_UNASKED,
+                    .in_final_round = worker->order.round_stage == HOST_ROOM_LAST,
                     .keeps_refused = worker->order.may_wait_for_room && worker->order.room_stage == HOST_ROOM_UNASKED,
                     .expirable_bytes = &worker->place->account->expirable,
                     .on_trial = worker->order.on_trial,
@@ -462,7 +479,7 @@ int host_work(const host_place *place)
             break;
         }
         worker.interrupted = false;
-        op_kept_trim(&worker.kept, &worker.order.transaction, worker.order.memory / KEPT_PART);
+        trim_kept(&worker, &worker.order.transaction, worker.order.memory / KEPT_PART);
         if (place->stays && pf_memory_share() != worker.order.memory) {
             pf_memory_bound_again(PF_MEMORY_UNBOUND); /* not for each statement: that takes longer than a lookup */
             pf_memory_bound(worker.order.memory);

@@ -15,9 +15,10 @@ typedef struct host_order {
     uint64_t branches;   /* bytes of the token's patterns and their zero byte, which come last; 0: no limit */
     uint64_t memory, quota;
     bool lacks_retention, is_scheduled, unrequested;
-    bool fits_quota, after_refusal, may_wait_for_room;
-    uint8_t room_stage; /* a host_room_stage */
-    uint8_t records;    /* the last of the descriptors (platform/files/stream_record.h) */
+    bool fits_quota, may_wait_for_room;
+    uint8_t round_stage; /* a host_room_stage: that of the writes for which the graph's maintenance runs */
+    uint8_t room_stage;  /* a host_room_stage */
+    uint8_t records;     /* the last of the descriptors (platform/files/stream_record.h) */
     pf_id operation;
     pf_id transaction;     /* the operation id of the one that it belongs to */
     pf_deadline deadline;  /* of a statement */
@@ -62,6 +63,7 @@ typedef struct host_place {
     const pf_id *given_up; /* the epochs of damaged regions before this one */
     uint32_t given_up_count;
     host_account *account;
+    const host_moves *moves;
     const host_graph *graph; /* as of the fork */
     const char *directory;   /* of the catalog */
 } host_place;

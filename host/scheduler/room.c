@@ -12,6 +12,7 @@
  *   HOST_ROOM_LAST      after a *final round*, which purges, with no other     it fails with QUOTA
  *                       write since that began
  *
+ * The gc of a final round first waits a few seconds for the readers of earlier generations (ops/admin/hosted_gc.h).
  * The last attempt may also use the space of the history that can still expire (host/runner/quota.c). So it fails only if
  * no room can be made, and a write that can never fit does not cost that history.
  *
@@ -112,6 +113,8 @@ bool host_room_holds_back(const host_job *job)
     const host_maintenance *own = &graph->maintenance;
     if (own->refused_jobs == 0 || !can_make_room(graph) || !is_users_write(job))
         return false;
+    if (job->step.kind == HOST_ROLLBACK) /* it writes nothing, and releases the history that its transaction has read */
+        return false;
     if (job == own->last_job)
         return needs_final_round(own) || own->in_round || graph->writing > 0;
     if ((own->last_job && job->room.stage == HOST_ROOM_LAST) || job->room.awaits_round)
@@ -185,6 +188,13 @@ void host_room_begin_round(host_graph *graph)
         doubt_final_round(own);
     else
         host_room_forget(graph);
+}
+
+host_room_stage host_room_round_stage(const host_graph *graph)
+{
+    if (!graph->maintenance.after_refusal)
+        return HOST_ROOM_UNASKED;
+    return graph->maintenance.is_final ? HOST_ROOM_LAST : HOST_ROOM_ASKED;
 }
 
 void host_room_end_round(host_graph *graph)

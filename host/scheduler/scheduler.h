@@ -65,6 +65,8 @@ bool host_has_new_refusal(const host_graph *graph);
 bool host_room_is_awaited(const host_graph *graph);  /* a write has asked for room, and has not ended */
 bool host_room_needs_round(const host_graph *graph); /* of such a graph */
 void host_room_begin_round(host_graph *graph);
+/* That of the writes which the round is for. */
+host_room_stage host_room_round_stage(const host_graph *graph);
 void host_room_end_round(host_graph *graph);           /* also after a failure */
 bool host_maintenance_is_awaited(const host_job *job); /* writes of its graph wait for it */
 bool host_maintenance_is_urgent(const host_job *job);  /* or soon will */

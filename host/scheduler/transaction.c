@@ -5,7 +5,8 @@
  * Homes. A request waits for the runner that keeps its transaction (ops/cypher/kept.h), about as long as a replay would take.
  * That is HOST_HOME_WAIT_NS plus twice the transaction's time so far.
  * Only transactions with one home can commit as a group. So on an object store, a new one that writes waits briefly for the
- * home of the last.
+ * home of the last. A request that runs elsewhere leaves a useless copy at home, which would keep history from gc until it
+ * times out. So the home is told to close it, through shared memory.
  *
  * Turns. Drivers pause for seconds after a conflict, and their retry is a new transaction. It is recognized by its first statement:
  * one with the text and parameters of a recent loser's, or with a text whose transactions mostly lose. Such a transaction
@@ -169,6 +170,12 @@ host_runner *host_step_home(const host_job *job)
     return lives ? home : NULL;
 }
 
+static void announce_move(host_moves *moves, const open_transaction *moved)
+{
+    moves->items[moves->count % HOST_MOVES] = (struct host_move){moved->id, moved->home_pid};
+    moves->count++;
+}
+
 void host_step_ended(const host_job *job)
 {
     struct host_transactions *all = job->graph->transactions;
@@ -178,6 +185,8 @@ void host_step_ended(const host_job *job)
     open_transaction *own = entry_of(all, &step->transaction);
     own->began_ns = own->began_ns ? own->began_ns : job->started_ns;
     own->used_ns = job->ended_ns;
+    if (own->home && job->runner && job->runner->child.pid != own->home_pid)
+        announce_move(&job->graph->shared->moves, own);
     if (host_has_turn(job))
         all->until_ns = shorter(all->end_ns, pf_schedule_at(job->ended_ns) + all->pause_ns);
     if (job->code == SLUICE_NOT_FOUND && step->resumes) { /* its client replays it */

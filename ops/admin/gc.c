@@ -2,6 +2,7 @@
  * gc: removes orphaned files, and expires history if the request limits it.
  */
 #include "coord/gc/gc_fit.h"
+#include "ops/admin/hosted_gc.h"
 #include "ops/admin/readers.h"
 #include "ops/hosting.h"
 #include "platform/volume/allowance.h"
@@ -154,6 +155,8 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
                                "--older-than: \"%s\" is not a duration: a number and s, m, h, d or w, like 30d", age);
     PF_TRY(op_open(call, PF_WRITE, err));
     PF_TRY(op_check_cancelled(call, err));
+    if (call->hosting && call->hosting->in_final_round && pf_allowance_is_scheduled())
+        PF_TRY(op_await_readers(call, err));
     op_list_begin(call, "paths");
     PF_TRY(collect(call, call->graph, &options, &report, err));
     PF_TRY(expire_early(call, &options, &early, err));

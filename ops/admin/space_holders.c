@@ -6,12 +6,8 @@
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-
-typedef struct space_holders {
-    uint64_t table_bytes, log_bytes;
-    uint32_t checkpoints, other_branches, readers;
-} space_holders;
 
 static sluice_status count_branch(void *count, const char *name, uint64_t incarnation, sluice_error *err)
 {
@@ -27,7 +23,53 @@ static sluice_status count_reader(void *count, const co_reader *reader, sluice_e
     return SLUICE_OK;
 }
 
-static sluice_status find_holders(const char *path, space_holders *found, sluice_error *err)
+static bool has_checkpoint(const st_control *control, uint64_t incarnation, const st_log_segment *segment)
+{
+    for (uint32_t i = 0; i < control->checkpoint_count; i++) {
+        const st_checkpoint *each = &control->checkpoints[i];
+        if (each->incarnation == incarnation && each->generation >= segment->first && each->generation <= segment->last)
+            return true;
+    }
+    return false;
+}
+
+static sluice_status add_segments(st_graph *graph, const st_control *control, uint64_t incarnation, uint64_t *bytes,
+                                  sluice_error *err)
+{
+    st_log *log = NULL;
+    st_log_segment *segments = NULL;
+    size_t count = 0;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    PF_TRY(st_log_segments(log, &segments, &count, err));
+    for (size_t i = 0; i < count && status == SLUICE_OK; i++) {
+        char path[128];
+        pf_stat stat = {0};
+        if (segments[i].active || !has_checkpoint(control, incarnation, &segments[i]))
+            continue;
+        st_log_segment_path(log, segments[i].number, path);
+        status = pf_stat_path(st_graph_volume(graph), path, &stat, err);
+        *bytes += stat.size;
+    }
+    free(segments);
+    return status;
+}
+
+static sluice_status measure_checkpoints(st_graph *graph, const st_control *control, uint64_t *bytes, sluice_error *err)
+{
+    for (uint32_t i = 0; i < control->checkpoint_count; i++) {
+        const uint64_t incarnation = control->checkpoints[i].incarnation;
+        uint32_t first = 0;
+        while (control->checkpoints[first].incarnation != incarnation)
+            first++;
+        if (first == i)
+            PF_TRY(add_segments(graph, control, incarnation, bytes, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status find_holders(const char *path, op_space_holders *found, sluice_error *err)
 {
     st_graph *graph = NULL;
     st_snapshot *head = NULL;
@@ -40,6 +82,7 @@ static sluice_status find_holders(const char *path, space_holders *found, sluice
     PF_GOTO(status, done, st_ref_list(graph, count_branch, &found->other_branches, err));
     PF_GOTO(status, done, st_control_read(graph, &control, err));
     found->checkpoints = control.checkpoint_count;
+    PF_GOTO(status, done, measure_checkpoints(graph, &control, &found->checkpoint_bytes, err));
     PF_GOTO(status, done, st_snapshot_open(graph, ST_MAIN_BRANCH, NULL, &head, err));
     const st_view *view = st_snapshot_view(head);
     for (uint32_t i = 0; i < view->table_count; i++)
@@ -54,28 +97,58 @@ done:
     return status;
 }
 
-static void append_if_it_fits(char *text, size_t size, const char *more)
+static uint64_t subtract(uint64_t bytes, uint64_t part)
 {
-    const size_t length = strlen(text), added = strlen(more);
-    if (length > 0 && added < size - length)
-        memcpy(text + length, more, added + 1);
+    return bytes > part ? bytes - part : 0;
 }
 
-void op_name_space_holders(const op_call *call, sluice_error *refusal)
+sluice_status op_find_space_holders(const op_call *call, uint64_t began_at, uint64_t refused_at,
+                                    op_space_holders *ret_found, sluice_error *err)
 {
-    space_holders found = {0};
-    char tables[OP_SIZE_TEXT], logs[OP_SIZE_TEXT], rest[OP_SIZE_TEXT], more[256];
+    *ret_found = (op_space_holders){0};
+    PF_TRY(find_holders(call->path, ret_found, err));
+    const uint64_t now = pf_allowance_measure(call->path), used = now < began_at ? now : began_at;
+    ret_found->job_bytes = subtract(refused_at, used);
+    ret_found->other_bytes = subtract(used, ret_found->table_bytes + ret_found->log_bytes);
+    return SLUICE_OK;
+}
 
-    if (find_holders(call->path, &found, NULL) != SLUICE_OK) /* the refusal is the error to report */
-        return;
-    const uint64_t used = pf_allowance_measure(call->path), known = found.table_bytes + found.log_bytes;
-    op_size_text(found.table_bytes, tables);
-    op_size_text(found.log_bytes, logs);
-    op_size_text(used > known ? used - known : 0, rest);
-    (void)snprintf(more, sizeof more,
-                   " (tables of main: %s, logs: %s, history and other files: %s; checkpoints: %u, other branches: %u, "
-                   "readers: %u)",
-                   tables, logs, rest, found.checkpoints, found.other_branches, found.readers);
-    append_if_it_fits(refusal->message, sizeof refusal->message, more);
-    append_if_it_fits(refusal->text, sizeof refusal->text, more);
+static bool append_if_it_fits(char *text, size_t size, const char *more)
+{
+    const size_t length = strlen(text), added = strlen(more);
+    if (added >= size - length)
+        return false;
+    memcpy(text + length, more, added + 1);
+    return true;
+}
+
+static void append_size(char *text, size_t size, const char *name, uint64_t bytes)
+{
+    char figure[OP_SIZE_TEXT];
+    const size_t length = strlen(text);
+    op_size_text(bytes, figure);
+    (void)snprintf(text + length, size - length, "%s%s: %s", length > 0 ? ", " : "", name, figure);
+}
+
+void op_name_space_holders(const op_space_holders *found, sluice_error *refusal)
+{
+    char sizes[256] = "", all[384], brief[384];
+
+    if (found->job_bytes > 0)
+        append_size(sizes, sizeof sizes, "this job so far", found->job_bytes);
+    append_size(sizes, sizeof sizes, "tables of main", found->table_bytes);
+    if (found->checkpoint_bytes > 0)
+        append_size(sizes, sizeof sizes, "logs of checkpoints", found->checkpoint_bytes);
+    append_size(sizes, sizeof sizes, found->checkpoint_bytes > 0 ? "other logs" : "logs",
+                subtract(found->log_bytes, found->checkpoint_bytes));
+    append_size(sizes, sizeof sizes, "history and other files", found->other_bytes);
+    (void)snprintf(brief, sizeof brief, " (%s)", sizes);
+    (void)snprintf(all, sizeof all, " (%s; checkpoints: %u, other branches: %u, readers: %u)", sizes,
+                   found->checkpoints, found->other_branches, found->readers);
+
+    if (!refusal->text[0])
+        (void)snprintf(refusal->text, sizeof refusal->text, "%s", refusal->message);
+    (void)append_if_it_fits(refusal->text, sizeof refusal->text, all);
+    if (!append_if_it_fits(refusal->message, sizeof refusal->message, all))
+        (void)append_if_it_fits(refusal->message, sizeof refusal->message, brief);
 }

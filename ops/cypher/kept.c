@@ -36,6 +36,14 @@ bool op_kept_take(op_kept *kept, op_kept_transaction *item)
     return false;
 }
 
+void op_kept_close(op_kept *kept, const pf_id *operation)
+{
+    for (uint32_t i = kept->count; i-- > 0;) {
+        if (pf_id_equal(&kept->items[i].operation, operation))
+            co_transaction_close(remove_at(kept, i).transaction);
+    }
+}
+
 void op_kept_trim(op_kept *kept, const pf_id *spared, uint64_t bytes)
 {
     const int64_t idle_ns = IDLE_MS * INT64_C(1000000);

@@ -28,6 +28,8 @@ typedef struct op_kept { /* zero at first; the least recently used comes first *
 void op_kept_put(op_kept *kept, op_kept_transaction item);
 /* Removes the one with the id, operation and branch of `item`, and completes `item`. */
 bool op_kept_take(op_kept *kept, op_kept_transaction *item);
+/* Closes all with this operation id. */
+void op_kept_close(op_kept *kept, const pf_id *operation);
 /* Closes those that were idle for long, and the oldest that exceed `bytes`. That of `spared`, an operation or NULL, stays. */
 void op_kept_trim(op_kept *kept, const pf_id *spared, uint64_t bytes);
 

@@ -45,6 +45,11 @@ bool pf_allowance_is_scheduled(void)
     return allowance.is_scheduled;
 }
 
+bool pf_allowance_fits_quota(void)
+{
+    return allowance.fits_quota;
+}
+
 uint64_t pf_allowance_exemption_left(void)
 {
     return subtract_exempt(allowance.quota);
@@ -109,8 +114,7 @@ sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *
                       (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.quota);
     else
         (void)pf_fail(err, SLUICE_QUOTA,
-                      "with this job's own files the graph needs over %llu bytes of disk, the most that its quota of "
-                      "%llu allows for such a job",
+                      "the graph needs over %llu bytes of disk, the most that its quota of %llu allows this job",
                       (unsigned long long)allowance.limit, (unsigned long long)allowance.quota);
     pf_hint(err, PF_QUOTA_HINT);
     return SLUICE_QUOTA;

@@ -20,6 +20,7 @@ typedef struct pf_allowance {
     const char *const *limited; /* prefixes of paths below a volume's root; ends with NULL */
     uint64_t *exempt;           /* shared likewise: the duplicates that the last measurement omitted; may be NULL */
     bool is_scheduled;          /* the job is the host's own, so the fragments that it rewrites are duplicates */
+    bool fits_quota;            /* history expires as the quota nears, so it must be freeable in small parts */
 } pf_allowance;
 
 /* What makes room. */
@@ -36,6 +37,7 @@ uint64_t pf_allowance_left(void);  /* of the quota; UINT64_MAX if nothing is cou
 /* The same if duplicates (duplicates.h) counted too. */
 uint64_t pf_allowance_spare(void);
 bool pf_allowance_is_scheduled(void);
+bool pf_allowance_fits_quota(void);
 /* How many more bytes of duplicates would be exempt. */
 uint64_t pf_allowance_exemption_left(void);
 /* Measures a graph's directory as this process's quota counts it. */

@@ -31,6 +31,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define QUOTA_PART 256u /* for the room of one segment, where history must fit the quota */
+
 bool st_log_is_settled(const st_log *log)
 {
     return log->mark.segment == log->active.number && log->mark.number == st_segment_end_number(&log->active);
@@ -192,6 +194,20 @@ static void uncache_old_segment(const st_log *log)
             pf_uncache(log->old[i].file);
 }
 
+/* gc frees only whole segments, so each checkpoint, fork or reader keeps at least one. Where history must fit a quota, that
+ * has to be a small part of it. But a segment must still be worth its opening record, and hold several records like
+ * its first. Returns 0 if there is no limit. */
+static uint64_t limit_room(uint64_t opening_size, uint64_t record_size)
+{
+    if (!pf_allowance_fits_quota())
+        return 0;
+    const uint64_t floors[] = {pf_allowance_quota() / QUOTA_PART, opening_size / 2, 4 * record_size};
+    uint64_t most = (uint64_t)ST_SEGMENT_FIRST;
+    for (size_t i = 0; i < sizeof floors / sizeof floors[0]; i++)
+        most = floors[i] > most ? floors[i] : most;
+    return most - most % ST_RECORD_ALIGN;
+}
+
 /* A segment that continues the end, with room for a record of `size` bytes. */
 static sluice_status switch_with(st_log *log, unsigned version, const st_opening_line *line,
                                  const st_opening_source *opening, uint64_t size, sluice_error *err)
@@ -209,10 +225,12 @@ static sluice_status switch_with(st_log *log, unsigned version, const st_opening
                             .line = *line,
                             .manifest = &manifest,
                             .attachments = &attachments,
-                            .room = size};
+                            .room = size,
+                            .most = limit_room(attachments.length, size)};
     /* The opening record costs as much as the zeros of a full segment, so a handle that fills segments gets larger ones.
      * But gc frees only whole segments, so they must stay small against a quota. */
-    const bool has_small_quota = pf_allowance_quota() > 0 && pf_allowance_quota() < 16 * ST_SEGMENT_STREAM;
+    const bool has_small_quota = (pf_allowance_quota() > 0 && pf_allowance_quota() < 16 * ST_SEGMENT_STREAM) ||
+                                 (plan.most > 0 && plan.most < ST_SEGMENT_STREAM);
     if (version >= 2 && !has_small_quota && log->made == log->active.number &&
         st_segment_room(log->incarnation, line->earlier_count) == ST_SEGMENT_MAX && size < ST_SEGMENT_STREAM)
         plan.room = ST_SEGMENT_STREAM;

@@ -175,6 +175,7 @@ typedef struct st_segment_plan { /* a segment to be made */
     uint64_t behind_size;
     uint64_t room; /* the minimum number of bytes after the opening record */
     bool is_exact; /* it gets no more room than that */
+    uint64_t most; /* the maximum, unless `room` is larger; 0: none */
 } st_segment_plan;
 
 typedef enum st_source { ST_FROM_CACHE, ST_FROM_MEDIUM } st_source;

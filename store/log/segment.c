@@ -855,6 +855,8 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
     PF_GOTO(status, done, st_opening_line_adopt(&plan->line, &segment, err));
     PF_GOTO(status, done, encode_start(plan, &segment, &bytes, err));
     uint64_t room = st_segment_room(plan->incarnation, plan->line.earlier_count + 1);
+    if (plan->most > 0 && room > plan->most)
+        room = plan->most;
     if (room < plan->room || plan->is_exact)
         room = plan->room;
     segment.size = segment.opening_size + room;

@@ -85,7 +85,7 @@ class FitQuota(ManagedTest):
         self.begin(retention=MONTH)
         self.graph.create_checkpoint("empty")
         self.graph.create_branch("other")
-        sizes = r"tables of main: [\d.]+ MiB, logs: [\d.]+ .iB, history and other files: [\d.]+ MiB"
+        sizes = r"tables of main: [\d.]+ MiB, .*logs: [\d.]+ .iB, history and other files: [\d.]+ MiB"
         self.assertRegex(self.fill().message, sizes + "; checkpoints: 1, other branches: 1, readers: 0")
         self.elapse(300)
         self.assertTrue(all(map(self.is_readable, self.commits)))

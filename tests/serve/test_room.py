@@ -34,9 +34,10 @@ def make_rows(first: int, size: int) -> str:
 class Room(ManagedTest):
     real_time = False
 
-    def begin(self, failpoint: str = "", workers: int = 2, **settings: object) -> None:
+    def begin(self, failpoint: str = "", workers: int = 2, reader_wait_ms: int = 0, **settings: object) -> None:
+        env = {"SLUICE_TEST_READER_WAIT_MS": str(reader_wait_ms)}
         defaults = {**PACKAGED, "quota": QUOTA, "maintenance": {"optimize": OPTIMIZE}}
-        self.manage(defaults=defaults, failpoint=failpoint, workers=workers)
+        self.manage(defaults=defaults, failpoint=failpoint, workers=workers, env=env)
         self.token = self.tenant("t", **settings)
         self.graph = self.open()
 
@@ -194,23 +195,52 @@ class Room(ManagedTest):
         self.assert_waits(lambda: self.graph.mutate(insert(1000)), 1)
         self.end()
 
+    def test_checkpoints_keep_little_of_the_log(self) -> None:
+        self.begin()
+        for key in range(140):  # 64 commits fill 256 KiB
+            self.graph.mutate(insert(key))
+            if key == 80:
+                self.graph.create_checkpoint("second-segment")
+        refusal = self.fails("QUOTA", self.load, 1000, QUOTA)
+        self.assertRegex(refusal.message, r"this job so far: .* logs of checkpoints: 2\d\d\.\d KiB, other logs: ")
+        self.assertIn("delete checkpoints", refusal.hint)
+        self.assertNotIn("delete rows", refusal.hint)
+        self.end()
+
+    def test_the_last_attempt_waits_for_a_reader(self) -> None:
+        self.begin(reader_wait_ms=600_000)
+        transaction = self.open().transaction()
+        transaction.query("CREATE (:P {id: 1000})")
+        self.fill()
+        writer = self.connect().submit("t", "mutate", {"text": insert(2000)})
+        self.until("the final round begins", lambda: self.count_waits() == 2)
+        self.until("gc runs", lambda: any((job["command"], job["state"]) == ("gc", "running") for job in self.jobs()))
+        self.assertEqual(self.graph.count("P"), 100)
+        transaction.rollback()
+        self.assertEqual(writer.receive()["result"]["exit"], 0)
+        writer.close()
+        self.end()
+
     def test_a_load_that_never_fits_leaves_no_files_in_the_way(self) -> None:
         self.begin()
         first = self.load(0, MIB).commit
         self.load(0, MIB)
         for _ in range(2):
-            self.fails("QUOTA", self.load, 1000, 2 * QUOTA)
+            refusal = self.fails("QUOTA", self.load, 1000, 2 * QUOTA)
+        self.assertRegex(refusal.message, r"\(this job so far: [\d.]+ MiB, tables of main: ")
+        self.assertIn("stages its input uncompressed", refusal.hint)
         self.assertEqual((self.count_rounds(), self.graph.count("P", at=first)), (2, 100))
         self.load(1000, 4 * MIB)
         self.end()
 
     def fill_the_log(self) -> None:
-        """Only a purge makes room afterwards."""
+        """Only a purge makes room afterwards, because the active segment was made without "fit_quota"."""
+        self.operator.update("t", retention={**PACKAGED["retention"], "fit_quota": False})
         self.load(0, 7 * MIB)
         for key in range(1000, 1030):
             self.graph.mutate([{"op": "insert", "node": "P", "set": {"id": key, "v": noise(20_000).hex()}}])
             self.graph.mutate([{"op": "delete", "node": "P", "key": key}])
-        self.operator.update("t", quota=QUOTA)
+        self.operator.update("t", quota=QUOTA, retention=PACKAGED["retention"])
 
     def test_a_purge_frees_deleted_rows_that_the_log_holds(self) -> None:
         self.begin(quota="32M")

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The length of a turn, the bounds on open transactions, and statements that may return to the queue."""
 
+import os
 import signal
 import uuid
 
@@ -55,6 +56,25 @@ class Bounds(StatementTest):
         self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [[""]])
         self.replay(idle)
         self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [["x"]])
+        self.end()
+
+    def test_a_transaction_that_has_left_its_runner_keeps_no_history_there(self):
+        self.begin()
+        moved = Transaction(self)
+        self.assertEqual(moved.run(APPEND), [["x"]])
+        (home,) = self.runners()
+        os.kill(home, signal.SIGSTOP)
+        blocker = Job(self, "RETURN 1")
+        self.await_state(blocker, "running")
+        step = moved.send("RETURN 1")
+        self.clock.advance(1)
+        self.assertEqual(step.wait(), "NOT_FOUND")
+        moved.kept = None
+        self.assertEqual(moved.run("COMMIT"), [])
+        os.kill(home, signal.SIGCONT)
+        self.assertEqual(blocker.wait(), [[1]])
+        self.until("no reader is left", lambda: "a reader keeps" not in self.say(self.start("status", "G")).out)
+        self.assertIn(home, self.runners())
         self.end()
 
     def test_the_largest_transaction_of_the_host_is_dropped_at_its_bound(self):
