@@ -299,8 +299,9 @@ typedef struct host_maintenance {
     bool after_refusal;    /* this round is for such a job, or for one that waits */
     int64_t early_ns;      /* no round begins ahead of its time before this */
     uint64_t least_bytes;  /* the lowest disk use since the last round; 0: not measured */
-    host_room_state room;  /* host/scheduler/room.c, as are the next three */
+    host_room_state room;  /* host/scheduler/room.c, as are the next four */
     bool is_final;         /* this round is, so far */
+    uint64_t final_bytes;  /* the disk use after the last final round */
     uint32_t refused_jobs; /* that have asked for room, and have not ended */
     host_job *last_job;    /* the one of them whose last attempt is next, or runs; or NULL */
     uint64_t runs[HOST_TASKS][HOST_OUTCOMES];

@@ -40,6 +40,15 @@ static uint64_t choose_ceiling(uint64_t used, uint64_t quota)
     return 2 * (used > quota ? used : quota);
 }
 
+static uint64_t recount(host_account *account, uint64_t quota, const char *path)
+{
+    uint64_t exempt = 0;
+    const uint64_t used = pf_folder_charge(path, quota, &exempt);
+    __atomic_store_n(&account->exempt, exempt, __ATOMIC_RELAXED);
+    __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
+    return used;
+}
+
 /* A recent count is trusted unless it would refuse the write: by small writes, and by others where measuring would make
  * each slower than the last. */
 static uint64_t measure(host_account *account, uint64_t quota, const op_call *call)
@@ -49,10 +58,7 @@ static uint64_t measure(host_account *account, uint64_t quota, const op_call *ca
     if (account->quota == quota && used < quota && began < account->valid_until_ns && !pf_allowance_is_scheduled() &&
         (call->executor || has_many_files(call->path)))
         return used;
-    uint64_t exempt = 0;
-    used = pf_folder_charge(call->path, quota, &exempt);
-    __atomic_store_n(&account->exempt, exempt, __ATOMIC_RELAXED);
-    __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
+    used = recount(account, quota, call->path);
     account->valid_until_ns = began + VALID_NS + (pf_monotonic_ns() - began) * VALID_FACTOR;
     if (account->quota != quota) {
         account->ceiling = account->replace_ceiling = choose_ceiling(used, quota);
@@ -169,6 +175,11 @@ sluice_status host_quota_review(host_account *account, const op_call *call, slui
     if (status == SLUICE_OK && !has_reader)
         account->ceiling = choose_ceiling(pf_allowance_measure(call->path), account->quota);
     return status;
+}
+
+void host_quota_recount(const co_host_task *task, const op_call *call)
+{
+    (void)recount(task->account, task->quota, call->path);
 }
 
 static sluice_status count_load(void *count, const pf_id *attempt, int64_t expires_us, sluice_error *err)

@@ -22,6 +22,9 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
 /* Call it after a successful operation. A gc that has expired all history sets the ceiling of deletes again, so that a
  * tenant can delete what direct writers have added beyond the ceiling. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err);
+/* Measures the graph for the supervisor, which compares its size after a refusal with that after a final round
+ * (host/scheduler/room.c). */
+void host_quota_recount(const co_host_task *task, const op_call *call);
 /* Call it after QUOTA. The message then names what holds the space, and the hint fits the graph's retention. If other
  * distributed loads are open, the hint begins with their staged parts. */
 void host_quota_explain(const co_host_task *task, const op_call *call, sluice_error *err);

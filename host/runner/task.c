@@ -209,6 +209,11 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     if (task->is_scheduled) /* the next write must see what was freed */
         task->account->valid_until_ns = 0;
     task->lacks_room = status != SLUICE_OK && waits_for_room(task, call, err);
+    if (status == SLUICE_QUOTA && task->quota > 0 && !task->lacks_room)
+        host_quota_explain(task, call, err); /* it needs the count that still includes the job's files */
+    const bool is_refused = task->lacks_room || status == SLUICE_QUOTA;
+    if (task->hosting.fits_quota && (is_refused || (task->is_scheduled && task->hosting.in_final_round)))
+        host_quota_recount(task, call);
     if (task->lacks_room)
         return status;
     /* The client has yet to store the output, and needs the outcome if that fails. With progress it has it already. */
@@ -220,8 +225,6 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
                 (unsigned long long)(task->memory >> 20));
         pf_set_reason(err, PF_REASON_HOST_MEMORY_LIMIT);
     }
-    if (status == SLUICE_QUOTA && task->quota > 0)
-        host_quota_explain(task, call, err);
     if (status != SLUICE_OK)
         host_hint_at_restore(err);
     if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {

@@ -19,14 +19,17 @@
  * Jobs of the last stage take turns, oldest first. Other writes wait for that job, so that they cannot take its room. But a
  * load may run for hours, so small writes go on beside one. Reads never wait.
  *
- * A final round's result holds until a write succeeds, a reader that it has met ends, a runner dies, or the pause of an early round has
- * passed. So a client that keeps sending writes to a full graph starts no more rounds than that pause allows, and no purge.
+ * A final round's result holds until a write succeeds, a reader that it has met ends, a runner dies, failed writes have left
+ * many orphaned files, or the pause of an early round has passed. So a client that keeps sending writes to a full graph
+ * starts no more rounds than that pause allows, and no purge.
  * But a job waits for one final round at most, or readers that keep ending before it gets a slot would starve it.
  */
 #include "coord/gc/gc_fit.h"
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
+
+#define ORPHAN_PART 64u /* of the quota, from which the files of failed writes are worth another final round */
 
 static bool can_make_room(const host_graph *graph)
 {
@@ -81,11 +84,25 @@ static void doubt_final_round(host_maintenance *own)
         own->room = HOST_ROOM_PURGED;
 }
 
+static uint64_t read_disk_use(const host_graph *graph)
+{
+    return __atomic_load_n(&graph->shared->account.used, __ATOMIC_RELAXED);
+}
+
+/* A write that fails late leaves its files to gc. While a final round's result holds, no write has succeeded, so such
+ * files are all that the graph has gained. Call it after a refusal, whose runner has measured the graph. */
+static bool has_many_orphans(const host_graph *graph)
+{
+    const host_maintenance *own = &graph->maintenance;
+    return own->room == HOST_ROOM_EXHAUSTED &&
+           read_disk_use(graph) > own->final_bytes + graph->config.quota / ORPHAN_PART;
+}
+
 void host_room_ask(host_server *host, host_job *job)
 {
     host_maintenance *own = &job->graph->maintenance;
     PF_ASSERT(job->state == HOST_RUNNING && job->room.stage != HOST_ROOM_LAST);
-    if (pf_schedule_ns() >= own->early_ns)
+    if (pf_schedule_ns() >= own->early_ns || has_many_orphans(job->graph))
         doubt_final_round(own);
     own->refused_jobs += job->room.stage == HOST_ROOM_UNASKED;
     job->room.awaits_round = job->room.stage == HOST_ROOM_UNASKED && own->room == HOST_ROOM_UNKNOWN;
@@ -130,10 +147,11 @@ void host_room_note_end(host_server *host, const host_job *job)
     const bool was_met = job->reads && job->started_ns != 0 && job->started_ns < own->ended_ns;
     const bool may_leave_files = is_users_write(job) && job->failed.code != SLUICE_OK && job->attempts > 0;
     const bool may_commit = job->step.kind == HOST_NO_STEP || job->step.kind == HOST_COMMIT;
+    const bool has_left_files = job->code == SLUICE_QUOTA && is_users_write(job) && has_many_orphans(job->graph);
 
     if (is_users_write(job) && has_succeeded && may_commit)
         host_room_forget(job->graph);
-    else if (ends_transaction || was_met || may_leave_files)
+    else if (ends_transaction || was_met || may_leave_files || has_left_files)
         doubt_final_round(own);
     /* A read gets QUOTA from the filesystem of its output, which no expiry helps. */
     if (job->code == SLUICE_QUOTA && is_users_write(job) && job->room.stage != HOST_ROOM_LAST)
@@ -200,8 +218,10 @@ host_room_stage host_room_round_stage(const host_graph *graph)
 void host_room_end_round(host_graph *graph)
 {
     host_maintenance *own = &graph->maintenance;
-    if (own->is_final)
+    if (own->is_final) {
         own->room = HOST_ROOM_EXHAUSTED;
+        own->final_bytes = read_disk_use(graph);
+    }
     if (own->is_final && own->last_job)
         own->last_job->room.had_final_round = true;
     for (host_job *job = graph->queue; job && own->after_refusal; job = job->queued_next)

@@ -233,6 +233,21 @@ class Room(ManagedTest):
         self.load(1000, 4 * MIB)
         self.end()
 
+    def test_the_files_of_a_refused_upsert_do_not_refuse_the_next_write(self) -> None:
+        def reload(mode: str, count: int = QUOTA // 3 // 1024) -> None:
+            rows = "".join(f"{key},{noise(512).hex()}\n" for key in range(count))
+            self.graph.load({"P": self.path(self.write("p.csv", "id,v\n" + rows))}, mode=mode)
+
+        self.begin()
+        reload("insert")
+        reload("upsert", 1000)  # so that there is history to expire
+        for _ in range(2):  # it fails after it has staged its input, and leaves that to gc
+            refusal = self.fails("QUOTA", reload, "upsert")
+            self.assertRegex(refusal.message, r"this job so far: [\d.]+ MiB, .* other files: [\d.]+ KiB")
+            self.assertIn("load less at a time", refusal.hint)
+        reload("overwrite")
+        self.end()
+
     def fill_the_log(self) -> None:
         """Only a purge makes room afterwards, because the active segment was made without "fit_quota"."""
         self.operator.update("t", retention={**PACKAGED["retention"], "fit_quota": False})
