@@ -29,6 +29,10 @@ class Headline(NamedTuple):
 
 
 HEADLINES = (
+    Headline("Load and index 6 million rows of CSV with UUID keys",
+             "keys", "5,000,000 edges", "wall", ("ladybug", "duckdb"), "sluice --index"),
+    Headline("Disk space of the graph with UUID keys",
+             "keys", "5,000,000 edges", "disk", ("ladybug", "duckdb"), "sluice --index"),
     Headline("Load and index 30 million rows of CSV with `sluice load`",
              "load", "5M + 25M", "wall", ("kuzu", "duckdb"), "sluice --index"),
     Headline("Disk space of that graph", "load", "5M + 25M", "disk", ("kuzu", "duckdb"), "sluice --index"),
