@@ -3,14 +3,10 @@
 #include "platform/reason.h"
 #include "query/run/procedure_server.h"
 #include "query/syntax/ast.h"
+#include "store/format/json.h"
 #include "store/format/utf8.h"
 
 #define PARSE_BYTES ((size_t)512 << 20) /* no less than qy_prepare allows */
-
-typedef struct facts {
-    const char *explained_kind;
-    bool describes_client, uses_graph;
-} facts;
 
 static const char *kind_of(const qy_query *query)
 {
@@ -33,44 +29,78 @@ static bool uses_graph(const qy_ast *ast)
     return ast->subqueries.count > 0;
 }
 
-/* Only the binder finds the subqueries in expressions, so `uses_graph` needs it. */
-static sluice_status inspect(const char *text, bool binds, facts *ret, sluice_error *err)
+/* The caller frees the arena. `ret_ast->query` is NULL for an invalid statement. */
+static sluice_status parse(const char *text, pf_arena *arena, qy_ast *ret_ast, sluice_error *err)
 {
     PF_ERROR(error);
-    pf_arena arena = {.limit = PARSE_BYTES};
-    qy_ast ast = {.text = text, .length = strlen(text)};
-    if (ast.length > QY_MAX_TEXT_BYTES || !st_utf8_is_valid(text, ast.length))
-        return SLUICE_OK;
-    sluice_status status = qy_parse(&ast, NULL, 0, &arena, &error);
-    if (status == SLUICE_OK && binds)
-        status = qy_bind(&ast, &arena, &error);
-    if (status == SLUICE_OK)
-        *ret = (facts){ast.explain ? kind_of(ast.query) : NULL, ast.describes_client, binds && uses_graph(&ast)};
-    pf_arena_free(&arena);
-    return status != SLUICE_OK && pf_error_is(&error, PF_REASON_NO_MEMORY) ? pf_fail_memory(err) : SLUICE_OK;
+    *arena = (pf_arena){.limit = PARSE_BYTES};
+    *ret_ast = (qy_ast){.text = text, .length = strlen(text)};
+    if (ret_ast->length > QY_MAX_TEXT_BYTES || !st_utf8_is_valid(text, ret_ast->length) ||
+        qy_parse(ret_ast, NULL, 0, arena, &error) != SLUICE_OK)
+        ret_ast->query = NULL;
+    return pf_error_is(&error, PF_REASON_NO_MEMORY) ? pf_fail_memory(err) : SLUICE_OK;
 }
 
-sluice_status qy_explained_kind(const char *text, const char **ret, sluice_error *err)
+/* Only the binder finds the columns, and the subqueries in expressions. It too clears the query of an invalid statement. */
+static sluice_status bind_names(qy_ast *ast, pf_arena *arena, sluice_error *err)
 {
-    facts found = {0};
-    PF_TRY(strcasestr(text, "EXPLAIN") ? inspect(text, false, &found, err) : SLUICE_OK);
-    *ret = found.explained_kind;
-    return SLUICE_OK;
+    PF_ERROR(error);
+    if (ast->query && qy_bind(ast, arena, &error) != SLUICE_OK)
+        ast->query = NULL;
+    return pf_error_is(&error, PF_REASON_NO_MEMORY) ? pf_fail_memory(err) : SLUICE_OK;
+}
+
+static sluice_status describe_explained(qy_ast *ast, pf_arena *arena, qy_explained *ret, sluice_error *err)
+{
+    const char *kind = kind_of(ast->query);
+    st_json json;
+    PF_TRY(bind_names(ast, arena, err));
+    if (!ast->query)
+        return SLUICE_OK;
+    ret->kind = kind;
+    st_json_begin(&json, &ret->columns);
+    st_json_array(&json);
+    QY_EACH (column, ast->query->columns)
+        st_json_text(&json, ast->symbols.items[column->symbol]);
+    st_json_array_end(&json);
+    return st_json_end(&json, false, err);
+}
+
+sluice_status qy_inspect_explained(const char *text, qy_explained *ret, sluice_error *err)
+{
+    pf_arena arena;
+    qy_ast ast;
+    *ret = (qy_explained){0};
+    if (!strcasestr(text, "EXPLAIN"))
+        return SLUICE_OK;
+    sluice_status status = parse(text, &arena, &ast, err);
+    if (ast.query && ast.explain)
+        status = describe_explained(&ast, &arena, ret, err);
+    pf_arena_free(&arena);
+    return status;
 }
 
 sluice_status qy_describes_client(const char *text, bool *ret, sluice_error *err)
 {
-    facts found = {0};
-    if (strstr(text, "dbms") || strstr(text, "info") || strcasestr(text, "SHOW") || strcasestr(text, "PASSWORD"))
-        PF_TRY(inspect(text, false, &found, err));
-    *ret = found.describes_client;
-    return SLUICE_OK;
+    pf_arena arena;
+    qy_ast ast;
+    *ret = false;
+    if (!strstr(text, "dbms") && !strstr(text, "info") && !strcasestr(text, "SHOW") && !strcasestr(text, "PASSWORD"))
+        return SLUICE_OK;
+    const sluice_status status = parse(text, &arena, &ast, err);
+    *ret = ast.query && ast.describes_client;
+    pf_arena_free(&arena);
+    return status;
 }
 
 sluice_status qy_uses_graph(const char *text, bool *ret, sluice_error *err)
 {
-    facts found = {0};
-    PF_TRY(inspect(text, true, &found, err));
-    *ret = found.uses_graph;
-    return SLUICE_OK;
+    pf_arena arena;
+    qy_ast ast;
+    sluice_status status = parse(text, &arena, &ast, err);
+    if (status == SLUICE_OK)
+        status = bind_names(&ast, &arena, err);
+    *ret = ast.query && uses_graph(&ast);
+    pf_arena_free(&arena);
+    return status;
 }

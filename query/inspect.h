@@ -6,6 +6,7 @@
 #ifndef QUERY_INSPECT_H
 #define QUERY_INSPECT_H
 
+#include "platform/buffer.h"
 #include "query/query.h"
 
 /* The parameter in which the Bolt gateway describes its client: a map with the strings `product`, `user`, `role`, `database`,
@@ -13,9 +14,13 @@
  * Any caller can set it, so it only decides what that caller is told, and grants nothing. */
 #define QY_CLIENT_PARAMETER "sluice.client"
 
-/* Under EXPLAIN, by which programs decide whether a statement is safe to run: "r" (reads), "w" (writes), "rw" (writes and
- * returns rows) or "s" (changes the schema). NULL for other statements. */
-sluice_status qy_explained_kind(const char *text, const char **ret, sluice_error *err);
+/* The statement that follows EXPLAIN. Programs ask for it to learn what it would return, and whether it is safe to run. */
+typedef struct qy_explained {
+    const char *kind;  /* "r" (reads), "w" (writes), "rw" (writes and returns rows) or "s" (changes the schema) */
+    pf_buffer columns; /* their names, as a JSON array */
+} qy_explained;
+/* Leaves `ret` zeroed for other statements. The caller frees the columns, also after a failure. */
+sluice_status qy_inspect_explained(const char *text, qy_explained *ret, sluice_error *err);
 /* Does its result depend on QY_CLIENT_PARAMETER? */
 sluice_status qy_describes_client(const char *text, bool *ret, sluice_error *err);
 /* Does it read or write a graph? Then the database `system` refuses it. */

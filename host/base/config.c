@@ -95,6 +95,7 @@ static sluice_status read_gateway(const config_parser *parser, const st_node *ob
             "that provides TLS");
     PF_TRY(config_read_u32(parser, object, "connections", 2, HOST_CONNECTIONS_MAX, &api->connections));
     PF_TRY(config_read_u32(parser, object, "idle_seconds", 1, 86400, &api->idle_seconds));
+    api->has_idle_seconds |= st_node_member(object, "idle_seconds") != NULL;
     return config_copy_text(parser, address->text, &api->listen);
 }
 
@@ -150,9 +151,12 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
 static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
                                host_api_config *bolt)
 {
-    static const char *const names[] = {"listen",      "tls",          "proxy",      "server_agent", "max_results",
-                                        "connections", "idle_seconds", "access_log", "advertise",    "peers",
-                                        "as_neo4j",    "neo4j_ids",    NULL};
+    static const char *const names[] = {
+        "listen",     "tls",       "proxy", "server_agent", "max_results", "connections", "idle_seconds",
+        "access_log", "advertise", "peers", "as_neo4j",     "neo4j_ids",   "explain",     NULL};
+    enum { EXPLAIN_ROWS, EXPLAIN_NEO4J, EXPLAIN_FORMS };
+    static const char *const explain_forms[] = {[EXPLAIN_ROWS] = "rows", [EXPLAIN_NEO4J] = "neo4j"};
+    uint32_t explain = EXPLAIN_ROWS;
     const st_node *agent;
     if (!object)
         return SLUICE_OK;
@@ -161,12 +165,15 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
                               .max_body = api->max_body,
                               .max_statement = api->max_statement,
                               .connections = api->connections,
-                              .idle_seconds = api->idle_seconds};
+                              .idle_seconds = api->idle_seconds,
+                              .has_idle_seconds = api->has_idle_seconds};
     PF_TRY(config_expect_members(parser, object, names));
     PF_TRY(read_gateway(parser, object, api, bolt));
     PF_TRY(read_peers(parser, object, bolt));
     PF_TRY(config_read_flag(parser, object, "as_neo4j", &bolt->as_neo4j));
     PF_TRY(config_read_flag(parser, object, "neo4j_ids", &bolt->neo4j_ids));
+    PF_TRY(config_read_choice(parser, object, "explain", explain_forms, EXPLAIN_FORMS, &explain));
+    bolt->neo4j_explain = explain == EXPLAIN_NEO4J;
     if (bolt->as_neo4j)
         memcpy(bolt->server_agent, NEO4J_AGENT, sizeof NEO4J_AGENT);
     if (st_node_member(object, "server_agent")) {

@@ -148,6 +148,12 @@ static sluice_status encode_job(const bolt_session *session, bolt_job kind, cons
     return pf_buffer_append(params, "", 1, err);
 }
 
+void bolt_cursor_free(bolt_cursor *cursor)
+{
+    bolt_result_free(&cursor->result);
+    pf_buffer_free(&cursor->explained.columns);
+}
+
 /* A lost ROLLBACK only leaves the transaction to expire in its runner. */
 void bolt_transaction_end(bolt_session *session)
 {
@@ -158,7 +164,7 @@ void bolt_transaction_end(bolt_session *session)
         session->port->notify(session, (const char *)params.data);
     pf_buffer_free(&params);
     for (uint32_t i = 0; i < transaction->cursor_count; i++)
-        bolt_result_free(&transaction->cursors[i].result);
+        bolt_cursor_free(&transaction->cursors[i]);
     host_spool_free(&transaction->statements);
     free(transaction->kept);
     free(transaction->message);

@@ -68,6 +68,14 @@ sluice_status bolt_result_next(bolt_result *result, const char **ret_line, size_
     return SLUICE_OK;
 }
 
+void bolt_result_rewind(bolt_result *result)
+{
+    result->taken = 0;
+    result->file_taken = 0;
+    if (result->spool.file)
+        result->spool.tail.length = 0;
+}
+
 void bolt_result_free(bolt_result *result)
 {
     host_spool_free(&result->spool);

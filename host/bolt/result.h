@@ -21,6 +21,7 @@ sluice_status bolt_result_end(bolt_result *result, sluice_error *err); /* sets `
 bool bolt_result_has_line(const bolt_result *result);
 /* The next line, without its newline; valid until the next call. */
 sluice_status bolt_result_next(bolt_result *result, const char **ret_line, size_t *ret_length, sluice_error *err);
-void bolt_result_free(bolt_result *result); /* leaves it zeroed */
+void bolt_result_rewind(bolt_result *result); /* to the line of column names */
+void bolt_result_free(bolt_result *result);   /* leaves it zeroed */
 
 #endif

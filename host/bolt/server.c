@@ -17,14 +17,13 @@
 #include "platform/reason.h"
 #include <stdio.h>
 
-#define READ_STEP    16384u
-#define AHEAD_MAX    (UINT32_C(64) << 10) /* of input that is read while a job runs, and of the job's standard error */
-#define TICK_MS      200
-#define REST_MS      20  /* without input, after which a connection releases its memory and its link */
-#define BUSY_MS      500 /* how often a connection with a transaction checks the time */
-#define FETCH_FACTOR 20  /* times `idle_seconds` between fetches: a driver's caller first works through 1,000 rows */
-#define HEARTBEATS   4   /* per `idle_seconds`, while a job runs */
-#define HELD_FACTOR  32u /* times `max_statement` in the temporary files of one graph */
+#define READ_STEP   16384u
+#define AHEAD_MAX   (UINT32_C(64) << 10) /* of input that is read while a job runs, and of the job's standard error */
+#define TICK_MS     200
+#define REST_MS     20  /* without input, after which a connection releases its memory and its link */
+#define BUSY_MS     500 /* how often a connection with a transaction checks the time */
+#define HEARTBEATS  4   /* per `idle_seconds`, while a job runs */
+#define HELD_FACTOR 32u /* times `max_statement` in the temporary files of one graph */
 
 typedef struct connection {
     bolt_session session; /* first, so that the port finds the rest */
@@ -342,15 +341,16 @@ static void set_converting(bolt_session *session, bool converts)
 
 /* ---- connections ---- */
 
-static bool is_over(int64_t since_ns, int64_t factor)
+static bool is_over(int64_t since_ns, uint32_t seconds)
 {
-    return pf_schedule_between(since_ns, pf_monotonic_ns()) > factor * HOST_SECONDS(server.config->idle_seconds);
+    return pf_schedule_between(since_ns, pf_monotonic_ns()) > HOST_SECONDS(seconds);
 }
 
 static bool is_revoked(connection *c)
 {
     PF_ERROR(error);
-    return c->peer.graph[0] && is_over(c->checked_ns, 1) && authorize(c, &c->session.home, &error) == SLUICE_PERMISSION;
+    return c->peer.graph[0] && is_over(c->checked_ns, server.config->idle_seconds) &&
+           authorize(c, &c->session.home, &error) == SLUICE_PERMISSION;
 }
 
 /* Returns false for a connection that a driver's table still counts as the primary's. Closing one makes the driver
@@ -384,14 +384,14 @@ static bool take_turn(connection *c)
     if (!busy)
         session->active_ns = pf_monotonic_ns();
     const int64_t active_ns = session->active_ns;
-    const bool is_overdue =
-        busy && is_over(active_ns, bolt_session_awaits_fetch(session) && !server.stopping ? FETCH_FACTOR : 1);
+    const uint32_t limit = server.stopping ? server.config->idle_seconds : bolt_session_idle_limit(session);
+    const bool is_overdue = busy && is_over(active_ns, limit);
     if ((ready[0] ? !receive(c) : ready[1]) || !adopt_role(session, busy))
         return false;
     bolt_session_serve(session);
     /* A waiting message is served first: if this thread was stalled, the client may have sent it in time. */
     if (is_overdue && session->active_ns == active_ns)
-        bolt_session_expire(session);
+        bolt_session_expire(session, limit);
     if (c->peer.held[API_HOLDS_DATA] > 0)
         (void)api_peer_hold(&c->peer, API_HOLDS_DATA, bolt_session_held(session));
     if (c->peer.held[API_HOLDS_STATEMENTS] > 0)

@@ -6,6 +6,7 @@
 
 #define HANDSHAKE_BYTES 20u /* a magic number and four offers */
 #define MINOR_MAX       4u  /* of both major versions */
+#define PAUSE_FACTOR    20u /* times `idle_seconds`, for a client that is working between its messages */
 
 enum {
     GOODBYE = 0x02,
@@ -118,7 +119,7 @@ static sluice_status log_off(bolt_session *session)
 static sluice_status reset(bolt_session *session)
 {
     bolt_transaction_end(session);
-    session->expired = false;
+    session->expired = 0;
     session->state = BOLT_READY;
     return SLUICE_OK;
 }
@@ -177,8 +178,7 @@ static sluice_status handle(bolt_session *session, const struct request *request
     qy_value fields;
     if (session->expired && request && request->tag != RESET && request->tag != ROLLBACK) {
         pf_fail(&session->error, SLUICE_TIMEOUT,
-                "the transaction or result was unused for over %u s, and has been discarded",
-                session->config->idle_seconds);
+                "the transaction or result was unused for over %u s, and has been discarded", session->expired);
         pf_hint(&session->error, "pause less, or ask the host's operator to raise \"idle_seconds\"");
         return SLUICE_TIMEOUT;
     }
@@ -350,18 +350,28 @@ bool bolt_session_is_busy(const bolt_session *session)
     return is_receiving(session) || session->transaction.begun || session->transaction.cursor_count > 0;
 }
 
-bool bolt_session_awaits_fetch(const bolt_session *session)
+static bool has_unfetched_rows(const bolt_session *session)
 {
     for (uint32_t i = 0; i < session->transaction.cursor_count; i++)
         if (bolt_result_has_line(&session->transaction.cursors[i].result))
-            return !is_receiving(session);
+            return true;
     return false;
 }
 
-void bolt_session_expire(bolt_session *session)
+/* A driver's caller works through 1,000 rows between two fetches, and may call other services between two statements.
+ * A configured `idle_seconds` is the operator's limit on the latter. */
+uint32_t bolt_session_idle_limit(const bolt_session *session)
+{
+    const host_api_config *config = session->config;
+    if (is_receiving(session) || (config->has_idle_seconds && !has_unfetched_rows(session)))
+        return config->idle_seconds;
+    return PAUSE_FACTOR * config->idle_seconds;
+}
+
+void bolt_session_expire(bolt_session *session, uint32_t limit)
 {
     session->state = is_receiving(session) ? BOLT_CLOSED : session->state;
-    session->expired = true;
+    session->expired = limit;
     bolt_transaction_end(session);
 }
 

@@ -3,6 +3,7 @@
  *
  *   session.c      framing, the states, and the messages that concern the connection
  *   transaction.c  the messages that run statements and fetch their rows
+ *   plan.c         the plan in the summary of EXPLAIN and PROFILE
  *   client.c       the database `system`, and what a statement is told of its client
  *   routing.c      the routing table
  *   http.c         the answers to HTTP on this port
@@ -26,6 +27,7 @@
 #include "host/request/statement.h"
 #include "ops/document.h"
 #include "platform/clock.h"
+#include "query/inspect.h"
 
 #define BOLT_ANONYMOUS_MAX  ((size_t)8 << 10) /* bytes of a message before READY */
 #define BOLT_MESSAGE_MAX    ((size_t)8 << 20) /* of any but RUN, which has "max_statement" */
@@ -51,6 +53,7 @@ typedef struct bolt_cursor {
     bolt_result result;
     int64_t number; /* among the statements of its transaction */
     const char *type;
+    qy_explained explained; /* under EXPLAIN, whose rows are the lines of the plan; else zeroed */
 } bolt_cursor;
 
 typedef struct bolt_statement { /* only its small parts are in memory */
@@ -128,10 +131,10 @@ struct bolt_session { /* zero it, then set the first three fields */
     uint64_t received;  /* of it */
     uint8_t tag;        /* its second byte */
     bool refused;       /* it is being discarded, and `error` has the reason */
-    bool expired;       /* the transaction was ended for being idle, which the client has yet to learn */
-    bool vouched;       /* a job has just accepted the token, and nothing was fetched or awaited since */
-    int64_t active_ns;  /* when the last message was answered, or the first after a rest began */
-    int64_t began_ns;   /* of the current one */
+    uint32_t expired;  /* the idle seconds after which the transaction was ended, until the client learns of it; or 0 */
+    bool vouched;      /* a job has just accepted the token, and nothing was fetched or awaited since */
+    int64_t active_ns; /* when the last message was answered, or the first after a rest began */
+    int64_t began_ns;  /* of the current one */
     char token[PF_SHA256_TEXT];
     char user[sizeof(bolt_database)]; /* as the client gave it */
     host_role token_role;             /* the port sets it when it checks `home` */
@@ -153,11 +156,11 @@ struct bolt_session { /* zero it, then set the first three fields */
 void bolt_session_serve(bolt_session *session);
 /* Has it a transaction, unfetched rows or a part of a message? */
 bool bolt_session_is_busy(const bolt_session *session);
-bool bolt_session_awaits_fetch(const bolt_session *session); /* has it unfetched rows, and no part of a message? */
-void bolt_session_expire(bolt_session *session);             /* ends those */
-bool bolt_session_sees_reset(const bolt_session *session);   /* among the messages that follow the current one */
-uint64_t bolt_session_held(const bolt_session *session);     /* bytes of results in temporary files */
-void bolt_session_free_buffers(bolt_session *session);       /* only if it is not busy */
+uint32_t bolt_session_idle_limit(const bolt_session *session);   /* in seconds, while it is busy */
+void bolt_session_expire(bolt_session *session, uint32_t limit); /* ends what makes it busy */
+bool bolt_session_sees_reset(const bolt_session *session);       /* among the messages that follow the current one */
+uint64_t bolt_session_held(const bolt_session *session);         /* bytes of results in temporary files */
+void bolt_session_free_buffers(bolt_session *session);           /* only if it is not busy */
 void bolt_session_free(bolt_session *session);
 
 /* ---- between its files ---- */
@@ -199,6 +202,9 @@ sluice_status bolt_check_deadline(bolt_session *session);
 typedef sluice_status bolt_handler(bolt_session *session);
 bolt_handler bolt_begin, bolt_run, bolt_pull, bolt_discard, bolt_commit, bolt_route;
 void bolt_transaction_end(bolt_session *session);
+void bolt_cursor_free(bolt_cursor *cursor);
+/* Adds "plan" or "profile" to the reply, if the statement has one. Only freeing the cursor may follow. */
+sluice_status bolt_put_plan(bolt_session *session, bolt_cursor *cursor);
 
 const char *bolt_code_of(const sluice_error *error, bool keyed);
 void bolt_put_failure(st_json *json, const sluice_error *error, const char *code);

@@ -7,7 +7,6 @@
 #include "host/bolt/session.h"
 #include "ops/cypher/statement.h"
 #include "platform/array.h"
-#include "query/inspect.h"
 #include "query/value/parameters.h"
 #include <stdio.h>
 
@@ -152,7 +151,7 @@ static bolt_job kind_of(const bolt_transaction *transaction)
     return transaction->begun ? BOLT_STEP : BOLT_ALONE;
 }
 
-static sluice_status prepare(bolt_session *session, const char **ret_explained)
+static sluice_status prepare(bolt_session *session, qy_explained *ret_explained)
 {
     bolt_transaction *transaction = &session->transaction;
     pf_buffer parameters = {0};
@@ -166,7 +165,7 @@ static sluice_status prepare(bolt_session *session, const char **ret_explained)
     PF_TRY(bolt_check_system(session, text));
     PF_TRY(check_statement(session, op));
     PF_TRY(bolt_describe_client(session, text, &given));
-    PF_TRY(op == &op_query_def ? qy_explained_kind(text, ret_explained, &session->error) : SLUICE_OK);
+    PF_TRY(op == &op_query_def ? qy_inspect_explained(text, ret_explained, &session->error) : SLUICE_OK);
     transaction->bytes += session->received;
     if (!transaction->begun && op == &op_query_def)
         transaction->operation = (pf_id){0};
@@ -181,19 +180,36 @@ done:
     return status;
 }
 
+static sluice_status skip_rows(bolt_result *result, sluice_error *err)
+{
+    while (bolt_result_has_line(result))
+        PF_TRY(bolt_result_next(result, &(const char *){NULL}, &(size_t){0}, err));
+    return SLUICE_OK;
+}
+
 sluice_status bolt_run(bolt_session *session)
 {
     bolt_transaction *transaction = &session->transaction;
-    const char *columns = NULL, *explained = NULL;
+    const char *columns = NULL;
     size_t length = 0;
-    PF_TRY(prepare(session, &explained));
+    qy_explained explained = {0};
+    const sluice_status status = prepare(session, &explained);
+    if (status != SLUICE_OK) {
+        pf_buffer_free(&explained.columns);
+        return status;
+    }
     bolt_release_message(session);
     bolt_cursor *cursor = &transaction->cursors[transaction->cursor_count++];
-    *cursor = (bolt_cursor){.number = transaction->count};
+    *cursor = (bolt_cursor){.number = transaction->count, .explained = explained};
     PF_TRY(bolt_run_job(session, kind_of(transaction), &cursor->result));
     const st_node *summary = st_tree_root(cursor->result.summary);
     PF_TRY(bolt_result_next(&cursor->result, &columns, &length, &session->error));
-    cursor->type = explained                        ? explained
+    if (explained.kind && session->config->neo4j_explain) {
+        PF_TRY(skip_rows(&cursor->result, &session->error));
+        columns = (const char *)explained.columns.data;
+        length = explained.columns.length;
+    }
+    cursor->type = explained.kind                   ? explained.kind
                    : !op_member(summary, "changes") ? "r"
                    : changes_schema(transaction)    ? "s"
                    : length > 2                     ? "rw"
@@ -258,27 +274,6 @@ static void put_counters(st_json *json, const st_node *counters)
     }
 }
 
-/* The lines of the plan become the children of one operator. */
-static void put_operator(st_json *json, const char *name, const st_node *children, const st_node *memory)
-{
-    op_put_text(json, "operatorType", name);
-    op_put_object(json, "args");
-    if (memory) {
-        op_put_number(json, "GlobalMemory", op_member_number(memory, "peak")); /* Neo4j's name */
-        st_json_name(json, "memory");
-        op_put_node(json, memory);
-    }
-    st_json_object_end(json);
-    op_put_json(json, "identifiers", "[]");
-    op_put_array(json, "children");
-    for (; children; children = children->next) {
-        st_json_object(json);
-        put_operator(json, children->text, NULL, NULL);
-    }
-    st_json_array_end(json);
-    st_json_object_end(json);
-}
-
 static void put_summary(bolt_session *session, const bolt_cursor *cursor)
 {
     const st_node *summary = st_tree_root(cursor->result.summary);
@@ -296,10 +291,6 @@ static void put_summary(bolt_session *session, const bolt_cursor *cursor)
         put_counters(json, op_member_first(summary, "changes"));
         put_counters(json, op_member_first(summary, "index_changes"));
         st_json_object_end(json);
-    }
-    if (op_member(summary, "profile")) {
-        op_put_object(json, "profile");
-        put_operator(json, "ProduceResults", op_member_first(summary, "profile"), op_member(summary, "memory"));
     }
     if (!op_member(summary, "warnings") || session->transaction.mute.severity || session->transaction.mute.category)
         return;
@@ -352,7 +343,9 @@ static sluice_status fetch(bolt_session *session, bool sends)
         return SLUICE_OK;
     }
     put_summary(session, cursor);
-    bolt_result_free(&cursor->result);
+    if (bolt_put_plan(session, cursor) != SLUICE_OK)
+        return fail_fetch(session, cursor);
+    bolt_cursor_free(cursor);
     *cursor = transaction->cursors[--transaction->cursor_count];
     if (!transaction->begun)
         bolt_transaction_end(session);

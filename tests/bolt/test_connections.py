@@ -138,6 +138,24 @@ class Connections(BoltTest):
         self.assertEqual(client.receive()[0], SUCCESS)
         self.end()
 
+    def test_a_transaction_may_pause_for_ten_minutes_by_default(self) -> None:
+        self.host("G")
+        for pause, answer in (590, SUCCESS), (601, FAILURE):
+            client, stalled = self.bare(), self.bare()
+            stalled.socket.sendall(message(RESET) + b"\0")
+            self.assertEqual(stalled.receive()[0], SUCCESS)
+            self.assertEqual([client.ask(BEGIN, {})[0], client.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
+            self.assertEqual(client.ask(PULL, {"n": -1})[0], SUCCESS)
+            jobs = len(self.jobs())
+            self.clock.advance(pause)
+            self.assertIsNone(stalled.receive()[0])  # half a message gets no such time
+            if answer == FAILURE:
+                self.until("it is rolled back", lambda before=jobs: len(self.jobs()) > before)
+            tag, fields = client.ask(COMMIT)
+            self.assertEqual((tag, b"unused for over 600 s" in fields), (answer, answer == FAILURE))
+        self.assertEqual(self.command("query", "G", "MATCH (n) RETURN count(n) AS n"), [{"n": 1}])
+        self.end()
+
     def test_connections_are_shared_and_anonymous_ones_evicted(self) -> None:
         self.host("G", "F", connections=4)
         tenants = [self.bare(), self.bare()]

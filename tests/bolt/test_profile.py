@@ -1,4 +1,4 @@
-"""PROFILE and LOAD CSV through a host."""
+"""EXPLAIN, PROFILE and LOAD CSV through a host."""
 
 import neo4j
 from bolting import BoltTest
@@ -15,6 +15,41 @@ class Hosted(BoltTest):
             rows, summary, _ = driver.execute_query(text)
             self.assertEqual([row["profile"] for row in rows], [1, 2])
             self.assertRegex(str(summary.profile), "Unwind.*returned 2")
+
+    def test_both_forms_of_explain(self) -> None:
+        long_name = "n" * 200000  # the plan goes through a temporary file
+        cases = {
+            "MATCH (p:P {id: $missing}) RETURN p.id AS id, p.name": ["id", "p.name"],
+            "CYPHER 5 UNWIND [1] AS b WITH b, 2 AS a RETURN *": ["a", "b"],
+            'RETURN 1 AS `"é\\` UNION RETURN 2 AS `"é\\`': ['"é\\'],
+            "CALL db.labels()": ["label"],
+            "SHOW FUNCTIONS": ["name", "category", "description"],
+            "CREATE (n:P) RETURN n": ["n"],
+            "CREATE (:P)": [],
+            "CREATE INDEX FOR (p:P) ON (p.id)": [],
+            f"MATCH ({long_name}) RETURN {long_name}": [long_name],
+        }
+        lines = {}
+        self.command("init", "G", "--open")
+        for form in "rows", "neo4j":
+            self.configure_bolt("G", explain=form)
+            self.serve()
+            address = f"bolt://127.0.0.1:{self.port}"
+            with (neo4j.GraphDatabase.driver(address, auth=("neo4j", "G-read"), telemetry_disabled=True) as driver,
+                  driver.session(fetch_size=1, notifications_min_severity="OFF") as session):
+                transaction = session.begin_transaction()
+                for text, columns in cases.items():
+                    result = transaction.run("EXPLAIN " + text)
+                    keys, rows, plan = list(result.keys()), result.value(), result.consume().plan
+                    lines.setdefault(text, rows)
+                    self.assertEqual((keys, rows), (columns, []) if form == "neo4j" else (["plan"], lines[text]))
+                    self.assertEqual(plan["identifiers"], columns)
+                    self.assertEqual([child["operatorType"] for child in plan["children"]], lines[text])
+                    self.assertEqual(transaction.run("EXPLAIN " + text).consume().plan, plan)  # without a fetch
+                self.assertIsNone(transaction.run("RETURN 'EXPLAIN'").consume().plan)
+                transaction.commit()
+                self.assertRaisesRegex(neo4j.exceptions.ClientError, "unbound", session.run, "EXPLAIN RETURN unbound")
+            self.end()
 
 
 class Files(ApiTest):  # type: ignore[misc]
