@@ -3,6 +3,9 @@
  *
  * Each lookup that the topology would have saved is charged to it, which decides when it is built. Until then, the lists
  * of a cursor with an owner are cached.
+ *
+ * Without the topology, an endpoint is identified by its hash if only one node has that (sole_hash.h), and else by its key.
+ * Such a far node is remembered with its hash, so that the next hop need not read its key either.
  */
 #include "store/edges/links.h"
 
@@ -10,9 +13,16 @@
 #include "platform/ledger.h"
 #include "store/format/mix.h"
 #include "store/read/attached_index.h"
+#include "store/read/sole_hash.h"
 
 #define WRITE_LOOKUPS 64u /* before a write opens adjacency; its commit needs the runs anyway */
 #define OPEN_LOOKUPS  32u /* the cost of opening a fragment for its far endpoints */
+#define SOLE_SLOTS    256u
+
+typedef struct sole_node {
+    bool is_set;
+    uint64_t node, hash;
+} sole_node;
 
 /* ---- life cycle ---- */
 
@@ -43,6 +53,7 @@ void st_links_close(st_links *links)
     free(links->in_run.items);
     free(links->words.items);
     free(links->listed.items);
+    free(links->soles);
     free(links);
 }
 
@@ -150,16 +161,37 @@ static int by_place(const void *a, const void *b)
 
 /* ---- one node ---- */
 
+typedef struct near_node {
+    uint64_t place;
+    bool is_sole; /* no other node has its hash */
+    st_endpoint_key key;
+    st_column composite;
+} near_node;
+
 typedef struct probe {
     st_links *links;
     uint32_t end;
-    const st_column *near;
+    const st_column *near; /* NULL: not read from `node` yet */
     uint64_t row, hash, limit;
+    near_node *node; /* NULL: only the key is known, and no node may have it */
 } probe;
 
 static probe probe_of(st_links *links, uint32_t end, const st_column *near, uint64_t row, uint64_t limit)
 {
-    return (probe){links, end, near, row, st_key_hash_row(&near, 1, row), limit};
+    return (probe){links, end, near, row, st_key_hash_row(&near, 1, row), limit, NULL};
+}
+
+static sluice_status read_near_key(probe *at, sluice_error *err)
+{
+    st_table_reader *nodes = NULL;
+    st_endpoint_key *key = &at->node->key;
+    PF_TRY(st_table_reader_get(at->links->topology.snapshot, at->links->ends[at->end]->table, &nodes, err));
+    PF_TRY(read_key(at->links, nodes, NULL, at->node->place, 0, key, err));
+    at->node->composite =
+        (st_column){.type = ST_STRUCT, .length = key->row + 1, .children = key->members, .child_count = key->count};
+    at->near = key->count > 1 ? &at->node->composite : key->members;
+    at->row = key->row;
+    return SLUICE_OK;
 }
 
 static sluice_status add_match(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
@@ -180,6 +212,8 @@ static sluice_status match_in_runs(probe *at, sluice_error *err)
     if (at->links->gathered == ST_BY_TOPOLOGY ||
         (at->links->gathered == ST_BY_ADJACENCY && st_nearby_covers_all(reader)))
         return SLUICE_OK;
+    if (!at->near)
+        PF_TRY(read_near_key(at, err));
     PF_TRY(st_candidates_open(reader, use, 0, at->hash, &candidates, err));
     for (uint32_t i = 0; !stop && st_candidates_next(&candidates, &i);)
         if (!was_gathered(at->links, i) && reader->list.dead_count[i] < reader->list.fragments[i].fragment.rows)
@@ -187,10 +221,26 @@ static sluice_status match_in_runs(probe *at, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* ST_NO_PLACE if the hash does not identify a node. */
+static sluice_status find_sole_node(st_links *links, uint32_t end, uint64_t hash, uint64_t *ret_node, sluice_error *err)
+{
+    st_table_reader *nodes = NULL;
+    PF_TRY(st_table_reader_get(links->topology.snapshot, links->ends[end]->table, &nodes, err));
+    return st_table_find_sole_hash(nodes, hash, ret_node, err);
+}
+
 static sluice_status drop_other_keys(const probe *at, sluice_error *err)
 {
     st_nearby_edges *found = &at->links->found;
     size_t kept = 0;
+    if (found->count > 0 && at->node && !at->node->is_sole) {
+        uint64_t sole = ST_NO_PLACE;
+        PF_TRY(find_sole_node(at->links, at->end, at->hash, &sole, err));
+        at->node->is_sole = sole == at->node->place;
+    }
+    if (at->node && at->node->is_sole)
+        return SLUICE_OK;
+    PF_ASSERT(at->near);
     for (size_t i = 0; i < found->count; i++) {
         st_endpoint_key key;
         const st_column *endpoint = key.members;
@@ -298,28 +348,56 @@ sluice_status st_links_endpoint(st_links *links, uint64_t edge, uint32_t end, ui
     return find_node(links, end, &key, ret_node, err);
 }
 
-static sluice_status match_node(st_links *links, uint32_t end, uint64_t node, uint64_t limit, sluice_error *err)
+static sole_node *slot_of(const st_links *links, uint64_t node)
 {
-    st_table_reader *nodes = NULL;
-    st_endpoint_key key;
-    PF_TRY(st_table_reader_get(links->topology.snapshot, links->ends[end]->table, &nodes, err));
-    PF_TRY(read_key(links, nodes, NULL, node, 0, &key, err));
-    const st_column composite = {
-        .type = ST_STRUCT, .length = key.row + 1, .children = key.members, .child_count = key.count};
-    return match(probe_of(links, end, key.count > 1 ? &composite : key.members, key.row, limit), err);
+    return &links->soles[st_mix(node) % SOLE_SLOTS];
+}
+
+static sluice_status match_node(st_links *links, uint32_t end, uint64_t place, uint64_t limit, sluice_error *err)
+{
+    const sole_node *sole = links->soles ? slot_of(links, place) : NULL;
+    near_node node; /* large, so not zeroed */
+    probe at = {.links = links, .end = end, .limit = limit, .node = &node};
+    node.place = place;
+    node.is_sole = sole && sole->is_set && sole->node == place;
+    if (!node.is_sole)
+        PF_TRY(read_near_key(&at, err));
+    at.hash = node.is_sole ? sole->hash : st_key_hash_row(&at.near, 1, at.row);
+    return match(at, err);
+}
+
+static sluice_status remember_sole_node(st_links *links, uint64_t node, uint64_t hash, sluice_error *err)
+{
+    if (links->ends[0] != links->ends[1]) /* the next hop then has another cursor, or goes back */
+        return SLUICE_OK;
+    if (!links->soles)
+        PF_TRY(PF_NEW(links->soles, SOLE_SLOTS, err));
+    *slot_of(links, node) = (sole_node){true, node, hash};
+    return SLUICE_OK;
+}
+
+static sluice_status find_far_node(st_links *links, const st_nearby_edge *edge, uint64_t *ret_node, sluice_error *err)
+{
+    const uint32_t end = !edge->end;
+    st_endpoint_key far;
+    *ret_node = ST_NO_PLACE;
+    if (edge->has_far && !links->exact[end])
+        PF_TRY(find_sole_node(links, end, edge->far, ret_node, err));
+    if (*ret_node != ST_NO_PLACE)
+        return remember_sole_node(links, *ret_node, edge->far, err);
+    PF_TRY(st_links_key(links, NULL, edge, end, &far, err));
+    return find_node(links, end, &far, ret_node, err);
 }
 
 /* From links->found into links->listed. */
-static sluice_status find_far_nodes(st_links *links, uint32_t end, sluice_error *err)
+static sluice_status find_far_nodes(st_links *links, sluice_error *err)
 {
     PF_ARRAY_SORT(&links->found, by_place);
     PF_TRY(PF_ARRAY_RESERVE(&links->listed, links->found.count + 1, err));
     for (size_t i = 0; i < links->found.count; i++) {
-        st_endpoint_key far;
         st_link *link = &links->listed.items[links->listed.count++];
         link->edge = links->found.items[i].place;
-        PF_TRY(st_links_key(links, NULL, &links->found.items[i], !end, &far, err));
-        PF_TRY(find_node(links, !end, &far, &link->far, err));
+        PF_TRY(find_far_node(links, &links->found.items[i], &link->far, err));
         PF_TRY(step(links, i, err));
     }
     return SLUICE_OK;
@@ -344,7 +422,7 @@ static __attribute__((noinline)) sluice_status look_up(st_links *links, uint32_t
     const size_t count = links->found.count;
     links->listed.count = 0;
     if (count <= limit)
-        PF_TRY(find_far_nodes(links, end, err));
+        PF_TRY(find_far_nodes(links, err));
     *ret_list = (link_list){count, count <= limit ? links->listed.items : NULL};
     const size_t bytes = links->listed.count * sizeof(st_link);
     cached_list *entry = pf_budget_has_room(links->owner.cache->budget, bytes)

@@ -32,6 +32,7 @@ typedef struct st_links { /* callers may read these members */
     st_links_owner owner;
     uint64_t statement, statement_lookups, complete_lookups;
     struct cached_list *cached;
+    struct sole_node *soles; /* NULL, or recent far nodes that their hashes identify */
     st_nearby_edges found, in_run;
     st_nearby_words words;
     st_link_array listed;

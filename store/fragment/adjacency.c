@@ -290,6 +290,34 @@ static bool find_stretch(const st_adjacency *adjacency, uint64_t hash, uint64_t 
     return low > 0;
 }
 
+typedef struct node_range {
+    uint64_t low, end;
+    uint64_t from, to; /* the hashes at its edges */
+} node_range;
+
+/* Every second stretch lies in two blocks. Hashes are spread evenly, so the nodes around a guess nearly always enclose
+ * the hash, and then the other block is not read. */
+static sluice_status narrow_stretch(st_adjacency *adjacency, uint64_t hash, node_range *range, sluice_error *err)
+{
+    enum { MARGIN = 128 }; /* four standard deviations */
+    const double share = (double)(hash - range->from) / ((double)(range->to - range->from) + 1);
+    const uint64_t guess = range->low + (uint64_t)(share * (double)(range->end - range->low - 1));
+    const uint64_t low = guess > range->low + MARGIN ? guess - MARGIN : range->low;
+    const uint64_t end = guess + MARGIN < range->end ? guess + MARGIN : range->end;
+
+    PF_TRY(touch_nodes(adjacency, low, end, err));
+    const uint64_t from = node_at(adjacency, low), to = end < range->end ? node_at(adjacency, end - 1) : range->to;
+    if (from <= hash && hash <= to)
+        *range = (node_range){low, end, from, to};
+    return SLUICE_OK;
+}
+
+static bool is_node_checked(const st_adjacency *adjacency, uint64_t node)
+{
+    const st_adjacency_footer *layout = &adjacency->footer;
+    return adjacency->checked[(layout->nodes_offset + node * layout->packing.near_bits / 8) / ST_BLOCK];
+}
+
 /* The first node whose hash is at least this one, and whether it is the same. */
 static sluice_status find_node(st_adjacency *adjacency, uint64_t hash, uint64_t *ret_node, bool *ret_same,
                                sluice_error *err)
@@ -303,9 +331,12 @@ static sluice_status find_node(st_adjacency *adjacency, uint64_t hash, uint64_t 
     uint64_t low = stretch * ST_ADJACENCY_STRETCH,
              end = low + ST_ADJACENCY_STRETCH < layout->nodes ? low + ST_ADJACENCY_STRETCH : layout->nodes;
     uint64_t to = stretch + 1 < layout->fences ? adjacency->fences[stretch + 1] : UINT64_MAX;
-    PF_TRY(touch_nodes(adjacency, low, end, err));
-    *ret_node = st_search_hash(node_at, adjacency, low, end, adjacency->fences[stretch], to, hash);
-    *ret_same = *ret_node < end && node_at(adjacency, *ret_node) == hash;
+    node_range range = {low, end, adjacency->fences[stretch], to};
+    if (!is_node_checked(adjacency, low) || !is_node_checked(adjacency, end - 1))
+        PF_TRY(narrow_stretch(adjacency, hash, &range, err));
+    PF_TRY(touch_nodes(adjacency, range.low, range.end, err));
+    *ret_node = st_search_hash(node_at, adjacency, range.low, range.end, range.from, range.to, hash);
+    *ret_same = *ret_node < range.end && node_at(adjacency, *ret_node) == hash;
     return SLUICE_OK;
 }
 

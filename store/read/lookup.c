@@ -9,9 +9,12 @@
 #include "store/read/attached_index.h"
 #include "store/read/cell.h"
 #include "store/read/key_tiers.h"
+#include "store/read/sole_hash.h"
 #include <string.h>
 
 #define ANY_FRAGMENT UINT32_MAX
+/* Proving a hash sole reads a block of every fragment's filter. A lookup by key reads half of those, and three blocks of keys. */
+#define SOLE_FRAGMENTS_MAX 8u
 
 typedef struct probe {
     st_table_reader *reader;
@@ -157,6 +160,22 @@ sluice_status st_table_match_in(st_table_reader *reader, uint32_t i, st_run_use 
     return status;
 }
 
+static sluice_status look_in_table(probe *probe_, sluice_error *err)
+{
+    st_table_reader *reader = probe_->reader;
+    st_candidates candidates = {0};
+    st_key_tiers *tiers = NULL;
+    PF_TRY(st_reader_tiers(reader, probe_->use, &tiers, err));
+    if (tiers) /* at most one live row has a key or a unique tuple, so the order does not matter */
+        PF_TRY(st_key_tiers_probe(tiers, probe_->use, probe_->unique, probe_->hash, consider_from_tier, probe_, err));
+    PF_TRY(st_candidates_open(reader, probe_->use, probe_->unique, probe_->hash, &candidates, err));
+    for (uint32_t i = 0; !probe_->stop && st_candidates_next(&candidates, &i);)
+        if (reader->list.dead_count[i] < reader->list.fragments[i].fragment.rows && /* not an old version of a row */
+            (!tiers || !st_key_tiers_cover(tiers, i, probe_->use, probe_->unique)))
+            PF_TRY(look_in(probe_, i, err));
+    return SLUICE_OK;
+}
+
 sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint32_t unique,
                                   const st_column *const *columns, uint32_t count, uint64_t row, st_match_fn *each,
                                   void *context, sluice_error *err)
@@ -164,17 +183,39 @@ sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint3
     if (st_key_has_null(columns, count, row))
         return SLUICE_OK;
     probe probe_ = probe_of(reader, use, unique, columns, count, row, each, context);
-    st_candidates candidates = {0};
-    st_key_tiers *tiers = NULL;
-    PF_TRY(st_reader_tiers(reader, use, &tiers, err));
-    if (tiers) /* at most one live row has a key or a unique tuple, so the order does not matter */
-        PF_TRY(st_key_tiers_probe(tiers, use, unique, probe_.hash, consider_from_tier, &probe_, err));
-    PF_TRY(st_candidates_open(reader, use, unique, probe_.hash, &candidates, err));
-    for (uint32_t i = 0; !probe_.stop && st_candidates_next(&candidates, &i);)
-        if (reader->list.dead_count[i] < reader->list.fragments[i].fragment.rows && /* not an old version of a row */
-            (!tiers || !st_key_tiers_cover(tiers, i, use, unique)))
-            PF_TRY(look_in(&probe_, i, err));
+    return look_in_table(&probe_, err);
+}
+
+/* ---- by hash ---- */
+
+static sluice_status take_sole(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    uint64_t *place = context;
+    (void)err;
+    *stop = *place != UINT64_MAX;
+    *place = *stop ? UINT64_MAX : (uint64_t)fragment << 32 | position;
     return SLUICE_OK;
+}
+
+sluice_status st_table_find_sole_hash(st_table_reader *reader, uint64_t hash, uint64_t *ret_place, sluice_error *err)
+{
+    const unsigned probed = reader->probed;
+    st_candidates candidates = {0};
+    *ret_place = UINT64_MAX;
+    PF_TRY(st_candidates_open(reader, ST_RUN_KEY, 0, hash, &candidates, err));
+    for (uint32_t i = 0, count = 0; st_candidates_next(&candidates, &i);)
+        if (++count > SOLE_FRAGMENTS_MAX)
+            return SLUICE_OK;
+    probe probe_ = {.reader = reader,
+                    .use = ST_RUN_KEY,
+                    .only = ANY_FRAGMENT,
+                    .hash = hash,
+                    .exact = true,
+                    .each = take_sole,
+                    .context = ret_place};
+    const sluice_status status = look_in_table(&probe_, err);
+    reader->probed = probed;
+    return status;
 }
 
 /* ---- by key ---- */
