@@ -101,7 +101,7 @@ static sluice_status move_cursor(key_cursor *cursor, uint64_t place, sluice_erro
         if (key->columns[i]->length < rows)
             rows = key->columns[i]->length;
     cursor->first = place - key->row;
-    cursor->end = cursor->first + rows;
+    cursor->end = key->is_sparse ? 0 : cursor->first + rows;
     return SLUICE_OK;
 }
 

@@ -86,8 +86,11 @@ static sluice_status count_rows(mrg_job *job, uint64_t table, sluice_error *err)
 {
     st_diff_rows rows = {0};
     sluice_status status = st_diff_candidates(job->write->base, job->source.snapshot, table, &rows, err);
-    const st_diff_options options = {
-        .from_rows = rows.from, .to_rows = rows.to, .watch = job->options->watch, CO_DIFF_ELEMENTS};
+    const st_diff_options options = {.from_rows = rows.from,
+                                     .to_rows = rows.to,
+                                     .watch = job->options->watch,
+                                     .without_keys = true,
+                                     CO_DIFF_ELEMENTS};
     if (status == SLUICE_OK && st_row_set_count(rows.from) > 0 && st_row_set_count(rows.to) > 0) {
         status =
             st_diff_table_with(job->write->base, job->source.snapshot, table, &options, count_change, job->result, err);

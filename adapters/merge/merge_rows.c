@@ -368,7 +368,8 @@ static sluice_status compare(comparison *with, st_snapshot *base, const st_diff_
 {
     mrg_job *job = with->job;
     mrg_block *block = &with->block;
-    const st_diff_options options = {.from_rows = theirs->from, .to_rows = theirs->to, .watch = job->options->watch};
+    const st_diff_options options = {
+        .from_rows = theirs->from, .to_rows = theirs->to, .watch = job->options->watch, .without_keys = true};
     uint64_t rows = st_row_set_count(theirs->from) + st_row_set_count(theirs->to);
     block->stride = block->table->type->property_count / 8 + 1;
     size_t each = sizeof *block->changes + block->stride;

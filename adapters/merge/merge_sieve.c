@@ -1,5 +1,6 @@
 /* See merge_sieve.h. */
 #include "adapters/merge/merge_sieve.h"
+#include "store/read/cell.h"
 
 #define BITS_PER_HASH 32u /* of a filter, if memory allows */
 
@@ -77,8 +78,11 @@ static sluice_status read_column(scan *s, uint32_t index, const st_column **ret_
     *ret_cells = &column->cells;
     if (column->end == s->end)
         return SLUICE_OK;
-    column->end = s->end;
-    return st_table_reader_column(s->reader, s->fragment, s->batch, index, &column->cells, err);
+    const st_row_at at = {s->fragment, s->batch, s->row.place - s->first};
+    bool is_sparse = false;
+    PF_TRY(st_reader_cell(s->reader, at, index, &column->cells, &is_sparse, err));
+    column->end = is_sparse ? 0 : s->end;
+    return SLUICE_OK;
 }
 
 static sluice_status enter_batch(scan *s, uint64_t *row_bytes, sluice_error *err)

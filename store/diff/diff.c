@@ -10,6 +10,7 @@
 #include "store/diff/diff.h"
 #include "platform/check.h"
 #include "store/diff/touched.h"
+#include "store/read/cell.h"
 #include "store/read/semi_join.h"
 #include "store/schema/convert.h"
 #include "store/schema/grow.h"
@@ -46,7 +47,7 @@ typedef struct diff {
     st_row_set *matched; /* places in `from` */
     int *older;          /* per property of `to`'s type: its index in `from`'s type, or -1 */
     uint32_t *changed;
-    bool rekeyed, conversions, by_id, without_twins, removals;
+    bool rekeyed, conversions, by_id, without_twins, without_keys, removals;
     st_same_row_fn *same;
     bool replaces; /* `older` pairs two different properties */
     st_diff_pairs pairs;
@@ -232,7 +233,7 @@ static sluice_status value_at(side *side_, const st_row_place *place, uint32_t p
     st_fragment *opened = NULL;
     PF_TRY(st_table_reader_fragment(side_->reader, place->fragment, &opened, err));
     st_fragment_locate(opened, place->position, &batch, ret_row);
-    return st_table_reader_column(side_->reader, opened, batch, ends + property, ret_column, err);
+    return st_reader_cell(side_->reader, (st_row_at){opened, batch, *ret_row}, ends + property, ret_column, NULL, err);
 }
 
 static sluice_status compare_values(diff *diff_, const st_column *before, uint64_t row_before, const st_column *after,
@@ -287,8 +288,8 @@ static sluice_status compare_rows(diff *diff_, const pair *rows, uint32_t *ret_c
 }
 
 /* Fills change->key: of a parallel edge its ends, which are no key and yet what people know it by. */
-static sluice_status name_row(side *side_, const st_row_place *place, st_column *storage, const st_column **key,
-                              st_row_change *change, sluice_error *err)
+static sluice_status name_row(const diff *diff_, side *side_, const st_row_place *place, st_column *storage,
+                              const st_column **key, st_row_change *change, sluice_error *err)
 {
     static const uint32_t both_ends[] = {0, 1};
     PF_ASSERT(side_->type); /* it has the row */
@@ -297,11 +298,14 @@ static sluice_status name_row(side *side_, const st_row_place *place, st_column 
     st_fragment *opened = NULL;
     if (side_->column_count == 0)
         PF_TRY(st_reader_row_id(side_->reader, place->fragment, place->position, &change->row_id, err));
+    if (diff_->without_keys)
+        return SLUICE_OK;
     PF_TRY(st_table_reader_fragment(side_->reader, place->fragment, &opened, err));
     st_fragment_locate(opened, place->position, &batch, &change->key_row);
     change->key = key;
     change->key_count = count;
-    return st_run_key(side_->reader, opened, batch, parallel ? both_ends : side_->columns, count, storage, key, err);
+    const st_row_at at = {opened, batch, change->key_row};
+    return st_reader_key_cells(side_->reader, at, parallel ? both_ends : side_->columns, count, storage, key, err);
 }
 
 static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *err)
@@ -326,9 +330,9 @@ static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *er
     if (same)
         return SLUICE_OK;
     if (change.kind == ST_DELETED)
-        PF_TRY(name_row(&diff_->from, &rows->from, storage, key, &change, err));
+        PF_TRY(name_row(diff_, &diff_->from, &rows->from, storage, key, &change, err));
     else
-        PF_TRY(name_row(&diff_->to, &rows->to, storage, key, &change, err));
+        PF_TRY(name_row(diff_, &diff_->to, &rows->to, storage, key, &change, err));
     return diff_->each(diff_->context, &change, err);
 }
 
@@ -463,6 +467,7 @@ sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t ta
                   .conversions = options->conversions,
                   .by_id = options->by_id,
                   .without_twins = options->without_twins,
+                  .without_keys = options->without_keys,
                   .removals = options->removals,
                   .same = options->same,
                   .each = each,

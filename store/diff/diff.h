@@ -74,6 +74,7 @@ typedef struct st_diff_options {
     bool without_twins; /* `_twins`, which only merges use, is not compared */
     bool by_id;         /* a replaced property is one that was dropped and one that was added */
     bool removals;
+    bool without_keys;    /* a change's `key` is not read, and its `key_count` is 0 */
     st_same_row_fn *same; /* optional: finds the updates that only store the same values in other columns */
 } st_diff_options;
 sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,

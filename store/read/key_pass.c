@@ -23,6 +23,27 @@ static uint32_t part_of(uint64_t hash, uint32_t parts)
     return (uint32_t)((hash & UINT32_MAX) * parts >> 32);
 }
 
+/* A column of a fragment: sparse (cells.h) with the rows in `only`, or with NULL whole. */
+static sluice_status read_selected(st_fragment *fragment, uint32_t batch, int column, const st_key_batch *only,
+                                   st_column *ret_column, sluice_error *err)
+{
+    return st_fragment_cells(fragment, batch, (uint32_t)column, only ? only->rows : NULL, only ? only->count : 0,
+                             ret_column, err);
+}
+
+static sluice_status key_columns(const st_hash_walk *walk, st_fragment *fragment, uint32_t batch,
+                                 const st_key_batch *only, st_column *ret_columns, const st_column **ret_key,
+                                 sluice_error *err)
+{
+    for (uint32_t i = 0; i < walk->column_count; i++) {
+        const int stored = st_layout_find(walk->reader->type, fragment, walk->columns[i]);
+        PF_TRY(stored < 0 ? st_reader_absent(walk->reader, walk->columns[i], &ret_columns[i], err)
+                          : read_selected(fragment, batch, stored, only, &ret_columns[i], err));
+        ret_key[i] = &ret_columns[i];
+    }
+    return SLUICE_OK;
+}
+
 /* The row ids of a batch; `room` holds those that no column has: of the rows in `only`, or with NULL of all. */
 static sluice_status id_column(const st_edit_add *add, st_fragment *fragment, uint32_t batch, uint64_t first,
                                const st_key_batch *only, uint64_t *room, st_column *ret_column, sluice_error *err)
@@ -37,7 +58,7 @@ static sluice_status id_column(const st_edit_add *add, st_fragment *fragment, ui
     }
     int at = st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID);
     if (at >= 0)
-        PF_TRY(st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err));
+        PF_TRY(read_selected(fragment, batch, at, only, ret_column, err));
     return at >= 0 && ret_column->type == ST_ROW_ID ? SLUICE_OK
                                                     : pf_fail(err, SLUICE_CORRUPT, "a fragment lacks its row ids");
 }
@@ -98,9 +119,10 @@ static sluice_status hash_batch(const st_hash_walk *walk, uint32_t i, st_fragmen
     st_key_batch selected = {key, members, hashes, (uint32_t *)(hashes + words), 0};
     const uint32_t read = selected.count = select_rows(walk, i, first, (uint32_t)rows, room->data, selected.rows);
     const bool dense = read > rows / SPARSE;
-    PF_TRY(walk->column_count > 0 ? st_run_key(reader, fragment, batch, walk->columns, members, storage, key, err)
-                                  : id_column(&reader->list.fragments[i], fragment, batch, first,
-                                              dense ? NULL : &selected, hashes + rows, storage, err));
+    const st_key_batch *only = dense ? NULL : &selected;
+    PF_TRY(walk->column_count > 0
+               ? key_columns(walk, fragment, batch, only, storage, key, err)
+               : id_column(&reader->list.fragments[i], fragment, batch, first, only, hashes + rows, storage, err));
     if (dense)
         st_key_hash_rows(key, members, rows, hashes);
     for (uint32_t k = 0; !dense && k < read; k++)

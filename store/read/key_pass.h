@@ -15,7 +15,7 @@
 /* Calls `row` for each living row of a table with its hash over these columns, if it falls into the part. */
 typedef sluice_status st_hashed_row_fn(void *context, uint32_t fragment, uint64_t position, uint64_t hash,
                                        sluice_error *err);
-/* The same for a batch that begins at position `first`. It may narrow the selection. */
+/* The same for a batch that begins at position `first`. It may narrow the selection, and may read no other row. */
 typedef sluice_status st_hashed_batch_fn(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
                                          sluice_error *err);
 typedef struct st_hash_walk {

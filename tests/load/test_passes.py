@@ -79,6 +79,16 @@ class Passes(ProgramTest):
         self.assertLessEqual(max(unpacked.values()), 4)
         self.assertEqual(self.count("(:N {v: 2})"), 5000)
 
+    def test_a_merge_of_many_deletions_decompresses_no_endpoints(self):
+        self.build(2000, 20_000, "--compress")
+        self.done("branch", "create", "G", "b")
+        self.done("load", "G", self.csv("N", "id", self.keys[::4]), *DELETE, "--branch", "b")
+        self.load(self.csv("N", "id,v", ["other,0"]))
+        self.done("merge", "G", "b", "--into", "main",
+                  env=self.traced(SLUICE_TEST_BULK="1", SLUICE_TEST_TRACE_ZSTD="100000"))
+        self.assertEqual(self.count("()-[:E]->()"), sum(map(set(self.keys[::4]).isdisjoint, self.pairs)))
+        self.assertIn(self.read("trace").count(" unpack "), range(1, 5))  # node keys; the endpoints have ten times more
+
     def test_a_worker_may_die_while_others_wait_for_its_copy(self):
         self.build(500, 1500, "--compress")
         gone = set(self.keys[::2])

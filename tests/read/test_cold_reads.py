@@ -1,4 +1,4 @@
-"""A lookup in files that are not cached reads a few blocks from the disk, and not the columns or files around them."""
+"""Small work in files that are not cached reads a few blocks from the disk, and not the columns around them."""
 
 import os
 import pathlib
@@ -6,29 +6,79 @@ import resource
 
 from support.program import ProgramTest, main
 
-SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "string"}}}, "edges": {"E": {"from": "N", "to": "N"}}}
+SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "string", "v": "int64"}}},
+          "edges": {"E": {"from": "N", "to": "N"}}}
+NODES = 50000
 
 
 def key(number):
-    return "%064d" % number
+    return "%0128d" % number  # a column of keys has 6 MB or more in a batch
 
 
 class ColdReads(ProgramTest):
-    def test_a_hop_reads_blocks(self):
+    def setUp(self):
+        super().setUp()
         self.init(SCHEMA)
-        self.write("n.csv", "id\n" + "".join(key(i) + "\n" for i in range(50000)))
-        self.write("e.csv", "from,to\n" + "".join(f"{key(i % 50000)},{key(i // 2)}\n" for i in range(100000)))
+        self.write("n.csv", "id,v\n" + "".join(key(i) + ",0\n" for i in range(NODES)))
+        self.write("e.csv", "from,to\n" + "".join(f"{key(i % NODES)},{key(i // 2)}\n" for i in range(2 * NODES)))
         self.load("N=n.csv", "E=e.csv", "--index")
-        words = ("query", "G", f"MATCH (:N {{id: '{key(7)}'}})-[:E]->(n) RETURN n.id", "--format", "csv")
-        self.done(*words)  # brings the program into the cache
+
+    def run_cold(self, most, *words):
         for path in filter(os.path.isfile, pathlib.Path(self.path("G/tables")).rglob("*")):
             with open(path) as file:
                 os.fdatasync(file.fileno())
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
         before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock
-        self.assertEqual(sorted(self.done(*words).out.split()[1:]), [key(3), key(25003)])
+        result = self.done(*words)
         read = 512 * (resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock - before)
-        self.assertLess(read, 4_000_000)  # each of the three columns has 3 MB or more in a batch
+        self.assertLess(read, most, words)
+        return result
+
+    def test_hops_read_no_endpoints(self):
+        statement = f"MATCH (:N {{id: '{key(7)}'}})-[:E]->()-[:E]->(n) RETURN n.id ORDER BY n.id"
+        words, reached = ("query", "G", statement, "--format", "csv"), [key(i) for i in (1, 12501, 25001, 37501)]
+        self.done(*words)  # brings the program into the cache
+        self.assertEqual(self.run_cold(1_600_000, *words).out.split()[1:], reached)
+
+        # The second hop needs the key of its node once an edge is not indexed. That node has a dead row too.
+        self.done("query", "G", f"MATCH (a:N {{id: '{key(3)}'}}), (b:N {{id: '{key(40000)}'}}) "
+                                "SET a.v = 1 CREATE (a)-[:E]->(b)")
+        self.assertEqual(self.done(*words).out.split()[1:], [*reached, key(40000)])
+
+    def test_small_changes_read_blocks(self):
+        self.write("few.csv", "id,v\n" + "".join(f"{key(i)},1\n" for i in (7, 30000)))
+        self.write("gone.csv", f"id\n{key(9)}\n{key(40000)}\n")
+        self.done("branch", "create", "G", "b")
+        self.run_cold(2_000_000, "load", "G", "N=few.csv", "--mode", "upsert")
+        deleted = self.run_cold(6_000_000, "load", "G", "N=gone.csv", "--mode", "delete", "--detach", "--branch", "b",
+                                "--json").document
+        self.assertEqual(deleted["deleted"], 10)
+        self.run_cold(6_000_000, "merge", "G", "b", "--into", "main")
+        self.done("load", "G", "N=few.csv", "--mode", "upsert", "--branch", "b")
+        self.run_cold(6_000_000, "undo", "G", deleted["commit"]["id"], "--branch", "b")
+        for branch, edges in ("main", 2 * NODES - 8), ("b", 2 * NODES):
+            counted = self.done("query", "G", "MATCH ()-[:E]->() RETURN count(*)", "--branch", branch)
+            self.assertEqual(int(counted.out.split()[-1]), edges)
+
+        for path in pathlib.Path(self.path("G/tables")).glob("*/fragments/*"):
+            path.chmod(0o600)
+            path.write_bytes(path.read_bytes().replace(key(20001).encode(), key(NODES).encode()))
+        self.write("few.csv", f"id,v\n{key(20000)},1\n")  # its own bytes are intact, but not its block
+        refused = self.run_program("load", "G", "N=few.csv", "--mode", "upsert")
+        self.assertNotEqual(refused.code, 0)
+        self.assertIn("is not what was written", refused.err)
+
+
+class SharedHashes(ProgramTest):
+    def test_hops_compare_the_keys_of_nodes_that_share_a_hash(self):
+        self.environment["SLUICE_TEST_EQUAL_HASHES"] = "1"
+        self.init(SCHEMA)
+        self.write("n.csv", "id,v\n" + "".join(f"k{i},{i}\n" for i in range(2000)))
+        self.write("e.csv", "from,to\n" + "".join(f"k{i},k{i + 1}\n" for i in range(1999)))
+        self.load("N=n.csv", "E=e.csv", "--index")
+        self.assertTrue(list(pathlib.Path(self.path("G/tables")).glob("*/indexes/*.out")))
+        reached = self.done("query", "G", "MATCH (:N {id: 'k7'})-[:E]->()-[:E]->(n) RETURN n.v", "--format", "csv")
+        self.assertEqual(reached.out.split()[1:], ["9"])
 
 
 if __name__ == "__main__":

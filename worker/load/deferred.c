@@ -10,8 +10,9 @@
 #define MEMORY_PART  8u /* of the process's memory for the rows, and half as much for their keys */
 #define MEMORY_LEAST (UINT64_C(1) << 20)
 #define MEMORY_MOST  (UINT64_C(64) << 20)
-#define ITEM_BYTES   96u /* an event, in an array that doubles */
-#define COPY_RANGES  3u  /* a plain copy costs about as much as decompressing so many times */
+#define ITEM_BYTES   96u  /* an event, in an array that doubles */
+#define COPY_RANGES  3u   /* a plain copy costs about as much as decompressing so many times */
+#define FEW_PART     512u /* of a fragment's rows: more of them lie in nearly all of its blocks */
 #define NO_KEY       SIZE_MAX
 
 typedef struct wk_deferred_source source;
@@ -144,6 +145,7 @@ static sluice_status compare_rows(comparing *c, const source *from, const st_run
                                          is_repeated ? count * deferred->ranges : 0, &scan, err);
 
     scan.keeps = true; /* the next probe of a small load may read the same batches */
+    scan.reads_few = count <= 1 + wk_side_rows(from->side, scan.fragment) / FEW_PART;
     for (size_t i = 0; i < count && c->equal && status == SLUICE_OK; i++) {
         size_t *key_at = &c->key_of[rows[i].position];
         if (*key_at == NO_KEY && c->keys.length > c->keys_max)

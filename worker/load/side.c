@@ -5,6 +5,7 @@
 #include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
 #include "store/fragment/unpacked.h"
+#include "store/read/cell.h"
 #include "store/read/reader.h"
 #include "store/state/layout.h"
 #include "worker/load/plain.h"
@@ -350,10 +351,11 @@ static sluice_status read_initial(wk_side *side, uint32_t column, st_column *ret
     return SLUICE_OK;
 }
 
-/* One column of the key, from the copy where that has it. */
-static sluice_status read_column(wk_side *side, const open_fragment *at, uint32_t fragment, uint32_t batch,
-                                 uint32_t column, st_column *ret_column, sluice_error *err)
+/* One column of the key, from the copy where that has it. Only a column of the base can be sparse. */
+static sluice_status read_column(wk_side *side, uint32_t fragment, uint32_t batch, uint64_t row, uint32_t column,
+                                 st_column *ret_column, bool *is_sparse, sluice_error *err)
 {
+    const open_fragment *at = &side->open[fragment];
     st_fragment *readers = NULL;
     const bool is_thin = !side->reader && wk_is_thin(&side->catalogue->items[side->items[fragment]]);
     int found = at->is_copy || is_thin ? st_layout_find(side->type, at->fragment, column) : -1;
@@ -365,12 +367,12 @@ static sluice_status read_column(wk_side *side, const open_fragment *at, uint32_
     if (side->reader == NULL) /* of this load: by the layout */
         return st_fragment_column(at->fragment, batch, column, ret_column, err);
     PF_TRY(st_table_reader_fragment(side->reader, fragment, &readers, err));
-    return st_table_reader_column(side->reader, readers, batch, column, ret_column, err);
+    return st_reader_cell(side->reader, (st_row_at){readers, batch, row}, column, ret_column, is_sparse, err);
 }
 
 /* The fragment must be open. */
 static sluice_status read_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position,
-                              wk_key *ret_key, uint64_t *ret_batch_rows, sluice_error *err)
+                              bool whole_batch, wk_key *ret_key, uint64_t *ret_batch_rows, sluice_error *err)
 {
     const open_fragment *at = &side->open[fragment];
     st_fragment *opened = at->fragment;
@@ -381,10 +383,12 @@ static sluice_status read_key(wk_side *side, const wk_run_plan *plan, uint32_t f
     st_fragment_locate(opened, position, &batch, &ret_key->row);
     if (ret_batch_rows && batch < st_fragment_batches(opened))
         *ret_batch_rows = st_fragment_batch_rows(opened, batch);
+    const uint64_t row = whole_batch ? ST_EVERY_ROW : ret_key->row;
     ret_key->count = 0;
+    ret_key->is_sparse = false;
     for (uint32_t i = 0; i < plan->count; i++) {
         st_column found;
-        PF_TRY(read_column(side, at, fragment, batch, plan->columns[i], &found, err));
+        PF_TRY(read_column(side, fragment, batch, row, plan->columns[i], &found, &ret_key->is_sparse, err));
         uint32_t members = found.type == ST_STRUCT ? found.child_count : 1;
         for (uint32_t m = 0; m < members; m++) {
             PF_ALWAYS(ret_key->count < ST_KEY_LEAVES_MAX);
@@ -396,8 +400,7 @@ static sluice_status read_key(wk_side *side, const wk_run_plan *plan, uint32_t f
     return SLUICE_OK;
 }
 
-sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position, wk_key *ret_key,
-                          sluice_error *err)
+static sluice_status open_for_keys(wk_side *side, uint32_t fragment, sluice_error *err)
 {
     open_fragment *at = &side->open[fragment];
 
@@ -407,7 +410,21 @@ sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragm
         const bool unpacks = side->reader && !at->is_copy && !st_unpacked_is_over_budget(); /* few keys, few batches */
         PF_TRY(open_one(side, fragment, unpacks ? 0 : UINT64_MAX, err));
     }
-    return read_key(side, plan, fragment, position, ret_key, NULL, err);
+    return SLUICE_OK;
+}
+
+sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position, wk_key *ret_key,
+                          sluice_error *err)
+{
+    PF_TRY(open_for_keys(side, fragment, err));
+    return read_key(side, plan, fragment, position, false, ret_key, NULL, err);
+}
+
+sluice_status wk_side_batch_keys(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position,
+                                 wk_key *ret_key, sluice_error *err)
+{
+    PF_TRY(open_for_keys(side, fragment, err));
+    return read_key(side, plan, fragment, position, true, ret_key, NULL, err);
 }
 
 /* ---- scans ---- */
@@ -443,13 +460,13 @@ sluice_status wk_scan_seek(wk_scan *scan, uint64_t position, sluice_error *err)
     uint64_t rows = 0;
 
     PF_ASSERT(position >= scan->first);
-    if (position < scan->end) {
+    if (position < scan->end && !scan->key.is_sparse) {
         scan->key.row = position - scan->first;
         return SLUICE_OK;
     }
-    if (scan->end > 0)
+    if (scan->end > 0 && position >= scan->end)
         drop_batches(scan);
-    PF_TRY(read_key(scan->side, scan->plan, scan->fragment, position, &scan->key, &rows, err));
+    PF_TRY(read_key(scan->side, scan->plan, scan->fragment, position, !scan->reads_few, &scan->key, &rows, err));
     scan->first = position - scan->key.row;
     scan->end = scan->first + rows;
     return SLUICE_OK;

@@ -97,12 +97,16 @@ typedef struct wk_key {
     const st_column *columns[ST_KEY_LEAVES_MAX];
     uint32_t count;
     uint64_t row;
+    bool is_sparse; /* no other row of the columns may be read (store/fragment/cells.h) */
     st_column storage[ST_KEY_LEAVES_MAX];
 } wk_key;
 /* The key that `plan` reads at a row. Valid until the side is closed or WK_SIDE_KEPT other fragments were read. */
 #define WK_SIDE_KEPT 8u
 sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position, wk_key *ret_key,
                           sluice_error *err);
+/* The same, but never sparse: all rows of that batch may be read. */
+sluice_status wk_side_batch_keys(wk_side *side, const wk_run_plan *plan, uint32_t fragment, uint64_t position,
+                                 wk_key *ret_key, sluice_error *err);
 
 /* Reads the keys of one fragment by ascending position, so a compressed batch is decompressed once and needs no copy.
  * Nothing else may read the side meanwhile, and no key that was read before stays valid. */
@@ -111,6 +115,7 @@ typedef struct wk_scan {
     const wk_run_plan *plan;
     uint32_t fragment;
     bool keeps;          /* decompressed batches of the base stay, within the process's budget; at first false */
+    bool reads_few;      /* rows of each batch, so `key` may be sparse; at first false */
     uint64_t first, end; /* the positions of the batch in `key` */
     wk_key key;
 } wk_scan;

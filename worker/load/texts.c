@@ -20,7 +20,7 @@ static sluice_status add_batch(wk_texts *texts, sluice_error *err)
 {
     wk_key key;
 
-    PF_TRY(wk_side_key(texts->side, texts->plan, texts->fragment, texts->rows, &key, err));
+    PF_TRY(wk_side_batch_keys(texts->side, texts->plan, texts->fragment, texts->rows, &key, err));
     if (key.row != 0 || key.columns[0]->length == 0)
         return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks the value of a key");
     text_batch batch = {texts->rows, texts->members.length / sizeof(st_column)};
