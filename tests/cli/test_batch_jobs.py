@@ -88,7 +88,7 @@ class BatchJobs(ProgramTest):
         self.fill()
         self.done("index", "G")
         found, trace = self.outcome(POOLED[0], 3)
-        self.assertEqual(trace.count("read.before_pin"), 1 + 3)  # for the size and by each share: no second pass
+        self.assertEqual(trace.count("read.before_pin"), 2 + 3)  # for the size, the large types and each share
         self.assertEqual(found, self.outcome(POOLED[0], 1)[0])
         for path in some(sorted(pathlib.Path(self.path("G/tables")).glob("*/[fkid]*/*")), 3):
             whole = path.read_bytes()
