@@ -33,6 +33,13 @@ from number 1:
   generation 2: 5 changes
 """
 
+DETAILS = """committed generation 3
+inserted 1, updated 1
+Grace
+{"Person":4}
+a child cannot use the handle
+"""
+
 CMAKE = """
 cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES C)
@@ -77,8 +84,10 @@ def check_guide():
     """What the guide shows is what is compiled and run here."""
     with open(os.path.join(SOURCE, "docs/clients/c.md"), encoding="utf-8") as file:
         pieces = re.findall(r"```c\n(.*?)```", file.read(), re.S)
-    with open(os.path.join(SOURCE, "examples/people.c"), encoding="utf-8") as file:
-        example = file.read()
+    example = ""
+    for name in ("people.c", "details.c"):
+        with open(os.path.join(SOURCE, "examples", name), encoding="utf-8") as file:
+            example += file.read()
     assert len(pieces) >= 3
     for piece in pieces:
         assert piece in example, piece
@@ -151,6 +160,12 @@ def main():
 
         run(CC, "-Wall", "-Werror", "-o", top + "/shared", example, *flags, *SANITIZERS)
         assert run(top + "/shared", top + "/g1", env=environment) == PEOPLE
+
+        with open(top + "/changes.csv", "w", encoding="utf-8") as file:
+            file.write("id,name,age\n2,Grace,47\n4,Edsger,72\n")
+        run(CC, "-Wall", "-Werror", "-o", top + "/details", os.path.join(SOURCE, "examples/details.c"), *flags, *SANITIZERS)
+        said = run(top + "/details", top + "/g1", top + "/changes.csv", env=environment)
+        assert said == DETAILS, said
 
         libraries = run("pkg-config", "--static", "--libs-only-l", "sluice", env=environment).replace("-lsluice", "").split()
         run(CC, "-o", top + "/static", example, "-I" + os.path.join(prefix, "include"), static, *libraries, *SANITIZERS)
