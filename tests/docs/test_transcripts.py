@@ -8,7 +8,7 @@ shown cannot be the same twice it is matched by its form: ids, digests, times, d
 any lines (`test_transcripts.py --write DOCUMENT` puts what is printed in its place). ```python blocks run in the same folder, ```sh blocks in a test that is named behind them. Other commands of sluice, in the text and in blocks, are held against `sluice help`.
 
 A page that links to the "example host" first runs the first block of the hosting guide. On these pages the runner replaces fixed ports by
-free ones, waits for the host to answer, and stops it at the end. Hosts with "peers" get free ports too.
+free ones, waits for the host to answer, and stops it at the end. Other hosts that listen get free ports too.
 """
 
 import glob
@@ -134,7 +134,7 @@ def script_of(document):
         script += "%s\nprintf '\\n\\001%%d\\n' $?\n" % command
         if has_host and re.fullmatch(r"sluice serve .*&", command):
             script += AWAIT_HOST
-    return steps, with_free_ports(script) if has_host or '"peers"' in script else script
+    return steps, with_free_ports(script) if has_host or '"listen"' in script else script
 
 
 def run(document, root=SOURCE):
@@ -232,6 +232,14 @@ class Transcripts(unittest.TestCase):
             if not blocks_of(page)[1].startswith("<!-- Generated"):
                 self.assertLess(os.path.getsize(os.path.join(SOURCE, page)), USER_PAGE_MAX, page)
             self.assertIn("](%s)" % page.removeprefix("docs/"), blocks_of("docs/README.md")[1])
+
+    def test_each_section_of_details_begins_with_an_example(self):
+        for document in DOCUMENTS:
+            with open(os.path.join(SOURCE, document), encoding="utf-8") as file:
+                sections = re.findall(r"(?ms)^## (Details.*?)(?=^## |\Z)", file.read())
+            for section in sections:
+                beginning = "".join(section.split("\n### ")[:2])  # the introduction and the first subsection
+                self.assertRegex(beginning, r"```(console|python|py|c|sh)\n", "%s: %s" % (document, section.partition("\n")[0]))
 
     def test_scripts_and_files_that_are_named_are_there(self):
         for document in DOCUMENTS:

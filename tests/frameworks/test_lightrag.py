@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import logging
 import os
@@ -13,6 +14,7 @@ from typing import Any
 from unittest import mock
 
 import stand_ins
+from support.manual import examples_in
 from support.program import main, seed_of_run
 
 stand_ins.require("lightrag")
@@ -127,6 +129,8 @@ class LightRag(stand_ins.FrameworkTest):
     def test_the_example_of_the_manual(self) -> None:
         self.assertEqual(self.answer(self.child("example")), "Ada knows Bob")
         self.clean("rag/graph_chunk_entity_relation.sluice")
+        with contextlib.chdir(self.path("")):
+            exec(*examples_in("docs/clients/frameworks.md", "Stored types"), {})
 
     def test_four_processes_ingest_at_once_and_one_is_killed(self) -> None:
         visitors = self.ingest_at_once(SLUICE_LIGHTRAG_GRAPH=self.path("G"))
