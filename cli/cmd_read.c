@@ -161,7 +161,7 @@ const cli_command cli_describe = {
 const cli_command cli_export = {
     .name = "export",
     .operands = "GRAPH DIR",
-    .summary = "Write one file per type: DIR/TYPE.csv, .jsonl, .arrow or .parquet; or DIR/graph.graphml.",
+    .summary = "Write one file per type: DIR/TYPE.csv, .jsonl, .arrow or .parquet; or DIR/graph.graphml or .cypher.",
     .least = 2,
     .most = 2,
     .forms = {{&op_export_def, .text = "{rows*{$directory}/{stem}.{extension}: {rows} rows, {bytes} bytes\n}"}}};

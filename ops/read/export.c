@@ -1,13 +1,15 @@
 /*
  * export: one file per type and a hidden one with the schema, or one GraphML file, from one snapshot. Importing them
- * gives an equal graph, up to row ids.
+ * gives an equal graph, up to row ids. The format cypher is one script instead, which a shell runs (ops/output/cypher.h).
  *
  * Workers write whole types. A type that would keep the others waiting is shared among them instead, if the format is
  * lines of text. That goes in rounds: each task formats one slice into an unnamed file, and the caller appends these in
  * order. So the bytes do not depend on the workers, and the temporary files hold one round at most.
  */
 #include "ops/read/export.h"
+#include "ops/cypher/statement.h"
 #include "ops/operation.h"
+#include "ops/output/cypher.h"
 #include "ops/output/export_schema.h"
 #include "ops/output/graphml.h"
 #include "ops/output/rows.h"
@@ -24,7 +26,7 @@
 static const op_field fields[] = {
     {"directory", 0, OP_TEXT, "DIR", "the directory, or s3://BUCKET/PREFIX, for the files",
      OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
-    {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml", "the file format (default: csv)", 0},
+    {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml|cypher", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
     OP_SPREADSHEET_FIELD,
     OP_POOL_WORKERS_FIELD,
@@ -32,7 +34,7 @@ static const op_field fields[] = {
     OP_SNAPSHOT_FIELDS,
     {0},
 };
-static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet", "graphml"};
+static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet", "graphml", "cypher"};
 static const op_format formats[] = {OP_FORMAT_CSV, OP_FORMAT_JSONL, OP_FORMAT_ARROW_FILE};
 
 #define WORKER_BYTES (UINT64_C(16) << 20) /* stored bytes that are worth a worker, and the most of a slice */
@@ -56,6 +58,11 @@ typedef struct export_job {
     pf_s3_files s3;
     const exported *files; /* of each type */
 } export_job;
+
+static bool has_format(const op_call *call, const char *name)
+{
+    return strcmp(extensions[op_number(call, "format")], name) == 0;
+}
 
 static sluice_status show_progress(export_job *job, uint64_t rows, const pf_output *out, sluice_error *err)
 {
@@ -301,7 +308,7 @@ static sluice_status open_path(export_job *job, const char *stem, const char *do
     return status;
 }
 
-/* `type` NULL: all types, as GraphML. */
+/* `type` NULL: all types, in one file. */
 static sluice_status open_file(export_job *job, const st_type_def *type, pf_output **ret_out, sluice_error *err)
 {
     char stem[OP_EXPORT_STEM_MAX] = "graph";
@@ -344,7 +351,9 @@ static sluice_status export_type(export_job *job, const st_type_def *type, unsig
     sluice_status status;
     PF_TRY(open_file(job, type, &out, err));
     ret_file->rows = job->count.total;
-    if (!type)
+    if (has_format(call, "cypher"))
+        status = op_write_cypher(call, ret_file->rows, op_query_memory(call), out, err);
+    else if (!type)
         status = op_write_graphml(call, ret_file->rows, out, err);
     else if (workers > 1)
         status = write_shared(job, type, workers, out, &ret_file->rows, err);
@@ -492,7 +501,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
                       .to_s3 = pf_is_s3_url(op_text(call, "directory")),
                       .s3 = {.proceed = op_on_waiting, .context = call}};
     uint64_t rows = 0;
-    bool one_file = strcmp(extensions[op_number(call, "format")], "graphml") == 0;
+    bool one_file = has_format(call, "graphml") || has_format(call, "cypher");
     if (job.csv.spreadsheet && op_number(call, "format") != 0)
         return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
     PF_TRY(op_limit_memory_if_given(call, err));
@@ -508,7 +517,8 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         return status;
     for (uint32_t i = 0; i < schema->type_count; i++) {
         PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
-        PF_TRY(op_warn_of_export(call, &schema->types[i], err));
+        if (!has_format(call, "cypher")) /* it has the values, wherever they are stored */
+            PF_TRY(op_warn_of_export(call, &schema->types[i], err));
         job.count.total += rows;
     }
     exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);

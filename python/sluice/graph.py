@@ -459,7 +459,8 @@ class Graph:
 
     def export(self, directory: Path, *, format: str = "csv", force: bool = False, branch: str | None = None,
                at: Place | None = None, progress: Progress | None = None, **flags: Any) -> Document:
-        """Writes each type to a file in `directory`. Other arguments are the flags of `sluice export`."""
+        """Writes each type to a file in `directory`, or with the format `graphml` or `cypher` the whole graph to one.
+        Other arguments are the flags of `sluice export`."""
         return self._run("export", directory=os.fspath(directory), format=format, force=force, branch=branch,
                          at=place(at), progress=progress, **flags).document
 

@@ -1,0 +1,14 @@
+/*
+ * A snapshot as a script in openCypher, which `sluice shell` and Neo4j's cypher-shell both run (docs/guides/reading.md).
+ * It has the graph as statements see it, and nothing of its layout.
+ */
+#ifndef OPS_OUTPUT_CYPHER_H
+#define OPS_OUTPUT_CYPHER_H
+
+#include "ops/operation.h"
+
+/* Writes call->snapshot, of `total` rows, and reads it like a statement with the limit `memory`. It warns once of each kind
+ * of value or rule that the script cannot restore exactly. */
+sluice_status op_write_cypher(op_call *call, uint64_t total, uint64_t memory, pf_output *out, sluice_error *err);
+
+#endif
