@@ -36,6 +36,13 @@ static sluice_status describe(const qy_procedure *self, qy_graph *graph, const q
     return qy_run_nested(cx, qy_cstring(self->body), parameters, rows);
 }
 
+static sluice_status list_nothing(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                  qy_value *rows, sluice_error *err)
+{
+    (void)self, (void)graph, (void)arguments;
+    return qy_list(&(qy_context){.arena = arena, .err = err}, NULL, 0, rows);
+}
+
 /* clang-format off */
 #define DATABASE(which) "coalesce($client." which ", '" DEFAULT_DATABASE "')"
 #define USER            "RETURN $client.user, [r IN [$client.role] WHERE r IS NOT NULL], "
@@ -54,6 +61,9 @@ const qy_procedure qy_server_procedures[] = {
                     "clients should use.",
      .example = "CALL dbms.components()",
      .body = "RETURN coalesce($client.product, 'Sluice'), ['" QY_NEO4J_VERSION "'], 'community'"},
+    {"dbms.listCapabilities", QY_OUTPUTS({"name", "STRING"}, {"description", "STRING"}, {"value", "ANY"}),
+     .call = list_nothing, .description = "Returns no rows, since Sluice has none of Neo4j's optional capabilities.",
+     .example = "CALL dbms.listCapabilities()"},
     {"dbms.showCurrentUser", QY_OUTPUTS({"username", "STRING"}, {"roles", "LIST"}, {"flags", "LIST"}), .call = describe,
      .description = "Returns the user and the token's role, over Bolt.", .example = "CALL dbms.showCurrentUser()",
      .body = USER "[]"},
@@ -63,6 +73,12 @@ const qy_procedure qy_server_procedures[] = {
 const qy_procedure qy_show_current_user = {
     "SHOW CURRENT USER", QY_OUTPUTS({"user", "ANY"}, {"roles", "ANY"}, {"passwordChangeRequired", "ANY"},
     {"suspended", "ANY"}, {"home", "ANY"}), .call = describe, .body = USER "false AS expired, false, " DATABASE("home")};
+
+/* None of Neo4j's settings exists here, and those of a host are not for its tenants to read. */
+const qy_procedure qy_show_settings = {
+    "SHOW SETTINGS", QY_OUTPUTS({"name", "ANY"}, {"value", "ANY"}, {"isDynamic", "ANY"}, {"defaultValue", "ANY"},
+    {"description", "ANY"}, {"startupValue", "ANY"}, {"isExplicitlySet", "ANY"}, {"validValues", "ANY"},
+    {"isDeprecated", "ANY"}), .call = list_nothing};
 
 /* The default database has a row under each of its names, since programs look for either before they create it. */
 const qy_procedure qy_show_databases = {
@@ -129,5 +145,5 @@ bool qy_works_on_system(const qy_procedure *procedure)
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(procedure->name, others[i]) == 0)
             return true;
-    return qy_reads_client(procedure);
+    return procedure->call == list_nothing || qy_reads_client(procedure);
 }

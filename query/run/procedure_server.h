@@ -15,6 +15,7 @@ extern const qy_procedure qy_server_procedures[]; /* ends with a row without a n
 /* Its inputs are a name, or null for all, and whether to list only the default database. */
 extern const qy_procedure qy_show_databases;
 extern const qy_procedure qy_show_current_user;
+extern const qy_procedure qy_show_settings; /* it has no rows */
 /* Creates nothing, and warns of that. Its inputs are the user's name, or else that of the parameter which holds it. Both
  * are null with IF NOT EXISTS. */
 extern const qy_procedure qy_create_user;

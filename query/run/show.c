@@ -15,6 +15,7 @@ enum { COLUMNS_MAX = 17 };
 enum { NAME, TYPE, ENTITY, LABELS, PROPERTIES, OPTIONS, ID, STATEMENT, STATE, PERCENT, PROVIDER, FAILURE };
 enum { DEPRECATED = QY_FUNCTION_FIELDS, BUILT_IN, AGGREGATING };
 enum { MODE = QY_PROCEDURE_FIELDS, ON_SYSTEM = DEPRECATED + 1, ADMIN };
+enum { ARGUMENTS = 11, RESULT }; /* of procedures and of functions */
 
 typedef struct show {
     qy_procedure procedure;
@@ -86,26 +87,27 @@ static sluice_status extend_index(qy_context *cx, size_t index, qy_value *row)
 
 static sluice_status extend_procedure(qy_context *cx, size_t index, qy_value *row)
 {
-    (void)cx;
-    const qy_access access = qy_procedure_at(index)->access;
+    const qy_procedure *procedure = qy_procedure_at(index);
+    const qy_access access = procedure->access;
     row[MODE] = qy_cstring(access == QY_READS ? "READ" : access == QY_DEFINES ? "SCHEMA" : "WRITE");
-    row[ON_SYSTEM] = qy_boolean(qy_works_on_system(qy_procedure_at(index)));
+    row[ON_SYSTEM] = qy_boolean(qy_works_on_system(procedure));
     row[DEPRECATED] = row[ADMIN] = qy_boolean(false);
-    return SLUICE_OK;
+    PF_TRY(qy_describe_fields(cx, procedure->inputs, procedure->input_count, &row[ARGUMENTS]));
+    return qy_describe_fields(cx, procedure->outputs, procedure->output_count, &row[RESULT]);
 }
 
 static sluice_status extend_function(qy_context *cx, size_t index, qy_value *row)
 {
-    (void)cx;
     row[DEPRECATED] = qy_boolean(false);
     row[BUILT_IN] = qy_boolean(!has_word(row[NAME], "apoc."));
     row[AGGREGATING] = qy_boolean(qy_is_aggregate(qy_function_at(index)) || has_word(row[NAME], APOC_AGGREGATES));
-    return SLUICE_OK;
+    return qy_describe_signature(cx, qy_function_at(index), &row[ARGUMENTS], &row[RESULT]);
 }
 
 #define RULE_COLUMNS    "name", "type", "entityType", "labelsOrTypes", "properties", "options", "id", "createStatement"
 #define ROUTINE_COLUMNS "name", "signature", "description", "example"
 #define UNSET_COLUMNS   "deprecatedBy", "rolesExecution", "rolesBoostedExecution"
+#define FIELD_COLUMNS   "argumentDescription", "returnDescription"
 
 static const struct {
     const char *name;
@@ -119,10 +121,12 @@ static const struct {
     [QY_SHOW_CONSTRAINTS] = {"SHOW CONSTRAINTS", extend_constraint, {RULE_COLUMNS, "ownedIndex", "propertyType"}},
     [QY_SHOW_PROCEDURES] = {"SHOW PROCEDURES",
                             extend_procedure,
-                            {ROUTINE_COLUMNS, "mode", "isDeprecated", "worksOnSystem", "admin", UNSET_COLUMNS}},
+                            {ROUTINE_COLUMNS, "mode", "isDeprecated", "worksOnSystem", "admin", UNSET_COLUMNS,
+                             FIELD_COLUMNS}},
     [QY_SHOW_FUNCTIONS] = {"SHOW FUNCTIONS",
                            extend_function,
-                           {ROUTINE_COLUMNS, "category", "isDeprecated", "isBuiltIn", "aggregating", UNSET_COLUMNS}},
+                           {ROUTINE_COLUMNS, "category", "isDeprecated", "isBuiltIn", "aggregating", UNSET_COLUMNS,
+                            FIELD_COLUMNS}},
 };
 
 static bool is_selected(const show *command, const qy_value *row)

@@ -1,6 +1,7 @@
 /*
  * SHOW [filter] INDEXES | CONSTRAINTS | PROCEDURES | FUNCTIONS [EXECUTABLE [BY user]] [YIELD projection | WHERE condition]
  * SHOW DATABASE[S] [name] | DEFAULT DATABASE | HOME DATABASE | CURRENT USER [YIELD projection | WHERE condition]
+ * SHOW SETTING[S] [name, ...] [YIELD projection | WHERE condition]
  *
  * It becomes CALL listing() YIELD every column, WITH projection, and a RETURN of those columns unless a clause follows.
  * Administration commands are recognized here too, and refused. Only CREATE USER, which set-up scripts run, becomes a call.
@@ -154,6 +155,19 @@ static sluice_status parse_databases(qy_parser *p, qy_clause *call, bool only_de
     return add_constant(p, call, qy_boolean(only_default));
 }
 
+/* The names are dropped, since there is no setting for them to select. */
+static sluice_status parse_settings(qy_parser *p, qy_clause *call, const char **ret_columns)
+{
+    call->procedure = &qy_show_settings;
+    *ret_columns = "name value isDynamic defaultValue description";
+    if (p->token->kind != QY_T_STRING && p->token->kind != '$' && p->token->kind != '[')
+        return SLUICE_OK;
+    do
+        PF_TRY(qy_parse_expression(p, &(qy_expr *){NULL}));
+    while (qy_accept(p, ','));
+    return SLUICE_OK;
+}
+
 /* *ret_columns: those of the result without YIELD, or NULL for all. */
 static sluice_status parse_listing(qy_parser *p, qy_clause *call, const char **ret_columns)
 {
@@ -165,6 +179,8 @@ static sluice_status parse_listing(qy_parser *p, qy_clause *call, const char **r
         call->procedure = &qy_show_current_user;
         return SLUICE_OK;
     }
+    if (qy_accept_words(p, "SETTINGS") || qy_accept_words(p, "SETTING"))
+        return parse_settings(p, call, ret_columns);
     const int entity = qy_accept_words(p, "NODE")                                        ? NODES
                        : qy_accept_words(p, "REL") || qy_accept_words(p, "RELATIONSHIP") ? RELATIONSHIPS
                                                                                          : EITHER;
