@@ -179,7 +179,8 @@ static sluice_status handle(bolt_session *session, const struct request *request
     if (session->expired && request && request->tag != RESET && request->tag != ROLLBACK) {
         pf_fail(&session->error, SLUICE_TIMEOUT,
                 "the transaction or result was unused for over %u s, and has been discarded", session->expired);
-        pf_hint(&session->error, "pause less, or ask the host's operator to raise \"idle_seconds\"");
+        pf_hint(&session->error, "pause less, or ask the host's operator to set \"idle_seconds\" above %u",
+                session->expired);
         return SLUICE_TIMEOUT;
     }
     if (!request || !(session->expired || request->phases & phase_of(session)))

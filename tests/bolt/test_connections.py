@@ -153,6 +153,7 @@ class Connections(BoltTest):
                 self.until("it is rolled back", lambda before=jobs: len(self.jobs()) > before)
             tag, fields = client.ask(COMMIT)
             self.assertEqual((tag, b"unused for over 600 s" in fields), (answer, answer == FAILURE))
+        self.assertIn(b'set "idle_seconds" above 600', fields)  # a smaller value would shorten the pause
         self.assertEqual(self.command("query", "G", "MATCH (n) RETURN count(n) AS n"), [{"n": 1}])
         self.end()
 
