@@ -2,6 +2,7 @@
  * Block devices in sysfs (see platform/linux/blockdevice.h).
  *
  *   dev/block/MAJ:MIN        a link to the device's folder; class/block/NAME the same by name
+ *   .../sda/dev              its MAJ:MIN
  *   .../sda/removable        the flag, on whole disks only; a partition's folder (it has `partition`) lies in its
  * disk's
  *   .../dm-0/slaves/NAME     what a mapping or a RAID lies on
@@ -267,12 +268,32 @@ static pf_device_verdict examine_source(const search *s, const pf_mount *mount, 
     return examine_folder(s, folder, depth);
 }
 
+static bool find_by_number(const char *sysfs, const char *number, char ret_folder[PATH_MAX])
+{
+    char block[PATH_MAX], text[64];
+    const struct dirent *entry;
+    bool found = false;
+    DIR *dir;
+
+    if ((size_t)snprintf(block, sizeof block, "%s/class/block", sysfs) >= sizeof block)
+        return false;
+    dir = opendir(block);
+    while (dir != NULL && !found && (entry = readdir(dir)) != NULL)
+        found = real_folder(block, entry->d_name, ret_folder) && read_line(ret_folder, "dev", text, sizeof text) &&
+                strcmp(text, number) == 0;
+    if (dir != NULL)
+        (void)closedir(dir);
+    return found;
+}
+
+/* Some container runtimes, such as buildah, hide dev/block. The list by name has the same devices. */
 static bool folder_of(const char *sysfs, const pf_mount *mount, char ret_folder[PATH_MAX])
 {
-    char name[64];
+    char number[32], name[64];
 
-    (void)snprintf(name, sizeof name, "dev/block/%u:%u", mount->major, mount->minor);
-    return mount->major != 0 && real_folder(sysfs, name, ret_folder);
+    (void)snprintf(number, sizeof number, "%u:%u", mount->major, mount->minor);
+    (void)snprintf(name, sizeof name, "dev/block/%s", number);
+    return mount->major != 0 && (real_folder(sysfs, name, ret_folder) || find_by_number(sysfs, number, ret_folder));
 }
 
 static pf_device_verdict examine_mount(const search *s, const pf_mount *mount, unsigned depth)

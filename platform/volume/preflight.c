@@ -90,8 +90,9 @@ sluice_status pf_preflight_fail(sluice_error *err, const char *class_name, const
 {
     (void)pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s cannot store a graph: %s", class_name, what);
     set_details(err, class_name, phase, cause);
-    pf_hint(err, "put the graph on a local ext4, xfs, btrfs or f2fs filesystem on a fixed disk, in a container on a "
-                 "volume (findmnt -T DIR shows a directory's filesystem); read-only access works anywhere");
+    pf_hint(err, "put the graph on a local ext4, xfs, btrfs or f2fs filesystem on a fixed disk (findmnt -T DIR shows "
+                 "a directory's filesystem); in a container, mount a writable named volume (-v NAME:DIR), not a "
+                 "directory of the host; read-only access works anywhere");
     return SLUICE_UNSUPPORTED_FILESYSTEM;
 }
 
@@ -160,7 +161,8 @@ static sluice_status check_options(const pf_mount *mount, const pf_filesystem *f
             continue;
         (void)refuse(err, filesystem, filesystem->class_name, refused_options[i].cause, refused_options[i].why);
         if (refused_options[i].instead != NULL)
-            pf_hint(err, "mount -o remount,%s %s", refused_options[i].instead, filesystem->mount_point);
+            pf_hint(err, "mount -o remount,%s %s (in a container, change the volume's options instead)",
+                    refused_options[i].instead, filesystem->mount_point);
         return SLUICE_UNSUPPORTED_FILESYSTEM;
     }
     return SLUICE_OK;

@@ -254,6 +254,7 @@ static void every_refused_kind_is_refused_by_name(void **state)
                      decide(state, rows[i].magic, "8:1", "anything", "/dev/sda1", "rw", PF_WRITE, &fs));
         assert_refused_for("kind", rows[i].name);
         assert_non_null(strstr(err.text, rows[i].name));
+        assert_non_null(strstr(err.hint, "named volume"));
         ASSERT_OK(decide(state, rows[i].magic, "8:1", "anything", "/dev/sda1", "rw", PF_READ, &fs));
     }
 }
@@ -503,6 +504,21 @@ static void a_device_that_sysfs_does_not_know_is_refused(void **state)
     refuse_device(state, "253:4", "unknown_device", "sdz9");
 }
 
+static void a_device_is_found_without_the_links_by_number(void **state)
+{
+    char *root = *state;
+
+    put(root, "devices/pci/block/sda/sda2/partition", "2\n");
+    put(root, "devices/pci/block/sda/sda2/dev", "8:2\n");
+    point(root, "class/block/sda2", "devices/pci/block/sda/sda2");
+    put(root, "devices/pci/block/sdb/sdb4/partition", "4\n");
+    put(root, "devices/pci/block/sdb/sdb4/dev", "8:20\n");
+    point(root, "class/block/sdb4", "devices/pci/block/sdb/sdb4");
+    accept_device(state, "8:2");
+    refuse_device(state, "8:20", "removable", "sdb");
+    refuse_device(state, "8:200", "unknown_device", "8:200");
+}
+
 static void the_devices_of_a_btrfs_are_found_by_its_source(void **state)
 {
     char *root = *state;
@@ -599,6 +615,7 @@ int main(void)
         ROW(a_loop_on_itself_ends),
         ROW(disks_in_memory_are_refused),
         ROW(a_device_that_sysfs_does_not_know_is_refused),
+        ROW(a_device_is_found_without_the_links_by_number),
         ROW(the_devices_of_a_btrfs_are_found_by_its_source),
         LIVE(the_place_of_the_tests_is_admitted),
         LIVE(a_link_on_the_way_is_refused),
