@@ -4,7 +4,7 @@ set(linux_only
   host/ shm/ locks/latch "worker/(loop|pool_executor)" "coord/pool/(pool|cleanup|workers)[.]"
   "cli/(hosted|plot_hosted|delegate|cmd_(serve|host|tenant|token|top|jobs|ui))"
   "platform/(linux|net)/" "platform/s3/(s3|cache_|credential_)" "platform/process/(process|program|watch|terminal|line_editor)"
-  "platform/volume/(volume_posix|preflight|notify|disk_usage)" platform/files/user_tree)
+  "platform/volume/(volume_posix|preflight|notify|disk_usage)" "platform/files/(secret_file|user_tree)")
 if(WIN32)
   list(JOIN linux_only | foreign_sources)
 else()

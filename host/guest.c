@@ -19,15 +19,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A format for the port, the gateway's further members, and the token's name, role and digest. */
-#define CONFIG(gateway, settings)                                                                                      \
-    "{\"socket\": \"/\", \"" gateway                                                                                   \
-    "\": {\"listen\": \"127.0.0.1:%u\"%s}, \"graphs\": [{\"path\": \"/\", \"name\": \"" UI_GRAPH "\", " settings       \
+/* A format for the gateways, and for the token's name, role and digest. */
+#define CONFIG(settings)                                                                                               \
+    "{\"socket\": \"/\", %s\"graphs\": [{\"path\": \"/\", \"name\": \"" UI_GRAPH "\", " settings                       \
     "\"tokens\": [{\"name\": \"%s\", \"role\": \"%s\", \"sha256\": \"%s\"}]}]}"
+/* A format for a gateway's address and port, and then for its further members. */
+#define GATEWAY(name, members) "\"" name "\": {\"listen\": \"%s:%u\"" members "}, "
+#define PLAIN_TEXT             ", \"proxy\": true" /* lifts the parser's demand for TLS beyond loopback */
 /* Drivers pool up to 100 connections each, and nothing else would compact the graph or build its index files. */
 #define BOLT_SETTINGS                                                                                                  \
     "\"queue\": 1024, \"maintenance\": {\"every_seconds\": 60, \"optimize\": {\"fragments\": 64, \"edits\": 48}}, "
-#define BOLT_MEMBERS ", \"connections\": 1024, \"as_neo4j\": %s, \"neo4j_ids\": %s"
+#define BOLT_MEMBERS ", \"connections\": 1024, \"as_neo4j\": %s, \"neo4j_ids\": %s%s"
 
 typedef struct ui_guest {
     const ui_options *options;
@@ -83,11 +85,11 @@ static sluice_status configure(const char *text, const char *graph, host_config 
     return status;
 }
 
-static sluice_status announce(void *context, uint16_t port, sluice_error *err)
+static sluice_status announce(void *context, co_ports ports, sluice_error *err)
 {
     const ui_guest *guest = context;
     char link[64 + HOST_SECRET_BYTES];
-    (void)snprintf(link, sizeof link, "http://127.0.0.1:%u" UI_PATH "#ticket=%s", port, guest->ticket);
+    (void)snprintf(link, sizeof link, "http://127.0.0.1:%u" UI_PATH "#ticket=%s", ports.http, guest->ticket);
     return guest->options->announce(guest->options->context, link, err);
 }
 
@@ -96,7 +98,7 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     ui_guest guest = {.options = options};
     host_config config = {0};
     pf_shared_memory memory;
-    char digest[PF_SHA256_TEXT], text[512];
+    char digest[PF_SHA256_TEXT], gateway[64], text[512];
     PF_TRY(check(options->graph, err));
     PF_TRY(pf_shared_memory_make(sizeof(ui_session), &memory, err));
     ui_session *session = memory.address;
@@ -105,7 +107,8 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     host_token_make(guest.ticket, digest);
     PF_ALWAYS(pf_sha256_parse(digest, &session->ticket));
     host_token_make(session->token, digest); /* runners inherit it, but they have this one graph anyway */
-    (void)snprintf(text, sizeof text, CONFIG("api", "\"maintenance\": false, "), options->port, "", "explorer",
+    (void)snprintf(gateway, sizeof gateway, GATEWAY("api", ""), "127.0.0.1", options->port);
+    (void)snprintf(text, sizeof text, CONFIG("\"maintenance\": false, "), gateway, "explorer",
                    host_role_names[options->writes ? HOST_WRITER : HOST_READER], digest);
     sluice_status status = configure(text, options->graph, &config, err);
     if (status == SLUICE_OK) {
@@ -118,7 +121,7 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     return status;
 }
 
-static sluice_status open_or_create(const char *path, bool *ret_created, sluice_error *err)
+sluice_status bolt_guest_prepare(const char *path, bool *ret_created, sluice_error *err)
 {
     sluice_status status = check_graph(path, PF_WRITE, err);
     *ret_created = false;
@@ -135,22 +138,35 @@ static sluice_status open_or_create(const char *path, bool *ret_created, sluice_
     return check_graph(path, PF_WRITE, err);
 }
 
-sluice_status bolt_serve_guest(const bolt_guest_options *options, bool *ret_created, sluice_error *err)
+static sluice_status put_gateways(const bolt_guest_options *options, pf_buffer *text, sluice_error *err)
+{
+    if (options->serves_http)
+        PF_TRY(pf_buffer_append_format(text, err, GATEWAY("api", PLAIN_TEXT), options->address, options->http_port));
+    PF_TRY(pf_buffer_append_format(text, err, GATEWAY("bolt", PLAIN_TEXT BOLT_MEMBERS), options->address, options->port,
+                                   options->as_neo4j ? "true" : "false", options->neo4j_ids ? "true" : "false",
+                                   options->explains_as_neo4j ? ", \"explain\": \"neo4j\"" : ""));
+    return pf_buffer_append(text, "", 1, err);
+}
+
+sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *err)
 {
     const pf_sha256 hash = pf_sha256_of(options->token, strlen(options->token));
     host_config config = {0};
-    char digest[PF_SHA256_TEXT], members[96], text[640];
-    PF_TRY(open_or_create(options->graph, ret_created, err));
+    pf_buffer gateways = {0}, text = {0};
+    char digest[PF_SHA256_TEXT];
+    sluice_status status;
     pf_sha256_text(&hash, digest);
-    (void)snprintf(members, sizeof members, BOLT_MEMBERS, options->as_neo4j ? "true" : "false",
-                   options->neo4j_ids ? "true" : "false");
-    (void)snprintf(text, sizeof text, CONFIG("bolt", BOLT_SETTINGS), options->port, members, "bolt",
-                   host_role_names[HOST_ADMIN], digest);
-    sluice_status status = configure(text, options->graph, &config, err);
-    if (status == SLUICE_OK)
-        status = co_serve_guest(&config, options->run_words, options->ready, options->context, err);
+    PF_GOTO(status, done, put_gateways(options, &gateways, err));
+    PF_GOTO(status, done,
+            pf_buffer_append_format(&text, err, CONFIG(BOLT_SETTINGS) "%c", (const char *)gateways.data, "bolt",
+                                    host_role_names[HOST_ADMIN], digest, '\0'));
+    PF_GOTO(status, done, configure((const char *)text.data, options->graph, &config, err));
+    status = co_serve_guest(&config, options->run_words, options->ready, options->context, err);
     if (status == SLUICE_ALREADY_EXISTS)
-        pf_hint(err, "choose another --port");
+        pf_hint(err, "choose another --port%s", options->serves_http ? " or --http-port" : "");
+done:
     host_config_free(&config);
+    pf_buffer_free(&text);
+    pf_buffer_free(&gateways);
     return status;
 }

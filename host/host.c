@@ -307,6 +307,12 @@ static void close_host(host_server *host)
     pf_shared_memory_free(&host->failpoints);
 }
 
+static uint16_t port_of(const host_server *host, host_protocol protocol)
+{
+    const int listener = host->gateways[protocol].listener;
+    return listener < 0 ? 0 : pf_socket_port(listener);
+}
+
 /* Without a file, it takes `config` over. */
 static sluice_status serve(const char *config_file, co_serve_role role, host_config *config,
                            co_host_words_fn *run_words, co_ready_fn *ready, void *context, sluice_error *err)
@@ -327,10 +333,7 @@ static sluice_status serve(const char *config_file, co_serve_role role, host_con
     if (status == SLUICE_OK)
         status = open_host(host, err);
     if (status == SLUICE_OK && ready)
-        status = ready(
-            context,
-            pf_socket_port(host->gateways[host->gateways[HOST_HTTP].listener < 0 ? HOST_BOLT : HOST_HTTP].listener),
-            err);
+        status = ready(context, (co_ports){.http = port_of(host, HOST_HTTP), .bolt = port_of(host, HOST_BOLT)}, err);
     (void)pf_ban_flushes(true);
     while (status == SLUICE_OK && !is_done(host))
         status = turn(host, err);

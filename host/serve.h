@@ -21,8 +21,11 @@ typedef struct co_serve_role { /* as the command line asks for it */
 /* Serves until SIGTERM or SIGINT: the first drains, the second ends at once. `check`: reads the configuration only. */
 sluice_status co_serve(const char *config_file, co_serve_role role, co_host_words_fn *run_words, sluice_error *err);
 /* The same as a guest, which keeps no lock, hint or ledger in its graphs, and so can run beside their host. It takes
- * `config` over, admits only its own user to the socket, and ends on SIGHUP too. `ready` gets the port of the API, or else of Bolt. */
-typedef sluice_status co_ready_fn(void *context, uint16_t port, sluice_error *err);
+ * `config` over, admits only its own user to the socket, and ends on SIGHUP too. */
+typedef struct co_ports {
+    uint16_t http, bolt; /* 0: not served */
+} co_ports;
+typedef sluice_status co_ready_fn(void *context, co_ports ports, sluice_error *err);
 sluice_status co_serve_guest(struct host_config *config, co_host_words_fn *run_words, co_ready_fn *ready, void *context,
                              sluice_error *err);
 /* Is the configuration in order? *ret_graphs: how many it names. Folders that are not there yet are no fault of it, and
@@ -48,14 +51,17 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err);
 
 typedef struct bolt_guest_options {
     const char *graph, *token; /* the token gets the role admin */
-    uint16_t port;             /* 0: any */
-    bool as_neo4j, neo4j_ids;
+    const char *address;       /* numeric; the caller has decided that plain text is acceptable there */
+    uint16_t port, http_port;  /* 0: any */
+    bool serves_http, as_neo4j, neo4j_ids, explains_as_neo4j;
     co_host_words_fn *run_words;
     co_ready_fn *ready;
     void *context;
 } bolt_guest_options;
 
-/* Serves a graph over Bolt on loopback, until SIGINT, SIGTERM or SIGHUP. *ret_created is set before `ready`. */
-sluice_status bolt_serve_guest(const bolt_guest_options *options, bool *ret_created, sluice_error *err);
+/* Checks that the graph can be written, and creates an open graph if there is none. */
+sluice_status bolt_guest_prepare(const char *graph, bool *ret_created, sluice_error *err);
+/* Serves a prepared graph over Bolt, and if asked over HTTP, until SIGINT, SIGTERM or SIGHUP. */
+sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *err);
 
 #endif

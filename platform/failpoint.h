@@ -182,6 +182,7 @@
     X(CLUSTER_AFTER_RESERVE, "cluster.after_reserve")                                                                  \
     X(CLUSTER_AFTER_TASKS, "cluster.after_tasks")                                                                      \
     X(CLUSTER_AFTER_ROUND, "cluster.after_round")                                                                      \
+    X(SECRET_BEFORE_LINK, "secret.before_link")                                                                        \
     X(WORKER_AFTER_START, "worker.after_start")                                                                        \
     X(WORKER_AFTER_TAKE, "worker.after_take")                                                                          \
     X(WORKER_BEFORE_DONE, "worker.before_done")
