@@ -13,7 +13,7 @@ run_part() { # PART
 long_forms() ( # NAME...
   export SLUICE_LONG=1
   build_for "$preset" "$group" "$@" || return
-  [[ ! ${selected[*]} =~ bolt\.|frameworks\.|interop\.test_cypher_export|python\.test_embed ]] || scripts/setup --long || return
+  [[ ! ${selected[*]} =~ bolt\.|frameworks\.|install\.test_container|interop\.test_cypher_export|python\.test_embed ]] || scripts/setup --long || return
   at_once=$((at_once * 2 / 3 + 1)) run_tests "$preset" -R "$(any_of "${selected[@]}")" && scripts/contract-gate --part --results build/"$preset"
 )
 
