@@ -99,6 +99,7 @@ static const struct {
     {PF_FP_HOST_STANDBY_AFTER_SET_ASIDE, promoted},
     {PF_FP_HOST_REWIND_AFTER_DRAFT, promoted},
     {PF_FP_HOST_UNCOPIED_BEFORE_DELETE, promoted},
+    {PF_FP_SECRET_BEFORE_LINK, "only serve passes it; tests/bolt/test_single_options.py strikes there"},
 };
 
 const char *sim_plan_why_not(pf_failpoint point)
