@@ -2,7 +2,7 @@
 # BASE must be Debian 12, whose names the packages below have.
 ARG BASE=debian:12-slim
 
-# Only the scripts that fetch, so that a change of the source does not fetch everything again.
+# This stage copies only the scripts, so that a change of the source does not fetch everything again.
 FROM ${BASE} AS tools
 WORKDIR /source
 COPY scripts scripts

@@ -33,10 +33,9 @@ enum {
     SERVE_TOKEN_FILE,
     SERVE_AS_NEO4J,
     SERVE_NEO4J_IDS,
-    SERVE_EXPLAIN,
+    SERVE_NEO4J_EXPLAIN,
     SERVE_OPTIONS
 };
-enum { EXPLAIN_ROWS, EXPLAIN_NEO4J }; /* the choices of --explain */
 static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/reference/configuration.md)",
                       0},
@@ -58,7 +57,8 @@ static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_AS_NEO4J] = {"as-neo4j", 0, OP_FLAG, NULL, "give Neo4j's name to drivers that refuse other servers", 0},
     [SERVE_NEO4J_IDS] = {"neo4j-ids", 0, OP_FLAG, NULL,
                          "show element ids in Neo4j's form, and ids that fit a JavaScript number", 0},
-    [SERVE_EXPLAIN] = {"explain", 0, OP_CHOICE, "rows|neo4j", "how EXPLAIN answers over Bolt (default: rows)", 0},
+    [SERVE_NEO4J_EXPLAIN] = {"neo4j-explain", 0, OP_FLAG, NULL,
+                             "answer EXPLAIN over Bolt in Neo4j's form: the statement's columns, and no rows", 0},
 };
 
 static void warn_of_missing(const char *what, const char *path)
@@ -179,13 +179,16 @@ static bool fits_http_header(const char *token, size_t length)
 static sluice_status read_token_file(single *served, const char *path, sluice_error *err)
 {
     pf_buffer *text = &served->file_text;
-    if (strcmp(path, "-") != 0)
-        PF_TRY(pf_secret_file_ensure(path, served->generated, err));
+    const bool is_standard_input = strcmp(path, "-") == 0;
+    if (!is_standard_input && pf_secret_file_ensure(path, served->generated, err) != SLUICE_OK) {
+        pf_hint(err, "name a file in a writable directory on a local disk, or set SLUICE_TOKEN");
+        return err->code;
+    }
     PF_TRY(pf_input_read_all(path, TOKEN_FILE_MAX, text, err));
     while (text->length > 0 && (text->data[text->length - 1] == '\n' || text->data[text->length - 1] == '\r'))
         text->length--;
     if (!fits_http_header((const char *)text->data, text->length)) {
-        pf_fail_private(err, SLUICE_USAGE, "the token's file holds no password",
+        pf_fail_private(err, SLUICE_USAGE, "the file of --token-file holds no valid password",
                         "%s must hold one line of ASCII letters, digits and punctuation", path);
         pf_hint(err, "correct the file, or remove it to have a password generated");
         return SLUICE_USAGE;
@@ -196,6 +199,18 @@ static sluice_status read_token_file(single *served, const char *path, sluice_er
     return SLUICE_OK;
 }
 
+static sluice_status prepare_graph(single *served, sluice_error *err)
+{
+    const char *path = served->run->arguments.operands[0];
+    const sluice_status status = bolt_guest_prepare(path, &served->created, err);
+    if (status == SLUICE_PERMISSION && !err->hint[0] && !pf_is_s3_url(path))
+        pf_hint(err,
+                "user %u needs to write there: change the directory's owner with chown; in a container, mount a named "
+                "volume (-v NAME:DIR), or run as the directory's owner (--user)",
+                pf_user());
+    return status;
+}
+
 /* The graph comes first, since its errors say best why a volume is unfit. */
 static sluice_status prepare_graph_and_token(single *served, sluice_error *err)
 {
@@ -203,7 +218,7 @@ static sluice_status prepare_graph_and_token(single *served, sluice_error *err)
     const bool has_own = own && *own;
     if (has_own && is_given(served->run, SERVE_HTTP_PORT) && !fits_http_header(own, strlen(own)))
         return pf_fail(err, SLUICE_USAGE, "for HTTP, SLUICE_TOKEN may have only ASCII letters, digits and punctuation");
-    PF_TRY(bolt_guest_prepare(served->run->arguments.operands[0], &served->created, err));
+    PF_TRY(prepare_graph(served, err));
     host_token_make(served->generated, (char[PF_SHA256_TEXT]){0});
     served->token = has_own ? own : served->generated;
     return file && !has_own ? read_token_file(served, file, err) : SLUICE_OK;
@@ -224,11 +239,6 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
     if (setenv("SLUICE_LOG", "error", 0) != 0) /* clients get the errors of their statements */
         return pf_fail_memory(err);
     sluice_status status = prepare_graph_and_token(&served, err);
-    if (status == SLUICE_PERMISSION && !err->hint[0] && !pf_is_s3_url(path))
-        pf_hint(err,
-                "user %u needs to write there: change the directory's owner with chown; in a container, mount a named "
-                "volume (-v NAME:DIR), or run as the directory's owner (--user)",
-                pf_user());
     const bolt_guest_options options = {.graph = path,
                                         .token = served.token,
                                         .address = served.address,
@@ -237,8 +247,7 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
                                         .serves_http = http_port->given,
                                         .as_neo4j = is_given(run, SERVE_AS_NEO4J),
                                         .neo4j_ids = is_given(run, SERVE_NEO4J_IDS),
-                                        .explains_as_neo4j =
-                                            cli_option_value(run, SERVE_EXPLAIN)->number == EXPLAIN_NEO4J,
+                                        .neo4j_explain = is_given(run, SERVE_NEO4J_EXPLAIN),
                                         .run_words = cli_run_words,
                                         .ready = announce,
                                         .context = &served};

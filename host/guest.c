@@ -144,7 +144,7 @@ static sluice_status put_gateways(const bolt_guest_options *options, pf_buffer *
         PF_TRY(pf_buffer_append_format(text, err, GATEWAY("api", PLAIN_TEXT), options->address, options->http_port));
     PF_TRY(pf_buffer_append_format(text, err, GATEWAY("bolt", PLAIN_TEXT BOLT_MEMBERS), options->address, options->port,
                                    options->as_neo4j ? "true" : "false", options->neo4j_ids ? "true" : "false",
-                                   options->explains_as_neo4j ? ", \"explain\": \"neo4j\"" : ""));
+                                   options->neo4j_explain ? ", \"explain\": \"neo4j\"" : ""));
     return pf_buffer_append(text, "", 1, err);
 }
 

@@ -79,7 +79,7 @@ class SingleOptions(ProgramTest):
             self.assertIn("password must hold one line", error)
             self.assertNotIn("secret", error)
         error = self.run_program(*SERVE, "--token-file", "missing/password").err
-        self.assertIn("cannot create missing/password", error)
+        self.assertRegex(error, r"cannot create missing/password.*\nhint: .*SLUICE_TOKEN")
 
     def test_plain_text_beyond_loopback_needs_its_flag_and_warns(self) -> None:
         serve = ("serve", "missing/G", "--port", "0", "--listen")  # the graph fails, so that nothing is ever bound
@@ -94,12 +94,13 @@ class SingleOptions(ProgramTest):
         error = self.refused(2, "serve", "--config", "c.json", "--check", "--allow-plain-text").err
         self.assertIn("its own flags", error)
 
-    def test_explain_takes_the_form_of_neo4j(self) -> None:
-        served = self.serve("--explain", "neo4j")
-        result = self.query(served, served["token"], "EXPLAIN MATCH (n) RETURN n")
-        self.assertEqual(result.records, [])
-        self.assertIn("operatorType", result.summary.plan)
-        self.stop()
+    def test_explain_has_the_form_of_neo4j_only_with_its_flag(self) -> None:
+        for flags, columns, has_rows in (["--neo4j-explain"], ["n"], False), (["--as-neo4j"], ["plan"], True):
+            served = self.serve(*flags)
+            result = self.query(served, served["token"], "EXPLAIN MATCH (n) RETURN n")
+            self.assertEqual((result.keys, bool(result.records)), (columns, has_rows))
+            self.assertIn("operatorType", result.summary.plan)
+            self.stop()
 
 
 if __name__ == "__main__":

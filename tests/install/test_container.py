@@ -206,7 +206,8 @@ class Image(ProgramTest):
         self.assertIn("Person: 300 rows", self.docker(IMPORT))
         self.assertIn("Radia Lamport", self.docker(QUERY))
         explained = self.driver(password).execute_query("EXPLAIN MATCH (n) RETURN n")
-        self.assertEqual((explained.records, explained.summary.server.agent), ([], "Neo4j/5.26.0"))
+        self.assertEqual((explained.keys, explained.records), (["n"], []))
+        self.assertEqual(explained.summary.server.agent, "Neo4j/5.26.0")
         self.assertNotIn(password, self.docker(STOP))  # with the driver still connected
         self.assertFalse(self.is_healthy(self.containers["db"]))
         self.docker(REMOVE)
