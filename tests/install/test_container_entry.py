@@ -20,7 +20,7 @@ class Entry(ProgramTest):
         variables = {"SLUICE_LISTEN": "127.0.0.1", "SLUICE_HTTP_PORT": str(free_port()), "SLUICE_TOKEN": "a*$b"}
         server = self.start("serve", "G", "--port", "0", "--http-port", variables["SLUICE_HTTP_PORT"], env=variables)
         self.addCleanup(server.kill)
-        self.assertIn("bolt://127.0.0.1:", server.stdout.readline())
+        self.assertIn(b"bolt://127.0.0.1:", server.stdout.readline())
         healthy = self.run_entry("health", **variables)
         self.assertEqual((healthy.returncode, healthy.stdout, healthy.stderr), (0, "", ""))
         as_in_the_image = {**variables, "SLUICE_LISTEN": "0.0.0.0"}  # for which the check asks 127.0.0.1
