@@ -2,6 +2,7 @@
 #include "query/inspect.h"
 #include "platform/reason.h"
 #include "query/run/procedure_server.h"
+#include "query/statement.h"
 #include "query/syntax/ast.h"
 #include "store/format/json.h"
 #include "store/format/utf8.h"
@@ -91,6 +92,11 @@ sluice_status qy_describes_client(const char *text, bool *ret, sluice_error *err
     *ret = ast.query && ast.describes_client;
     pf_arena_free(&arena);
     return status;
+}
+
+bool qy_statement_uses_graph(const qy_statement *statement)
+{
+    return uses_graph(qy_statement_ast(statement));
 }
 
 sluice_status qy_uses_graph(const char *text, bool *ret, sluice_error *err)

@@ -25,5 +25,7 @@ sluice_status qy_inspect_explained(const char *text, qy_explained *ret, sluice_e
 sluice_status qy_describes_client(const char *text, bool *ret, sluice_error *err);
 /* Does it read or write a graph? Then the database `system` refuses it. */
 sluice_status qy_uses_graph(const char *text, bool *ret, sluice_error *err);
+/* The same once it is compiled. If not, it can run on the graph that qy_graph_open makes without a snapshot. */
+bool qy_statement_uses_graph(const qy_statement *statement);
 
 #endif

@@ -10,6 +10,7 @@
 #include "query/graph/id_form.h"
 #include "query/plan/mismatches.h"
 #include "query/run/memory_report.h"
+#include "query/statement.h"
 #include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
 #include <strings.h>
@@ -200,6 +201,11 @@ sluice_status qy_prepare(qy_cache *cache, const char *text, size_t length, qy_st
 const qy_description *qy_describe(const qy_statement *statement)
 {
     return &statement->description;
+}
+
+const qy_ast *qy_statement_ast(const qy_statement *statement)
+{
+    return &statement->ast;
 }
 
 /* ---- runs ---- */

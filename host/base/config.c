@@ -151,9 +151,9 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
 static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
                                host_api_config *bolt)
 {
-    static const char *const names[] = {
-        "listen",     "tls",       "proxy", "server_agent", "max_results", "connections", "idle_seconds",
-        "access_log", "advertise", "peers", "as_neo4j",     "neo4j_ids",   "explain",     NULL};
+    static const char *const names[] = {"listen",      "tls",          "proxy",      "server_agent",     "max_results",
+                                        "connections", "idle_seconds", "access_log", "advertise",        "peers",
+                                        "as_neo4j",    "neo4j_ids",    "explain",    "manage_databases", NULL};
     enum { EXPLAIN_ROWS, EXPLAIN_NEO4J, EXPLAIN_FORMS };
     static const char *const explain_forms[] = {[EXPLAIN_ROWS] = "rows", [EXPLAIN_NEO4J] = "neo4j"};
     uint32_t explain = EXPLAIN_ROWS;
@@ -174,6 +174,7 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
     PF_TRY(config_read_flag(parser, object, "neo4j_ids", &bolt->neo4j_ids));
     PF_TRY(config_read_choice(parser, object, "explain", explain_forms, EXPLAIN_FORMS, &explain));
     bolt->neo4j_explain = explain == EXPLAIN_NEO4J;
+    PF_TRY(config_read_flag(parser, object, "manage_databases", &bolt->manage_databases));
     if (bolt->as_neo4j)
         memcpy(bolt->server_agent, NEO4J_AGENT, sizeof NEO4J_AGENT);
     if (st_node_member(object, "server_agent")) {
@@ -356,6 +357,10 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     if (directory)
         PF_TRY(config_read_path(parser, directory, &config->directory));
     PF_TRY(config_read_duration(parser, st_node_member(root, "keep_removed"), &config->keep_removed));
+    if (config->bolt.manage_databases && (!directory || config->keep_removed == 0))
+        return config_plain_fault(parser, st_node_member(root, "bolt"),
+                                  "\"manage_databases\" needs the host's \"directory\", and a \"keep_removed\" such as "
+                                  "\"7d\", so that DROP DATABASE can be undone");
     PF_TRY(read_backup(parser, st_node_member(root, "backup"), &config->backup));
     if (config->backup.lag_ms > 0 && !directory)
         return config_plain_fault(parser, st_node_member(root, "backup"),

@@ -112,6 +112,7 @@ typedef struct host_api_config {
     bool neo4j_ids;         /* of Bolt: query/graph/id_form.h */
     bool neo4j_explain;     /* of Bolt: EXPLAIN has the statement's columns, and no rows */
     bool has_idle_seconds;  /* it is configured, and not the default */
+    bool manage_databases;  /* of Bolt: host/bolt/operator.h */
     char server_agent[64];  /* of Bolt */
     char advertise[256];    /* of Bolt: this host's address in routing tables; or empty */
     char peers[2048];       /* and those of the other hosts, each ending with a newline */
@@ -122,6 +123,7 @@ typedef struct host_api_config {
     struct ui_session *session; /* of `sluice ui`, borrowed (host/explorer/explorer.h); else NULL */
 } host_api_config;
 void host_api_config_free(host_api_config *config); /* safe on a zeroed one */
+bool host_graph_name_is_valid(const char *name, size_t length);
 bool host_token_name_is_valid(const char *name, size_t length);
 
 typedef struct host_graph_config {

@@ -48,7 +48,7 @@ static sluice_status read_users(const config_parser *parser, const st_node *obje
 }
 
 /* Names stand in messages and in lists for people: no control characters, no edges that cannot be seen. */
-static bool name_is_valid(const char *name, size_t length)
+bool host_graph_name_is_valid(const char *name, size_t length)
 {
     if (length == 0 || length > NAME_MAX_BYTES || name[0] == ' ' || name[length - 1] == ' ')
         return false;
@@ -62,7 +62,7 @@ static bool name_is_valid(const char *name, size_t length)
 static sluice_status read_given_name(const config_parser *parser, const st_node *node, host_graph_config *graph)
 {
     PF_TRY(config_expect(parser, node, ST_NODE_STRING));
-    if (!name_is_valid(node->text, node->length))
+    if (!host_graph_name_is_valid(node->text, node->length))
         return config_plain_fault(parser, node, "a name must have 1 to %u bytes, no control characters and no \"/\"",
                                   NAME_MAX_BYTES);
     return config_copy_text(parser, node->text, &graph->name);
@@ -79,7 +79,7 @@ static sluice_status read_name(const config_parser *parser, const st_node *objec
     size_t start = length;
     while (start > 0 && graph->path[start - 1] != '/')
         start--;
-    if (!name_is_valid(graph->path + start, length - start))
+    if (!host_graph_name_is_valid(graph->path + start, length - start))
         return config_plain_fault(parser, object, "the last path component is not a valid name: set \"name\"");
     graph->name = strndup(graph->path + start, length - start);
     return graph->name ? SLUICE_OK : pf_fail_memory(parser->err);
@@ -93,7 +93,7 @@ const char *const host_role_names[HOST_OPERATOR + 1] = {"read", "write", "admin"
 bool host_token_name_is_valid(const char *name, size_t length)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.@ ";
-    return length < HOST_ACTOR_BYTES && name_is_valid(name, length) && strspn(name, allowed) == length;
+    return length < HOST_ACTOR_BYTES && host_graph_name_is_valid(name, length) && strspn(name, allowed) == length;
 }
 
 static sluice_status read_patterns(const config_parser *parser, const st_node *list, char **ret_patterns)

@@ -2,6 +2,7 @@
  * The database `system`, and what a statement is told of its client (session.h).
  *
  * There is no graph behind `system`. Its statements are jobs of the client's default graph, with the same token and limits.
+ * An operator has no such graph (operator.h).
  * The description holds only names that the client has given or that its token has selected.
  */
 #include "host/bolt/session.h"
@@ -19,16 +20,25 @@ void bolt_resolve_system(bolt_session *session)
     transaction->database = session->home;
 }
 
+sluice_status bolt_refuse_graph(bolt_session *session)
+{
+    const sluice_status status = bolt_refuse(session, SLUICE_USAGE, "Neo.ClientError.Statement.SemanticError",
+                                             "the database system has no graph to read or write");
+    pf_hint(&session->error, "%s; system only answers statements such as SHOW DATABASES",
+            session->is_operator ? "log on with a token of the database" : "use the default database");
+    return status;
+}
+
 sluice_status bolt_check_system(bolt_session *session, const char *text)
 {
     bool uses_graph = false;
     PF_TRY(session->transaction.on_system ? qy_uses_graph(text, &uses_graph, &session->error) : SLUICE_OK);
-    if (!uses_graph)
-        return SLUICE_OK;
-    const sluice_status status = bolt_refuse(session, SLUICE_USAGE, "Neo.ClientError.Statement.SemanticError",
-                                             "the database system has no graph to read or write");
-    pf_hint(&session->error, "use the default database; system only answers statements such as SHOW DATABASES");
-    return status;
+    return uses_graph ? bolt_refuse_graph(session) : SLUICE_OK;
+}
+
+const char *bolt_address(const bolt_session *session)
+{
+    return session->config->advertise[0] ? session->config->advertise : session->config->listen;
 }
 
 static sluice_status database_name(qy_context *cx, const bolt_database *database, qy_value *ret)
@@ -51,7 +61,7 @@ static sluice_status make_description(bolt_session *session, qy_value *ret)
         {qy_cstring("role"), qy_cstring(host_role_names[session->token_role])},
         {qy_cstring("database"), database},
         {qy_cstring("home"), home},
-        {qy_cstring("address"), qy_cstring(config->advertise[0] ? config->advertise : config->listen)},
+        {qy_cstring("address"), qy_cstring(bolt_address(session))},
         {qy_cstring("writer"), qy_boolean(session->role == HOST_PRIMARY)},
     };
     PF_TRY(qy_map(&session->cx, entries, sizeof entries / sizeof *entries, &map));
@@ -76,7 +86,7 @@ sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_v
     if (session->config->neo4j_ids)
         PF_TRY(set_parameter(session, QY_NEO4J_IDS_PARAMETER, qy_boolean(true), parameters));
     PF_TRY(qy_describes_client(text, &is_read, &session->error));
-    if (!is_read)
+    if (!is_read && !session->is_operator) /* that check cannot parse all of an operator's statements */
         return SLUICE_OK;
     PF_TRY(make_description(session, &description));
     return set_parameter(session, QY_CLIENT_PARAMETER, description, parameters);

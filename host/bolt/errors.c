@@ -50,8 +50,10 @@ static const struct {
     {SLUICE_KEY_CONFLICT, .code = VIOLATION},
     {SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH, .code = CLIENT("Database.DatabaseNotFound")},
     {SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, .code = CLIENT("Database.DatabaseNotFound")},
+    {SLUICE_NOT_FOUND, .detail = "database_exists", .code = CLIENT("Database.DatabaseNotFound")},
     {SLUICE_NOT_FOUND, DETAIL("IndexNotFound"), .code = "Neo.DatabaseError.Schema.IndexDropFailed"},
     {SLUICE_NOT_FOUND, .code = CLIENT("Statement.EntityNotFound")},
+    {SLUICE_ALREADY_EXISTS, .detail = "database_exists", .code = CLIENT("Database.ExistingDatabaseFound")},
     {SLUICE_ALREADY_EXISTS, .code = CLIENT("Schema.EquivalentSchemaRuleAlreadyExists")},
     {SLUICE_PERMISSION, .code = CLIENT("Security.Forbidden")},
     {SLUICE_TIMEOUT, .code = CLIENT("Transaction.TransactionTimedOut")},
@@ -103,7 +105,9 @@ static const char *preface_of(const sluice_error *error)
 {
     if (error->code == SLUICE_KEY_CONFLICT || error->code == SLUICE_CONSTRAINT_UNIQUE)
         return "one already exists with label and value: ";
-    return error->code == SLUICE_ALREADY_EXISTS ? "There already exists an index or constraint: " : "";
+    if (error->code == SLUICE_ALREADY_EXISTS && !pf_has_detail(error, "database_exists", NULL))
+        return "There already exists an index or constraint: ";
+    return "";
 }
 
 /* Programs find the text that they gave to apoc.util.validate by these words, and take all that follows for it. So the
@@ -127,13 +131,13 @@ static void format_validation(const sluice_error *error, char *text, size_t size
 static void format_error(const sluice_error *error, char *text, size_t size)
 {
     const char *hint = hint_of(error);
-    const char *outcome = error->committed == SLUICE_FALSE ? ""
-                          : error->committed == SLUICE_TRUE
-                              ? "\nthe write was committed; its operation id is "
-                              : "\nthe write may have been committed; its operation id is ";
-    (void)snprintf(text, size, "%s: %s%s%s%s%s%s", sluice_status_name(error->code), preface_of(error),
-                   error->text[0] ? error->text : error->message, outcome, *outcome ? error->operation_id : "",
-                   *hint ? "\nhint: " : "", hint);
+    const char *outcome = error->committed == SLUICE_FALSE  ? ""
+                          : error->committed == SLUICE_TRUE ? "\nthe write was committed"
+                                                            : "\nthe write may have been committed";
+    const bool has_id = *outcome && error->operation_id[0];
+    (void)snprintf(text, size, "%s: %s%s%s%s%s%s%s", sluice_status_name(error->code), preface_of(error),
+                   error->text[0] ? error->text : error->message, outcome, has_id ? "; its operation id is " : "",
+                   has_id ? error->operation_id : "", *hint ? "\nhint: " : "", hint);
 }
 
 void bolt_put_failure(st_json *json, const sluice_error *error, const char *code)

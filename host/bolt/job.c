@@ -169,6 +169,7 @@ void bolt_transaction_end(bolt_session *session)
     free(transaction->kept);
     free(transaction->message);
     free(transaction->bookmarks);
+    free(transaction->change);
     free_statement(&transaction->statement);
     *transaction = (bolt_transaction){0};
 }
@@ -190,6 +191,8 @@ sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind)
         error->committed = error->acknowledged = SLUICE_FALSE;
     else
         pf_id_text(&transaction->operation, error->operation_id);
+    if (session->config->manage_databases && pf_has_detail(error, "detail", "AdministrationCommand"))
+        pf_hint(error, "only an operator's token creates and drops databases, and a host has no users or roles");
     if (error->code == SLUICE_CANCELLED && error->committed == SLUICE_FALSE)
         PF_TRY(bolt_check_deadline(session));
     if (!host_is_unauthenticated(error) || error->committed != SLUICE_FALSE ||

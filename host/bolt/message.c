@@ -34,6 +34,12 @@ sluice_status bolt_refuse(bolt_session *session, sluice_status status, const cha
     return pf_fail(&session->error, status, "%s", message);
 }
 
+sluice_status bolt_refuse_write(bolt_session *session)
+{
+    return bolt_refuse(session, SLUICE_PERMISSION, "Neo.ClientError.Statement.AccessMode",
+                       "the statement writes, but the access mode is READ");
+}
+
 qy_value bolt_member(qy_value map, const char *name, qy_kind kind)
 {
     const qy_value *found = map.kind == QY_MAP ? qy_map_find(map, qy_cstring(name)) : NULL;

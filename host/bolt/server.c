@@ -8,7 +8,7 @@
 #include "host/bolt/server.h"
 #include "host/access/access.h"
 #include "host/base/audit.h"
-#include "host/bolt/session.h"
+#include "host/bolt/operator.h"
 #include "host/bolt/tls.h"
 #include "ops/remote/protocol.h"
 #include "platform/check.h"
@@ -38,6 +38,7 @@ typedef struct job {
     bolt_result *result;
     uint64_t attempt;
     pf_buffer events;
+    st_tree **reply; /* gets the last message; or NULL */
     bool ended;
 } job;
 
@@ -87,10 +88,11 @@ static void drop_link(connection *c)
     c->peer.link = NULL;
 }
 
-/* Replaces BOLT_ANY_GRAPH with the token's graph. */
+/* Replaces BOLT_ANY_GRAPH with the token's graph. Only a logon decides whether the client is an operator, so a token
+ * that is both a graph's and an operator's does not change sides when one of the two is revoked. */
 static sluice_status authorize(connection *c, bolt_database *database, sluice_error *err)
 {
-    const bolt_session *session = &c->session;
+    bolt_session *session = &c->session;
     const bool is_home = database == &session->home;
     pf_buffer params = {0};
     st_tree *tree = NULL;
@@ -100,9 +102,9 @@ static sluice_status authorize(connection *c, bolt_database *database, sluice_er
     c->checked_ns = is_home ? pf_monotonic_ns() : c->checked_ns;
     st_json_begin(&json, &params);
     st_json_object(&json);
-    op_put_text(&json, "graph", database->graph);
+    op_put_text(&json, "graph", session->is_operator ? BOLT_WHOLE_HOST : database->graph);
     op_put_text(&json, "token", session->token);
-    op_put_bool(&json, "any_graph", strcmp(database->graph, BOLT_ANY_GRAPH) == 0);
+    op_put_bool(&json, "any_graph", !session->is_operator && strcmp(database->graph, BOLT_ANY_GRAPH) == 0);
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
     PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
@@ -110,11 +112,17 @@ static sluice_status authorize(connection *c, bolt_database *database, sluice_er
     PF_GOTO(status, done,
             api_explain_unsent(co_call_ask(c->peer.link, "authorize", (const char *)params.data, &tree, &result, err),
                                err));
-    PF_GOTO(status, done, host_check_role((host_role)op_member_number(result, "role"), HOST_READER, err));
+    const host_role role = (host_role)op_member_number(result, "role");
+    if (session->state == BOLT_LOGON)
+        session->is_operator = role == HOST_OPERATOR && server.config->manage_databases;
+    PF_GOTO(status, done, host_check_role(role, session->is_operator ? HOST_OPERATOR : HOST_READER, err));
     c->graph_number = is_home ? (uint32_t)op_member_number(result, "number") : c->graph_number;
     if (is_home)
-        c->session.token_role = (host_role)op_member_number(result, "role");
-    (void)snprintf(database->graph, sizeof database->graph, "%s", op_member_text(result, "graph"));
+        session->token_role = role;
+    if (session->is_operator)
+        session->home = (bolt_database){.graph = BOLT_SYSTEM};
+    else
+        (void)snprintf(database->graph, sizeof database->graph, "%s", op_member_text(result, "graph"));
 done:
     if (status != SLUICE_OK)
         drop_link(c);
@@ -136,10 +144,12 @@ static sluice_status log_on(bolt_session *session)
     connection *c = (connection *)session;
     bool full = false;
     c->graph_number = 0;
+    session->is_operator = false;
     if (session->expects_heartbeats)
         PF_TRY(require_live_supervisor(session));
     PF_TRY(authorize(c, &session->home, &session->error));
-    return api_peer_admit(&c->peer, session->home.graph, server.config->connections, &full, &session->error);
+    return api_peer_admit(&c->peer, session->is_operator ? BOLT_WHOLE_HOST : session->home.graph,
+                          server.config->connections, &full, &session->error);
 }
 
 /* A host that is stopping, or a token's rate, does not withhold the rows of a statement that has run. */
@@ -220,7 +230,10 @@ static sluice_status take_messages(connection *c, job *j, sluice_error *err)
         if (!tree)
             break;
         sluice_status status = take_message(c, j, st_tree_root(tree), err);
-        st_tree_free(tree);
+        if (j->ended && j->reply)
+            *j->reply = tree;
+        else
+            st_tree_free(tree);
         PF_TRY(status);
     }
     return SLUICE_OK;
@@ -269,21 +282,30 @@ static sluice_status await_job(connection *c, job *j, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status submit(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result)
+static sluice_status call(connection *c, const char *method, const char *params, const pf_scratch *bundle, job *j)
 {
-    connection *c = (connection *)session;
-    sluice_error *err = &session->error;
-    job j = {.result = result};
+    sluice_error *err = &c->session.error;
     const int descriptor = bundle ? pf_scratch_descriptor(bundle) : -1;
     PF_TRY(api_peer_link(&c->peer, server.socket, err));
     sluice_status status =
-        api_explain_unsent(co_call_send(c->peer.link, "submit", params, &descriptor, bundle != NULL, err), err);
-    if (status == SLUICE_OK && (status = await_job(c, &j, err)) != SLUICE_OK && !j.ended)
+        api_explain_unsent(co_call_send(c->peer.link, method, params, &descriptor, bundle != NULL, err), err);
+    if (status == SLUICE_OK && (status = await_job(c, j, err)) != SLUICE_OK && !j->ended)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    if (!j.ended)
+    if (!j->ended)
         drop_link(c);
-    pf_buffer_free(&j.events);
+    pf_buffer_free(&j->events);
     return status;
+}
+
+static sluice_status submit(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result)
+{
+    return call((connection *)session, "submit", params, bundle, &(job){.result = result});
+}
+
+/* The request asks for no stream, so the reply is its only message. */
+static sluice_status manage(bolt_session *session, const char *method, const char *params, st_tree **ret_reply)
+{
+    return call((connection *)session, method, params, NULL, &(job){.reply = ret_reply});
 }
 
 /* One attempt to connect, so that a stopped host delays no client. */
@@ -306,7 +328,7 @@ static void record(bolt_session *session, const char *operation)
     const bool refused = code == SLUICE_PERMISSION || code == SLUICE_QUEUE_FULL;
     if (!refused && !server.shared->access_log)
         return;
-    const bool known = c->graph_number && pf_sha256_parse(session->token, &digest);
+    const bool known = (c->graph_number || session->is_operator) && pf_sha256_parse(session->token, &digest);
     const host_caller caller = known ? host_token_caller(&digest) : (host_caller){"-"};
     host_log_as(server.shared->log_json);
     if (refused)
@@ -421,7 +443,7 @@ static void *serve_connection(void *context)
 
 static void accept_connection(void)
 {
-    static const bolt_port port = {log_on, check_token, submit, notify, flush, record, hold, set_converting};
+    static const bolt_port port = {log_on, check_token, submit, notify, flush, record, hold, set_converting, manage};
     int socket = -1;
     if (pf_connection_accept(server.listener, &socket, NULL) != SLUICE_OK) /* no descriptor is left */
         pf_sleep_until(pf_deadline_in_ms(TICK_MS).monotonic_ns);

@@ -1,5 +1,5 @@
-#include "host/bolt/session.h"
 #include "host/access/access.h"
+#include "host/bolt/operator.h"
 #include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -47,6 +47,9 @@ static bool needs_other_host(const bolt_session *session)
 
 static void send_failure(bolt_session *session)
 {
+    const bolt_change *change = session->transaction.change;
+    if (change && change->is_made && change->has_effect) /* only fetching its rows has failed */
+        session->error.committed = session->error.acknowledged = SLUICE_TRUE;
     const char *code = session->code ? session->code : bolt_code_of(&session->error, session->transaction.keyed);
     /* A driver retries the first code at the same host, and drops the host from its table at the second. */
     if (strcmp(code, BOLT_BOOKMARK_TIMEOUT) == 0 && session->routes && session->readers != HOST_READERS_STAY)

@@ -5,6 +5,7 @@
  *   transaction.c  the messages that run statements and fetch their rows
  *   plan.c         the plan in the summary of EXPLAIN and PROFILE
  *   client.c       the database `system`, and what a statement is told of its client
+ *   operator.h     the statements of an operator, which create and drop databases
  *   routing.c      the routing table
  *   http.c         the answers to HTTP on this port
  *   job.c          a statement as a job of the host
@@ -51,7 +52,8 @@ typedef struct bolt_database { /* named GRAPH or GRAPH/BRANCH */
 
 typedef struct bolt_cursor {
     bolt_result result;
-    int64_t number; /* among the statements of its transaction */
+    bool updates_system; /* an operator's statement has changed a database or its tokens */
+    int64_t number;      /* among the statements of its transaction */
     const char *type;
     qy_explained explained; /* under EXPLAIN, whose rows are the lines of the plan; else zeroed */
 } bolt_cursor;
@@ -78,12 +80,13 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     host_bookmark_list *bookmarks; /* for its first statement; or NULL */
     pf_id newest_bookmark;         /* of the client's; nil: none */
     pf_id operation;
-    char at[PF_ID_TEXT];      /* the commit that its first statement read; "": none yet */
-    char *kept;               /* the id under which a runner keeps it; or NULL */
-    char *message;            /* for the commit; or NULL */
-    bolt_statement statement; /* the latest */
-    host_spool statements;    /* as JSON, between commas; a running one still lacks its mark */
-    uint64_t finished;        /* bytes of `statements` without that one */
+    char at[PF_ID_TEXT];        /* the commit that its first statement read; "": none yet */
+    char *kept;                 /* the id under which a runner keeps it; or NULL */
+    char *message;              /* for the commit; or NULL */
+    struct bolt_change *change; /* of an operator; or NULL */
+    bolt_statement statement;   /* the latest */
+    host_spool statements;      /* as JSON, between commas; a running one still lacks its mark */
+    uint64_t finished;          /* bytes of `statements` without that one */
     int64_t count;
     uint64_t bytes; /* of its RUN messages */
     bolt_cursor cursors[BOLT_RESULTS_MAX];
@@ -105,6 +108,8 @@ typedef struct bolt_port { /* errors go to session->error */
     void (*record)(bolt_session *session, const char *operation); /* a message has been answered */
     sluice_status (*hold)(bolt_session *session); /* fails if the graph's statements take too much of TMPDIR */
     void (*set_converting)(bolt_session *session, bool converts); /* as in host/api/peers.h */
+    /* Calls an operator's method, and waits like `submit`. The caller frees the reply, also after a failure. */
+    sluice_status (*manage)(bolt_session *session, const char *method, const char *params, st_tree **ret_reply);
 } bolt_port;
 
 struct bolt_session { /* zero it, then set the first three fields */
@@ -138,6 +143,7 @@ struct bolt_session { /* zero it, then set the first three fields */
     char token[PF_SHA256_TEXT];
     char user[sizeof(bolt_database)]; /* as the client gave it */
     host_role token_role;             /* the port sets it when it checks `home` */
+    bool is_operator;                 /* the port sets it at a logon, and then `home` is BOLT_SYSTEM */
     bolt_database home;
     bolt_mute mute; /* from HELLO */
     bolt_transaction transaction;
@@ -178,6 +184,9 @@ void bolt_format_database(const bolt_database *database, char ret_name[sizeof *d
 /* If the transaction's database is BOLT_SYSTEM, and no graph of that name has the token, sets `on_system`. */
 void bolt_resolve_system(bolt_session *session);
 sluice_status bolt_check_system(bolt_session *session, const char *text); /* may the statement run there? */
+sluice_status bolt_refuse_graph(bolt_session *session);                   /* a statement that may not */
+sluice_status bolt_refuse_write(bolt_session *session);                   /* in the access mode READ */
+const char *bolt_address(const bolt_session *session);                    /* of this host */
 /* Adds QY_CLIENT_PARAMETER, if the statement reads it, and QY_NEO4J_IDS_PARAMETER, if it is configured. */
 sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_value *parameters);
 void bolt_put_database(bolt_session *session, const bolt_database *database);

@@ -4,7 +4,7 @@
  * A transaction changes either rows or constraints and indexes. From its first such statement on, each of its jobs needs
  * the right to change the schema, and runs the earlier statements again.
  */
-#include "host/bolt/session.h"
+#include "host/bolt/operator.h"
 #include "ops/cypher/statement.h"
 #include "platform/array.h"
 #include "query/value/parameters.h"
@@ -131,8 +131,7 @@ static sluice_status check_statement(bolt_session *session, const op_def *op)
 {
     const bolt_transaction *transaction = &session->transaction;
     if (transaction->reads_only && op != &op_query_def)
-        return bolt_refuse(session, SLUICE_PERMISSION, "Neo.ClientError.Statement.AccessMode",
-                           "the statement writes, but the access mode is READ");
+        return bolt_refuse_write(session);
     if (changes_schema(transaction) ? op == &op_query_write_def : op == &op_query_schema_def && transaction->writes)
         return bolt_refuse(
             session, SLUICE_USAGE, "Neo.ClientError.Transaction.ForbiddenDueToTransactionType",
@@ -180,6 +179,36 @@ done:
     return status;
 }
 
+static void acknowledge_run(bolt_session *session, const bolt_cursor *cursor, const char *columns, size_t length)
+{
+    bolt_transaction *transaction = &session->transaction;
+    transaction->count++;
+    st_json_name(&session->reply, "fields");
+    st_json_raw(&session->reply, columns, length);
+    op_put_number(&session->reply, "t_first", (uint64_t)(pf_monotonic_ns() - session->began_ns) / 1000000);
+    if (transaction->begun)
+        op_put_number(&session->reply, "qid", (uint64_t)cursor->number);
+}
+
+static sluice_status run_as_operator(bolt_session *session)
+{
+    bolt_transaction *transaction = &session->transaction;
+    const char *columns = NULL;
+    char *text = NULL;
+    size_t length = 0;
+    PF_TRY(transaction->begun ? SLUICE_OK : open_transaction(session, session->fields[2]));
+    PF_TRY(copy_text(session, session->fields[0], &text));
+    PF_TRY(check_statement(session, &op_query_def));
+    bolt_cursor *cursor = &transaction->cursors[transaction->cursor_count++];
+    *cursor = (bolt_cursor){.number = transaction->count};
+    PF_TRY(bolt_run_as_operator(session, text, &cursor->result));
+    PF_TRY(bolt_result_next(&cursor->result, &columns, &length, &session->error));
+    cursor->type = transaction->change ? "s" : "r";
+    cursor->updates_system = transaction->change && transaction->change->has_effect;
+    acknowledge_run(session, cursor, columns, length);
+    return SLUICE_OK;
+}
+
 static sluice_status skip_rows(bolt_result *result, sluice_error *err)
 {
     while (bolt_result_has_line(result))
@@ -187,7 +216,7 @@ static sluice_status skip_rows(bolt_result *result, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status bolt_run(bolt_session *session)
+static sluice_status run_as_job(bolt_session *session)
 {
     bolt_transaction *transaction = &session->transaction;
     const char *columns = NULL;
@@ -214,13 +243,13 @@ sluice_status bolt_run(bolt_session *session)
                    : changes_schema(transaction)    ? "s"
                    : length > 2                     ? "rw"
                                                     : "w";
-    transaction->count++;
-    st_json_name(&session->reply, "fields");
-    st_json_raw(&session->reply, columns, length);
-    op_put_number(&session->reply, "t_first", (uint64_t)(pf_monotonic_ns() - session->began_ns) / 1000000);
-    if (transaction->begun)
-        op_put_number(&session->reply, "qid", (uint64_t)cursor->number);
+    acknowledge_run(session, cursor, columns, length);
     return SLUICE_OK;
+}
+
+sluice_status bolt_run(bolt_session *session)
+{
+    return session->is_operator ? run_as_operator(session) : run_as_job(session);
 }
 
 /* A write that has changed nothing has no commit, so its bookmark is the commit that it read, `at`. That replaces the
@@ -251,7 +280,7 @@ static sluice_status commit(bolt_session *session, bolt_result *result)
 sluice_status bolt_commit(bolt_session *session)
 {
     bolt_result result = {0};
-    const sluice_status status = commit(session, &result);
+    const sluice_status status = session->is_operator ? bolt_commit_as_operator(session) : commit(session, &result);
     if (result.summary)
         put_bookmark(session, st_tree_root(result.summary), session->transaction.at);
     bolt_result_free(&result);
@@ -286,6 +315,8 @@ static void put_summary(bolt_session *session, const bolt_cursor *cursor)
         bolt_put_database(session, &session->transaction.database);
     if (!session->transaction.begun && op_member(summary, "changes"))
         put_bookmark(session, summary, op_member_text(summary, "at"));
+    if (cursor->updates_system)
+        op_put_json(json, "stats", "{\"system-updates\":1}");
     if (op_member(summary, "changes")) {
         op_put_object(json, "stats");
         put_counters(json, op_member_first(summary, "changes"));

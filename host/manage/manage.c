@@ -134,6 +134,10 @@ static sluice_status read_keep(const host_managing *request, uint64_t *ret_keep,
     *ret_keep = request->host->config.keep_removed;
     if (given && !host_parse_duration(given, ret_keep))
         return pf_fail(err, SLUICE_USAGE, "--keep must be a duration: a number and s, m, h, d or w, like 30d");
+    /* A gateway with the old settings may outlive a reload. */
+    if (*ret_keep == 0 && op_member_bool(request->params, HOST_OF_STATEMENT))
+        return pf_fail(err, SLUICE_PERMISSION,
+                       "the host no longer has \"keep_removed\", so a drop could not be undone");
     return SLUICE_OK;
 }
 

@@ -11,6 +11,10 @@
 #include "host/base/audit.h"
 #include "host/disk/entry.h"
 
+/* A parameter that is true for a statement over Bolt (host/bolt/operator.h). A removal must then be one that can be undone,
+ * and the error for an unknown graph has the detail "database_exists". */
+#define HOST_OF_STATEMENT "of_statement"
+
 typedef struct host_managing host_managing;
 typedef sluice_status host_manage_fn(host_managing *request, sluice_error *err);
 /* `status` and *err are those of the store step. Returns the request's status. */

@@ -24,8 +24,12 @@
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err)
 {
     request->graph = host_graph_named(request->host, request->name);
-    if (!request->graph)
-        return pf_fail(err, SLUICE_NOT_FOUND, "no graph of this name is hosted here");
+    if (!request->graph) {
+        pf_fail(err, SLUICE_NOT_FOUND, "no graph of this name is hosted here");
+        if (op_member_bool(request->params, HOST_OF_STATEMENT))
+            pf_details(err, "{\"database_exists\":false}");
+        return SLUICE_NOT_FOUND;
+    }
     if (!created)
         return SLUICE_OK;
     if (host_graph_is_changing(request->graph))

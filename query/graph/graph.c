@@ -32,7 +32,7 @@ sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph *
     qy_graph *graph;
     PF_TRY(PF_NEW(graph, 1, err));
     graph->snapshot = snapshot;
-    graph->schema = st_snapshot_view(snapshot)->schema;
+    graph->schema = qy_graph_view(graph)->schema;
     graph->writable = seed != NULL;
     graph->forces_bulk = seed && pf_test_switch("SLUICE_TEST_LARGE_WRITES", 0);
     qy_graph_open_ledger(graph);
@@ -87,7 +87,9 @@ void qy_graph_close(qy_graph *graph)
 
 const st_view *qy_graph_view(const qy_graph *graph)
 {
-    return st_snapshot_view(graph->snapshot);
+    static st_schema no_types;
+    static const st_view empty = {.schema = &no_types};
+    return graph->snapshot ? st_snapshot_view(graph->snapshot) : &empty;
 }
 
 void qy_graph_begin(qy_graph *graph, st_watch watch)

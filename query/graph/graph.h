@@ -60,8 +60,8 @@ typedef struct qy_changes { /* counted as they are made, so a creation and a del
 /* The snapshot must outlive the graph. With `seed`, from which hidden keys are derived, it is writable and records
  * its probes. With NULL it is read-only, and worth keeping for further statements: what it has opened stays open. */
 sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph **ret_graph, sluice_error *err);
-void qy_graph_close(qy_graph *graph); /* NULL allowed */
-const st_view *qy_graph_view(const qy_graph *graph);
+void qy_graph_close(qy_graph *graph);                /* NULL allowed */
+const st_view *qy_graph_view(const qy_graph *graph); /* empty if the snapshot is NULL (query/inspect.h) */
 
 /* Starts a statement. Loops inside the graph report to `watch`, whose failure ends them. */
 void qy_graph_begin(qy_graph *graph, st_watch watch);

@@ -26,7 +26,7 @@ static void evict_lookups(void *context)
 void qy_graph_open_ledger(qy_graph *graph)
 {
     pf_budget *budgets = graph->ledger.budgets;
-    pf_ledger_init(&graph->ledger, st_graph_ledger(graph->snapshot->graph));
+    pf_ledger_init(&graph->ledger, graph->snapshot ? st_graph_ledger(graph->snapshot->graph) : NULL);
     graph->arena.budget = &budgets[graph->writable ? PF_FOR_VALUES : PF_FOR_LOOKUPS];
     graph->writes.budget = &budgets[PF_FOR_WRITES];
     graph->ledger.always_spills = graph->forces_bulk ? PF_BIT_OF(PF_FOR_WRITES) : 0;

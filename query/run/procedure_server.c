@@ -22,14 +22,14 @@ static sluice_status describe(const qy_procedure *self, qy_graph *graph, const q
                               qy_value *rows, sluice_error *err)
 {
     qy_context *cx = qy_caller_context(graph);
-    const pf_id *id = st_graph_id(graph->snapshot->graph);
+    const pf_id *id = graph->snapshot ? st_graph_id(graph->snapshot->graph) : &(const pf_id){0};
     char id_text[PF_ID_TEXT];
     qy_value list, parameters;
     (void)arena, (void)err;
     pf_id_text(id, id_text);
     PF_TRY(qy_list(cx, arguments, self->input_count, &list));
     qy_entry entries[] = {{qy_cstring("client"), client_of(graph)},
-                          {qy_cstring("id"), qy_cstring(id_text)},
+                          {qy_cstring("id"), graph->snapshot ? qy_cstring(id_text) : qy_null()},
                           {qy_cstring("created"), pf_id_has_time(id) ? qy_integer(pf_id_time_ms(id)) : qy_null()},
                           {qy_cstring("arguments"), list}};
     PF_TRY(qy_map(cx, entries, sizeof entries / sizeof *entries, &parameters));
@@ -140,8 +140,9 @@ bool qy_reads_client(const qy_procedure *procedure)
 
 bool qy_works_on_system(const qy_procedure *procedure)
 {
-    static const char *const others[] = {"db.ping", "dbms.functions", "dbms.procedures", "SHOW FUNCTIONS",
-                                         "SHOW PROCEDURES"};
+    static const char *const others[] = {"db.ping",          "dbms.functions",  "dbms.procedures",
+                                         "SHOW FUNCTIONS",   "SHOW PROCEDURES", "SHOW DATABASES",
+                                         QY_CREATE_DATABASE, QY_DROP_DATABASE,  QY_GRANT_TOKEN};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(procedure->name, others[i]) == 0)
             return true;

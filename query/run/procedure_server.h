@@ -20,6 +20,12 @@ extern const qy_procedure qy_show_settings; /* it has no rows */
  * are null with IF NOT EXISTS. */
 extern const qy_procedure qy_create_user;
 
+/* The names of procedures that only a caller can supply (qy_cache_create). With the first two, the parser accepts those
+ * commands; their inputs are the name, and whether the command has IF. A caller can also replace qy_show_databases. */
+#define QY_CREATE_DATABASE "CREATE DATABASE"
+#define QY_DROP_DATABASE   "DROP DATABASE"
+#define QY_GRANT_TOKEN     "sluice.grant"
+
 bool qy_reads_client(const qy_procedure *procedure);
 bool qy_works_on_system(const qy_procedure *procedure); /* it reads nothing in the graph */
 

@@ -5,6 +5,7 @@
  *
  * It becomes CALL listing() YIELD every column, WITH projection, and a RETURN of those columns unless a clause follows.
  * Administration commands are recognized here too, and refused. Only CREATE USER, which set-up scripts run, becomes a call.
+ * A caller that manages databases supplies procedures for them (query/run/procedure_server.h, parse_database.c).
  */
 #include "query/run/procedure_server.h"
 #include "query/run/show.h"
@@ -116,11 +117,25 @@ static sluice_status parse_create_user(qy_parser *p)
     return add_user(p, user, call);
 }
 
+/* Of the caller; or NULL. */
+static const qy_procedure *find_supplied(const qy_parser *p, const char *name)
+{
+    for (size_t i = 0; i < p->procedure_count; i++)
+        if (strcmp(p->procedures[i].name, name) == 0)
+            return &p->procedures[i];
+    return NULL;
+}
+
 sluice_status qy_parse_command(qy_parser *p)
 {
     static const char *const verbs[] = {"CREATE OR REPLACE", "CREATE", "ALTER", "DROP", "RENAME", "START", "STOP"};
     static const char *const objects[] = {"USER", "CURRENT USER", "ROLE", "DATABASE", "COMPOSITE DATABASE", "ALIAS"};
+    const qy_procedure *create = find_supplied(p, QY_CREATE_DATABASE), *drop = find_supplied(p, QY_DROP_DATABASE);
     const qy_token *first = p->token;
+    if (create && qy_accept_words(p, QY_CREATE_DATABASE))
+        return qy_parse_database_command(p, create, "IF NOT EXISTS");
+    if (drop && qy_accept_words(p, QY_DROP_DATABASE))
+        return qy_parse_database_command(p, drop, "IF EXISTS");
     if ((qy_accept_words(p, "CREATE USER") || qy_accept_words(p, "CREATE OR REPLACE USER")) && p->token->kind != '=')
         return parse_create_user(p);
     p->token = first;
@@ -130,6 +145,9 @@ sluice_status qy_parse_command(qy_parser *p)
         qy_accept_words(p, verbs[i]);
     for (size_t i = 0; i < sizeof objects / sizeof *objects && p->token != first && !found; i++)
         found = qy_accept_words(p, objects[i]);
+    if (found && create)
+        return QY_HINT(p, refuse(p, first->at),
+                       "an operator can run CREATE DATABASE, DROP DATABASE, SHOW DATABASES and CALL " QY_GRANT_TOKEN);
     if (found && p->token->kind != '=') /* CREATE user = (a) names a path */
         return QY_HINT(p, refuse(p, first->at),
                        "a host has tokens instead of users and roles, and graphs and branches instead of databases");
@@ -141,7 +159,8 @@ static sluice_status parse_databases(qy_parser *p, qy_clause *call, bool only_de
 {
     qy_name name;
     qy_expr *parameter;
-    call->procedure = &qy_show_databases;
+    const qy_procedure *supplied = find_supplied(p, qy_show_databases.name);
+    call->procedure = supplied ? supplied : &qy_show_databases;
     if (!only_default && p->token->kind == '$') {
         PF_TRY(qy_parse_atom(p, &parameter));
         PF_TRY(QY_PUSH(p, &call->arguments, parameter));
@@ -236,6 +255,17 @@ static sluice_status parse_columns(qy_parser *p, const qy_clause *call, const ch
     return SLUICE_OK;
 }
 
+sluice_status qy_yield_all(qy_parser *p, qy_clause *call)
+{
+    for (uint32_t i = 0; i < call->procedure->output_count; i++) {
+        const char *name = call->procedure->outputs[i].name;
+        qy_item field = {.at = call->at, .field = i};
+        PF_TRY(qy_intern(p, name, strlen(name), &field.symbol));
+        PF_TRY(QY_PUSH(p, &call->items, field));
+    }
+    return SLUICE_OK;
+}
+
 sluice_status qy_parse_show(qy_parser *p, qy_clause *last)
 {
     qy_branch *branch = p->ast->query->branches.items;
@@ -247,12 +277,7 @@ sluice_status qy_parse_show(qy_parser *p, qy_clause *last)
     PF_TRY(parse_listing(p, call, &columns));
     call->end = p->token[-1].end;
     p->ast->describes_client = qy_reads_client(call->procedure);
-    for (uint32_t i = 0; i < call->procedure->output_count; i++) {
-        const char *name = call->procedure->outputs[i].name;
-        qy_item field = {.at = call->at, .field = i};
-        PF_TRY(qy_intern(p, name, strlen(name), &field.symbol));
-        PF_TRY(QY_PUSH(p, &call->items, field));
-    }
+    PF_TRY(qy_yield_all(p, call));
     PF_TRY(qy_add_clause(p, &p->ast->query, QY_C_WITH, &with));
     PF_TRY(parse_columns(p, call, columns, with));
     last->kind = p->token->kind == QY_T_END || p->token->kind == ';' ? QY_C_RETURN : QY_C_WITH;

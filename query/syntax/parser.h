@@ -113,5 +113,11 @@ sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause);
 sluice_status qy_parse_show(qy_parser *p, qy_clause *last);
 /* The statement's query, or a command for users, roles or databases. */
 sluice_status qy_parse_command(qy_parser *p);
+sluice_status qy_yield_all(qy_parser *p, qy_clause *call); /* each output of its procedure, by its own name */
+
+/* ---- parse_database.c ---- */
+
+/* After CREATE DATABASE or DROP DATABASE. `condition` is IF NOT EXISTS or IF EXISTS. */
+sluice_status qy_parse_database_command(qy_parser *p, const qy_procedure *procedure, const char *condition);
 
 #endif

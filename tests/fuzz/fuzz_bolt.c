@@ -70,7 +70,7 @@ static void set_converting(bolt_session *session, bool converts)
 
 static uint64_t converse(const uint8_t *data, size_t size, size_t step)
 {
-    static const bolt_port port = {log_on, log_on, submit, notify, flush, record, log_on, set_converting};
+    static const bolt_port port = {log_on, log_on, submit, notify, flush, record, log_on, set_converting, NULL};
     static char address[] = "127.0.0.1:1";
     bolt_session session = {.port = &port,
                             .may_fail_over = true,

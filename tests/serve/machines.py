@@ -159,12 +159,13 @@ class MachinesTest(S3Test, ClockTest):
         """A configured host that does not run yet. `backup` and `host` are members of its configuration."""
         return Machine(self, {"destination": self.url("backup"), **backup}, host or {})
 
-    def peers(self, count, bolt=None, **backup):
+    def peers(self, count, bolt=None, host=None, **backup):
         """Machines that serve Bolt at their `bolt_port`, and name each other in their routing tables."""
         ports, machines = [free_port() for _ in range(count)], []
         addresses = [f"127.0.0.1:{port}" for port in ports]
         for port, own in zip(ports, addresses):
             settings = {"listen": own, "advertise": own, "peers": addresses, **(bolt or {})}
-            machines.append(self.machine({"bolt": {k: v for k, v in settings.items() if v is not None}}, **backup))
+            given = {name: value for name, value in settings.items() if value is not None}
+            machines.append(self.machine({"bolt": given, **(host or {})}, **backup))
             machines[-1].bolt_port = port
         return machines
