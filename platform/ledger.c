@@ -105,17 +105,17 @@ static void raise_peak(uint64_t *peak, uint64_t bytes)
     *peak = bytes > *peak ? bytes : *peak;
 }
 
+/* A statement that runs without a handle has no parent. */
 static void record_peaks(const pf_ledger *ledger, pf_consumer consumer)
 {
+    const uint64_t inherited = ledger->parent ? ledger->parent->budgets[consumer].mapped : 0;
     raise_peak(&ledger->peaks->total, total_of(ledger));
     raise_peak(&ledger->peaks->heap[consumer], pf_ledger_held(ledger, consumer));
-    raise_peak(&ledger->peaks->mapped[consumer],
-               ledger->budgets[consumer].mapped + ledger->parent->budgets[consumer].mapped);
+    raise_peak(&ledger->peaks->mapped[consumer], ledger->budgets[consumer].mapped + inherited);
 }
 
 void pf_ledger_record(pf_ledger *ledger, pf_peaks *peaks)
 {
-    PF_ASSERT(ledger->parent);
     ledger->peaks = peaks;
     for (pf_consumer consumer = 0; peaks && consumer < PF_CONSUMERS; consumer++)
         record_peaks(ledger, consumer);

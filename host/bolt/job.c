@@ -182,6 +182,16 @@ sluice_status bolt_check_deadline(bolt_session *session)
     return bolt_refuse(session, SLUICE_TIMEOUT, NULL, "the transaction exceeded its timeout");
 }
 
+/* Extends the parser's hint for an administration command, which does not know that this host allows some. */
+static void hint_at_operator(sluice_error *error)
+{
+    char hint[sizeof error->hint];
+    if (!pf_has_detail(error, "detail", "AdministrationCommand") || !pf_has_detail(error, "phase", "compile"))
+        return;
+    memcpy(hint, error->hint, sizeof hint);
+    pf_hint(error, "%s. Only an operator's token can create and drop databases", hint);
+}
+
 sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind)
 {
     const bolt_transaction *transaction = &session->transaction;
@@ -191,8 +201,8 @@ sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind)
         error->committed = error->acknowledged = SLUICE_FALSE;
     else
         pf_id_text(&transaction->operation, error->operation_id);
-    if (session->config->manage_databases && pf_has_detail(error, "detail", "AdministrationCommand"))
-        pf_hint(error, "only an operator's token creates and drops databases, and a host has no users or roles");
+    if (session->config->manage_databases)
+        hint_at_operator(error);
     if (error->code == SLUICE_CANCELLED && error->committed == SLUICE_FALSE)
         PF_TRY(bolt_check_deadline(session));
     if (!host_is_unauthenticated(error) || error->committed != SLUICE_FALSE ||

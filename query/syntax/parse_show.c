@@ -145,10 +145,11 @@ sluice_status qy_parse_command(qy_parser *p)
         qy_accept_words(p, verbs[i]);
     for (size_t i = 0; i < sizeof objects / sizeof *objects && p->token != first && !found; i++)
         found = qy_accept_words(p, objects[i]);
+    found = found && p->token->kind != '='; /* CREATE user = (a) names a path */
     if (found && create)
         return QY_HINT(p, refuse(p, first->at),
                        "an operator can run CREATE DATABASE, DROP DATABASE, SHOW DATABASES and CALL " QY_GRANT_TOKEN);
-    if (found && p->token->kind != '=') /* CREATE user = (a) names a path */
+    if (found)
         return QY_HINT(p, refuse(p, first->at),
                        "a host has tokens instead of users and roles, and graphs and branches instead of databases");
     p->token = first;

@@ -1,17 +1,21 @@
 """With "manage_databases", an operator creates and drops tenants over Bolt, and reaches no rows."""
 
+import contextlib
 import logging
 import os
+import signal
+import socket
 from typing import Any
 
 import neo4j
-from bolting import BEGIN, COMMIT, FAILURE, HELLO, LOGOFF, LOGON, PULL, RUN, SUCCESS, BoltTest, entry
+from bolting import BEGIN, COMMIT, FAILURE, HELLO, LOGOFF, LOGON, PULL, RUN, SUCCESS, BoltTest, entry, message
 from support.ports import free_port
 from support.program import main
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
 NAMES = "SHOW DATABASES YIELD name WHERE name <> 'system' RETURN collect(name)"
 UNSUPPORTED, ARGUMENT = "UnsupportedAdministrationCommand", "ArgumentError"
+BAD_NAMES = "system", "``", "`../d`", "`..`", "` d`", "$nul", "$null", "d" * 256
 REFUSALS = {
     "CREATE DATABASE G": "ExistingDatabaseFound",
     "DROP DATABASE g": "DatabaseNotFound",
@@ -25,7 +29,7 @@ REFUSALS = {
     "CREATE DATABASE d RETURN 1": "SyntaxError",
     "CREATE DATABASE $absent": "ParameterMissing",
     "CREATE DATABASE $number": "TypeError",
-    **{f"CREATE DATABASE {name}": ARGUMENT for name in ("system", "``", "`../d`", "`..`", "` d`", "$nul", "$null", "d" * 256)},
+    **{f"CREATE DATABASE {name}": ARGUMENT for name in BAD_NAMES},
     "DROP DATABASE G IF EXISTS": ARGUMENT,  # it is listed
     "PROFILE CREATE DATABASE d": ARGUMENT,
     "CALL sluice.grant('t', 'app', 'operator')": ARGUMENT,
@@ -71,7 +75,7 @@ class Databases(BoltTest):
         for scheme, database, name in ("bolt", None, "Shop"), ("neo4j", "system", "a-`b\" c"):
             operator, quoted = self.driver(scheme=scheme), "`" + name.replace("`", "``") + "`"
 
-            def updates(text: str) -> Any:
+            def updates(text: str, operator: Any = operator, name: str = name, database: Any = database) -> Any:
                 return operator.execute_query(text, name=name, database_=database).summary.counters.system_updates
 
             self.assertEqual([updates("CREATE DATABASE $name IF NOT EXISTS") for _ in range(2)], [1, 0])
@@ -81,7 +85,8 @@ class Databases(BoltTest):
             self.assertEqual(self.value(operator, NAMES), ["G", name])
             self.assertEqual(self.value(operator, f"SHOW DATABASE {quoted} YIELD currentStatus"), "online")
             shown = self.tenant("show", name)
-            self.assertEqual((shown["settings"], shown["quota_bytes"], shown["tokens"][0]["role"]), ({}, 1 << 30, "write"))
+            self.assertEqual((shown["settings"], shown["quota_bytes"]), ({}, 1 << 30))
+            self.assertEqual(shown["tokens"][0]["role"], "write")
             self.assertEqual([updates(f"drop database {quoted} if exists nowait;") for _ in range(2)], [1, 0])
             self.refuses("Unauthorized", tenant.execute_query, "RETURN 1")
             self.tenant("restore", name)
@@ -111,6 +116,9 @@ class Databases(BoltTest):
         tenant = self.driver("G", "G-admin")
         self.refuses(UNSUPPORTED, tenant.execute_query, "DROP DATABASE t", database_="system")
         self.refuses("ProcedureNotFound", tenant.execute_query, "CALL sluice.grant('t', 'app')", database_="system")
+        hints = {"CREATE DATABASE d": "Only an operator's token", "CREATE USER G SET PASSWORD 'p'": "is a token"}
+        for text, hint in hints.items():
+            self.assertRaisesRegex(neo4j.exceptions.ClientError, hint, tenant.execute_query, text)
         self.assertEqual(self.value(tenant, NAMES), ["G", "neo4j"])
         self.assertEqual((self.value(operator, NAMES), self.tenant("show", "t")["tokens"]), (["G", "t"], []))
 
@@ -118,6 +126,7 @@ class Databases(BoltTest):
         operator = self.driver("admin")
         for text, row in {
             "CALL db.ping()": [True],
+            "ANALYZE RETURN 1": [1],  # it records peaks of memory, though there is no handle
             "CALL db.info()": [None, "system", None],
             "SHOW CURRENT USER YIELD user, roles": ["admin", ["operator"]],
             "SHOW HOME DATABASE YIELD name, type": ["system", "system"],
@@ -127,6 +136,16 @@ class Databases(BoltTest):
         client.ask(LOGOFF)
         client.ask(LOGON, {"credentials": "G-read"})
         self.assertIn(UNSUPPORTED.encode(), client.ask(RUN, "CREATE DATABASE d", {}, {})[1])
+
+    def test_no_function_needs_a_graph_unless_system_refuses_it(self) -> None:
+        """The gateway serves all tenants, so it must survive each."""
+        with self.driver().session() as session:
+            answered = 0
+            for name in session.run("SHOW FUNCTIONS YIELD name").value():
+                for arguments in "", "1", "'a'", "[1], 1", "'a', {}":
+                    with contextlib.suppress(neo4j.exceptions.ClientError):
+                        answered += len(session.run(f"RETURN {name}({arguments})").values())
+        self.assertGreater(answered, 100)
 
     def test_a_change_happens_at_the_commit(self) -> None:
         operator = self.driver()
@@ -151,7 +170,8 @@ class Databases(BoltTest):
         with self.driver().session() as session:
             session.run("CREATE DATABASE t")
             os.rename(self.path("tenants"), self.path("moved"))
-            self.assertRaisesRegex(neo4j.exceptions.ClientError, "directory is gone", session.run, "DROP DATABASE t IF EXISTS")
+            with self.assertRaisesRegex(neo4j.exceptions.ClientError, "directory is gone"):
+                session.run("DROP DATABASE t IF EXISTS")
 
     def pending(self, text: str) -> Any:
         client = self.bare("op-secret")
@@ -168,6 +188,27 @@ class Databases(BoltTest):
         self.assertIn(b"Unauthorized", committing.ask(COMMIT)[1])
         self.assertIn(b"the write was committed", fetching.ask(PULL, {"n": -1})[1])
         self.assertEqual(self.value(self.driver(token="next"), NAMES), ["G", "made"])
+
+    def test_a_change_finishes_after_its_client_has_left(self) -> None:
+        self.server.terminate()
+        self.assertEqual(self.finish(self.server).code, 0)
+        stops = "catalog.before_publish=stop,catalog.before_replace=stop,catalog.after_move=stop"
+        self.serve(env={"SLUICE_FAILPOINT": stops})
+        operator = self.driver()
+        for text, is_complete in {
+            "CREATE DATABASE d": lambda: self.value(operator, "SHOW DATABASE d YIELD currentStatus") == "online",
+            "CALL sluice.grant('d', 'app')": lambda: self.tenant("show", "d")["tokens"],
+            "DROP DATABASE d": lambda: not self.jobs(),
+        }.items():
+            client = self.bare("op-secret")
+            client.socket.sendall(message(RUN, text, {}, {}))
+            process = self.stopped()
+            client.socket.shutdown(socket.SHUT_WR)
+            self.assertIsNone(client.receive()[0])  # the gateway has dropped the session
+            os.kill(process, signal.SIGCONT)
+            self.until("the change is complete", is_complete)
+        self.assertEqual(self.value(operator, NAMES), ["G"])
+        self.assertEqual([token["name"] for token in self.tenant("restore", "d")["tokens"]], ["app"])
 
     def test_a_drop_always_needs_keep_removed(self) -> None:
         self.driver().execute_query("CREATE DATABASE t")

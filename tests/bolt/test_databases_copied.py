@@ -9,12 +9,19 @@ from machines import MachinesTest
 from support.program import main
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
-CHANGES = "CREATE DATABASE d IF NOT EXISTS", "DROP DATABASE none IF EXISTS", "DROP DATABASE d", "CALL sluice.grant('d', 'app')"
+CHANGES = (
+    "CREATE DATABASE d IF NOT EXISTS",
+    "DROP DATABASE none IF EXISTS",
+    "DROP DATABASE d",
+    "CALL sluice.grant('d', 'app')",
+)
 
 
 class Copied(MachinesTest):  # type: ignore[misc]
     def hosts(self, count: int) -> Any:
-        return self.peers(count, {"manage_databases": True}, {"keep_removed": "1d"}, lag_seconds=0.1, acknowledge="copied")
+        """An idle primary learns of a takeover only at a heartbeat."""
+        backup = {"lag_seconds": 0.1, "heartbeat_seconds": 0.2, "acknowledge": "copied"}
+        return self.peers(count, {"manage_databases": True}, {"keep_removed": "1d"}, **backup)
 
     def driver(self, machine: Any, scheme: str = "bolt", auth: Any = ("neo4j", "operator")) -> Any:
         address = f"{scheme}://127.0.0.1:{machine.bolt_port}"
