@@ -140,11 +140,17 @@ static sluice_status put_options(op_script *script, const st_rule *rule, pf_buff
     return SLUICE_OK;
 }
 
+/* Neo4j trims the name of a rule, and refuses it if nothing remains. */
+static bool can_keep_name(qy_value name)
+{
+    return op_script_is_quotable(name) && (uint8_t)name.text[0] > ' ' && (uint8_t)name.text[name.length - 1] > ' ';
+}
+
 static sluice_status put_unused_name(rule_writer *writer, const st_rule *rule)
 {
     op_script *script = writer->script;
     qy_value name = qy_cstring(rule->name);
-    const char *stem = op_script_is_quotable(name) ? rule->name : "renamed";
+    const char *stem = can_keep_name(name) ? rule->name : "renamed";
     uint32_t index = 0;
 
     if (stem != rule->name || qy_set_find(&writer->names, &name) != QY_ABSENT) {

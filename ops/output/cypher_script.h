@@ -22,6 +22,7 @@
     X(NULL_ITEM, "Neo4j cannot store lists with nulls, so they are written as JSON text") \
     X(MIXED_LIST, "Neo4j cannot store lists of several kinds of values, so they are written as JSON text") \
     X(MIXED_NUMBERS, "Neo4j cannot store lists of both integers and floats, and will convert their integers to floats") \
+    X(ZONE, "Neo4j lacks a few old names of time zones, such as EST, so their datetimes keep only the offset") \
     X(WIDE_NUMBER, "Neo4j cannot store numbers that no 64-bit integer or float holds, so they are written as text") \
     X(PROPERTY_NAME, "Neo4j cannot store an empty property name, so it is written as two double quotes") \
     X(LONG_STATEMENT, "some elements need a statement of over 1 MiB, which `sluice shell` refuses") \

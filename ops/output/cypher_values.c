@@ -85,6 +85,21 @@ static bool mixes_coordinate_systems(qy_value points)
     return false;
 }
 
+/* Of the value, or of an item. These are the names in the time zone database that Java omits. */
+static bool has_unknown_zone(qy_value value)
+{
+    static const char *const omitted[] = {"EST", "Factory", "GMT+0", "GMT-0", "HST", "MST", "ROC"};
+    const char *zone = value.kind == QY_DATETIME ? qy_moment_of(value).zone : NULL;
+
+    for (size_t i = 0; zone && i < sizeof omitted / sizeof *omitted; i++)
+        if (strcmp(zone, omitted[i]) == 0)
+            return true;
+    for (uint32_t i = 0; value.kind == QY_LIST && i < value.length; i++)
+        if (has_unknown_zone(value.items[i]))
+            return true;
+    return false;
+}
+
 /* OP_LOSS_COUNT if Neo4j gets the value exactly. */
 static op_loss find_loss(qy_value value)
 {
@@ -105,7 +120,13 @@ static op_loss find_loss(qy_value value)
     const bool has_several_kinds = (items & (items - 1)) != 0;
     if (has_several_kinds || (items == QY_IS(QY_POINT) && mixes_coordinate_systems(value)))
         return OP_LOSS_MIXED_LIST;
-    return OP_LOSS_COUNT;
+    return has_unknown_zone(value) ? OP_LOSS_ZONE : OP_LOSS_COUNT;
+}
+
+static bool needs_json(op_loss loss)
+{
+    return loss == OP_LOSS_MAP || loss == OP_LOSS_NESTED_LIST || loss == OP_LOSS_NULL_ITEM ||
+           loss == OP_LOSS_MIXED_LIST;
 }
 
 sluice_status op_script_adapt_property(op_script *script, qy_value owner, qy_value properties, qy_entry *property)
@@ -114,7 +135,7 @@ sluice_status op_script_adapt_property(op_script *script, qy_value owner, qy_val
 
     if (loss != OP_LOSS_COUNT)
         PF_TRY(op_script_note_loss(script, loss, owner, property->key));
-    if (loss != OP_LOSS_COUNT && loss != OP_LOSS_BYTES && loss != OP_LOSS_MIXED_NUMBERS)
+    if (needs_json(loss))
         PF_TRY(replace_by_json(&script->cx, &property->value));
     if (property->key.length > 0)
         return SLUICE_OK;
@@ -155,7 +176,9 @@ static sluice_status put_temporal(op_script *script, qy_value value, pf_buffer *
     if (moment.zone) {
         const qy_value zone = qy_cstring(moment.zone);
         moment.zone = NULL;
-        return put_in_zone(script, QY_DATETIME, moment, zone, text);
+        if (!has_unknown_zone(value))
+            return put_in_zone(script, QY_DATETIME, moment, zone, text);
+        PF_TRY(qy_instant(&script->cx, moment, &value));
     }
     if (moment.offset % 60 != 0) {
         const qy_value offset = qy_string(iso, qy_offset_format(moment.offset, iso));

@@ -244,6 +244,7 @@ class IntoSluice(ProgramTest):
                      "CONSTRAINT twice FOR (n:A) REQUIRE n.short IS UNIQUE",
                      "INDEX twice FOR (n:A) ON (n.other)",
                      "INDEX `end\\` FOR (n:B) ON (n.other)",
+                     "INDEX ` ` FOR (n:C) ON (n.other)",
                      "INDEX escape FOR (n:A) ON (n.`\\u0060`)",
                      "VECTOR INDEX wide FOR (n:A) ON n.v OPTIONS {indexConfig: {`vector.dimensions`: 5000}}",
                      "FULLTEXT INDEX a FOR (n:A) ON EACH [n.t] OPTIONS {indexConfig: {`fulltext.analyzer`: 'none'}}",
@@ -251,14 +252,24 @@ class IntoSluice(ProgramTest):
             self.done("query", "G", "CREATE " + rule)
         self.assert_warnings(
             self.move(), "nulls.*: A.holes$", "several kinds.*: A.mixed and 1 more$",
-            "integers and floats.*: A.numbers$", "empty property name", "backslash.*: escape$", "renamed.* and 1 more$",
+            "integers and floats.*: A.numbers$", "empty property name", "backslash.*: escape$", "renamed.* and 2 more$",
             "two indexes.*: b$", "8 KB.*: too_long$", "dimensions.*: wide$")
         ((properties,),) = self.ask("MATCH (n) RETURN properties(n)")
         self.assertEqual(properties, {
             "holes": "[1,null]", "mixed": '[1,{"$date":"2026-01-31"}]', "numbers": [1, 0.5], "long": "x" * 9000,
             "points": '[{"$point":"SRID=7203;POINT(1 2)"},{"$point":"SRID=9157;POINT Z (1 2 3)"}]',
             '"\\"\\""': 1, '""': 2, "short": 1})
-        self.assertEqual([rule[0].split("_")[0] for rule in self.list_rules()], ["a", "renamed", "twice", "twice"])
+        self.assertEqual([rule[0].split("_")[0] for rule in self.list_rules()],
+                         ["a", "renamed", "renamed", "twice", "twice"])
+
+    def test_time_zones_that_neo4j_lacks(self) -> None:
+        self.done("init", "G", "--open")
+        self.done("query", "G", "WITH [zone IN ['Factory', 'Europe/Rome'] | datetime({year: 2026, timezone: zone})] AS all "
+                                "CREATE (:A {one: all[0], several: all})")
+        self.assert_warnings(self.move(), "time zones.*: A.one and 1 more$")
+        plain, rome = "2026-01-01T00:00:00Z", "2026-01-01T00:00:00+01:00[Europe/Rome]"
+        self.assertEqual(self.ask("MATCH (n) RETURN [at IN [n.one] + n.several | toString(at)]"),
+                         [[[plain, plain, rome]]])
 
     def test_an_empty_graph(self) -> None:
         self.done("init", "G", "--open")
