@@ -9,6 +9,7 @@
 #include "store/fragment/key_set.h"
 
 #include "platform/bytes.h"
+#include "platform/test_switch.h"
 #include "store/arrow/bits.h"
 
 #include <stdlib.h>
@@ -18,7 +19,7 @@
 #include <xxhash.h>
 
 #define NULL_LENGTH UINT32_MAX
-#define FORCED_HASH 7u
+#define FORCED_HASH 7u /* the least one */
 #define WORD_BYTES  8u
 #define STATE_ALIGN 64u /* of xxHash's streaming state */
 
@@ -28,18 +29,28 @@ typedef struct leaf {
     const st_column *parent; /* NULL: not in a struct */
 } leaf;
 
-static bool hashes_are_forced(void)
+/* The number of different hashes that SLUICE_TEST_EQUAL_HASHES allows; 0: any. */
+static uint64_t count_forced_hashes(void)
 {
 #if SLUICE_FAILPOINTS
-    static _Thread_local int forced = -1;
-    if (forced < 0) {
-        const char *value = getenv("SLUICE_TEST_EQUAL_HASHES");
-        forced = value && strcmp(value, "1") == 0;
-    }
-    return forced;
+    static _Thread_local uint64_t count = UINT64_MAX;
+    if (count == UINT64_MAX)
+        count = (uint64_t)pf_test_switch("SLUICE_TEST_EQUAL_HASHES", 0);
+    return count;
 #else
-    return false;
+    return 0;
 #endif
+}
+
+static bool hashes_are_forced(void)
+{
+    return count_forced_hashes() > 0;
+}
+
+static uint64_t force_hash(uint64_t hash)
+{
+    const uint64_t count = count_forced_hashes();
+    return count > 0 ? FORCED_HASH + hash % count * (UINT64_MAX / count) : hash;
 }
 
 static inline uint32_t flatten(const st_column *const *columns, uint32_t count, leaf ret_leaves[ST_KEY_LEAVES_MAX])
@@ -288,7 +299,7 @@ void st_key_hash_rows(const st_column *const *columns, uint32_t count, uint64_t 
 
     if (hashes_are_forced()) {
         for (uint64_t i = 0; i < rows; i++)
-            ret_hashes[i] = FORCED_HASH;
+            ret_hashes[i] = force_hash(hash_leaves(leaves, leaf_count, i));
         return;
     }
     if (leaf_count == 1 && !leaves[0].parent &&
@@ -306,7 +317,7 @@ uint64_t st_key_hash_row(const st_column *const *columns, uint32_t count, uint64
 {
     leaf leaves[ST_KEY_LEAVES_MAX];
     uint32_t leaf_count = flatten(columns, count, leaves);
-    return hashes_are_forced() ? FORCED_HASH : hash_leaves(leaves, leaf_count, row);
+    return force_hash(hash_leaves(leaves, leaf_count, row));
 }
 
 bool st_key_equal(const st_column *const *a, uint64_t row_a, const st_column *const *b, uint64_t row_b, uint32_t count)

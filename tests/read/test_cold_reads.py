@@ -1,5 +1,6 @@
 """Small work in files that are not cached reads a few blocks from the disk, and not the columns around them."""
 
+import collections
 import os
 import pathlib
 import resource
@@ -79,6 +80,45 @@ class SharedHashes(ProgramTest):
         self.assertTrue(list(pathlib.Path(self.path("G/tables")).glob("*/indexes/*.out")))
         reached = self.done("query", "G", "MATCH (:N {id: 'k7'})-[:E]->()-[:E]->(n) RETURN n.v", "--format", "csv")
         self.assertEqual(reached.out.split()[1:], ["9"])
+
+    def check_hops(self, edges, *options):
+        """`edges` has the values of `v` at the endpoints of E and of F."""
+        def pairs(statement):
+            lines = self.done("query", "G", statement, "--format", "csv", *options).out.split()[1:]
+            return sorted(tuple(map(int, line.split(","))) for line in lines)
+
+        after = collections.defaultdict(list)
+        for a, b in edges["E"]:
+            after[a].append(b)
+        twice = sorted((a, c) for a, b in edges["E"] for c in after[b])
+        by_key = "UNWIND range(0, 2999) AS i MATCH (a:N {id: 'k' + toString(i)}) WITH a "  # some do not exist
+        self.assertEqual(pairs(by_key + "MATCH (a)-[:E]->()-[:E]->(c) RETURN a.v, c.v"), twice)
+        self.assertEqual(pairs(by_key + "MATCH (a)<-[:E]-()<-[:E]-(c) RETURN c.v, a.v"), twice)
+        self.assertEqual(pairs(by_key + "MATCH (a)-[:F]->(m) RETURN a.v, m.v"), sorted(edges["F"]))
+        self.assertEqual(pairs("MATCH (m:M) WITH m MATCH (m)<-[:F]-(a) RETURN a.v, m.v"), sorted(edges["F"]))
+
+    def test_hops_agree_with_a_model_while_nodes_begin_and_cease_to_share_hashes(self):
+        self.environment.update(SLUICE_TEST_EQUAL_HASHES="2000", SLUICE_TEST_WITHOUT="topology", SLUICE_TEST_SPARSE="1")
+        self.init({"nodes": {**SCHEMA["nodes"],
+                             "M": {"key": ["id", "v"], "properties": {"id": "string", "v": "int64"}}},
+                   "edges": {**SCHEMA["edges"], "F": {"from": "N", "to": "M"}}})
+        first = {"E": [(i, (i + step) % 2000) for i in range(2000) for step in (1, 37)],
+                 "F": [(i, i * 7 % 2000) for i in range(2000)]}
+        self.write("n.csv", "id,v\n" + "".join(f"k{i},{i}\n" for i in range(2000)))
+        self.write("e.csv", "from,to\n" + "".join(f"k{a},k{b}\n" for a, b in first["E"]))
+        self.write("f.csv", "from,to.id,to.v\n" + "".join(f"k{a},k{b},{b}\n" for a, b in first["F"]))
+        self.load("N=n.csv", "M=n.csv", "E=e.csv", "F=f.csv", "--index")
+        self.done("branch", "create", "G", "first")
+
+        # Adjacency keeps the edges of deleted nodes, and new nodes take over their hashes.
+        self.write("gone.csv", "id\n" + "".join(f"k{i}\n" for i in range(0, 2000, 3)))
+        self.done("load", "G", "N=gone.csv", "--mode", "delete", "--detach")
+        self.done("query", "G", "UNWIND range(2000, 2499) AS i MATCH (a:N {id: 'k' + toString(i - 2000)}) "
+                                "CREATE (a)-[:E]->(:N {id: 'k' + toString(i), v: i})")
+        later = {"E": [(a, b) for a, b in first["E"] if a % 3 and b % 3] + [(i, i + 2000) for i in range(500) if i % 3],
+                 "F": [(a, b) for a, b in first["F"] if a % 3]}
+        self.check_hops(later)
+        self.check_hops(first, "--branch", "first")
 
 
 if __name__ == "__main__":
