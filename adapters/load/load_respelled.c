@@ -91,7 +91,7 @@ static sluice_status move_cursor(key_cursor *cursor, uint64_t place, sluice_erro
 {
     wk_key *key = &cursor->key;
 
-    if (place >= cursor->first && place < cursor->end) {
+    if (place >= cursor->first && place < cursor->end && !key->is_sparse) {
         key->row = place - cursor->first;
         return SLUICE_OK;
     }
@@ -101,7 +101,7 @@ static sluice_status move_cursor(key_cursor *cursor, uint64_t place, sluice_erro
         if (key->columns[i]->length < rows)
             rows = key->columns[i]->length;
     cursor->first = place - key->row;
-    cursor->end = key->is_sparse ? 0 : cursor->first + rows;
+    cursor->end = cursor->first + rows;
     return SLUICE_OK;
 }
 
