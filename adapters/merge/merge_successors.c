@@ -18,6 +18,7 @@
  * Changed rows that do not fit in memory together are decided in several passes, by the hash of their group.
  */
 #include "adapters/common/deletes.h"
+#include "adapters/merge/merge_endpoints.h"
 #include "adapters/merge/merge_history.h"
 #include "platform/check.h"
 
@@ -35,6 +36,7 @@ typedef enum row_role {
 
 typedef struct changed_row {
     uint64_t group, values; /* hashes */
+    pf_sha256 endpoints;    /* zero for a node */
     uint64_t id, place;
     row_role role;
 } changed_row;
@@ -109,8 +111,10 @@ static sluice_status add_row(matching *all, const st_row_cursor *at, changed_row
         PF_TRY(mrg_hash_values(all->table, at, &all->text, &row.group, err));
     if ((row.group >> 32) % all->parts != all->part)
         return SLUICE_OK;
-    if (all->table->ends)
+    if (all->table->ends) {
+        PF_TRY(mrg_digest_endpoints(at->columns, at->row, &all->text, &row.endpoints, err));
         PF_TRY(mrg_hash_values(all->table, at, &all->text, &row.values, err));
+    }
     PF_TRY(st_place_row_id(at->reader, row.place, &row.id, err));
     if (st_row_set_contains(all->editor.ids[ST_UPDATED], row.id))
         row.role = UPDATED;
@@ -143,11 +147,19 @@ done:
 
 /* ---- deciding ---- */
 
+static int compare_groups(const changed_row *one, const changed_row *two)
+{
+    if (one->group != two->group)
+        return one->group < two->group ? -1 : 1;
+    return memcmp(&one->endpoints, &two->endpoints, sizeof one->endpoints);
+}
+
 static int compare_rows(const void *a, const void *b)
 {
     const changed_row *one = a, *two = b;
-    if (one->group != two->group)
-        return one->group < two->group ? -1 : 1;
+    const int order = compare_groups(one, two);
+    if (order != 0)
+        return order;
     if (one->values != two->values)
         return one->values < two->values ? -1 : 1;
     if (one->role != two->role)
@@ -241,7 +253,7 @@ static sluice_status decide_part(matching *all, sluice_error *err)
     PF_TRY(add_rows(all, all->editor.snapshot, all->editor.ids[ST_INSERTED], INSERTED, err));
     PF_ARRAY_SORT(&all->rows, compare_rows);
     for (size_t first = 0, end = 0; first < all->rows.count; first = end) {
-        while (end < all->rows.count && all->rows.items[end].group == all->rows.items[first].group)
+        while (end < all->rows.count && compare_groups(&all->rows.items[end], &all->rows.items[first]) == 0)
             end++;
         PF_TRY(decide_group(all, all->rows.items + first, all->rows.items + end, err));
     }

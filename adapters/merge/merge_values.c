@@ -15,6 +15,7 @@
  * a diff are hashed. Groups that do not fit in memory together are decided in several passes, by their hash.
  */
 #include "adapters/common/deletes.h"
+#include "adapters/merge/merge_endpoints.h"
 #include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
@@ -28,6 +29,7 @@
 
 typedef struct group {
     uint64_t hash;
+    pf_sha256 endpoints;        /* zero for nodes */
     uint64_t changes[CO_SIDES]; /* since the first base; for CO_SIDE_BASE, how the other bases differ from it */
     uint64_t place;             /* of one of its rows, in: */
     st_table_reader *reader;    /* NULL: the slot is empty */
@@ -56,10 +58,16 @@ static bool is_in_part(const grouping *all, uint64_t hash)
     return (hash >> 32) % all->parts == all->part;
 }
 
-static group *find_slot(const grouping *all, uint64_t hash)
+static bool is_group_of(const group *slot, uint64_t hash, const pf_sha256 *endpoints)
+{
+    return slot->hash == hash && (!endpoints || pf_sha256_equal(&slot->endpoints, endpoints));
+}
+
+/* `endpoints` NULL: any group with this hash. */
+static group *find_slot(const grouping *all, uint64_t hash, const pf_sha256 *endpoints)
 {
     uint64_t at = hash & (all->slot_count - 1);
-    while (all->slots[at].reader && all->slots[at].hash != hash)
+    while (all->slots[at].reader && !is_group_of(&all->slots[at], hash, endpoints))
         at = (at + 1) & (all->slot_count - 1);
     return &all->slots[at];
 }
@@ -75,7 +83,7 @@ static sluice_status make_room(grouping *all, sluice_error *err)
     all->slot_count = count ? 2 * count : SLOTS_LEAST;
     for (uint64_t i = 0; i < count; i++)
         if (old[i].reader)
-            *find_slot(all, old[i].hash) = old[i];
+            *find_slot(all, old[i].hash, &old[i].endpoints) = old[i];
     free(old);
     return SLUICE_OK;
 }
@@ -132,10 +140,13 @@ static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t pl
     hash = all->by_row ? values : hash;
     if (!is_in_part(all, hash))
         return SLUICE_OK;
+    pf_sha256 endpoints = {0};
+    if (all->table->ends)
+        PF_TRY(mrg_digest_endpoints(at->columns, at->row, &all->text, &endpoints, err));
     PF_TRY(make_room(all, err));
-    group *found = find_slot(all, hash);
+    group *found = find_slot(all, hash, &endpoints);
     if (!found->reader) {
-        *found = (group){.hash = hash, .place = place, .reader = at->reader};
+        *found = (group){.hash = hash, .endpoints = endpoints, .place = place, .reader = at->reader};
         all->used++;
     }
     found->changes[side] += weight * values;
@@ -200,6 +211,8 @@ static sluice_status report(const grouping *all, const group *of, sluice_error *
                         &st_snapshot_view(job->write->base)->head, &job->result->source_head, text, err);
 }
 
+static const uint32_t endpoint_columns[] = {0, 1};
+
 typedef struct taken_rows {
     grouping *all;
     st_row_set *places;
@@ -218,16 +231,23 @@ static sluice_status note_taken(void *context, uint32_t fragment, uint64_t posit
         PF_TRY(st_row_cursor_move(&taken->at, place, err));
         PF_TRY(mrg_hash_values(all->table, &taken->at, &all->text, &hash, err));
     }
-    return is_taken(all, find_slot(all, hash)) ? st_row_set_add(taken->places, place, err) : SLUICE_OK;
+    const group *found = find_slot(all, hash, NULL);
+    if (found->reader && all->table->ends) {
+        st_row_key key;
+        pf_sha256 endpoints;
+        PF_TRY(st_row_key_read(taken->at.reader, endpoint_columns, 2, fragment, position, &key, err));
+        PF_TRY(mrg_digest_endpoints(key.storage, key.row, &all->text, &endpoints, err));
+        found = find_slot(all, hash, &endpoints);
+    }
+    return is_taken(all, found) ? st_row_set_add(taken->places, place, err) : SLUICE_OK;
 }
 
 /* All rows of the groups that the source wins, also those that no side has touched. */
 static sluice_status find_taken(grouping *all, st_table_reader *reader, st_row_set *places, sluice_error *err)
 {
-    static const uint32_t endpoints[] = {0, 1};
     taken_rows taken = {all, places, {.reader = reader}};
     sluice_status status = st_hash_rows(&(st_hash_walk){.reader = reader,
-                                                        .columns = endpoints,
+                                                        .columns = endpoint_columns,
                                                         .column_count = all->table->ends,
                                                         .row = note_taken,
                                                         .context = &taken,

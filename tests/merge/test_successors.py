@@ -119,5 +119,36 @@ class Successors(ProgramTest):
         self.assertEqual(self.merged(loader, editor, "theirs", "N"), [1, 2, 3])
 
 
+class SharedHashes(ProgramTest):
+    """Edges between different nodes are in different groups, even if their endpoints have the same hash."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.environment["SLUICE_TEST_EQUAL_HASHES"] = "1"
+        self.init(SCHEMA)
+        self.write("p.csv", "id\n0\n1\n2\n3\n")
+        self.load("P=p.csv")
+        self.overwrite("main", [10, 20])
+        self.done("branch", "create", "G", "b")
+
+    def overwrite(self, branch: str, weights: list[int]) -> None:
+        self.write("k.csv", "from,to,w\n" + "".join(f"0,{w // 10},{w}\n" for w in weights))
+        self.load("K=k.csv", "--mode", "overwrite", "--branch", branch)
+
+    def merged(self) -> list[int]:
+        self.done("merge", "G", "b", "--into", "main")
+        return sorted(row["w"] for row in self.rows("K"))
+
+    def test_a_new_edge_is_no_successor_of_one_between_other_nodes(self) -> None:
+        self.overwrite("main", [20, 30])
+        self.done("query", "G", DELETE, "--branch", "b")
+        self.assertEqual(self.merged(), [20, 30])
+
+    def test_both_branches_replace_the_edges_between_different_nodes(self) -> None:
+        self.overwrite("main", [11, 20])
+        self.overwrite("b", [10, 21])
+        self.assertEqual(self.merged(), [11, 21])
+
+
 if __name__ == "__main__":
     main()
