@@ -30,7 +30,7 @@ typedef struct leaf {
 } leaf;
 
 /* The number of different hashes that SLUICE_TEST_EQUAL_HASHES allows; 0: any. */
-static uint64_t count_forced_hashes(void)
+static inline uint64_t count_forced_hashes(void)
 {
 #if SLUICE_FAILPOINTS
     static _Thread_local uint64_t count = UINT64_MAX;
@@ -47,7 +47,7 @@ static bool hashes_are_forced(void)
     return count_forced_hashes() > 0;
 }
 
-static uint64_t force_hash(uint64_t hash)
+static inline uint64_t force_hash(uint64_t hash)
 {
     const uint64_t count = count_forced_hashes();
     return count > 0 ? FORCED_HASH + hash % count * (UINT64_MAX / count) : hash;

@@ -160,7 +160,7 @@ sluice_status st_table_match_in(st_table_reader *reader, uint32_t i, st_run_use 
     return status;
 }
 
-static sluice_status look_in_table(probe *probe_, sluice_error *err)
+static inline sluice_status look_in_table(probe *probe_, sluice_error *err)
 {
     st_table_reader *reader = probe_->reader;
     st_candidates candidates = {0};
