@@ -325,7 +325,8 @@ class Spark(ApiTest):
 
     def test_the_manual(self):
         graph = self.enterContext(sluice.Graph.create(self.path("social"), ROOT / "examples/social/schema.json"))
-        blocks = examples_in("docs/guides/clusters.md", "Spark") + examples_in("docs/guides/clusters.md", "Spark's data source")
+        page = "docs/guides/clusters.md"
+        blocks = examples_in(page, "Spark") + examples_in(page, "Spark's data source")
         exec("\n".join(blocks), {"spark": self.spark, "path": graph.path})
         self.assertEqual([graph.count("Person"), graph.count("KNOWS")], [1000, 999])
 
