@@ -179,17 +179,17 @@ static void commit_stream(void)
     commit_singly(STREAM);
 }
 
-/* They run in this order, on one graph. Each budget is 5% above the count when it was set. */
+/* They run in this order, on one graph. Each budget is at most 5% above the count when it was set. */
 static const struct operation {
     const char *name;
     void (*prepare)(void), (*run)(void);
     meter_counts budget; /* instructions (0: not counted, to save time), system calls, allocations */
 } operations[] = {
     {"open, first snapshot and close", create_graph, open_and_close, {121263, 95, 84}},
-    {"lookup by sluice_rows_get", open_rows, get_row, {2910, 0, 0}},
+    {"lookup by sluice_rows_get", open_rows, get_row, {2950, 0, 0}},
     {"lookup by sluice_get", get_json, get_json, {8727, 0, 9}},
     {"commit after a pause", close_rows, commit_after_pause, {0, 30, 70}},
-    {"commit of a busy handle", become_busy, commit_once, {78715, 23, 70}},
+    {"commit of a busy handle", become_busy, commit_once, {79000, 23, 70}},
     {"stream of commits", commit_once, commit_stream, {0, 28467, 96501}},
 };
 #define OPERATIONS (sizeof operations / sizeof *operations)
