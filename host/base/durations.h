@@ -38,6 +38,9 @@
 #define HOST_COSTLY_NS      HOST_MILLISECONDS(50)  /* other jobs avoid a runner whose transactions took longer */
 #define HOST_TURN_NS        HOST_SECONDS(2)        /* the shortest limit of a turn */
 #define HOST_LOSS_NS        HOST_SECONDS(4)        /* for which each lost conflict is remembered */
+#define HOST_BATCH_WAIT_NS  HOST_SECONDS(15)       /* the longest wait of a batch for its rivals */
+#define HOST_RIVAL_PAUSE_NS HOST_MILLISECONDS(200) /* of a rival that the waiting thread itself may hold */
+#define HOST_EXEMPT_NS      HOST_SECONDS(300)      /* for which a text does not repeat a wait that was in vain */
 
 /* ---- the continuous copy ---- */
 

@@ -156,7 +156,8 @@ typedef struct host_step { /* a job's part in a transaction (host/scheduler/tran
     host_step_kind kind;
     pf_id transaction; /* its operation id */
     uint64_t keys[2];  /* of a first step: a hash of its actor, branch and text; one with its parameters too */
-    bool resumes, at_head, wants_turn;
+    bool resumes, at_head, wants_turn, is_batch;
+    int64_t rivals_until_ns;         /* on the schedule clock; 0: it waits for no rival */
     host_runner *home;               /* that keeps the transaction, while it has this pid; or NULL */
     int64_t home_pid, home_until_ns; /* on the schedule clock */
 } host_step;

@@ -78,7 +78,7 @@ static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane
             (writer ? !blocked || (graph->writing == 0 && host_has_turn(job))
                     : lane == HOST_FOLLOW || beside < graph->config.max_jobs + may_exceed_max_jobs(job)))
             return job;
-        blocked |= writer && !job->step.wants_turn;
+        blocked |= writer && !host_step_stands_aside(job);
     }
     return NULL;
 }

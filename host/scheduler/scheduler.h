@@ -37,7 +37,8 @@ host_runner *host_step_home(const host_job *job);    /* the live runner that kee
 void host_step_ended(const host_job *job);           /* while it still has its runner */
 void host_turn_pass(host_graph *graph, int64_t now); /* before jobs are chosen */
 bool host_has_turn(const host_job *job);
-int64_t host_turn_held_until(const host_job *job); /* on the schedule clock; 0: it waits for no turn */
+bool host_step_stands_aside(const host_job *job);  /* it waits for a turn or a rival, so later writers may pass it */
+int64_t host_turn_held_until(const host_job *job); /* on the schedule clock; 0: it waits for no turn or rival */
 
 /* ---- region.c ---- */
 

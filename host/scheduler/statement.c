@@ -9,17 +9,75 @@
 #include "host/scheduler/scheduler.h"
 #include "platform/reason.h"
 #include "query/password.h"
+#include "query/syntax/lexer.h"
+#include "store/format/tokens.h"
+#include "store/format/utf8.h"
 #include <inttypes.h>
 #include <strings.h>
 
 #define SECOND_NS    INT64_C(1000000000)
 #define SLOW_KEPT    16u   /* of each graph */
 #define MASKED_BYTES 1024u /* of a text */
+#define BATCH_ROWS   100u
 
 static uint64_t hash_after(uint64_t hash, const char *text)
 {
     const uint64_t words[2] = {hash, text ? pf_xxh64_of(text, strlen(text)) : 0};
     return pf_xxh64_of(words, sizeof words);
+}
+
+/* Is there a list of BATCH_ROWS items? Floats do not count, since a list of them is one vector. */
+static bool has_long_list(const char *parameters)
+{
+    uint32_t items[ST_TOKENS_DEPTH + 1] = {0}; /* of the open list at each depth */
+    st_tokens tokens;
+    st_token token;
+    st_tokens_begin_data(&tokens, parameters, strlen(parameters));
+    for (unsigned depth = 0; st_tokens_next(&tokens, &token) && token.kind != ST_TOKEN_END; depth = tokens.depth) {
+        const bool is_item = (tokens.arrays >> depth & 1) && tokens.depth >= depth;
+        const bool is_float = token.kind == ST_TOKEN_NUMBER && strspn(token.text, "-0123456789") < token.length;
+        if (tokens.depth > depth)
+            items[tokens.depth] = 0;
+        if (is_item && !is_float && ++items[depth] == BATCH_ROWS)
+            return true;
+    }
+    return false;
+}
+
+/* Parameters that are too large for a request come as an input. */
+static bool has_many_rows(const st_node *params)
+{
+    for (const st_node *part = op_member_first(params, "bundle"); part; part = part->next) {
+        const char *name = op_member_text(part, "name");
+        if (name && strcmp(name, OP_PARAMETERS_INPUT) == 0)
+            return true;
+    }
+    const char *parameters = op_member_text(op_member(params, "request"), "params");
+    return parameters && has_long_list(parameters);
+}
+
+/* The supervisor parses no statement. The tokens beside a name show whether it is a label, a key or a parameter. */
+static bool merges_or_deletes(const char *text)
+{
+    qy_tokens tokens = {0};
+    bool found = false;
+    const bool has_tokens = qy_tokenize(text, strlen(text), &tokens, NULL) == SLUICE_OK;
+    for (size_t i = 0; has_tokens && !found && i + 1 < tokens.count; i++) {
+        const qy_token *token = &tokens.items[i];
+        const uint32_t before = i > 0 ? token[-1].kind : QY_T_END;
+        if (token->kind != QY_T_NAME || before == '.' || before == ':' || before == '$' || token[1].kind == ':')
+            continue;
+        found = st_ascii_is(text + token->at, token->end - token->at, "merge") ||
+                st_ascii_is(text + token->at, token->end - token->at, "delete");
+    }
+    free(tokens.items);
+    return found;
+}
+
+/* See transaction.c. A wrong answer costs only time. */
+static bool is_batch(const host_job *job, const st_node *params, const char *text)
+{
+    return job->step.kind == HOST_FIRST_STEP && !job->reads && merges_or_deletes(text) && has_many_rows(params);
 }
 
 /* The runner reports a malformed record. */
@@ -75,6 +133,7 @@ void host_job_describe(host_job *job, const st_node *params)
     if (is_cypher && text) {
         mask(statement, text);
         describe_step(job, request, text);
+        job->step.is_batch = is_batch(job, params, text);
         statement->may_try = job->lane == HOST_SMALL && !op_member_bool(params, "once");
     }
     if (job->once && op_member_first(params, "inputs"))

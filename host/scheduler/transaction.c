@@ -15,6 +15,17 @@
  *
  * A turn has two limits: on its duration, and on each pause between its client's requests. Each is HOST_TURN_NS plus twice what the
  * loser took, up to a maximum. So a slow transaction gets its time, and a client that has vanished is not waited for as long.
+ *
+ * Batches. A batch merges or deletes many rows in a transaction's first statement. Parallel ones change each other's counts, so
+ * all but one would lose, and each would run twice even if it won. So a batch waits for its *rivals*, which are the earlier open
+ * transactions with its text. It delays no other write. Any of these ends the wait:
+ *
+ *   - The rivals' clients pause for HOST_TURN_NS. If no two requests have overlapped, the limit is HOST_RIVAL_PAUSE_NS, and applies
+ *     only once, because the waiting thread itself may hold the rival.
+ *   - It has lasted for HOST_BATCH_WAIT_NS, or for a quarter of the statement's timeout.
+ *   - The queue is half full.
+ *   - The text becomes exempt. That follows a long pause, or when its clients' pauses exceed the host's work by HOST_TURN_NS.
+ *
  * Durations and the times at which they end are on the schedule clock (host/base/durations.h).
  */
 #include "host/scheduler/scheduler.h"
@@ -25,6 +36,7 @@
 #define TURN_MAX   15 /* times HOST_TURN_NS: half the longest timeout of the statements that wait */
 #define PAUSE_MAX  5  /* times HOST_TURN_NS */
 #define LOSSES_MAX 15u
+#define TEXTS_MAX  32u
 
 enum { BY_TEXT, BY_PARAMETERS };
 
@@ -41,7 +53,19 @@ typedef struct open_transaction {
     int64_t began_ns, pause_ns; /* for its own pace */
     pace expected;              /* of the loser, which may be forgotten before the turn begins */
     int64_t used_ns;            /* 0: the entry is free */
+    uint64_t arrival;           /* the number of its first step */
+    int64_t idle_ns;            /* the sum of its pauses */
+    bool is_batch;
+    bool is_busy;        /* it has a request that waits or runs */
+    bool has_overlapped; /* with a request of the same text, which another thread must have sent */
 } open_transaction;
+
+typedef struct batch_text {
+    uint64_t key;
+    int64_t used_ns;
+    int64_t excess_idle_ns; /* by which its clients' pauses have exceeded the host's work */
+    int64_t exempt_until_ns, one_thread_until_ns;
+} batch_text;
 
 typedef struct loser {
     uint64_t key;
@@ -53,6 +77,8 @@ typedef struct loser {
 struct host_transactions {
     open_transaction open[OPEN_MAX];
     loser losers[LOSERS_MAX];
+    batch_text texts[TEXTS_MAX];
+    uint64_t arrivals;
     host_runner *last_home; /* of a step that wrote */
     int64_t last_home_pid;
     pf_id holder; /* of the turn */
@@ -128,6 +154,93 @@ static void add_loss(struct host_transactions *all, uint64_t key, pace taken)
     *find_loser(all, key) = (loser){key, losses, slowest, pf_schedule_ns() + losses * HOST_LOSS_NS + taken.total_ns};
 }
 
+/* ---- batches ---- */
+
+/* A new entry replaces the least recently used. */
+static batch_text *text_of(struct host_transactions *all, const open_transaction *own)
+{
+    batch_text *found = all->texts;
+    for (batch_text *each = all->texts; each < all->texts + TEXTS_MAX && found->key != own->keys[BY_TEXT]; each++)
+        if (each->key == own->keys[BY_TEXT] || each->used_ns < found->used_ns)
+            found = each;
+    if (found->key != own->keys[BY_TEXT])
+        *found = (batch_text){.key = own->keys[BY_TEXT]};
+    found->used_ns = pf_monotonic_ns();
+    return found;
+}
+
+/* The last batch of a load may have few rows, so one of the two is enough. */
+static bool is_rival(const open_transaction *other, const open_transaction *own)
+{
+    return other->used_ns && other->keys[BY_TEXT] == own->keys[BY_TEXT] && other->arrival < own->arrival &&
+           (other->is_batch || own->is_batch);
+}
+
+/* When the last rival will have paused for too long; 0: there is none. */
+static int64_t rivals_awaited_until(struct host_transactions *all, const open_transaction *own, int64_t now_ns)
+{
+    int64_t last_ns = 0;
+    for (const open_transaction *each = all->open; each < all->open + OPEN_MAX; each++)
+        if (is_rival(each, own))
+            last_ns = longer(last_ns, each->is_busy ? INT64_MAX : pf_schedule_at(each->used_ns));
+    if (last_ns == 0)
+        return 0;
+    const batch_text *text = text_of(all, own);
+    if (text->exempt_until_ns > now_ns || (!own->has_overlapped && text->one_thread_until_ns > now_ns))
+        return 0;
+    if (last_ns == INT64_MAX)
+        return last_ns;
+    return last_ns + (own->has_overlapped ? HOST_TURN_NS : HOST_RIVAL_PAUSE_NS);
+}
+
+static void admit_first_write(struct host_transactions *all, open_transaction *own, host_job *job)
+{
+    const int64_t now_ns = pf_schedule_ns();
+    own->is_batch = job->step.is_batch;
+    for (open_transaction *each = all->open; each < all->open + OPEN_MAX; each++)
+        if (each->is_busy && is_rival(each, own))
+            each->has_overlapped = own->has_overlapped = true;
+    const int64_t until_ns = rivals_awaited_until(all, own, now_ns);
+    job->step.rivals_until_ns = until_ns > now_ns ? until_ns : 0;
+}
+
+static int64_t batch_deadline(const host_job *job)
+{
+    int64_t wait_ns = HOST_BATCH_WAIT_NS;
+    if (job->statement.deadline_ns)
+        wait_ns = shorter(wait_ns, (job->statement.deadline_ns - job->submitted_ns) / 4);
+    return pf_schedule_at(job->submitted_ns) + wait_ns;
+}
+
+static void review_wait(host_job *job, int64_t now_ns)
+{
+    struct host_transactions *all = job->graph->transactions;
+    const open_transaction *own = entry_of(all, &job->step.transaction);
+    const int64_t awaited_ns = rivals_awaited_until(all, own, now_ns);
+    const int64_t until_ns = shorter(awaited_ns, batch_deadline(job));
+    const bool has_room = job->graph->queued <= job->graph->config.queue / 2;
+    job->step.rivals_until_ns = until_ns > now_ns && has_room ? until_ns : 0;
+    /* An abandoned transaction stays listed, but has not delayed a job that came after its limit. */
+    const bool has_waited_in_vain = awaited_ns > pf_schedule_at(job->submitted_ns) && awaited_ns <= now_ns;
+    if (!has_waited_in_vain)
+        return;
+    if (own->has_overlapped)
+        text_of(all, own)->exempt_until_ns = now_ns + HOST_EXEMPT_NS;
+    else
+        text_of(all, own)->one_thread_until_ns = now_ns + HOST_EXEMPT_NS;
+}
+
+static void note_batch_end(struct host_transactions *all, const open_transaction *own, const host_job *last)
+{
+    batch_text *text = text_of(all, own);
+    const int64_t work_ns = own->spent_ns + pf_schedule_between(last->submitted_ns, last->ended_ns);
+    text->excess_idle_ns = shorter(longer(0, text->excess_idle_ns + own->idle_ns - work_ns), HOST_TURN_NS);
+    if (text->excess_idle_ns == HOST_TURN_NS)
+        text->exempt_until_ns = pf_schedule_ns() + HOST_EXEMPT_NS;
+}
+
+/* ---- steps ---- */
+
 void host_step_admit(host_job *job)
 {
     host_graph *graph = job->graph;
@@ -136,7 +249,10 @@ void host_step_admit(host_job *job)
         (!graph->transactions && !(graph->transactions = calloc(1, sizeof *graph->transactions))))
         return;
     open_transaction *own = entry_of(graph->transactions, &step->transaction);
-    own->pause_ns = longer(own->pause_ns, pf_schedule_between(own->used_ns, job->submitted_ns));
+    const int64_t pause_ns = longer(0, pf_schedule_between(own->used_ns, job->submitted_ns));
+    own->pause_ns = longer(own->pause_ns, pause_ns);
+    own->idle_ns += pause_ns;
+    own->is_busy = true;
     if (host_has_turn(job))
         graph->transactions->until_ns = graph->transactions->end_ns;
     if (step->kind == HOST_FIRST_STEP) {
@@ -148,6 +264,9 @@ void host_step_admit(host_job *job)
                            !host_has_turn(job) && /* in that mode, waiting would get others refused */
                            (losses_of(graph->transactions, step->keys[BY_PARAMETERS]) > 0 ||
                             losses_of(graph->transactions, step->keys[BY_TEXT]) > 1);
+        own->arrival = ++graph->transactions->arrivals;
+        if (!job->reads && step->at_head && graph->mode != HOST_SINGLE && !host_has_turn(job))
+            admit_first_write(graph->transactions, own, job);
     }
     const int64_t store_ns = pf_is_s3_url(graph->config.path) ? HOST_STORE_EXTRA_NS : 0;
     step->home = step->resumes ? own->home : NULL;
@@ -185,6 +304,7 @@ void host_step_ended(const host_job *job)
     open_transaction *own = entry_of(all, &step->transaction);
     own->began_ns = own->began_ns ? own->began_ns : job->started_ns;
     own->used_ns = job->ended_ns;
+    own->is_busy = false;
     if (own->home && job->runner && job->runner->child.pid != own->home_pid)
         announce_move(&job->graph->shared->moves, own);
     if (host_has_turn(job))
@@ -203,6 +323,8 @@ void host_step_ended(const host_job *job)
         }
         return;
     }
+    if (own->is_batch)
+        note_batch_end(all, own, job);
     if (step->kind == HOST_COMMIT && job->code == SLUICE_WRITE_CONFLICT && own->keys[BY_TEXT]) {
         const pace taken = {pf_schedule_between(own->began_ns, job->ended_ns), own->pause_ns};
         add_loss(all, own->keys[BY_TEXT], taken);
@@ -222,13 +344,18 @@ bool host_has_turn(const host_job *job)
     return all && all->until_ns && job->step.kind != HOST_NO_STEP && pf_id_equal(&all->holder, &job->step.transaction);
 }
 
+bool host_step_stands_aside(const host_job *job)
+{
+    return job->step.wants_turn || job->step.rivals_until_ns;
+}
+
 /* Do writes go before the turn of `next`? Those that the last turn has delayed do, so none waits for two turns. */
 static bool has_earlier_write(const host_graph *graph, const host_job *next, int64_t now)
 {
     const bool queued = graph->mode == HOST_QUEUED;
     for (const host_job *job = graph->queue; job; job = job->queued_next) {
-        const bool writes =
-            queued ? !job->reads && !job->low && !job->step.wants_turn : job->commits && job->postponed_until_ns <= now;
+        const bool writes = queued ? !job->reads && !job->low && !host_step_stands_aside(job)
+                                   : job->commits && job->postponed_until_ns <= now;
         if (writes && (job->submitted_ns < next->submitted_ns || job->submitted_ns < graph->transactions->held_ns))
             return true;
     }
@@ -239,13 +366,16 @@ static bool has_earlier_write(const host_graph *graph, const host_job *next, int
 void host_turn_pass(host_graph *graph, int64_t now)
 {
     struct host_transactions *all = graph->transactions;
+    for (host_job *job = graph->queue; job; job = job->queued_next)
+        if (job->step.rivals_until_ns)
+            review_wait(job, pf_schedule_at(now));
     if (all && all->until_ns)
         all->held_ns = now;
     if (!all || (all->until_ns > pf_schedule_at(now) && graph->queued < graph->config.queue))
         return;
     all->until_ns = 0;
     host_job *job = graph->queue;
-    while (job && !job->step.wants_turn)
+    while (job && (!job->step.wants_turn || job->step.rivals_until_ns))
         job = job->queued_next;
     if (!job || has_earlier_write(graph, job, now))
         return;
@@ -263,6 +393,8 @@ int64_t host_turn_held_until(const host_job *job)
     const struct host_transactions *all = graph->transactions;
     if (!all)
         return 0;
+    if (job->step.rivals_until_ns)
+        return job->step.rivals_until_ns;
     if (job->step.wants_turn)
         return all->until_ns ? all->until_ns : INT64_MAX;
     if (host_has_turn(job))

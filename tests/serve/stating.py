@@ -12,10 +12,11 @@ MOMENT = 0.125  # seconds, after which a statement is long, and its trial and th
 class Job:
     """An admitted statement. wait() gives its rows, or the error's code, and sets `summary`."""
 
-    def __init__(self, test, text, graph="G", **request):
+    def __init__(self, test, text, graph=None, **request):
         self.client = test.connect()
         test.addCleanup(self.client.close)
-        self.client.submit(graph, "query", {"query": text, "format": "typed", **request})
+        self.client.submit(graph or getattr(test, "graph", "G"), "query", {"query": text, "format": "typed", **request})
+        self.text = text
         self.client.send("list", request=2)
         self.replies = {}
         self.id = self.reply(2)["result"]["jobs"][-1]["job"]
@@ -46,10 +47,12 @@ class Transaction:
         return Job(self.test, text, transaction=self.record | state, **request)
 
     def run(self, text, **request):
-        job = self.send(text, **request)
+        return self.take(self.send(text, **request))
+
+    def take(self, job):
         rows = job.wait()
         if isinstance(rows, list) and "mark" in job.summary:
-            self.statements.append({"query": text, "mark": job.summary["mark"]})
+            self.statements.append({"query": job.text, "mark": job.summary["mark"]})
             self.record["at"], self.kept = job.summary["at"], job.summary.get("kept")
         return rows
 
