@@ -6,7 +6,7 @@
  */
 #include "cli/error.h"
 #include "cli/output.h"
-#include "cli/shell.h"
+#include "cli/shell_restore.h"
 #include "cli/shell_sql.h"
 #include "cli/words.h"
 #include "ops/cypher/statement.h"
@@ -24,7 +24,9 @@
 #define TERMINAL_ROWS 1000u
 #define SOURCES_MAX   8u
 
-static const op_field options[SHELL_SETTINGS] = {
+enum { RESTORE = SHELL_SETTINGS, OPTIONS };
+
+static const op_field options[OPTIONS] = {
     [SHELL_BRANCH] = {"branch", 0, OP_TEXT, "B", "the branch to read and write (default: main)", 0},
     [SHELL_AT] = {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time, checkpoint or head~N", 0},
     [SHELL_FORMAT] = {"format", 0, OP_CHOICE, "table|csv|jsonl", "output format (default: table)", 0},
@@ -32,6 +34,8 @@ static const op_field options[SHELL_SETTINGS] = {
     [SHELL_TIMEOUT] = {"timeout", 0, OP_NUMBER, "SECONDS", "fail a statement that takes longer", 0},
     [SHELL_IMPORT_DIR] = {"import-dir", 0, OP_TEXT, "DIR",
                           "LOAD CSV and :source read only below it (default: the current directory)", 0},
+    [RESTORE] = {"restore", 0, OP_TEXT, "FILE", "run this dump in an empty graph, or continue where it was interrupted",
+                 0},
 };
 
 static const char help[] =
@@ -45,6 +49,7 @@ static const char help[] =
     "                   run the openCypher statements between them as one transaction\n"
     ":begin defer_unique\n"
     "                   the same, but check unique values only at :commit\n"
+    ":auto STATEMENT;   run the statement as its own commit, as without :auto\n"
     ":branch B, :at PLACE, :format table|csv|jsonl, :memory SIZE, :timeout SECONDS\n"
     "                   as the flags of the command query; without an argument, return to the default\n"
     ":rows N|all        show at most N rows of a table (default: 1000 on a terminal, else all)\n"
@@ -97,6 +102,17 @@ static bool is_bare_command(const char *text)
     return false;
 }
 
+/* Neo4j's scripts put it before a statement that must run outside a transaction. */
+static bool has_auto_prefix(const char *text)
+{
+    return begins_with(text, ":auto") && strchr(SPACES ";/", text[strlen(":auto")]);
+}
+
+static bool is_command(const char *text)
+{
+    return (*text == ':' && !has_auto_prefix(text)) || is_bare_command(text);
+}
+
 /* Of the first statement or command of a text with `length` bytes; 0 if it is incomplete. The splitter keeps the place,
  * since scanning a long statement again at each of its lines would take quadratic time. */
 static size_t statement_length(qy_splitter *splitter, const char *text, size_t length)
@@ -111,9 +127,9 @@ static size_t statement_length(qy_splitter *splitter, const char *text, size_t l
     }
     if (is_bare_command(text))
         return strcspn(text, "\r\n");
-    splitter->by_line = *text == ':';
-    if (*text == ':' && !(strncmp(text, ":param", strlen(":param")) == 0 &&
-                          cli_shell_param_is_expression(text + strcspn(text, SPACES))))
+    splitter->by_line = is_command(text);
+    if (splitter->by_line && !(strncmp(text, ":param", strlen(":param")) == 0 &&
+                               cli_shell_param_is_expression(text + strcspn(text, SPACES))))
         return strcspn(text, "\r\n");
     return op_query_split(splitter, text, length) ? splitter->at : 0;
 }
@@ -135,6 +151,12 @@ static bool limits_rows(const cli_shell_state *shell)
            (!format || strcmp(format, "table") == 0);
 }
 
+static int discard(void *context, const void *bytes, size_t length)
+{
+    (void)context, (void)bytes, (void)length;
+    return 0;
+}
+
 /* Runs `command` on the graph, with the first `settings` of the settings. It reports its own failure. */
 static sluice_status run_command(cli_shell_state *shell, const char *command, const char *verb, unsigned settings,
                                  const char *text, sluice_error *err)
@@ -142,7 +164,7 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     pf_arena arena = {0};
     char **words;
     uint32_t count = 0;
-    PF_TRY(PF_ARENA_NEW(&arena, words, shell->parameters.count + SHELL_SETTINGS + 5, err));
+    PF_TRY(PF_ARENA_NEW(&arena, words, shell->parameters.count + SHELL_SETTINGS + 7, err));
 #define ADD(...) (words[count++] = pf_arena_format(&arena, __VA_ARGS__))
     if (verb)
         ADD("%s", verb);
@@ -154,6 +176,11 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     for (size_t i = 0; text && i < shell->parameters.count; i++)
         if (strcmp(command, "sql") != 0 || mentions(text, shell->parameters.items[i]))
             ADD("--param=%s", shell->parameters.items[i]);
+    if (shell->restore && strcmp(command, "query") == 0) {
+        ADD("--message=%s", shell->restore->message);
+        if (!shell->held.graph) /* a transaction has the id of its :begin */
+            ADD("--op-id=%s", shell->restore->message);
+    }
     ADD("--");
     ADD("%s", shell->run->graph);
     if (text)
@@ -163,7 +190,8 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     pf_line_limit limit = {.left = shell->rows + 1}; /* a line for each row, and the header */
     pf_output *out = NULL;                           /* the command closes it */
     if (status == SLUICE_OK)
-        status = pf_output_open("-", PF_OUTPUT_REPLACE, &out, err);
+        status = shell->restore ? pf_output_open_sink(discard, NULL, &out, err)
+                                : pf_output_open("-", PF_OUTPUT_REPLACE, &out, err);
     if (status == SLUICE_OK) {
         if (text && limits_rows(shell))
             pf_output_limit_lines(out, &limit);
@@ -194,12 +222,19 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
 {
     int64_t began = pf_monotonic_ns();
     char took[64];
-    if (strcmp(text, ";") == 0)
+    const bool is_auto = has_auto_prefix(text);
+    if (is_auto)
+        text = skip_blanks(text + strlen(":auto"));
+    if (is_auto && (!*text || *text == ';'))
+        return pf_fail(err, SLUICE_USAGE, ":auto needs a statement after it");
+    if (strcmp(text, ";") == 0 || cli_restore_skips(shell))
         return SLUICE_OK;
     if (!op_query_has_password(text))
         PF_TRY(cli_shell_remember(shell, text, err));
     PF_TRY(is_sql(text) ? check_no_transaction(shell, "SQL", err) : SLUICE_OK);
-    const sluice_status refusal = is_sql(text) ? SLUICE_OK : cli_shell_check_statement(shell, text, err);
+    sluice_status refusal = is_auto ? check_no_transaction(shell, ":auto", err) : SLUICE_OK;
+    if (refusal == SLUICE_OK && !is_sql(text))
+        refusal = cli_shell_check_statement(shell, text, err);
     if (refusal != SLUICE_OK && shell->held.graph) /* as after any failed statement */
         op_transaction_abort(shell->held.transaction);
     PF_TRY(refusal);
@@ -236,6 +271,8 @@ static sluice_status change_setting(cli_shell_state *shell, unsigned which, char
     changed.settings[which] = *value ? value : NULL;
     if (*value)
         PF_TRY(op_parse_value(&options[which], value, &(op_value){0}, err));
+    if (which <= SHELL_AT && shell->restore) /* its marks must all be on one branch */
+        return pf_fail(err, SLUICE_USAGE, "--restore cannot change the branch or commit; choose one with --branch");
     if (which <= SHELL_AT) {
         PF_TRY(check_no_transaction(shell, "changing the branch or commit", err));
         PF_TRY(cli_shell_schema(&changed, NULL, NULL, err));
@@ -254,13 +291,16 @@ static sluice_status set_rows(cli_shell_state *shell, const char *argument, slui
 
 static sluice_status begin(cli_shell_state *shell, bool defers_unique, sluice_error *err)
 {
+    if (cli_restore_skips(shell))
+        return SLUICE_OK;
     PF_TRY(check_no_transaction(shell, ":begin", err));
     if (shell->settings[SHELL_AT])
         return pf_fail(err, SLUICE_USAGE, "a transaction starts at the head; :at alone returns there");
+    const pf_id operation = shell->restore ? op_id_of_text(shell->restore->message) : (pf_id){0};
     const sluice_status status =
         op_is_url(shell->run->graph)
             ? pf_fail(err, SLUICE_USAGE, ":begin is not supported through a host")
-            : op_held_begin(&shell->held, shell->run->graph, shell->settings[SHELL_BRANCH], err);
+            : op_held_begin(&shell->held, shell->run->graph, shell->settings[SHELL_BRANCH], &operation, err);
     if (status == SLUICE_OK)
         return defers_unique ? op_transaction_defer_unique(shell->held.transaction, err) : SLUICE_OK;
     op_held_close(&shell->held);
@@ -270,6 +310,8 @@ static sluice_status begin(cli_shell_state *shell, bool defers_unique, sluice_er
 
 static sluice_status end_transaction(cli_shell_state *shell, bool commits, sluice_error *err)
 {
+    if (cli_restore_skips(shell))
+        return SLUICE_OK;
     if (!shell->held.graph)
         return pf_fail(err, SLUICE_USAGE, "there is no open transaction; :begin starts one");
     const sluice_status status =
@@ -377,10 +419,14 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
         const size_t length = statement_length(&shell->splitter, text, (size_t)(limit - text));
         if (text == limit || (length == 0 && !at_end))
             break;
+        if (length == 0 && shell->restore && !is_command(text)) /* a part of a statement can be valid too */
+            return pf_fail(err, SLUICE_USAGE, "the last statement lacks its semicolon, so the dump may be truncated");
         char *end = length ? text + length : limit, next = *end;
         const size_t lines = count_lines(text, end);
         *end = '\0';
-        PF_TRY(*text == ':' || is_bare_command(text) ? run_own(shell, text, err) : run_statement(shell, text, err));
+        if (shell->restore)
+            PF_TRY(cli_restore_step(shell, text, err));
+        PF_TRY(is_command(text) ? run_own(shell, text, err) : run_statement(shell, text, err));
         PF_TRY(pf_output_flush(shell->run->out, err));
         if (shell->run->exit_status != 0)
             return SLUICE_OK;
@@ -404,7 +450,8 @@ static sluice_status step(cli_shell_state *shell, pf_buffer *pending, sluice_err
                    shell->held.graph ? '#' : '>');
     if (before == 0)
         shell->splitter = (qy_splitter){0};
-    PF_TRY(pf_editor_read(shell->editor, before ? "...> " : prompt, OP_QUERY_MAX, pending, err));
+    PF_TRY(shell->restore ? cli_restore_read(shell, pending, err)
+                          : pf_editor_read(shell->editor, before ? "...> " : prompt, OP_QUERY_MAX, pending, err));
     shell->ended = pending->length == before;
     if (shell->ended && shell->terminal) /* Ctrl-D abandons an unfinished statement; a script's last one may run */
         return cli_write(shell->run, "\n", 1, err);
@@ -474,22 +521,44 @@ static char *history_file(void)
     return home && *home && asprintf(&path, "%s/.sluice_history", home) >= 0 ? path : NULL;
 }
 
+static sluice_status run_dump(cli_shell_state *shell, const char *path, sluice_error *err)
+{
+    cli_restore restore = {0};
+    sluice_status status;
+    shell->restore = &restore;
+    PF_GOTO(status, done, cli_restore_open(shell, path, &restore, err));
+    PF_GOTO(status, done, loop(shell, err));
+    if (shell->run->exit_status == 0)
+        status = cli_restore_finish(shell, err);
+done:
+    cli_restore_close(&restore);
+    shell->restore = NULL;
+    return status;
+}
+
+static sluice_status run_input(cli_shell_state *shell, const char *history, sluice_error *err)
+{
+    shell->timing = shell->terminal = pf_is_terminal(0);
+    shell->rows = shell->terminal && pf_is_terminal(1) ? TERMINAL_ROWS : 0;
+    PF_TRY(pf_editor_open(history, complete, shell, &shell->editor, err));
+    if (shell->terminal)
+        cli_say("End each statement with a semicolon. :help lists the commands; Ctrl-D exits.");
+    if (shell->terminal && pf_is_terminal(1) && !pf_editor_can_edit(shell->editor))
+        cli_note("there is no line editing or history: install libedit");
+    return loop(shell, err);
+}
+
 static sluice_status run_shell(cli_run *run, sluice_error *err)
 {
-    cli_shell_state shell = {.run = run, .terminal = pf_is_terminal(0), .timing = pf_is_terminal(0)};
+    cli_shell_state shell = {.run = run};
+    const char *dump = cli_text_or(run, RESTORE, NULL);
     char *history = history_file();
     sluice_status status;
-    shell.rows = shell.terminal && pf_is_terminal(1) ? TERMINAL_ROWS : 0;
     run->graph = run->arguments.operands[0];
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)
         PF_GOTO(status, done, replace(&shell.settings[i], cli_text_or(run, i, NULL), err));
     PF_GOTO(status, done, cli_shell_schema(&shell, NULL, NULL, err));
-    PF_GOTO(status, done, pf_editor_open(history, complete, &shell, &shell.editor, err));
-    if (shell.terminal)
-        cli_say("End each statement with a semicolon. :help lists the commands; Ctrl-D exits.");
-    if (shell.terminal && pf_is_terminal(1) && !pf_editor_can_edit(shell.editor))
-        cli_note("there is no line editing or history: install libedit");
-    status = loop(&shell, err);
+    status = dump ? run_dump(&shell, dump, err) : run_input(&shell, history, err);
 done:
     op_held_close(&shell.held);
     pf_editor_close(shell.editor);
@@ -509,5 +578,5 @@ const cli_command cli_shell = {.name = "shell",
                                .least = 1,
                                .most = 1,
                                .options = options,
-                               .option_count = SHELL_SETTINGS,
+                               .option_count = OPTIONS,
                                .run = run_shell};

@@ -12,7 +12,7 @@
 /* Settings are flags of `query` and options of the shell. All but the last are also flags of `sql`, and commands. */
 enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_IMPORT_DIR, SHELL_SETTINGS };
 #define SHELL_COMMANDS                                                                                                 \
-    ":access-mode :at :begin :branch :commit :exit :format :help :history :memory :param :quit :rollback :rows "       \
+    ":access-mode :at :auto :begin :branch :commit :exit :format :help :history :memory :param :quit :rollback :rows " \
     ":schema :source :sysinfo :timeout :timing :use"
 
 typedef struct cli_shell_state {
@@ -21,6 +21,7 @@ typedef struct cli_shell_state {
     char *settings[SHELL_SETTINGS]; /* NULL: the default */
     PF_ARRAY(char *) parameters;    /* as --param takes them */
     op_held held;                   /* between :begin and its end */
+    struct cli_restore *restore;    /* NULL without --restore */
     qy_splitter splitter;           /* within the first pending statement */
     size_t lines;                   /* before that statement */
     uint64_t rows;                  /* the most that a table shows; 0: all */

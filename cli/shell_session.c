@@ -14,7 +14,7 @@
 sluice_status cli_shell_remember(cli_shell_state *shell, const char *entry, sluice_error *err)
 {
     pf_buffer *history = &shell->history;
-    if (shell->sources > 0)
+    if (shell->sources > 0 || shell->restore)
         return SLUICE_OK;
     pf_editor_remember(shell->editor, entry);
     if (strlen(entry) >= HISTORY_BYTES)

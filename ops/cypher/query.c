@@ -189,12 +189,13 @@ static sluice_status run_held(op_call *call, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status op_held_begin(op_held *held, const char *path, const char *branch, sluice_error *err)
+sluice_status op_held_begin(op_held *held, const char *path, const char *branch, const pf_id *operation,
+                            sluice_error *err)
 {
     op_call call = {.path = path, .owns_process = true};
     PF_TRY(op_open(&call, PF_WRITE, err));
     held->graph = call.graph;
-    return co_transaction_begin(held->graph, branch, NULL, &held->transaction, err);
+    return co_transaction_begin(held->graph, branch, operation, &held->transaction, err);
 }
 
 sluice_status op_held_run(op_held *held, op_call *call, sluice_error *err)

@@ -92,8 +92,9 @@ typedef struct op_held {
     st_graph *graph;
     co_transaction *transaction;
 } op_held;
-/* Call op_held_close after a failure too; it discards what is not committed. */
-sluice_status op_held_begin(op_held *held, const char *path, const char *branch, sluice_error *err);
+/* Call op_held_close after a failure too; it discards what is not committed. `operation` may be nil. */
+sluice_status op_held_begin(op_held *held, const char *path, const char *branch, const pf_id *operation,
+                            sluice_error *err);
 sluice_status op_held_run(op_held *held, op_call *call, sluice_error *err); /* as op_run; OP_COMMIT_TEXT commits */
 void op_held_close(op_held *held);
 /* Finds or rebuilds the transaction of the field "transaction" for op_statement_start; `timeout_ms` must be set. If the

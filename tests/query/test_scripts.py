@@ -161,6 +161,16 @@ class Shell(Case):
         self.assertEqual(self.ask("MATCH (a)-[r]->(b) RETURN labels(a), a.name, a.born.year, r.since, properties(b)"),
                          [[["Person"], 'A;n"n', 1990, 2.0, {"name": "Bo"}]])
 
+    def test_auto(self) -> None:
+        create = "UNWIND [';', 2] AS i\nCALL (i) { CREATE (:A {i: i}) } IN TRANSACTIONS"
+        self.write("inner", f":auto\t{create};")
+        result = self.script(f":auto {create};\n:AUTO // why\r\n{create}; :source inner\n:auto\n{create}")
+        self.assertEqual((result.code, self.ask("MATCH (a) RETURN count(a)")), (0, [[8]]), result.err)
+        for text, said in ((":auto", "needs a statement"), (":auto;", "needs a statement"), (":autos", "not a command"),
+                           (f":begin\n:auto {create};\n:commit", "inside a transaction")):
+            result = self.script(text)
+            self.assertEqual((result.code, said in result.err), (2, True), result.err)
+
     def test_source(self) -> None:
         self.write("in/inner", ":param n => 2\nRETURN $n AS n")
         self.write("in/outer", "RETURN 1 AS n;\n:source in/inner\n:exit\nRETURN 3 AS n;")
@@ -218,6 +228,76 @@ class Shell(Case):
 
     def test_semicolons_on_many_lines(self) -> None:
         self.assertEqual(self.script("RETURN size('" + "\\';\n" * 200000 + "') AS n;").out, "n\n600000\n")
+
+
+class Restore(Case):
+    def test_it_continues_after_a_kill_at_each_line(self) -> None:
+        lines = (DUMP + "CREATE (:Last);\n").splitlines(keepends=True)
+        self.write("dump", "".join(lines))
+        for count in (i + 1 for i, line in enumerate(lines) if line.startswith((":commit", "CREATE"))):
+            graph = f"G{count}"
+            self.done("init", graph, "--open")
+            shell = self.start("shell", graph, "--restore", "-", stdin=subprocess.PIPE)
+            os.write(shell.stdin.fileno(), ("".join(lines[:count]) + " " * 100000).encode())  # more than a pipe holds
+            shell.kill()
+            self.finish(shell)
+            self.assertEqual(self.done("shell", graph, "--restore", "dump").out, f"restored {len(lines)} lines\n")
+            with sluice.Graph.open(self.path(graph)) as restored:
+                rows = restored.query("MATCH (n) RETURN labels(n)[0] AS l, count(*), "
+                                      "sum(COUNT { (n)-->() }) ORDER BY l")
+                self.assertEqual([list(row) for row in rows], [["Last", 1, 0], ["Person", 2, 1]], count)
+
+    def test_only_the_part_that_is_not_committed_may_change(self) -> None:
+        start = ":param n => 1\nCREATE (:A {n: $n});\n:begin\nCREATE (:B);\n"
+        self.write("dump", start + "CREATE (:C {n: nobody});\n:commit\n")
+        self.assertIn("its line 5", self.run_program("shell", "G", "--restore", "dump").err)
+        self.done("optimize", "G")
+        for other in "", start.replace("=> 1", "=> 2") + ":commit":
+            self.write("other", other)
+            self.assertIn("another dump", self.refused(2, "shell", "G", "--restore", "other").err)
+        self.write("dump", start + "CREATE (:C {n: $n});\n:commit\n")
+        self.assertIn("continuing at line 3", self.done("shell", "G", "--restore", "dump").err)
+        self.done("shell", "G", "--restore", "dump")
+        self.assertEqual(self.ask("MATCH (n) RETURN labels(n)[0] AS l, n.n ORDER BY l"),
+                         [["A", 1], ["B", None], ["C", 1]])
+        self.ask("CREATE (:Own)")
+        self.assertIn("needs an empty graph", self.refused(2, "shell", "G", "--restore", "dump").err)
+
+    def test_a_run_that_was_taken_for_dead_repeats_nothing(self) -> None:
+        start = "CREATE (:A);\n"
+        rest = "CREATE (:B);\n:begin\nCREATE (:C);\n:commit\nCREATE INDEX FOR (n:C) ON (n.v);\n"
+        self.write("dump", start + rest)
+        shell = self.start("shell", "G", "--restore", "-", stdin=subprocess.PIPE)
+        os.write(shell.stdin.fileno(), (start + " " * 200000).encode())  # more than a pipe and a read hold
+        self.assertIn("continuing at line 2", self.finish(self.start("shell", "G", "--restore", "dump")).err)
+        os.write(shell.stdin.fileno(), rest.encode())
+        result = self.finish(shell)
+        self.assertEqual(result.code, 0, result.err)
+        self.assertEqual(self.ask("MATCH (n) RETURN labels(n)[0] AS l ORDER BY l"), [["A"], ["B"], ["C"]])
+
+    def test_an_emptied_graph_and_a_new_branch_are_restored_again(self) -> None:
+        self.write("dump", "CREATE (:A);\nMATCH (a) RETURN a;\n:begin\nCREATE (:B);\n:commit\n")
+        for _ in range(2):
+            self.done("branch", "create", "G", "trial")
+            self.done("shell", "G", "--restore", "dump", "--branch", "trial")
+            count = self.done("query", "G", "MATCH (n) RETURN count(n) AS n", "--branch", "trial", "--format", "csv")
+            self.assertEqual(count.out.split(), ["n", "2"])
+            self.done("branch", "delete", "G", "trial")
+        for _ in range(2):
+            self.done("shell", "G", "--restore", "dump")
+            self.assertEqual(self.ask("MATCH (n) DELETE n RETURN count(*)"), [[2]])
+
+    def test_a_truncated_statement_does_not_run(self) -> None:
+        self.write("dump", "CREATE (:A);\nCREATE (b:B)")
+        self.assertIn("truncated", self.refused(2, "shell", "G", "--restore", "dump").err)
+        self.write("dump", "CREATE (:A);\nCREATE (b:B) SET b.n = 1; // the end")
+        self.assertEqual(self.done("shell", "G", "--restore", "dump").out, "restored 2 lines\n")
+        self.assertEqual(self.ask("MATCH (n) RETURN labels(n)[0] AS l, n.n ORDER BY l"), [["A", None], ["B", 1]])
+
+    def test_progress(self) -> None:
+        self.write("dump", f"CREATE (:A {{text: '{'x' * 600000}'}});\n" * 4)
+        self.assertEqual(self.done("shell", "G", "--restore", "dump").err,
+                         "line 3: 1.1 MiB of 2.3 MiB\nline 5: 2.3 MiB of 2.3 MiB\n")
 
 
 if __name__ == "__main__":

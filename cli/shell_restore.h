@@ -1,0 +1,48 @@
+/*
+ * `shell --restore`: runs a dump into an empty graph, reports progress, and continues after an interruption.
+ *
+ * A *step* is a statement or a command. Each commit's message has a mark: the number of steps so far, and a checksum of their texts.
+ * The mark is part of the commit, so after any crash the log tells exactly which steps are done. A later run skips the statements up
+ * to there, and writes nothing until the checksum has matched. So the dump may be corrected after the mark, but not before it.
+ *
+ * The earlier run may still be alive, or a host may still be running its last statement. So the message is also the step's operation
+ * id, under which it commits at most once. It names the restore's *origin*, the head at which the first run began, so that a
+ * graph that has been emptied does not take a new restore for a retry.
+ */
+#ifndef CLI_SHELL_RESTORE_H
+#define CLI_SHELL_RESTORE_H
+
+#include "cli/shell.h"
+#include "platform/files/user_file.h"
+
+typedef struct cli_restore_mark {
+    uint64_t steps, checksum;
+    char origin[40]; /* a commit id */
+} cli_restore_mark;
+
+typedef struct cli_restore {
+    pf_input *input;
+    pf_buffer piece;       /* of the input */
+    size_t taken;          /* of that piece */
+    uint64_t size;         /* of the input; 0: unknown */
+    uint64_t bytes;        /* that the shell has taken */
+    size_t lines;          /* the same */
+    uint64_t reported;     /* bytes at the last report */
+    cli_restore_mark now;  /* includes the current step */
+    cli_restore_mark done; /* of the graph */
+    char message[128];     /* for a commit of the current step */
+} cli_restore;
+
+/* Fails unless the graph has a mark or no nodes. cli_restore_close follows, also on failure. */
+sluice_status cli_restore_open(const cli_shell_state *shell, const char *path, cli_restore *restore, sluice_error *err);
+/* Appends one line with its newline; nothing at the end of the input. */
+sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sluice_error *err);
+/* Before each step. Fails at the mark if the steps were others than those that made the graph. */
+sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, sluice_error *err);
+/* Has an earlier run committed the current step? False without --restore. */
+bool cli_restore_skips(const cli_shell_state *shell);
+/* After the last step. */
+sluice_status cli_restore_finish(const cli_shell_state *shell, sluice_error *err);
+void cli_restore_close(cli_restore *restore);
+
+#endif
