@@ -299,6 +299,21 @@ class Restore(Case):
         self.assertEqual(self.done("shell", "G", "--restore", "dump").err,
                          "line 3: 1.1 MiB of 2.3 MiB\nline 5: 2.3 MiB of 2.3 MiB\n")
 
+    def test_import_suggests_it(self) -> None:
+        node = '{"type":"node","id":"0","labels":["A"],"properties":{"v":1}}\n'
+        table = '"_id","_labels","v","_start","_end","_type"\n"0",":A","1",,,\n'
+        xml = '<graphml><graph><node id="n0" labels=":A"/></graph></graphml>'
+        for name, content, advised in (("a.json", node, True), ("a.csv", table, True), ("a.graphml", xml, True),
+                                       ("a.csv.gz", gzip.compress(table.encode()), True),
+                                       ("b.json", '{"id":1,"type":"node"}', False),
+                                       ("b.csv", "_id,_labels\n1,A", False),
+                                       ("b.graphml", xml.replace(' labels=":A"', ""), False)):
+            result = self.done("import", "of-" + name, self.write(name, content), "--strict")
+            self.assertEqual("apoc.export.cypher.all" in result.err, advised, name)
+        for script in DUMP, 'CREATE (:A {x: "a"}), (:B {x:1,"y"z});\n':
+            self.assertIn("--restore FILE", self.run_program("import", "H", self.write("a.cypher", script)).err)
+        self.assertNotIn("--restore", self.done("import", "I", self.write("a.cypher.csv", "id\n1\n")).err)
+
 
 if __name__ == "__main__":
     main()

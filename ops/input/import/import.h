@@ -30,6 +30,11 @@ bool imp_is_label_name(const char *name); /* :A or [:R], which no type can be ca
 bool imp_may_fill(const imp_job *job, const st_schema *schema, const char *name, const char *property);
 void imp_check_partitions(imp_job *job); /* of job->inputs; warns of the columns that are skipped */
 
+/* ---- neo4j.c ---- */
+
+void imp_warn_of_script(imp_job *job);                                  /* before the tables are opened */
+sluice_status imp_warn_of_apoc_export(imp_job *job, sluice_error *err); /* after it */
+
 /* ---- exported.c ---- */
 
 /* Adds the schema file of an export to job->inputs, which holds the files of `given`, the request's first input. */

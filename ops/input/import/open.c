@@ -51,6 +51,7 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
         pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
         PF_TRY(imp_table_begin(job, &job->tables[i], &job->spec.inputs[i], err));
     }
+    imp_warn_of_script(job);
     PF_TRY(imp_unpack_tables(job, err));
     for (uint32_t i = 0; i < count; i++) {
         PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
@@ -64,6 +65,7 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
                                                              strcspn(pf_path_name(table->given.path), ".") + 1) == 0)
             op_warn(job->call, OP_WARN_FILES_OVERLAP, "warning: %s and %s may hold the same rows; both are read",
                     table[-1].given.path, table->given.path);
+    PF_TRY(imp_warn_of_apoc_export(job, err));
     if (job->exported ||
         (job->as_loaded && !imp_option(job, "evolve")->given && !job->options.dialect.header_first_only))
         return SLUICE_OK;
