@@ -105,8 +105,14 @@ class Sizes(BoltTest):
         for client in clients:
             client.socket.sendall(request[:-2])
 
+        def size_of(descriptor: str) -> int:
+            try:
+                return os.stat(f"{folder}/{descriptor}").st_size
+            except FileNotFoundError:  # the gateway has closed it since the listing
+                return 0
+
         def spilled() -> int:
-            return sum(os.stat(entry.path).st_size >= MIB - (129 << 10) for entry in os.scandir(folder))
+            return sum(size_of(each) >= MIB - (129 << 10) for each in os.listdir(folder))
 
         self.until("all wait in files", lambda: spilled() == 32)
         extra, other = self.bare(), self.bare("F-read")
