@@ -124,6 +124,10 @@ class Image(ProgramTest):
             self.assertEqual(address, "127.0.0.1")
             self.assertIn(port + "/tcp", self.config["ExposedPorts"])
         name = buildah("from", "--pull-never", given.image)
+        # Under Docker, -v replaces the image's own volume. Buildah 1.28 may prefer the image's, so that is removed.
+        if any(volume.split(":")[1] == "/data" for volume in given.v):
+            self.assertIn("/data", self.config["Volumes"])
+            buildah("config", "--volume", "/data-", name)
         user = ["--user", given.user] if given.user else []
         run = [*self.namespace, *BUILDAH, "run", "--isolation", "chroot", *user,
                *(f"--env={variable}" for variable in self.variables + given.e),
@@ -216,8 +220,11 @@ class Image(ProgramTest):
         driver = self.driver(password)
         for number in range(50):
             driver.execute_query("CREATE (:Note {number: $number})", number=number)
-        driver.session().begin_transaction().run("CREATE (:Note {number: -1})").consume()
-        self.kill(self.containers["db"])
+        with driver.session() as session:
+            unfinished = session.begin_transaction()
+            unfinished.run("CREATE (:Note {number: -1})").consume()
+            self.kill(self.containers["db"])
+            self.assertRaises(neo4j.exceptions.DriverError, unfinished.commit)
         self.docker(REMOVE)
 
         self.docker(SERVE_AGAIN)
