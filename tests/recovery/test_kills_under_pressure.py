@@ -35,7 +35,7 @@ class KillsUnderPressure(ProgramTest):
     def test_too_little_memory_to_start_is_an_error(self):
         self.init(SCHEMA, "G")
         self.write("p.csv", "id,v\n1,a\n")
-        process = self.start("load", "G", "P=p.csv", preexec_fn=lambda: self.hardship(6 * MIB))
+        process = self.start("load", "G", "P=p.csv", preexec_fn=lambda: self.hardship(8 * MIB))
         self.assertEqual(self.finish(process).code, 10 if self.limited else 0)
 
     def test_it_opens_each_time(self):
