@@ -14,6 +14,9 @@
  * An element is a row of a **batch**: a list after UNWIND, with the **action** that creates its elements. Since an action names
  * labels or a relationship type, several batches are open at once, up to OPEN_BYTES.
  *
+ * Neo4j takes milliseconds to compile each row of a statement, and keeps the result. So **plain** rows, whose literals the shells
+ * evaluate themselves, are passed with :param. A temporal value is text in its row, and the action converts it.
+ *
  * A value that is too long for a statement is first stored in **pieces**, which are temporary nodes. Its row joins them.
  */
 #include "ops/output/cypher.h"
@@ -58,12 +61,15 @@ typedef struct script_writer {
     pf_number_map blocks; /* the number of the first node of each block (number_node) */
     uint64_t numbers;     /* all that were given are below it */
     pf_arena actions_arena;
-    qy_set actions;              /* of the open batches */
+    qy_set actions;              /* of the open batches, each with whether its rows are plain */
     PF_ARRAY(pf_buffer) batches; /* the rows for each of those actions */
     size_t open_bytes;
     pf_buffer row, computed, action; /* of one element; `computed` has the properties whose names are not quotable */
     pf_buffer statement;             /* any other than a batch */
-    uint64_t pieces;                 /* of this element */
+    pf_buffer texts;                 /* of its temporal values */
+    uint32_t text_count;
+    bool is_plain;
+    uint64_t pieces; /* of this element */
 } script_writer;
 
 static sluice_status write_statement(script_writer *writer)
@@ -81,13 +87,15 @@ static sluice_status write_statement(script_writer *writer)
 static sluice_status write_batch(script_writer *writer, uint32_t index)
 {
     pf_buffer *rows = &writer->batches.items[index];
-    const qy_value action = writer->actions.tuples[index];
+    const qy_value action = writer->actions.tuples[2 * (size_t)index];
+    const bool is_plain = writer->actions.tuples[2 * (size_t)index + 1].boolean;
 
     if (rows->length == 0)
         return SLUICE_OK;
-    PUT(&writer->statement, "UNWIND [\n");
+    PUT(&writer->statement, is_plain ? ":param {rows: [" : "UNWIND [\n");
     PF_TRY(pf_buffer_append(&writer->statement, rows->data, rows->length, writer->script.cx.err));
-    FORMAT(&writer->statement, "\n] AS row\n%.*s;\n", (int)action.length, action.text);
+    PUT(&writer->statement, is_plain ? "]}\nUNWIND $rows" : "\n]");
+    FORMAT(&writer->statement, " AS row\n%.*s;\n", (int)action.length, action.text);
     writer->open_bytes -= rows->length;
     pf_buffer_free(rows);
     return write_statement(writer);
@@ -98,7 +106,7 @@ static sluice_status write_all_batches(script_writer *writer)
     for (uint32_t i = 0; i < writer->batches.count; i++)
         PF_TRY(write_batch(writer, i));
     pf_arena_reset(&writer->actions_arena);
-    writer->actions = (qy_set){.arena = &writer->actions_arena, .width = 1};
+    writer->actions = (qy_set){.arena = &writer->actions_arena, .width = 2};
     writer->batches.count = 0;
     PF_ASSERT(writer->open_bytes == 0);
     return SLUICE_OK;
@@ -108,11 +116,12 @@ static sluice_status add_row_to_batch(script_writer *writer)
 {
     sluice_error *err = writer->script.cx.err;
     const qy_value action = qy_string((const char *)writer->action.data, writer->action.length);
+    const bool is_plain = writer->is_plain && writer->pieces == 0 && writer->row.length <= BATCH_BYTES;
     uint32_t index = 0;
 
     if (writer->open_bytes + writer->actions_arena.bytes > OPEN_BYTES)
         PF_TRY(write_all_batches(writer));
-    PF_TRY(qy_set_add(&writer->actions, &action, &index, err));
+    PF_TRY(qy_set_add(&writer->actions, (qy_value[]){action, qy_boolean(is_plain)}, &index, err));
     if (index == writer->batches.count)
         PF_TRY(PF_ARRAY_PUSH(&writer->batches, err, (pf_buffer){0}));
     pf_buffer *rows = &writer->batches.items[index];
@@ -120,7 +129,7 @@ static sluice_status add_row_to_batch(script_writer *writer)
         PF_TRY(write_batch(writer, index));
     const size_t before = rows->length;
     if (before > 0)
-        PUT(rows, ",\n");
+        PUT(rows, is_plain ? ", " : ",\n"); /* a command is one line */
     PF_TRY(pf_buffer_append(rows, writer->row.data, writer->row.length, err));
     writer->open_bytes += rows->length - before;
     if (writer->pieces == 0)
@@ -229,8 +238,26 @@ static sluice_status read_properties(script_writer *writer, qy_ref element, qy_v
     return note_wide_numbers(writer, element, owner, *ret_map);
 }
 
+static sluice_status put_as_text(script_writer *writer, const qy_entry *property, const char *constructor)
+{
+    qy_value text;
+
+    PF_TRY(qy_to_string(&writer->script.cx, property->value, &text));
+    PUT(&writer->texts, writer->text_count > 0 ? ", " : "");
+    PF_TRY(op_script_put_value(&writer->script, text, &writer->texts));
+    PUT(&writer->action, ", n.");
+    PF_TRY(op_script_put_name(&writer->script, property->key, &writer->action));
+    FORMAT(&writer->action, " = %s(row.texts[%" PRIu32 "])", constructor, writer->text_count++);
+    return SLUICE_OK;
+}
+
 static sluice_status put_property(script_writer *writer, qy_value owner, const qy_entry *property)
 {
+    const char *constructor = op_script_find_constructor(property->value);
+
+    if (constructor && op_script_is_quotable(property->key))
+        return put_as_text(writer, property, constructor);
+    writer->is_plain &= op_script_is_plain_name(property->key) && op_script_is_plain_value(property->value);
     if (op_script_is_quotable(property->key)) {
         if (writer->row.data[writer->row.length - 1] != '{')
             PUT(&writer->row, ", ");
@@ -270,7 +297,9 @@ static sluice_status end_element(script_writer *writer, qy_ref element, bool is_
     PF_TRY(read_properties(writer, element, owner, &properties));
     PF_TRY(check_marker_is_unused(writer, labels, properties));
     PUT(&writer->row, "properties: {");
-    writer->computed.length = 0;
+    PUT(&writer->action, " SET n += row.properties");
+    writer->computed.length = writer->texts.length = writer->text_count = 0;
+    writer->is_plain = true;
     for (uint32_t i = 0; i < properties.length; i++) {
         qy_entry property = properties.entries[i];
         PF_TRY(op_script_adapt_property(&writer->script, owner, properties, &property));
@@ -278,7 +307,8 @@ static sluice_status end_element(script_writer *writer, qy_ref element, bool is_
         PF_TRY(put_property(writer, owner, &property));
     }
     PUT(&writer->row, "}");
-    PUT(&writer->action, " SET n += row.properties");
+    if (writer->text_count > 0)
+        FORMAT(&writer->row, ", texts: [%.*s]", (int)writer->texts.length, (const char *)writer->texts.data);
     if (writer->computed.length > 0) {
         FORMAT(&writer->row, ", computed: [%.*s]", (int)writer->computed.length, (const char *)writer->computed.data);
         PUT(&writer->action, " FOREACH (property IN row.computed | SET n[property.name] = property.value)");
@@ -481,6 +511,7 @@ static void free_writer(script_writer *writer)
     free(writer->script.has_long_value);
     pf_buffer_free(&writer->row);
     pf_buffer_free(&writer->computed);
+    pf_buffer_free(&writer->texts);
     pf_buffer_free(&writer->action);
     pf_buffer_free(&writer->statement);
     pf_number_map_free(&writer->blocks);
@@ -503,7 +534,7 @@ sluice_status op_write_cypher(op_call *call, uint64_t total, uint64_t memory, pf
         .call = call,
         .out = out,
         .count = {.unit = "rows", .total = total},
-        .actions = {.arena = &writer.actions_arena, .width = 1}};
+        .actions = {.arena = &writer.actions_arena, .width = 2}};
 
     PF_TRY(qy_graph_open(call->snapshot, NULL, &writer.script.cx.graph, err));
     qy_graph *graph = writer.script.cx.graph;

@@ -65,6 +65,11 @@ bool op_script_is_quotable(qy_value name);
 sluice_status op_script_put_name(op_script *script, qy_value quotable_name, pf_buffer *text);
 /* Replaces the name and value of one of these properties by ones that Neo4j can store. `owner` is for warnings. */
 sluice_status op_script_adapt_property(op_script *script, qy_value owner, qy_value properties, qy_entry *property);
+/* Do both shells read this in :param as it is, and cypher-shell without asking its server? */
+bool op_script_is_plain_name(qy_value name);
+bool op_script_is_plain_value(qy_value value);
+/* The function that makes this value from its ISO 8601 text in both databases, or NULL. */
+const char *op_script_find_constructor(qy_value value);
 /* An expression that gives an adapted value. */
 sluice_status op_script_put_value(op_script *script, qy_value value, pf_buffer *text);
 

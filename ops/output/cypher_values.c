@@ -7,6 +7,7 @@
 #include "platform/check.h"
 #include "query/value/point.h"
 #include "query/value/temporal.h"
+#include <math.h>
 
 #define SUBJECT_BYTES 255u /* of each name in a warning */
 
@@ -62,6 +63,29 @@ sluice_status op_script_put_name(op_script *script, qy_value name, pf_buffer *te
     }
     PF_TRY(pf_buffer_append(text, rest, (size_t)(end - rest), err));
     return pf_buffer_append_text(text, "`", err);
+}
+
+/* ---- parameters ---- */
+
+/* In :param, cypher-shell keeps both of two backticks. A leading $ could be taken for a tag of JSON. */
+bool op_script_is_plain_name(qy_value name)
+{
+    for (uint32_t i = 0; i < name.length; i++)
+        if ((uint8_t)name.text[i] < ' ' || name.text[i] == '`' || name.text[i] == '\\')
+            return false;
+    return name.length > 0 && name.text[0] != '$';
+}
+
+bool op_script_is_plain_value(qy_value value)
+{
+    if (value.kind == QY_STRING) /* Sluice refuses U+0000 in a parameter */
+        return value.length == 0 || !memchr(value.text, '\0', value.length);
+    if (value.kind == QY_FLOAT)
+        return isfinite(value.real);
+    for (uint32_t i = 0; value.kind == QY_LIST && i < value.length; i++)
+        if (!op_script_is_plain_value(value.items[i]))
+            return false;
+    return qy_has_kind(value, QY_IS(QY_BOOLEAN) | QY_IS(QY_INTEGER) | QY_IS(QY_BYTES) | QY_IS(QY_LIST));
 }
 
 /* ---- what Neo4j can store ---- */
@@ -151,6 +175,13 @@ sluice_status op_script_adapt_property(op_script *script, qy_value owner, qy_val
 static const char *const constructors[QY_KINDS] = {
     [QY_DATETIME] = "datetime", [QY_LOCAL_DATETIME] = "localdatetime", [QY_DATE] = "date",
     [QY_TIME] = "time",         [QY_LOCAL_TIME] = "localtime",         [QY_DURATION] = "duration"};
+
+const char *op_script_find_constructor(qy_value value)
+{
+    const qy_moment moment = qy_has_kind(value, QY_WITH_ZONE) ? qy_moment_of(value) : (qy_moment){0};
+
+    return moment.zone || moment.offset % 60 != 0 ? NULL : constructors[value.kind];
+}
 
 /* An expression that puts `inner` in a zone or at an offset, and gives a value of this kind. */
 static sluice_status put_in_zone(op_script *script, qy_kind kind, qy_moment inner, qy_value zone, pf_buffer *text)

@@ -20,7 +20,8 @@ LABELS = ["Person", "Staff", "a b", "tick`s", "`", "x`) DETACH DELETE n //", "\\
           "back\\`tick", "mid\\dle", "it's", 'say "x";', ":exit", "/* open", "NOT", "é😀", "_id", "$(1)"]
 NAMES = [*LABELS, "line\n:exit\n;", "cr\r\nlf", "cr\r", "\\\\u0041", "\\U0001F600", "tab\t", "null", "from", "_extra",
          "id", "properties"]
-STRINGS = [*NAMES, "", "\x1b\x7f\x85\u2028\ufeff\uffff", "\\", "\\'", "\\u005C", "\\u", "// x", "007"]
+STRINGS = [*NAMES, "", "\x1b\x7f\x85\u2028\ufeff\uffff", "\\", "\\'", "\\u005C", "\\u", "// x", "007",
+           " two  spaces ", "]}", "{[("]
 KINDS = [  # expressions, of which a list may hold any of one line
     ["true", "false"],
     ["0", "-1", "9223372036854775807", "-9223372036854775808"],
@@ -115,6 +116,13 @@ def make_statement(dice: random.Random) -> str:
         "(n1)-[:Person {" + ", ".join(f"{quote(name)}: 1" for name in NAMES) + "}]->(n1)",
         *(f"(n0)-[:{quote(label)}]->(n1)" for label in [*LABELS, "Person"]),
     ]
+    # A row without awkward names, calls or infinite floats is passed with :param, which the shells parse themselves.
+    plain = [value for kind in KINDS[:4] for value in kind if value not in ("NaN", "Infinity", "-Infinity")]
+    plain.remove("-9223372036854775808")
+    plain += [f"[{', '.join(KINDS[3])}]", "[1.0, -0.0]", "[]", "date('2026-01-31')"]
+    names = [name for name in [*NAMES, "two  spaces", "]}"] if name.isprintable() and not set(name) & set("`\\$")]
+    entries = [*(f"q{at}: {value}" for at, value in enumerate(plain)), *(f"{quote(name)}: 1" for name in names)]
+    patterns += ["(:Plain {" + ", ".join(entries) + "})", "(:Least {q: -9223372036854775808})"]
     label_sets = ["".join(":" + quote(label) for label in dice.sample(LABELS, size)) for size in (0, 1, 1, 2, 3)]
     patterns += [f"(n{at}{dice.choice(label_sets)} {make_properties(dice, at)})" for at in range(2, 40)]
     types = [quote(label) for label in dice.sample(LABELS, 2)]
@@ -179,6 +187,7 @@ class IntoSluice(ProgramTest):
         for rule in RULES:
             self.done("query", "G", rule)
         self.assert_warnings(self.move())
+        self.assertRegex(self.read("out/graph.cypher"), r"(?m)^UNWIND \$rows AS row\nCREATE \(n:`Plain`\)")
         self.assert_same_elements()
         self.assertEqual(self.list_rules(), self.list_rules("G"))
         self.assertEqual(self.read_options("words")["fulltext.analyzer"], "german")
@@ -264,8 +273,9 @@ class IntoSluice(ProgramTest):
 
     def test_time_zones_that_neo4j_lacks(self) -> None:
         self.done("init", "G", "--open")
-        self.done("query", "G", "WITH [zone IN ['Factory', 'Europe/Rome'] | datetime({year: 2026, timezone: zone})] AS all "
-                                "CREATE (:A {one: all[0], several: all})")
+        self.done("query", "G",
+                  "WITH [zone IN ['Factory', 'Europe/Rome'] | datetime({year: 2026, timezone: zone})] AS all "
+                  "CREATE (:A {one: all[0], several: all})")
         self.assert_warnings(self.move(), "time zones.*: A.one and 1 more$")
         plain, rome = "2026-01-01T00:00:00Z", "2026-01-01T00:00:00+01:00[Europe/Rome]"
         self.assertEqual(self.ask("MATCH (n) RETURN [at IN [n.one] + n.several | toString(at)]"),

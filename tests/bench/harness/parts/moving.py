@@ -19,7 +19,7 @@ PART = "moving"
 MEMORY = ("--memory", "256M")
 SCRIPT = f"{PART}/out/graph.cypher"
 CLIENTS = os.path.join(ROOT, "build/bolt-clients/java")
-NEO4J_HEAP = "-Xmx8g"  # it caches the plans of 1,000 statements, with all their literals
+NEO4J_HEAP = "-Xmx8g"  # so that memory does not slow it
 COUNT = "RETURN COUNT { (:N) } + COUNT { ()-[:E]->() } AS elements"
 
 
