@@ -53,7 +53,7 @@ static sluice_status count_people(sluice_graph *graph, sluice_error *err)
     char *result = NULL;
     sluice_status status = sluice_call(graph, "count", "{\"type\": \"Person\"}", NULL, &result, NULL, err);
     if (status == SLUICE_OK)
-        fputs(result, stdout); /* {"Person":4} */
+        printf("%s", result); /* {"Person":4} */
     sluice_free(result);
     return status;
 }
@@ -77,7 +77,7 @@ static void print_commit(void *context, const sluice_event *event)
         return;
     for (size_t i = 0; i < event->field_count; i++)
         if (strcmp(event->fields[i].name, "generation") == 0)
-            fprintf(context, "committed generation %" PRIu64 "\n", event->fields[i].number);
+            (void)fprintf(context, "committed generation %" PRIu64 "\n", event->fields[i].number);
 }
 
 int main(int argc, char **argv)
@@ -86,7 +86,7 @@ int main(int argc, char **argv)
     sluice_graph *graph = NULL;
 
     if (argc != 3) {
-        fprintf(stderr, "usage: details GRAPH FILE\n");
+        (void)fprintf(stderr, "usage: details GRAPH FILE\n");
         return 2;
     }
     sluice_set_log(print_commit, stdout, SLUICE_LEVEL_DEBUG);
@@ -100,7 +100,7 @@ int main(int argc, char **argv)
     if (status == SLUICE_OK)
         puts(is_refused_in_child(graph, &err) ? "a child cannot use the handle" : "the child was not refused");
     else
-        fprintf(stderr, "%s: %s\n", sluice_status_name(err.code), err.text);
+        (void)fprintf(stderr, "%s: %s\n", sluice_status_name(err.code), err.text);
     sluice_close(graph);
     return status != SLUICE_OK;
 }

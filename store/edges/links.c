@@ -360,9 +360,12 @@ static sluice_status match_node(st_links *links, uint32_t end, uint64_t place, u
     probe at = {.links = links, .end = end, .limit = limit, .node = &node};
     node.place = place;
     node.is_sole = sole && sole->is_set && sole->node == place;
-    if (!node.is_sole)
+    if (node.is_sole) {
+        at.hash = sole->hash;
+    } else {
         PF_TRY(read_near_key(&at, err));
-    at.hash = node.is_sole ? sole->hash : st_key_hash_row(&at.near, 1, at.row);
+        at.hash = st_key_hash_row(&at.near, 1, at.row);
+    }
     return match(at, err);
 }
 
