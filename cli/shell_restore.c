@@ -2,9 +2,12 @@
 #include "cli/shell_restore.h"
 #include "cli/error.h"
 #include "cli/output.h"
+#include "ops/output/cypher.h"
 #include "ops/sql/sql.h"
 #include "ops/table.h"
+#include "platform/check.h"
 #include "platform/digest.h"
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -14,70 +17,182 @@
 #define PIECE_BYTES  ((size_t)64 << 10)
 #define REPORT_BYTES ((uint64_t)1 << 20) /* at least, between two reports */
 #define REPORTS_MAX  100u
-#define COMMITS_MAX  1000u /* of maintenance, after the mark */
 
-/* ---- the graph's mark ---- */
+/* ---- the log ---- */
 
-typedef struct mark_search {
-    cli_restore_mark *mark;
-    bool has_ended;
-} mark_search;
+/* Reads the log from the head back to the origin, and holds one commit at a time. */
+typedef struct log_review {
+    cli_restore_mark mark;     /* the newest; its origin may be given */
+    uint64_t later_steps;      /* of the last own commit that was read; 0: none */
+    char head[PF_ID_TEXT];     /* of the branch */
+    char expected[PF_ID_TEXT]; /* the parent of the last commit that was read */
+    char foreign[PF_ID_TEXT];  /* the oldest such commit that was read */
+    bool has_gap, has_ended;   /* commits have expired; the origin is reached */
+    pf_buffer line;            /* of the log, so far */
+    sluice_status status;      /* of the sink, which cannot return one */
+    sluice_error error;
+} log_review;
 
-/* Only maintenance, which a host starts by itself, may follow the mark. */
-static sluice_status examine_commit(void *context, const st_node *commit, sluice_error *err)
+static bool parse_mark(const char *message, cli_restore_mark *mark)
 {
-    mark_search *search = context;
-    cli_restore_mark *mark = search->mark;
-    const char *kind = cli_node_text(commit, "kind"), *commit_message = cli_node_text(commit, "message");
     char *end;
-    (void)err;
-    search->has_ended = strcmp(kind, "optimize") != 0 && strcmp(kind, "index") != 0;
-    if (!mark->origin[0]) /* the head, unless a mark names another */
-        (void)snprintf(mark->origin, sizeof mark->origin, "%s", cli_node_text(commit, "commit"));
-    if (strncmp(commit_message, MARK, strlen(MARK)) != 0)
-        return SLUICE_OK;
-    const uint64_t steps = strtoull(commit_message + strlen(MARK), &end, 10);
+    if (strncmp(message, MARK, strlen(MARK)) != 0)
+        return false;
+    mark->steps = strtoull(message + strlen(MARK), &end, 10);
     if (strncmp(end, MARK_MIDDLE, strlen(MARK_MIDDLE)) != 0)
-        return SLUICE_OK;
-    const uint64_t checksum = strtoull(end + strlen(MARK_MIDDLE), &end, 16);
+        return false;
+    mark->checksum = strtoull(end + strlen(MARK_MIDDLE), &end, 16);
     if (strncmp(end, MARK_ORIGIN, strlen(MARK_ORIGIN)) != 0)
-        return SLUICE_OK;
-    *mark = (cli_restore_mark){.steps = steps, .checksum = checksum};
+        return false;
     (void)snprintf(mark->origin, sizeof mark->origin, "%s", end + strlen(MARK_ORIGIN));
-    search->has_ended = true;
+    return mark->steps > 0;
+}
+
+static bool keeps_rows_and_definitions(const char *kind)
+{
+    static const char *const kinds[] = {"optimize", "index", "purge", "notes"};
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (strcmp(kind, kinds[i]) == 0)
+            return true;
+    return false;
+}
+
+/* A restore commits its steps in order. Any other order comes from a second dump with the same origin. */
+static bool accept_own_commit(log_review *review, const char *message)
+{
+    cli_restore_mark mark;
+    if (!parse_mark(message, &mark))
+        return false;
+    if (review->mark.origin[0] && strcmp(mark.origin, review->mark.origin) != 0)
+        return false;
+    if (review->later_steps > 0 && mark.steps >= review->later_steps)
+        return false;
+    if (review->later_steps == 0)
+        review->mark = mark;
+    review->later_steps = mark.steps;
+    return true;
+}
+
+static sluice_status review_commit(void *context, const st_node *commit, sluice_error *err)
+{
+    log_review *review = context;
+    const char *id = cli_node_text(commit, "commit");
+    const st_node *parent = op_member_first(commit, "parents");
+    (void)err;
+    if (!review->head[0])
+        (void)snprintf(review->head, sizeof review->head, "%s", id);
+    else if (strcmp(id, review->expected) != 0)
+        review->has_gap = true;
+    review->has_ended = strcmp(id, review->mark.origin) == 0;
+    if (review->has_ended)
+        return SLUICE_OK;
+    const bool is_own = accept_own_commit(review, cli_node_text(commit, "message"));
+    const bool is_harmless = is_own || keeps_rows_and_definitions(cli_node_text(commit, "kind"));
+    if (!is_harmless && !review->has_gap) /* beyond a gap, it may be older than the origin */
+        (void)snprintf(review->foreign, sizeof review->foreign, "%s", id);
+    (void)snprintf(review->expected, sizeof review->expected, "%s", parent ? parent->text : "");
+    review->has_ended =
+        parent && strcmp(review->expected, review->mark.origin) == 0; /* which itself may have expired */
     return SLUICE_OK;
 }
 
-static sluice_status read_mark(const cli_shell_state *shell, cli_restore_mark *mark, sluice_error *err)
+static sluice_status review_lines(log_review *review, const char *text, size_t length, sluice_error *err)
 {
-    op_call call = {.op = &op_log_def};
-    mark_search search = {mark, false};
-    pf_buffer text = {0};
-    sluice_status status;
-    *op_set(&call, "limit") = (op_value){.given = true, .number = COMMITS_MAX};
-    PF_GOTO(status, done, cli_shell_capture(shell, &call, &text, err));
-    PF_GOTO(status, done, pf_buffer_append(&text, "", 1, err));
-    for (char *lines = (char *)text.data, *line; !search.has_ended && (line = strsep(&lines, "\n")) && *line;)
-        PF_GOTO(status, done, op_with_document(line, strlen(line), examine_commit, &search, err));
-done:
-    pf_buffer_free(&text);
-    return status;
+    pf_buffer *line = &review->line;
+    while (length > 0 && !review->has_ended) {
+        const char *newline = memchr(text, '\n', length);
+        const size_t taken = newline ? (size_t)(newline + 1 - text) : length;
+        PF_TRY(pf_buffer_append(line, text, taken, err));
+        text += taken;
+        length -= taken;
+        if (newline) {
+            PF_TRY(op_with_document(line->data, line->length, review_commit, review, err));
+            line->length = 0;
+        }
+    }
+    return SLUICE_OK;
 }
 
-static sluice_status check_empty(const cli_shell_state *shell, sluice_error *err)
+static int receive_log(void *context, const void *bytes, size_t length)
+{
+    log_review *review = context;
+    if (review->status == SLUICE_OK)
+        review->status = review_lines(review, bytes, length, &review->error);
+    return review->status == SLUICE_OK ? 0 : ECANCELED;
+}
+
+static sluice_status review_log(const cli_shell_state *shell, log_review *review, sluice_error *err)
+{
+    const sluice_status status = cli_shell_stream(shell, &(op_call){.op = &op_log_def}, receive_log, review, err);
+    pf_buffer_free(&review->line);
+    if (review->status == SLUICE_OK)
+        return status;
+    *err = review->error;
+    return review->status;
+}
+
+static bool is_undisturbed(const log_review *review)
+{
+    return !review->foreign[0] && review->has_ended && !review->has_gap;
+}
+
+static sluice_status refuse_disturbed(const log_review *review, sluice_error *err)
+{
+    PF_ASSERT(!is_undisturbed(review));
+    if (review->foreign[0]) {
+        pf_fail(err, SLUICE_USAGE,
+                "another writer made commit %s after the restore began, so the graph may differ from the dump",
+                review->foreign);
+        pf_hint(err, "`sluice show GRAPH %s` describes it; restore into a new graph, and let nothing else write to it",
+                review->foreign);
+    } else {
+        pf_fail(
+            err, SLUICE_USAGE,
+            "history has expired since the restore began, so it is unknown whether another writer changed the graph");
+        pf_hint(err, "restore into a new graph, and keep its history until the restore has finished");
+    }
+    return SLUICE_USAGE;
+}
+
+static sluice_status find_nodes(const cli_shell_state *shell, bool *ret_has_nodes, sluice_error *err)
 {
     op_call call = {.op = &op_query_def};
     pf_buffer rows = {0};
     op_set_text(&call, "query", "MATCH (n) RETURN 1 AS n LIMIT 1");
     PF_TRY(op_parse_value(&call.op->fields[op_field_index(call.op, "format")], "jsonl", op_set(&call, "format"), err));
     const sluice_status status = cli_shell_capture(shell, &call, &rows, err);
-    const bool has_nodes = rows.length > 0;
+    *ret_has_nodes = rows.length > 0;
     pf_buffer_free(&rows);
-    if (status != SLUICE_OK || !has_nodes)
-        return status;
-    pf_fail(err, SLUICE_USAGE, "--restore needs an empty graph, or one whose last commit is that of a restore");
+    return status;
+}
+
+/* Continues the newest restore if it is undisturbed. Otherwise a new one begins at the head, which must have no nodes. */
+static sluice_status find_start(const cli_shell_state *shell, cli_restore_mark *done, sluice_error *err)
+{
+    log_review review = {0};
+    bool has_nodes = false;
+    PF_TRY(review_log(shell, &review, err));
+    if (review.mark.steps > 0 && is_undisturbed(&review)) {
+        *done = review.mark;
+        return SLUICE_OK;
+    }
+    (void)snprintf(done->origin, sizeof done->origin, "%s", review.head);
+    PF_TRY(find_nodes(shell, &has_nodes, err));
+    if (!has_nodes)
+        return SLUICE_OK;
+    if (review.mark.steps > 0)
+        return refuse_disturbed(&review, err);
+    pf_fail(err, SLUICE_USAGE, "--restore needs an empty graph, or one whose history has the restore to continue");
     pf_hint(err, "restore into a new graph; to add to this one, give the script on standard input, without --restore");
     return SLUICE_USAGE;
+}
+
+static sluice_status check_undisturbed(const cli_shell_state *shell, sluice_error *err)
+{
+    log_review review = {0};
+    memcpy(review.mark.origin, shell->restore->done.origin, sizeof review.mark.origin);
+    PF_TRY(review_log(shell, &review, err));
+    return is_undisturbed(&review) ? SLUICE_OK : refuse_disturbed(&review, err);
 }
 
 sluice_status cli_restore_open(const cli_shell_state *shell, const char *path, cli_restore *restore, sluice_error *err)
@@ -89,8 +204,7 @@ sluice_status cli_restore_open(const cli_shell_state *shell, const char *path, c
     PF_TRY(pf_input_open(path, &restore->input, err));
     PF_TRY(pf_input_identify(restore->input, &identity, err));
     restore->size = identity.size;
-    PF_TRY(read_mark(shell, &restore->done, err));
-    return restore->done.steps > 0 ? SLUICE_OK : check_empty(shell, err);
+    return find_start(shell, &restore->done, err);
 }
 
 void cli_restore_close(cli_restore *restore)
@@ -122,6 +236,35 @@ static void report_progress(const cli_shell_state *shell)
     cli_say(line);
 }
 
+static bool has_prefix(const pf_buffer *line, const char *prefix)
+{
+    return line->length >= strlen(prefix) && memcmp(line->data, prefix, strlen(prefix)) == 0;
+}
+
+static sluice_status check_not_compressed(const pf_buffer *first_line, sluice_error *err)
+{
+    static const struct {
+        const char *magic, *program;
+    } formats[] = {{"\x1F\x8B", "gzip"}, {"\x28\xB5\x2F\xFD", "zstd"}, {"BZh", "bzip2"}, {"\xFD\x37zXZ", "xz"}};
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
+        if (has_prefix(first_line, formats[i].magic)) {
+            pf_fail(err, SLUICE_USAGE, "the dump is compressed with %s", formats[i].program);
+            pf_hint(err, "decompress it into the shell: `%s -dc FILE | sluice shell GRAPH --restore -`",
+                    formats[i].program);
+            return SLUICE_USAGE;
+        }
+    return SLUICE_OK;
+}
+
+/* For a line outside statements. An editor may have put a byte order mark before the header. */
+static void note_header_or_end(cli_restore *restore, const pf_buffer *line)
+{
+    if (has_prefix(line, OP_CYPHER_HEADER) || has_prefix(line, "\xEF\xBB\xBF" OP_CYPHER_HEADER))
+        restore->awaits_end = true;
+    else if (has_prefix(line, OP_CYPHER_END))
+        restore->awaits_end = false;
+}
+
 sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sluice_error *err)
 {
     cli_restore *restore = shell->restore;
@@ -145,6 +288,10 @@ sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sl
         restore->taken += length;
         restore->bytes += length;
     }
+    if (restore->lines == 0)
+        PF_TRY(check_not_compressed(text, err));
+    if (before == 0)
+        note_header_or_end(restore, text);
     restore->lines += text->length > before;
     return SLUICE_OK;
 }
@@ -184,6 +331,12 @@ sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, s
 
 sluice_status cli_restore_finish(const cli_shell_state *shell, sluice_error *err)
 {
+    PF_TRY(check_undisturbed(shell, err));
+    if (shell->restore->awaits_end) {
+        pf_fail(err, SLUICE_USAGE, "the dump is truncated: it lacks its last line, \"" OP_CYPHER_END "\"");
+        pf_hint(err, "the graph is incomplete; run --restore with the complete file, which continues from here");
+        return SLUICE_USAGE;
+    }
     if (shell->restore->now.steps < shell->restore->done.steps)
         return refuse_other_dump(err);
     if (shell->restore->now.steps == 0)

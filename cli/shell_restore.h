@@ -8,6 +8,9 @@
  * The earlier run may still be alive, or a host may still be running its last statement. So the message is also the step's operation
  * id, under which it commits at most once. It names the restore's *origin*, the head at which the first run began, so that a
  * graph that has been emptied does not take a new restore for a retry.
+ *
+ * A commit after the origin is *foreign* unless it is the restore's own, or of a kind that changes no row and no definition. Later
+ * statements may silently match other rows because of it. So a run neither continues nor succeeds unless the log shows that there is none.
  */
 #ifndef CLI_SHELL_RESTORE_H
 #define CLI_SHELL_RESTORE_H
@@ -30,10 +33,11 @@ typedef struct cli_restore {
     uint64_t reported;     /* bytes at the last report */
     cli_restore_mark now;  /* includes the current step */
     cli_restore_mark done; /* of the graph */
+    bool awaits_end;       /* the header of Sluice's export was read, but not its last line */
     char message[128];     /* for a commit of the current step */
 } cli_restore;
 
-/* Fails unless the graph has a mark or no nodes. cli_restore_close follows, also on failure. */
+/* Fails unless the graph has a restore to continue, or no nodes. cli_restore_close follows, also on failure. */
 sluice_status cli_restore_open(const cli_shell_state *shell, const char *path, cli_restore *restore, sluice_error *err);
 /* Appends one line with its newline; nothing at the end of the input. */
 sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sluice_error *err);
@@ -41,7 +45,7 @@ sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sl
 sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, sluice_error *err);
 /* Has an earlier run committed the current step? False without --restore. */
 bool cli_restore_skips(const cli_shell_state *shell);
-/* After the last step. */
+/* After the last step. Fails if there is a foreign commit, or if the dump is known to be truncated. */
 sluice_status cli_restore_finish(const cli_shell_state *shell, sluice_error *err);
 void cli_restore_close(cli_restore *restore);
 

@@ -7,6 +7,7 @@
  *   3. the relationships, which name their endpoints by those numbers
  *   4. the removal of the marker, by ranges of numbers, and of its constraint
  *   5. the graph's own constraints and indexes
+ *   6. a comment that marks the end
  *
  * A graph without relationships skips steps 2 to 4. The marker's name comes from the commit's id, so
  * that a graph has it only by design, and a snapshot always gives the same script.
@@ -475,14 +476,15 @@ static sluice_status put_script(script_writer *writer)
         PF_TRY(st_snapshot_count(writer->call->snapshot, &view->schema->types[i], &rows, err));
         writer->has_relationships = view->schema->types[i].edge && rows > 0;
     }
-    FORMAT(&writer->statement, "// Commit %s. Run this on an empty graph, with `sluice shell` or cypher-shell.\n",
-           commit);
+    FORMAT(&writer->statement,
+           OP_CYPHER_HEADER "%s. Run this on an empty graph, with `sluice shell` or cypher-shell.\n", commit);
     PUT(&writer->statement, ENCODING_CHECK);
     PF_TRY(write_statement(writer));
     PF_TRY(put_elements(writer, false));
     if (writer->has_relationships)
         PF_TRY(put_relationships(writer));
     PF_TRY(op_script_put_rules(&writer->script, &writer->statement));
+    PUT(&writer->statement, OP_CYPHER_END "\n");
     return write_statement(writer);
 }
 

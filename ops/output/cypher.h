@@ -7,6 +7,10 @@
 
 #include "ops/operation.h"
 
+/* The start of a script's first line, and its last line. By these `shell --restore` detects truncation, so they are permanent. */
+#define OP_CYPHER_HEADER "// Sluice export of commit "
+#define OP_CYPHER_END    "// End of the Sluice export."
+
 /* Writes call->snapshot, of `total` rows, and reads it like a statement with the limit `memory`. It warns once of each kind
  * of value or rule that the script cannot restore exactly. */
 sluice_status op_write_cypher(op_call *call, uint64_t total, uint64_t memory, pf_output *out, sluice_error *err);

@@ -16,7 +16,7 @@
 /* X(identifier, warning) */
 /* clang-format off */
 #define OP_LOSSES(X) \
-    X(BYTES, "openCypher has no literal for bytes, so they are written as lists of integers from -128 to 127") \
+    X(BYTES, "openCypher has no literal for bytes, so they are written as lists of integers from -128 to 127 (if one then equals another value under a unique constraint, the script stops at that constraint)") \
     X(MAP, "Neo4j cannot store maps, so they are written as JSON text") \
     X(NESTED_LIST, "Neo4j cannot store lists of lists, maps or bytes, so they are written as JSON text") \
     X(NULL_ITEM, "Neo4j cannot store lists with nulls, so they are written as JSON text") \

@@ -229,7 +229,7 @@ class IntoSluice(ProgramTest):
         self.done("query", "G", "MATCH (c:City {land: 'b'}) CREATE (:Pet:Cat {name: 'Rex'})-[:LIVES_IN]->(c), "
                                 "(:Pet {name: 'Rex'})")
         self.assert_warnings(
-            self.move(), "bytes.*: City.raw$", "maps.*: City.any$", "lists of lists.*: City.any$",
+            self.move(), "bytes.*unique constraint.*: City.raw$", "maps.*: City.any$", "lists of lists.*: City.any$",
             "numbers.*: City.big and 1 more$", "require.*: City.land and 3 more$", "declared types",
             "checks.*: City.code$", "defaults.*: City.code$", "cardinalities.*: LIVES_IN$", "no label selects.*: Dog",
             "dot.*: near$", "analyzer.*: words$")

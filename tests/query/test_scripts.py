@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import bz2
 import gzip
+import lzma
 import os
 import subprocess
 from typing import Any
 
 import support.package  # noqa: F401
+from support.clock import Clock
 from support.program import ProgramTest, main
 
 import sluice
@@ -261,7 +264,75 @@ class Restore(Case):
         self.assertEqual(self.ask("MATCH (n) RETURN labels(n)[0] AS l, n.n ORDER BY l"),
                          [["A", 1], ["B", None], ["C", 1]])
         self.ask("CREATE (:Own)")
-        self.assertIn("needs an empty graph", self.refused(2, "shell", "G", "--restore", "dump").err)
+        self.assertIn(f"made commit {self.head('G')}", self.refused(2, "shell", "G", "--restore", "dump").err)
+
+    def head(self, graph: str) -> str:
+        return str(self.done("log", graph, "-n", "1", "--json").lines[0]["commit"])
+
+    def start_restore(self, graph: str, start: str) -> Any:
+        """Returns when the statements of `start` have run."""
+        self.done("init", graph, "--open")
+        shell = self.start("shell", graph, "--restore", "-", stdin=subprocess.PIPE)
+        os.write(shell.stdin.fileno(), (start + " " * 200000).encode())  # more than a pipe and a read hold
+        return shell
+
+    def test_a_graph_with_nodes_is_refused(self) -> None:
+        self.ask("CREATE (:Own)")
+        dump = self.write("dump", "CREATE (:A);")
+        self.assertIn("needs an empty graph", self.refused(2, "shell", "G", "--restore", dump).err)
+
+    def test_a_foreign_commit_fails_the_run_and_each_later_one(self) -> None:
+        start, rest = "CREATE (:A), (:B);\n", "MATCH (a:A), (b:B) CREATE (a)-[:R]->(b);\nCREATE (:C);\n"
+        self.write("dump", start + rest)
+        for graph, statement in ("rows", "MATCH (b:B) DELETE b"), ("definitions", "CREATE INDEX FOR (n:A) ON (n.v)"):
+            shell = self.start_restore(graph, start)
+            self.finish(self.start("query", graph, statement))
+            foreign = self.finish(self.start("log", graph, "-n", "1", "--json")).lines[0]["commit"]
+            os.write(shell.stdin.fileno(), rest.encode())
+            for result in self.finish(shell), self.run_program("shell", graph, "--restore", "dump"):
+                self.assertEqual((result.code, result.out), (2, ""))
+                self.assertIn(f"another writer made commit {foreign}", result.err)
+
+    def test_another_dump_with_the_same_origin_is_foreign(self) -> None:
+        shell = self.start_restore("H", "")
+        other = self.finish(self.start("shell", "H", "--restore", self.write("other", "CREATE (:Other);")))
+        self.assertEqual(other.code, 0, other.err)
+        os.write(shell.stdin.fileno(), b"CREATE (:A);\n")
+        self.assertIn("another writer", self.finish(shell).err)
+
+    def test_it_continues_after_a_purge_but_not_without_its_history(self) -> None:
+        clock = Clock(self.path("clock"))
+        self.environment.update(clock.environment)
+        steps = [f"CREATE (:A {{n: {n}}});\n" for n in range(4)]
+        self.done("shell", "G", "--restore", self.write("dump", "".join(steps[:2])))
+        self.done("optimize", "G", "--purge")
+        self.done("gc", "G", "--keep", "1")
+        clock.skip(31 * 86400)  # until then, retries need the metadata
+        self.done("shell", "G", "--restore", self.write("dump", "".join(steps[:3])))
+        self.done("gc", "G", "--keep", "1", "--drop-metadata")
+        self.write("dump", "".join(steps))
+        self.assertIn("history has expired", self.refused(2, "shell", "G", "--restore", "dump").err)
+        self.assertEqual(self.ask("MATCH (a) RETURN a.n ORDER BY a.n"), [[0], [1], [2]])
+
+    def test_a_truncated_export_fails_and_the_complete_one_continues(self) -> None:
+        self.ask("CREATE (:A {n: 1})-[:R]->(:B)")
+        self.done("export", "G", "out", "--format", "cypher")
+        with open(self.path("out/graph.cypher"), encoding="utf-8") as file:
+            lines = file.readlines()
+        self.done("init", "H", "--open")
+        for count in (i + 1 for i, line in enumerate(lines) if i == 0 or line.endswith(";\n")):
+            self.write("cut", ("\ufeff" * (count % 2) + "".join(lines[:count])).encode())
+            self.assertRegex(self.refused(2, "shell", "H", "--restore", "cut").err, "(?s)is truncated.*complete file")
+        self.done("shell", "H", "--restore", "out/graph.cypher")
+        with sluice.Graph.open(self.path("H")) as restored:
+            rows = restored.query("MATCH (a)-->(b) RETURN labels(a), properties(a), labels(b), COUNT { () }")
+            self.assertEqual([list(row) for row in rows], [[["A"], {"n": 1}, ["B"], 2]])
+
+    def test_a_compressed_dump(self) -> None:
+        for program, content in (("gzip", gzip.compress(DUMP.encode())), ("bzip2", bz2.compress(DUMP.encode())),
+                                 ("xz", lzma.compress(DUMP.encode())), ("zstd", b"\x28\xb5\x2f\xfd\x20\0\1\0\0")):
+            self.assertIn(f"`{program} -dc FILE | sluice shell G --restore -`",
+                          self.refused(2, "shell", "G", "--restore", self.write("dump", content)).err)
 
     def test_a_run_that_was_taken_for_dead_repeats_nothing(self) -> None:
         start = "CREATE (:A);\n"
@@ -310,6 +381,7 @@ class Restore(Case):
                                        ("b.graphml", xml.replace(' labels=":A"', ""), False)):
             result = self.done("import", "of-" + name, self.write(name, content), "--strict")
             self.assertEqual("apoc.export.cypher.all" in result.err, advised, name)
+            self.assertEqual("--quoted-nulls" in result.err, name.startswith("a.csv"), name)
         for script in DUMP, 'CREATE (:A {x: "a"}), (:B {x:1,"y"z});\n':
             self.assertIn("--restore FILE", self.run_program("import", "H", self.write("a.cypher", script)).err)
         self.assertNotIn("--restore", self.done("import", "I", self.write("a.cypher.csv", "id\n1\n")).err)
