@@ -33,9 +33,6 @@ typedef struct cli_shell_state {
 
 /* Runs the call on the shell's graph, branch and place, and appends its output. */
 sluice_status cli_shell_capture(const cli_shell_state *shell, const op_call *call, pf_buffer *text, sluice_error *err);
-/* The same, but passes the output to `put` as it arrives. */
-sluice_status cli_shell_stream(const cli_shell_state *shell, const op_call *call, pf_sink_fn *put, void *context,
-                               sluice_error *err);
 /* :param (shell_parameters.c). An argument that is an expression may continue over several lines. */
 sluice_status cli_shell_param(cli_shell_state *shell, const char *argument, sluice_error *err);
 bool cli_shell_param_is_expression(const char *argument);

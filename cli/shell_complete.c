@@ -29,23 +29,17 @@ static int keep_output(void *context, const void *bytes, size_t length)
     return pf_buffer_append(context, bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
 }
 
-sluice_status cli_shell_stream(const cli_shell_state *shell, const op_call *call, pf_sink_fn *put, void *context,
-                               sluice_error *err)
+sluice_status cli_shell_capture(const cli_shell_state *shell, const op_call *call, pf_buffer *text, sluice_error *err)
 {
     cli_run run = {.graph = shell->run->graph, .call = *call};
     run.call.path = run.graph;
     op_set_text(&run.call, "branch", shell->settings[SHELL_BRANCH]);
     op_set_text(&run.call, "at", shell->settings[SHELL_AT]);
-    PF_TRY(pf_output_open_sink(put, context, &run.out, err));
+    PF_TRY(pf_output_open_sink(keep_output, text, &run.out, err));
     run.call.out = run.out;
     const sluice_status status = cli_dispatch(&run, err);
     const sluice_status closed = pf_output_close(run.out, false, status == SLUICE_OK ? err : NULL);
     return status == SLUICE_OK ? closed : status;
-}
-
-sluice_status cli_shell_capture(const cli_shell_state *shell, const op_call *call, pf_buffer *text, sluice_error *err)
-{
-    return cli_shell_stream(shell, call, keep_output, text, err);
 }
 
 sluice_status cli_shell_schema(const cli_shell_state *shell, op_document_fn *each, void *context, sluice_error *err)

@@ -7,7 +7,6 @@
 #include "ops/table.h"
 #include "platform/check.h"
 #include "platform/digest.h"
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -28,9 +27,6 @@ typedef struct log_review {
     char expected[PF_ID_TEXT]; /* the parent of the last commit that was read */
     char foreign[PF_ID_TEXT];  /* the oldest such commit that was read */
     bool has_gap, has_ended;   /* commits have expired; the origin is reached */
-    pf_buffer line;            /* of the log, so far */
-    sluice_status status;      /* of the sink, which cannot return one */
-    sluice_error error;
 } log_review;
 
 static bool parse_mark(const char *message, cli_restore_mark *mark)
@@ -79,6 +75,8 @@ static sluice_status review_commit(void *context, const st_node *commit, sluice_
     const char *id = cli_node_text(commit, "commit");
     const st_node *parent = op_member_first(commit, "parents");
     (void)err;
+    if (review->has_ended)
+        return SLUICE_OK;
     if (!review->head[0])
         (void)snprintf(review->head, sizeof review->head, "%s", id);
     else if (strcmp(id, review->expected) != 0)
@@ -96,39 +94,13 @@ static sluice_status review_commit(void *context, const st_node *commit, sluice_
     return SLUICE_OK;
 }
 
-static sluice_status review_lines(log_review *review, const char *text, size_t length, sluice_error *err)
-{
-    pf_buffer *line = &review->line;
-    while (length > 0 && !review->has_ended) {
-        const char *newline = memchr(text, '\n', length);
-        const size_t taken = newline ? (size_t)(newline + 1 - text) : length;
-        PF_TRY(pf_buffer_append(line, text, taken, err));
-        text += taken;
-        length -= taken;
-        if (newline) {
-            PF_TRY(op_with_document(line->data, line->length, review_commit, review, err));
-            line->length = 0;
-        }
-    }
-    return SLUICE_OK;
-}
-
-static int receive_log(void *context, const void *bytes, size_t length)
-{
-    log_review *review = context;
-    if (review->status == SLUICE_OK)
-        review->status = review_lines(review, bytes, length, &review->error);
-    return review->status == SLUICE_OK ? 0 : ECANCELED;
-}
-
 static sluice_status review_log(const cli_shell_state *shell, log_review *review, sluice_error *err)
 {
-    const sluice_status status = cli_shell_stream(shell, &(op_call){.op = &op_log_def}, receive_log, review, err);
-    pf_buffer_free(&review->line);
-    if (review->status == SLUICE_OK)
-        return status;
-    *err = review->error;
-    return review->status;
+    const op_call call = {.op = &op_log_def, .each = review_commit, .each_context = review};
+    pf_buffer unused = {0};
+    const sluice_status status = cli_shell_capture(shell, &call, &unused, err);
+    pf_buffer_free(&unused);
+    return status;
 }
 
 static bool is_undisturbed(const log_review *review)
@@ -300,7 +272,9 @@ sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sl
 
 static sluice_status refuse_other_dump(sluice_error *err)
 {
-    pf_fail(err, SLUICE_USAGE, "the graph was restored from another dump, or its restored part has been edited");
+    pf_fail(
+        err, SLUICE_USAGE,
+        "the graph was restored from another dump, or the restored part or the value of a :param in it has changed");
     pf_hint(err, "nothing was written; continue with the original dump, or restore this one into a new graph");
     return SLUICE_USAGE;
 }
@@ -310,16 +284,22 @@ bool cli_restore_skips(const cli_shell_state *shell)
     return shell->restore && shell->restore->done.steps > 0 && shell->restore->now.steps <= shell->restore->done.steps;
 }
 
+static uint64_t extend_checksum(uint64_t checksum, const char *text)
+{
+    char chained[2 * 16 + 1];
+    (void)snprintf(chained, sizeof chained, "%016" PRIx64 "%016" PRIx64, checksum, pf_xxh64_of(text, strlen(text)));
+    return pf_xxh64_of(chained, strlen(chained));
+}
+
 sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, sluice_error *err)
 {
     cli_restore *restore = shell->restore;
     cli_restore_mark *now = &restore->now;
-    char chained[2 * 16 + 1];
     if (now->steps > 0 && now->steps == restore->done.steps && !shell->run->arguments.json)
         cli_note("continuing at line %zu; the statements before it are already committed", shell->lines + 1);
-    (void)snprintf(chained, sizeof chained, "%016" PRIx64 "%016" PRIx64, now->checksum,
-                   pf_xxh64_of(text, strlen(text)));
-    now->checksum = pf_xxh64_of(chained, strlen(chained));
+    now->checksum = extend_checksum(now->checksum, text);
+    for (size_t i = 0; i < shell->parameters.count; i++) /* a later run evaluates them again, on a fuller graph */
+        now->checksum = extend_checksum(now->checksum, shell->parameters.items[i]);
     now->steps++;
     (void)snprintf(restore->message, sizeof restore->message,
                    MARK "%" PRIu64 MARK_MIDDLE "%016" PRIx64 MARK_ORIGIN "%s", now->steps, now->checksum,

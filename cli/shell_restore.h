@@ -1,7 +1,7 @@
 /*
  * `shell --restore`: runs a dump into an empty graph, reports progress, and continues after an interruption.
  *
- * A *step* is a statement or a command. Each commit's message has a mark: the number of steps so far, and a checksum of their texts.
+ * A *step* is a statement or a command. Each commit's message has a mark: the number of steps so far, and a checksum of their texts and parameters.
  * The mark is part of the commit, so after any crash the log tells exactly which steps are done. A later run skips the statements up
  * to there, and writes nothing until the checksum has matched. So the dump may be corrected after the mark, but not before it.
  *

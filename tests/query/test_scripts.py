@@ -334,6 +334,13 @@ class Restore(Case):
             self.assertIn(f"`{program} -dc FILE | sluice shell G --restore -`",
                           self.refused(2, "shell", "G", "--restore", self.write("dump", content)).err)
 
+    def test_it_does_not_continue_with_another_value_of_a_parameter(self) -> None:
+        start = "CREATE (:A);\n:param n => COUNT { (:A) }\nCREATE (:A);\n"
+        self.done("shell", "G", "--restore", self.write("dump", start))
+        whole = self.write("dump", start + "CREATE (:R {n: $n});\n")
+        self.assertIn("value of a :param", self.refused(2, "shell", "G", "--restore", whole).err)
+        self.assertEqual(self.ask("MATCH (r:R) RETURN r.n"), [])
+
     def test_a_run_that_was_taken_for_dead_repeats_nothing(self) -> None:
         start = "CREATE (:A);\n"
         rest = "CREATE (:B);\n:begin\nCREATE (:C);\n:commit\nCREATE INDEX FOR (n:C) ON (n.v);\n"
