@@ -221,6 +221,16 @@ class Promotion(Hosts):
         b.proxy.rule = lambda request: (503, "SlowDown") if "hosts/" in request.key and next(numbers) % 5 == 0 else None
         self.expect(b, "role=primary")
 
+    def test_a_new_host_does_not_pass_for_the_primary_before_it_has_reached_the_copy(self) -> None:
+        a, b = self.make(), self.make()
+        for machine, role in (a, "primary"), (b, "standby"):
+            machine.cut()
+            machine.boot("--promote-after", "600")
+            self.expect(machine, "role=primary term=0")
+            self.assertEqual(machine.fetch("/healthz?role=primary")[0], 503)
+            machine.proxy.rule = None
+            self.poll(machine, role, lambda host=machine, role=role: host.fetch(f"/healthz?role={role}")[0] == 200)
+
     def test_a_store_that_refuses_writes_starts_no_promotion(self) -> None:
         a, b = self.primary(), self.make()
         b.proxy.rule = None if LONG else deny_writes  # while it is armed, it may replace a starved primary
