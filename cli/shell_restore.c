@@ -29,12 +29,12 @@ typedef struct log_review {
     bool has_gap, has_ended;   /* commits have expired; the origin is reached */
 } log_review;
 
-static bool parse_mark(const char *message, cli_restore_mark *mark)
+static bool parse_mark(const char *commit_message, cli_restore_mark *mark)
 {
     char *end;
-    if (strncmp(message, MARK, strlen(MARK)) != 0)
+    if (strncmp(commit_message, MARK, strlen(MARK)) != 0)
         return false;
-    mark->steps = strtoull(message + strlen(MARK), &end, 10);
+    mark->steps = strtoull(commit_message + strlen(MARK), &end, 10);
     if (strncmp(end, MARK_MIDDLE, strlen(MARK_MIDDLE)) != 0)
         return false;
     mark->checksum = strtoull(end + strlen(MARK_MIDDLE), &end, 16);
@@ -115,8 +115,7 @@ static sluice_status refuse_disturbed(const log_review *review, sluice_error *er
         pf_fail(err, SLUICE_USAGE,
                 "another writer made commit %s after the restore began, so the graph may differ from the dump",
                 review->foreign);
-        pf_hint(err, "`sluice show GRAPH %s` describes it; restore into a new graph, and let nothing else write to it",
-                review->foreign);
+        pf_hint(err, "`sluice log GRAPH` lists it; restore into a new graph, and let nothing else write to it");
     } else {
         pf_fail(
             err, SLUICE_USAGE,

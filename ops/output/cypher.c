@@ -477,7 +477,9 @@ static sluice_status put_script(script_writer *writer)
         writer->has_relationships = view->schema->types[i].edge && rows > 0;
     }
     FORMAT(&writer->statement,
-           OP_CYPHER_HEADER "%s. Run this on an empty graph, with `sluice shell` or cypher-shell.\n", commit);
+           OP_CYPHER_HEADER
+           "%s. Run this on an empty graph, with `sluice shell GRAPH --restore FILE` or cypher-shell.\n",
+           commit);
     PUT(&writer->statement, ENCODING_CHECK);
     PF_TRY(write_statement(writer));
     PF_TRY(put_elements(writer, false));
