@@ -1,4 +1,5 @@
-# Which system builds which sources. Sets `foreign_sources` to a pattern for those that this build leaves out.
+# Which system builds which sources. Sets `foreign_sources` to patterns for those that this build leaves out.
+# They are applied one by one, because CMake allows only nine groups in a pattern.
 set(windows_only platform/windows/ coord/pool/no_workers cli/no_host)
 set(linux_only
   host/ shm/ locks/latch "worker/(loop|pool_executor)" "coord/pool/(pool|cleanup|workers)[.]"
@@ -6,8 +7,7 @@ set(linux_only
   "platform/(linux|net)/" "platform/s3/(s3|cache_|credential_)" "platform/process/(process|program|watch|terminal|line_editor)"
   "platform/volume/(volume_posix|preflight|notify|disk_usage)" "platform/files/(secret_file|user_tree)")
 if(WIN32)
-  list(JOIN linux_only | foreign_sources)
+  set(foreign_sources ${linux_only})
 else()
-  list(JOIN windows_only | foreign_sources)
+  set(foreign_sources ${windows_only})
 endif()
-set(foreign_sources "^(${foreign_sources})")
