@@ -179,7 +179,7 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     if (shell->restore && strcmp(command, "query") == 0) {
         ADD("--message=%s", shell->restore->message);
         if (!shell->held.graph) /* a transaction has the id of its :begin */
-            ADD("--op-id=%s", shell->restore->message);
+            ADD("--op-id=%s", shell->restore->operation);
     }
     ADD("--");
     ADD("%s", shell->run->graph);
@@ -296,7 +296,7 @@ static sluice_status begin(cli_shell_state *shell, bool defers_unique, sluice_er
     PF_TRY(check_no_transaction(shell, ":begin", err));
     if (shell->settings[SHELL_AT])
         return pf_fail(err, SLUICE_USAGE, "a transaction starts at the head; :at alone returns there");
-    const pf_id operation = shell->restore ? op_id_of_text(shell->restore->message) : (pf_id){0};
+    const pf_id operation = shell->restore ? op_id_of_text(shell->restore->operation) : (pf_id){0};
     const sluice_status status =
         op_is_url(shell->run->graph)
             ? pf_fail(err, SLUICE_USAGE, ":begin is not supported through a host")

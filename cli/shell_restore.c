@@ -300,6 +300,9 @@ sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, s
     for (size_t i = 0; i < shell->parameters.count; i++) /* a later run evaluates them again, on a fuller graph */
         now->checksum = extend_checksum(now->checksum, shell->parameters.items[i]);
     now->steps++;
+    restore->text_checksum = extend_checksum(restore->text_checksum, text);
+    (void)snprintf(restore->operation, sizeof restore->operation, "restore %s %016" PRIx64, restore->done.origin,
+                   restore->text_checksum);
     (void)snprintf(restore->message, sizeof restore->message,
                    MARK "%" PRIu64 MARK_MIDDLE "%016" PRIx64 MARK_ORIGIN "%s", now->steps, now->checksum,
                    restore->done.origin);

@@ -5,8 +5,9 @@
  * The mark is part of the commit, so after any crash the log tells exactly which steps are done. A later run skips the statements up
  * to there, and writes nothing until the checksum has matched. So the dump may be corrected after the mark, but not before it.
  *
- * The earlier run may still be alive, or a host may still be running its last statement. So the message is also the step's operation
- * id, under which it commits at most once. It names the restore's *origin*, the head at which the first run began, so that a
+ * The earlier run may still be alive, or a host may still be running its last statement. So each step has an operation id, under
+ * which it commits at most once. The id depends only on texts, since two runs may give a parameter different values.
+ * Like the mark, it names the restore's *origin*, the head at which the first run began, so that a
  * graph that has been emptied does not take a new restore for a retry.
  *
  * A commit after the origin is *foreign* unless it is the restore's own, or of a kind that changes no row and no definition. Later
@@ -25,16 +26,18 @@ typedef struct cli_restore_mark {
 
 typedef struct cli_restore {
     pf_input *input;
-    pf_buffer piece;       /* of the input */
-    size_t taken;          /* of that piece */
-    uint64_t size;         /* of the input; 0: unknown */
-    uint64_t bytes;        /* that the shell has taken */
-    size_t lines;          /* the same */
-    uint64_t reported;     /* bytes at the last report */
-    cli_restore_mark now;  /* includes the current step */
-    cli_restore_mark done; /* of the graph */
-    bool awaits_end;       /* the header of Sluice's export was read, but not its last line */
-    char message[128];     /* for a commit of the current step */
+    pf_buffer piece;        /* of the input */
+    size_t taken;           /* of that piece */
+    uint64_t size;          /* of the input; 0: unknown */
+    uint64_t bytes;         /* that the shell has taken */
+    size_t lines;           /* the same */
+    uint64_t reported;      /* bytes at the last report */
+    cli_restore_mark now;   /* includes the current step */
+    cli_restore_mark done;  /* of the graph */
+    bool awaits_end;        /* the header of Sluice's export was read, but not its last line */
+    char message[128];      /* for a commit of the current step */
+    char operation[80];     /* that commit's operation id */
+    uint64_t text_checksum; /* of the steps so far, without their parameters */
 } cli_restore;
 
 /* Fails unless the graph has a restore to continue, or no nodes. cli_restore_close follows, also on failure. */

@@ -353,6 +353,16 @@ class Restore(Case):
         self.assertEqual(result.code, 0, result.err)
         self.assertEqual(self.ask("MATCH (n) RETURN labels(n)[0] AS l ORDER BY l"), [["A"], ["B"], ["C"]])
 
+    def test_two_runs_that_compute_different_parameters_commit_a_step_once(self) -> None:
+        start, rest = "CREATE (:A);\n", ":param id => randomUUID()\nCREATE (:B {id: $id});\n"
+        shell = self.start("shell", "G", "--restore", "-", stdin=subprocess.PIPE)
+        os.write(shell.stdin.fileno(), (start + " " * 200000).encode())  # more than a pipe and a read hold
+        other = self.finish(self.start("shell", "G", "--restore", self.write("dump", start + rest)))
+        self.assertEqual(other.code, 0, other.err)
+        os.write(shell.stdin.fileno(), rest.encode())
+        self.finish(shell)
+        self.assertEqual(self.ask("MATCH (b:B) RETURN count(b)"), [[1]])
+
     def test_an_emptied_graph_and_a_new_branch_are_restored_again(self) -> None:
         self.write("dump", "CREATE (:A);\nMATCH (a) RETURN a;\n:begin\nCREATE (:B);\n:commit\n")
         for _ in range(2):
