@@ -33,7 +33,7 @@ static bool is_script(const char *path)
 
 static bool has_apoc_columns(const imp_table *table)
 {
-    static const char *const names[] = {"_id", "_labels", "_start", "_end", "_type"};
+    static const char *const names[] = {"_id", "_start", "_end", "_type"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (imp_column_find(table, names[i], 0) == IMP_NONE)
             return false;
