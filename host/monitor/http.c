@@ -150,7 +150,7 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
             host_copy_lag(host, NULL));
     put_presence(page, host);
     const char *wanted = mhd.lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "role");
-    /* The copy chooses among such hosts. One that has never reached it cannot even check a peer's answer. */
+    /* The copy chooses among such hosts. One that has never claimed it cannot even check a peer's answer. */
     const bool awaits_role = host->promote_after_ms && host_has_copy(host) && role == HOST_PRIMARY && host->term == 0;
     const bool fits = wanted ? strcmp(wanted, host_server_role_names[role]) == 0 && !awaits_role : role != HOST_FENCED;
     uint32_t counts[HOST_FAULTS];

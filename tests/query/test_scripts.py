@@ -360,7 +360,7 @@ class Restore(Case):
         other = self.finish(self.start("shell", "G", "--restore", self.write("dump", start + rest)))
         self.assertEqual(other.code, 0, other.err)
         os.write(shell.stdin.fileno(), rest.encode())
-        self.finish(shell)
+        self.assertIn("IDEMPOTENCY_CONFLICT", self.finish(shell).err)
         self.assertEqual(self.ask("MATCH (b:B) RETURN count(b)"), [[1]])
 
     def test_an_emptied_graph_and_a_new_branch_are_restored_again(self) -> None:
