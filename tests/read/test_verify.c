@@ -337,8 +337,6 @@ static void texts_are_divided_by_rows_or_among_few_shares(void **state)
 {
     graph_fixture *fixture = *state;
     sluice_error err = {0};
-    if (st_key_type_is_exact(ST_INT64))
-        skip();
     add_rows(fixture, PERSON, rows_persons(fixture, 1, 4, 9, true));
     add_rows(fixture, PERSON, rows_persons(fixture, 1, 1, 9, true)); /* a key again */
     for (int64_t from = 1; from <= 4; from++)                        /* there is no person 0 */
@@ -385,8 +383,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_missing_file_is_named, make, unmake),
         cmocka_unit_test_setup_teardown(rows_that_break_rules_are_found, make, unmake),
         cmocka_unit_test_setup_teardown(shares_find_each_broken_row_once, make, unmake),
-        cmocka_unit_test_setup_teardown(texts_are_divided_by_rows_or_among_few_shares, make, unmake),
         cmocka_unit_test_setup_teardown(totals_that_do_not_fit_are_found, make, unmake),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    const struct CMUnitTest with_forced_hashes[] = {
+        /* test_forced_hashes.sh */
+        cmocka_unit_test_setup_teardown(texts_are_divided_by_rows_or_among_few_shares, make, unmake),
+    };
+    const int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    if (st_key_type_is_exact(ST_INT64))
+        return failed;
+    return failed + cmocka_run_group_tests(with_forced_hashes, NULL, NULL);
 }
