@@ -24,7 +24,8 @@ struct st_adjacency {
     const uint8_t *digests; /* of the blocks, in the map */
     st_adjacency_cover *covers;
     uint64_t *fences;
-    uint8_t *checked; /* a byte per block */
+    uint8_t *checked;      /* a byte per block */
+    uint32_t extra_owners; /* runs that use it besides the one that opened it; each of them closes it */
     char path[ST_PATH_MAX];
 };
 
@@ -163,6 +164,10 @@ void st_adjacency_close(st_adjacency *adjacency)
 {
     if (!adjacency)
         return;
+    if (adjacency->extra_owners > 0) {
+        adjacency->extra_owners--;
+        return;
+    }
     st_ranged_close(&adjacency->map);
     free(adjacency->covers);
     free(adjacency->fences);
@@ -471,6 +476,14 @@ bool st_run_is_adjacency(const st_run_info *run, char ret_file[sizeof run->name]
     return true;
 }
 
+bool st_runs_have_one_file(const st_run_info *a, const st_run_info *b)
+{
+    char file_of_a[sizeof a->name], file_of_b[sizeof b->name];
+
+    return a->bytes == b->bytes && pf_sha256_equal(&a->footer, &b->footer) && st_run_is_adjacency(a, file_of_a) &&
+           st_run_is_adjacency(b, file_of_b) && strcmp(file_of_a, file_of_b) == 0;
+}
+
 bool st_adjacency_name_run(const st_run_info *file, uint32_t ordinal, uint64_t rows, st_run_info *ret_run)
 {
     *ret_run = (st_run_info){.entries = rows, .bytes = file->bytes, .footer = file->footer};
@@ -492,6 +505,19 @@ sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_
 
     PF_ALWAYS(parse_run(run, &file, &direction, ret_ordinal));
     return open_file(volume, table, &file, direction, ret_ordinal, mode, ret_adjacency, err);
+}
+
+sluice_status st_adjacency_add_run(st_adjacency *adjacency, const st_run_info *run, uint32_t *ret_ordinal,
+                                   sluice_error *err)
+{
+    st_run_info file;
+    st_adjacency_direction direction;
+
+    PF_ALWAYS(parse_run(run, &file, &direction, ret_ordinal));
+    if (!has_entries(adjacency, ret_ordinal, run->entries))
+        return contradicts(adjacency, err);
+    adjacency->extra_owners++;
+    return SLUICE_OK;
 }
 
 /* Of the entries up to `end`, until the cursor is full; nodes stand in for their hashes. Without a branch: an entry of

@@ -90,12 +90,17 @@ sluice_status st_adjacency_verify(st_adjacency *adjacency, sluice_error *err);
 
 /* Is it one? Then *ret_file (NULL allowed) gets the name of its file below indexes/. */
 bool st_run_is_adjacency(const st_run_info *run, char ret_file[sizeof run->name]);
+/* Are both runs shares of the same file? */
+bool st_runs_have_one_file(const st_run_info *a, const st_run_info *b);
 /* The run of a covered fragment of so many rows, in a file that can serve as one. False: its name would be too long. */
 bool st_adjacency_name_run(const st_run_info *file, uint32_t ordinal, uint64_t rows, st_run_info *ret_run);
 /* The same for an open file. False: the file cannot serve as one. */
 bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file, uint32_t ordinal,
                          st_run_info *ret_run);
 
+/* st_run_open_on_demand for another share of the file that `sibling` is a share of. Both then use one mapping, so each
+ * block is verified once. They may be closed in any order, but only one thread at a time may use any of them. */
+sluice_status st_run_open_sibling(const st_run *sibling, const st_run_info *info, st_run **ret_run, sluice_error *err);
 /* The digest of the footer of the run's file, which the shares of one file have in common. The run owns it. */
 const pf_sha256 *st_run_file(const st_run *run);
 /* st_run_next_many, except that a share gives the first entry of each node of its whole file. */
@@ -106,6 +111,9 @@ sluice_status st_run_next_nodes(st_run_cursor *cursor, const st_run_entry **ret_
 /* For run.c. Opens the file of such a run. */
 sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run, st_fetch mode,
                                     st_adjacency **ret_adjacency, uint32_t *ret_ordinal, sluice_error *err);
+/* Lets another run of an open file use it. After a success, the file must be closed once more. */
+sluice_status st_adjacency_add_run(st_adjacency *adjacency, const st_run_info *run, uint32_t *ret_ordinal,
+                                   sluice_error *err);
 /* The entries [*ret_first, *ret_end) have the near hashes in [low, high]; *ret_node nodes come before them. */
 sluice_status st_adjacency_range(st_adjacency *adjacency, uint64_t low, uint64_t high, uint64_t *ret_node,
                                  uint64_t *ret_first, uint64_t *ret_end, sluice_error *err);

@@ -261,6 +261,28 @@ sluice_status st_run_open_on_demand(pf_volume *volume, uint64_t table, const st_
     return open_run(volume, table, info, ST_FETCH_ON_DEMAND, ret_run, err);
 }
 
+sluice_status st_run_open_sibling(const st_run *sibling, const st_run_info *info, st_run **ret_run, sluice_error *err)
+{
+    PF_ASSERT(st_runs_have_one_file(&sibling->info, info));
+    if (!sibling->adjacency) /* beyond the budget for mappings */
+        return st_run_open_on_demand(sibling->volume, sibling->table, info, ret_run, err);
+
+    st_run *run = malloc(sizeof *run);
+    *ret_run = NULL;
+    if (!run)
+        return pf_fail_memory(err);
+    *run = (st_run){
+        .volume = sibling->volume, .mode = sibling->mode, .table = sibling->table, .info = *info, .shared = true};
+    const sluice_status status = st_adjacency_add_run(sibling->adjacency, info, &run->ordinal, err);
+    if (status != SLUICE_OK) {
+        free(run);
+        return status;
+    }
+    run->adjacency = sibling->adjacency;
+    *ret_run = run;
+    return SLUICE_OK;
+}
+
 void st_run_close(st_run *run)
 {
     if (!run)

@@ -322,16 +322,47 @@ sluice_status st_run_may_omit_rows(st_table_reader *reader, uint32_t i, const st
     return SLUICE_OK;
 }
 
+static st_opened_run *find_opened_run(const st_table_reader *reader, uint32_t i, st_run_use use, uint32_t unique)
+{
+    for (st_opened_run *run = reader->opened[i].runs; run; run = run->next)
+        if (run->use == use && run->unique == unique)
+            return run;
+    return NULL;
+}
+
+/* An open run in the same adjacency file as the run of fragment i, or NULL. The fragments that a file covers are
+ * neighbours in the list, so the search goes in one direction (`step` is 1 or -1) until another file begins. */
+static const st_run *find_sibling(const st_table_reader *reader, uint32_t i, const st_run_ref *named, int step)
+{
+    for (int64_t k = (int64_t)i + step; k >= 0 && k < reader->list.count; k += step) {
+        const st_run_ref *other = st_named_run(&reader->list.fragments[k], named->use, named->unique);
+        if (!other || !st_runs_have_one_file(&named->info, &other->info))
+            return NULL;
+        const st_opened_run *opened = find_opened_run(reader, (uint32_t)k, named->use, 0);
+        if (opened && opened->run)
+            return opened->run;
+    }
+    return NULL;
+}
+
+static sluice_status open_named_run(st_table_reader *reader, uint32_t i, const st_run_ref *named, st_run **ret_run,
+                                    sluice_error *err)
+{
+    const st_run *sibling = find_sibling(reader, i, named, -1);
+    if (!sibling)
+        sibling = find_sibling(reader, i, named, 1);
+    if (sibling)
+        return st_run_open_sibling(sibling, &named->info, ret_run, err);
+    return st_run_open_on_demand(st_graph_volume(reader->graph), reader->table, &named->info, ret_run, err);
+}
+
 static sluice_status open_run(st_table_reader *reader, uint32_t i, st_run_use use, uint32_t unique,
                               st_opened_run **ret_opened, sluice_error *err)
 {
     pf_volume *volume = st_graph_volume(reader->graph);
-    for (st_opened_run *run = reader->opened[i].runs; run; run = run->next) {
-        if (run->use == use && run->unique == unique) {
-            *ret_opened = run;
-            return SLUICE_OK;
-        }
-    }
+    *ret_opened = find_opened_run(reader, i, use, unique);
+    if (*ret_opened)
+        return SLUICE_OK;
     const st_run_ref *named = st_named_run(&reader->list.fragments[i], use, unique);
     bool bypassed = !named || runs_are_off();
     if (!bypassed)
@@ -341,8 +372,7 @@ static sluice_status open_run(st_table_reader *reader, uint32_t i, st_run_use us
         return pf_fail_memory(err);
     opened->use = use;
     opened->unique = unique;
-    const sluice_status status =
-        bypassed ? SLUICE_OK : st_run_open_on_demand(volume, reader->table, &named->info, &opened->run, err);
+    const sluice_status status = bypassed ? SLUICE_OK : open_named_run(reader, i, named, &opened->run, err);
     if (status == SLUICE_CORRUPT &&
         (st_run_is_adjacency(&named->info, NULL) || is_missing(volume, reader->table, named->info.name))) {
         pf_error_clear(err);

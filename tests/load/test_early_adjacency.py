@@ -6,6 +6,7 @@ import glob
 import os
 import random
 import signal
+import subprocess
 
 from support.program import ProgramTest, main, seed_of_run
 
@@ -69,6 +70,25 @@ class EarlyAdjacency(ProgramTest):
         self.assertIn("k.csv:902", self.finish(process).err)
         self.load(self.edges(self.pairs), graph="int64")
         self.assertNotEqual(self.end_runs("int64"), [])
+
+    def test_the_fragments_of_one_adjacency_file_share_its_mapping(self):
+        """Each mapping verifies the blocks that it reads for itself."""
+        self.require_ptrace()
+        mappings = {}
+        for graph, chunk in ("int64", "1000000"), ("int32", "500"):
+            self.prepare(graph)
+            self.done("load", graph, "P=p.csv", self.edges(self.pairs), "--index",
+                      env={**EARLY, "SLUICE_TEST_CHUNK": chunk})
+            self.assertEqual(self.end_runs(graph), [])
+            self.write("gone.jsonl", '{"op":"delete","node":"P","key":7,"detach":true}\n')
+            command = ["strace", "-f", "-y", "-e", "trace=mmap", "-o", "trace", self.program, "mutate", graph, "gone.jsonl"]
+            subprocess.run(command, cwd=self.folder, env={**self.environment, **self.no_leaks}, check=True,
+                           capture_output=True)
+            mappings[graph] = self.read("trace").count(".out>")
+            self.assertEqual(self.stored(graph), sorted(pair for pair in self.pairs if 7 not in pair))
+        self.assertGreater(len(glob.glob(os.path.join(glob.escape(self.path("int32")), "tables/*/fragments/*"))), 5)
+        self.assertGreater(mappings["int64"], 0)
+        self.assertEqual(mappings["int32"], mappings["int64"])
 
     def test_an_overwrite_survives_the_death_of_any_worker(self):
         self.prepare("int64")
