@@ -81,7 +81,8 @@ class EarlyAdjacency(ProgramTest):
                       env={**EARLY, "SLUICE_TEST_CHUNK": chunk})
             self.assertEqual(self.end_runs(graph), [])
             self.write("gone.jsonl", '{"op":"delete","node":"P","key":7,"detach":true}\n')
-            command = ["strace", "-f", "-y", "-e", "trace=mmap", "-o", "trace", self.program, "mutate", graph, "gone.jsonl"]
+            command = ["strace", "-f", "-y", "-e", "trace=mmap", "-o", "trace",
+                       self.program, "mutate", graph, "gone.jsonl"]
             subprocess.run(command, cwd=self.folder, env={**self.environment, **self.no_leaks}, check=True,
                            capture_output=True)
             mappings[graph] = self.read("trace").count(".out>")
