@@ -105,15 +105,21 @@ static bool is_given(const cli_run *run, uint32_t option)
     return cli_option_value(run, option)->given;
 }
 
-static sluice_status print_addresses(const single *served, const char *bolt, const char *http, sluice_error *err)
+/* `http_port` is 0 if HTTP is not served. */
+static sluice_status print_addresses(const single *served, const char *bolt, const char *http, unsigned http_port,
+                                     sluice_error *err)
 {
     cli_run *run = served->run;
     const bool is_temporary = served->token == served->generated;
     PF_TRY(cli_print(run, err, "address:  %s\n", bolt));
-    if (http)
+    if (http_port) {
         PF_TRY(cli_print(run, err, "http:     %s\n", http));
+        PF_TRY(cli_print(run, err, "explorer: http://%s:%u/v1/ui/#graph=" UI_GRAPH "\n", served->address, http_port));
+    }
     PF_TRY(cli_print(run, err, "user:     neo4j\n"));
-    if (served->token_file)
+    if (served->token_file && strcmp(served->token_file, "-") == 0)
+        PF_TRY(cli_print(run, err, "password: read from standard input\n"));
+    else if (served->token_file)
         PF_TRY(cli_print(run, err, "password: in the file %s\n", served->token_file));
     else
         PF_TRY(cli_print(run, err, "password: %s\n", is_temporary ? served->token : "the value of SLUICE_TOKEN"));
@@ -142,7 +148,7 @@ static sluice_status announce(void *context, co_ports ports, sluice_error *err)
         st_json_object_end(&document.json);
         PF_TRY(cli_json_end(run, &document, err));
     } else {
-        PF_TRY(print_addresses(served, bolt, ports.http ? http : NULL, err));
+        PF_TRY(print_addresses(served, bolt, http, ports.http, err));
     }
     return pf_output_flush(run->out, err);
 }

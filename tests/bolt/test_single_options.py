@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import urllib.request
 from typing import Any
 
 import neo4j
@@ -56,6 +57,19 @@ class SingleOptions(ProgramTest):
         self.assertRaises(neo4j.exceptions.AuthError, self.query, served, password, "RETURN 1")
         self.stop()
         self.assertEqual(self.read("password"), password + "\n")
+
+    def test_a_password_from_standard_input_opens_the_printed_addresses(self) -> None:
+        with open(self.path(self.write("input", "piped\n"))) as password:
+            self.server = self.start("serve", "G", "--port", "0", "--http-port", "0", "--token-file", "-",
+                                     stdin=password)
+        self.addCleanup(self.server.kill)
+        printed = dict(self.server.stdout.readline().decode().split(maxsplit=1) for _ in range(6))
+        self.assertEqual(printed["password:"], "read from standard input\n")
+        self.query({"url": printed["address:"].strip()}, "piped", "RETURN 1")
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(printed["explorer:"].strip()) as page:
+            self.assertEqual(page.headers.get_content_type(), "text/html")
+        self.stop()
+        self.assertFalse(os.path.exists(self.path("-")))
 
     def test_a_kill_leaves_no_part_of_a_password(self) -> None:
         killed = self.run_program(*KEEP_PASSWORD, env={"SLUICE_FAILPOINT": "secret.before_link=kill"})
