@@ -2,9 +2,13 @@
  * export: one file per type and a hidden one with the schema, or one GraphML file, from one snapshot. Importing them
  * gives an equal graph, up to row ids. The format cypher is one script instead, which a shell runs (ops/output/cypher.h).
  *
- * Workers write whole types. A type that would keep the others waiting is shared among them instead, if the format is
- * lines of text. That goes in rounds: each task formats one slice into an unnamed file, and the caller appends these in
- * order. So the bytes do not depend on the workers, and the temporary files hold one round at most.
+ * Workers write whole types. Types that would keep the others waiting are shared among them instead, if the format is
+ * lines of text. That goes in rounds, over the slices of all these types. A task formats one slice into an unnamed file.
+ * After the round the lengths give each slice its offset, and a task of the next round moves it there. So the bytes do
+ * not depend on the workers, a task can run twice, and the temporary files hold two rounds at most.
+ *
+ * Most filesystems let one process at a time write to a file. Moves therefore alternate with the tasks that format, and
+ * the disk writes one round while the workers format the next.
  */
 #include "ops/read/export.h"
 #include "ops/cypher/statement.h"
@@ -16,6 +20,8 @@
 #include "ops/pool.h"
 #include "ops/read/label_warning.h"
 #include "ops/sql/sql.h"
+#include "platform/files/shared_output.h"
+#include "platform/process/watch.h"
 #include "platform/s3/s3_files.h"
 #include "store/read/scan_slice.h"
 #include "store/state/footprint.h"
@@ -154,140 +160,6 @@ done:
     return status;
 }
 
-/* ---- a type that the workers share ---- */
-
-typedef struct export_round {
-    const export_job *job;
-    uint32_t type, count;
-    st_slice slices[ROUND_MAX];
-    pf_scratch *files[ROUND_MAX];
-    exported written[ROUND_MAX];
-} export_round;
-
-static int put_in_scratch(void *file, const void *bytes, size_t length)
-{
-    return pf_scratch_append(file, bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
-}
-
-/* Writes over whatever an earlier try left in the file. */
-static sluice_status slice_task(const op_task *task, void *context, sluice_error *err)
-{
-    const export_round *round = context;
-    export_job job = *round->job;
-    exported *written = task->result;
-    pf_output *out = NULL;
-
-    job.call = task->call;
-    job.watch = task->watch;
-    const st_type_def *type = &st_snapshot_view(job.call->snapshot)->schema->types[round->type];
-    PF_TRY(pf_output_open_sink(put_in_scratch, round->files[task->index], &out, err));
-    sluice_status status = write_rows(&job, type, &round->slices[task->index], out, &written->rows, err);
-    if (status == SLUICE_OK)
-        status = pf_output_flush(out, err);
-    written->bytes = pf_output_bytes(out);
-    written->has_formula = job.csv.has_formula;
-    pf_output_discard(out);
-    return status;
-}
-
-static sluice_status format_round(export_round *round, unsigned workers, const pf_output *out, sluice_error *err)
-{
-    int descriptors[ROUND_MAX];
-    op_pool pool = {.run = slice_task,
-                    .context = round,
-                    .tasks = round->count,
-                    .workers = workers < round->count ? workers : round->count,
-                    .results = round->written,
-                    .result_size = sizeof *round->written,
-                    .work = round->job->count,
-                    .descriptors = descriptors,
-                    .descriptor_count = round->count,
-                    .is_followed = true};
-
-    pool.work.bytes += pf_output_bytes(out);
-    for (uint32_t i = 0; i < round->count; i++) {
-        PF_TRY(pf_scratch_open(&round->files[i], err));
-        descriptors[i] = pf_scratch_descriptor(round->files[i]);
-    }
-    return op_pool_run(round->job->call, &pool, err);
-}
-
-static sluice_status append_file(pf_scratch *file, uint64_t bytes, pf_output *out, sluice_error *err)
-{
-    enum { AT_ONCE = 256 << 10 };
-    sluice_status status = SLUICE_OK;
-    uint8_t *block = malloc(AT_ONCE);
-
-    if (!block)
-        return pf_fail_memory(err);
-    for (uint64_t at = 0; at < bytes && status == SLUICE_OK; at += AT_ONCE) {
-        const size_t length = bytes - at < AT_ONCE ? (size_t)(bytes - at) : AT_ONCE;
-        size_t got = 0;
-        status = pf_scratch_read_at(file, at, block, length, &got, err);
-        if (status == SLUICE_OK && got < length)
-            status = pf_fail(err, SLUICE_IO, "a temporary file of the export is truncated");
-        if (status == SLUICE_OK)
-            status = pf_output_write(out, block, length, err);
-    }
-    free(block);
-    return status;
-}
-
-/* *ret_formatted is false, and nothing is written, if the workers have failed. */
-static sluice_status write_round(export_job *job, export_round *round, unsigned workers, pf_output *out,
-                                 bool *ret_formatted, sluice_error *err)
-{
-    sluice_status status = format_round(round, workers, out, err);
-
-    *ret_formatted = status == SLUICE_OK;
-    for (uint32_t i = 0; i < round->count; i++) {
-        if (status == SLUICE_OK) {
-            status = append_file(round->files[i], round->written[i].bytes, out, err);
-            job->count.done += round->written[i].rows;
-            job->csv.has_formula |= round->written[i].has_formula;
-        }
-        pf_scratch_close(round->files[i]);
-    }
-    if (!*ret_formatted && status != SLUICE_CANCELLED) {
-        pf_error_clear(err);
-        status = SLUICE_OK;
-    }
-    return status;
-}
-
-/* An export needs no temporary disk, nor more memory than one process has. So if the workers fail, this process writes
- * the rest, and meets any damage itself. */
-static sluice_status write_shared(export_job *job, const st_type_def *type, unsigned workers, pf_output *out,
-                                  uint64_t *ret_rows, sluice_error *err)
-{
-    const uint32_t number = (uint32_t)(type - st_snapshot_view(job->call->snapshot)->schema->types);
-    const uint64_t before = job->count.done;
-    const uint64_t rows = co_task_work(SLICE_ROWS) > 1 ? SLICE_ROWS : 500; /* tests have small graphs */
-    st_table_reader *reader = NULL;
-    uint64_t rest_rows = 0;
-
-    PF_TRY(st_table_reader_get(job->call->snapshot, type->table, &reader, err));
-    const st_table_list *list = st_table_reader_list(reader);
-    st_slice rest = {0, (uint64_t)list->count << 32};
-    PF_ASSERT(rest.first < rest.end && workers <= OP_POOL_WORKERS_MAX);
-    for (bool formatted = true; formatted && rest.first < rest.end;) {
-        export_round round = {.job = job, .type = number};
-        uint64_t next = rest.first;
-        for (; round.count < ROUND_SLICES * workers && next < rest.end; round.count++) {
-            round.slices[round.count] = st_slice_from(list, next, rows, WORKER_BYTES);
-            next = round.slices[round.count].end;
-        }
-        PF_TRY(write_round(job, &round, workers, out, &formatted, err));
-        if (formatted)
-            rest.first = next;
-    }
-    if (rest.first < rest.end)
-        PF_TRY(write_rows(job, type, &rest, out, &rest_rows, err));
-    *ret_rows = job->count.done - before + rest_rows;
-    job->count.done = before; /* the caller adds the whole file */
-    return SLUICE_OK;
-}
-
 /* ---- files ---- */
 
 /* DIRECTORY/ `stem` `dot` EXTENSION `end` */
@@ -341,9 +213,18 @@ static sluice_status export_schema(export_job *job, sluice_error *err)
     return close_file(job, out, status, err);
 }
 
-/* `workers` share the type, if they are several. */
-static sluice_status export_type(export_job *job, const st_type_def *type, unsigned workers, exported *ret_file,
+/* Counts a file whose rows are written, and closes it. */
+static sluice_status finish_file(export_job *job, pf_output *out, exported *file, sluice_status status,
                                  sluice_error *err)
+{
+    file->bytes = pf_output_bytes(out);
+    file->has_formula = job->csv.has_formula;
+    job->count.done += file->rows;
+    job->count.bytes += file->bytes;
+    return close_file(job, out, status, err);
+}
+
+static sluice_status export_type(export_job *job, const st_type_def *type, exported *ret_file, sluice_error *err)
 {
     op_call *call = job->call;
     uint64_t which = op_number(call, "format");
@@ -355,17 +236,11 @@ static sluice_status export_type(export_job *job, const st_type_def *type, unsig
         status = op_write_cypher(call, ret_file->rows, op_query_memory(call), out, err);
     else if (!type)
         status = op_write_graphml(call, ret_file->rows, out, err);
-    else if (workers > 1)
-        status = write_shared(job, type, workers, out, &ret_file->rows, err);
     else if (which < sizeof formats / sizeof *formats)
         status = write_rows(job, type, NULL, out, &ret_file->rows, err);
     else if ((status = st_snapshot_count(call->snapshot, type, &ret_file->rows, err)) == SLUICE_OK)
         status = op_write_parquet(call, type, out, err);
-    ret_file->bytes = pf_output_bytes(out);
-    ret_file->has_formula = job->csv.has_formula;
-    job->count.done += ret_file->rows;
-    job->count.bytes += ret_file->bytes;
-    return close_file(job, out, status, err);
+    return finish_file(job, out, ret_file, status, err);
 }
 
 static sluice_status export_task(const op_task *task, void *context, sluice_error *err)
@@ -377,7 +252,225 @@ static sluice_status export_task(const op_task *task, void *context, sluice_erro
         *(exported *)task->result = job.files[task->index];
         return SLUICE_OK;
     }
-    return export_type(&job, &st_snapshot_view(job.call->snapshot)->schema->types[task->index], 1, task->result, err);
+    return export_type(&job, &st_snapshot_view(job.call->snapshot)->schema->types[task->index], task->result, err);
+}
+
+/* ---- types that the workers share ---- */
+
+typedef struct shared_file {
+    uint32_t type;
+    pf_output *out; /* NULL once it is closed */
+    exported *result;
+    st_slice rest;        /* the rows that `out` does not count yet */
+    uint64_t next_row;    /* the first that is in no round */
+    uint64_t next_offset; /* of the next slice that is formatted */
+} shared_file;
+
+typedef struct file_slice {
+    shared_file *file;
+    st_slice rows;
+    pf_scratch *text;
+    exported written;
+    uint64_t offset;
+} file_slice;
+
+typedef struct slice_list {
+    uint32_t count;
+    file_slice slices[ROUND_MAX];
+} slice_list;
+
+typedef struct shared_export {
+    export_job *job;
+    unsigned workers;
+    slice_list to_format, to_move; /* in this round */
+    exported results[2 * ROUND_MAX];
+    uint32_t file_count;
+    shared_file files[];
+} shared_export;
+
+static int put_in_scratch(void *file, const void *bytes, size_t length)
+{
+    return pf_scratch_append(file, bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
+}
+
+/* Writes over whatever an earlier try left in the file. */
+static sluice_status format_slice(const op_task *task, export_job job, const file_slice *slice, sluice_error *err)
+{
+    exported *written = task->result;
+    pf_output *out = NULL;
+
+    job.call = task->call;
+    job.watch = task->watch;
+    const st_type_def *type = &st_snapshot_view(job.call->snapshot)->schema->types[slice->file->type];
+    PF_TRY(pf_output_open_sink(put_in_scratch, slice->text, &out, err));
+    sluice_status status = write_rows(&job, type, &slice->rows, out, &written->rows, err);
+    if (status == SLUICE_OK)
+        status = pf_output_flush(out, err);
+    written->bytes = pf_output_bytes(out);
+    written->has_formula = job.csv.has_formula;
+    pf_output_discard(out);
+    return status;
+}
+
+/* Task 2i formats a slice, and task 2i + 1 moves one, where the lists have so many. */
+static sluice_status slice_task(const op_task *task, void *context, sluice_error *err)
+{
+    const shared_export *shared = context;
+    const bool is_move = task->index % 2 == 1;
+    const slice_list *list = is_move ? &shared->to_move : &shared->to_format;
+
+    if (task->index / 2 >= list->count)
+        return SLUICE_OK;
+    const file_slice *slice = &list->slices[task->index / 2];
+    if (is_move)
+        return pf_output_move_in(slice->file->out, slice->offset, slice->text, slice->written.bytes, err);
+    return format_slice(task, *shared->job, slice, err);
+}
+
+static void clear_slices(slice_list *list)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        pf_scratch_close(list->slices[i].text);
+    list->count = 0;
+}
+
+/* Chooses the slices to format, in the order of the files. */
+static sluice_status plan_round(shared_export *shared, sluice_error *err)
+{
+    st_snapshot *snapshot = shared->job->call->snapshot;
+    const uint64_t rows = co_task_work(SLICE_ROWS) > 1 ? SLICE_ROWS : 500; /* tests have small graphs */
+    slice_list *list = &shared->to_format;
+
+    PF_ASSERT(list->count == 0 && shared->workers <= OP_POOL_WORKERS_MAX);
+    for (shared_file *file = shared->files; file < shared->files + shared->file_count; file++) {
+        while (file->next_row < file->rest.end && list->count < ROUND_SLICES * shared->workers) {
+            const st_type_def *type = &st_snapshot_view(snapshot)->schema->types[file->type];
+            st_table_reader *reader = NULL;
+            PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
+            file_slice *slice = &list->slices[list->count++];
+            *slice = (file_slice){.file = file};
+            slice->rows = st_slice_from(st_table_reader_list(reader), file->next_row, rows, WORKER_BYTES);
+            file->next_row = slice->rows.end;
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status run_round(shared_export *shared, sluice_error *err)
+{
+    slice_list *to_format = &shared->to_format, *to_move = &shared->to_move;
+    const uint32_t slices = to_format->count + to_move->count;
+    int descriptors[3 * ROUND_MAX];
+    op_pool pool = {.run = slice_task,
+                    .context = shared,
+                    .tasks = 2 * (to_format->count > to_move->count ? to_format->count : to_move->count),
+                    .workers = shared->workers < slices ? shared->workers : slices,
+                    .results = shared->results,
+                    .result_size = sizeof *shared->results,
+                    .work = shared->job->count,
+                    .descriptors = descriptors,
+                    .is_followed = true};
+
+    for (const shared_file *file = shared->files; file < shared->files + shared->file_count; file++) {
+        if (file->out) {
+            pool.work.done += file->result->rows;
+            pool.work.bytes += file->next_offset;
+        }
+    }
+    for (uint32_t i = 0; i < to_move->count; i++) {
+        const file_slice *slice = &to_move->slices[i];
+        pool.work.done += slice->written.rows;
+        descriptors[pool.descriptor_count++] = pf_scratch_descriptor(slice->text);
+        if (i == 0 || slice->file != slice[-1].file)
+            descriptors[pool.descriptor_count++] = pf_output_descriptor(slice->file->out);
+    }
+    for (uint32_t i = 0; i < to_format->count; i++) {
+        PF_TRY(pf_scratch_open(&to_format->slices[i].text, err));
+        descriptors[pool.descriptor_count++] = pf_scratch_descriptor(to_format->slices[i].text);
+    }
+    return op_pool_run(shared->job->call, &pool, err);
+}
+
+/* Writes in this process the rows that no worker has moved in, and closes the file. */
+static sluice_status finish_shared_file(export_job *job, shared_file *file, sluice_error *err)
+{
+    const st_type_def *type = &st_snapshot_view(job->call->snapshot)->schema->types[file->type];
+    pf_output *out = file->out;
+    sluice_status status = SLUICE_OK;
+    uint64_t rows = 0;
+
+    file->out = NULL;
+    job->count.done += file->result->rows; /* for the progress of the rest */
+    if (file->rest.first < file->rest.end)
+        status = write_rows(job, type, &file->rest, out, &rows, err);
+    job->count.done -= file->result->rows;
+    file->result->rows += rows;
+    return finish_file(job, out, file->result, status, err);
+}
+
+/* Counts the slices that a round has moved, and gives an offset to those that it has formatted. */
+static sluice_status end_round(shared_export *shared, sluice_error *err)
+{
+    for (uint32_t i = 0; i < shared->to_move.count; i++) {
+        const file_slice *slice = &shared->to_move.slices[i];
+        shared_file *file = slice->file;
+        PF_ASSERT(slice->rows.first == file->rest.first && slice->offset == pf_output_bytes(file->out));
+        PF_TRY(pf_output_skip(file->out, slice->written.bytes, err));
+        file->rest.first = slice->rows.end;
+        file->result->rows += slice->written.rows;
+        shared->job->csv.has_formula |= slice->written.has_formula;
+        if (file->rest.first == file->rest.end)
+            PF_TRY(finish_shared_file(shared->job, file, err));
+    }
+    clear_slices(&shared->to_move);
+    for (size_t i = 0; i < shared->to_format.count; i++) {
+        file_slice *slice = &shared->to_format.slices[i];
+        slice->written = shared->results[2 * i];
+        slice->offset = slice->file->next_offset;
+        slice->file->next_offset += slice->written.bytes;
+    }
+    shared->to_move = shared->to_format;
+    shared->to_format.count = 0;
+    return SLUICE_OK;
+}
+
+/* An export needs no temporary disk, nor more memory than one process has. So if the workers fail, the files stay open
+ * and the result is OK: this process writes the rest, over any equal bytes of theirs, and meets any damage itself.
+ * That holds for a failed move too, since the temporary files may be what has filled the output's disk. */
+static sluice_status run_rounds(shared_export *shared, sluice_error *err)
+{
+    for (;;) {
+        PF_TRY(plan_round(shared, err));
+        if (shared->to_format.count + shared->to_move.count == 0)
+            return SLUICE_OK;
+        const sluice_status status = run_round(shared, err);
+        if (status == SLUICE_CANCELLED)
+            return status;
+        if (status != SLUICE_OK) {
+            pf_error_clear(err);
+            return SLUICE_OK;
+        }
+        PF_TRY(end_round(shared, err));
+    }
+}
+
+/* A pipe or a device has no offsets, so this process writes it at once. */
+static sluice_status add_shared_file(shared_export *shared, const st_type_def *type, exported *files, sluice_error *err)
+{
+    export_job *job = shared->job;
+    const uint32_t number = (uint32_t)(type - st_snapshot_view(job->call->snapshot)->schema->types);
+    shared_file file = {.type = number, .result = &files[number]};
+    st_table_reader *reader = NULL;
+
+    PF_TRY(st_table_reader_get(job->call->snapshot, type->table, &reader, err));
+    file.rest.end = (uint64_t)st_table_reader_list(reader)->count << 32;
+    PF_ASSERT(file.rest.end > 0);
+    PF_TRY(open_file(job, type, &file.out, err));
+    file.result->is_shared = true;
+    if (!pf_output_is_shareable(file.out))
+        return finish_shared_file(job, &file, err);
+    shared->files[shared->file_count++] = file;
+    return SLUICE_OK;
 }
 
 /* Writes each type that has well more than one worker's part of the bytes. */
@@ -387,7 +480,8 @@ static sluice_status export_shared_types(export_job *job, exported *files, sluic
     const st_view *view = st_snapshot_view(call->snapshot);
     const uint64_t which = op_number(call, "format");
     uint64_t bytes = 0, own = 0;
-    unsigned all_workers = 1, workers = 1;
+    unsigned workers = 1;
+    sluice_status status;
 
     if (which >= sizeof formats / sizeof *formats || formats[which] == OP_FORMAT_ARROW_FILE)
         return SLUICE_OK;
@@ -395,19 +489,35 @@ static sluice_status export_shared_types(export_job *job, exported *files, sluic
         PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
         bytes += own;
     }
-    PF_TRY(op_pool_workers(call, bytes, WORKER_BYTES, &all_workers, err));
-    for (uint32_t i = 0; all_workers > 1 && i < view->table_count; i++) {
+    PF_TRY(op_pool_workers(call, bytes, WORKER_BYTES, &workers, err));
+    if (workers < 2)
+        return SLUICE_OK;
+    (void)pf_raise_descriptors(); /* two rounds take four for each worker */
+    shared_export *shared = calloc(1, sizeof *shared + view->table_count * sizeof *shared->files);
+    if (!shared)
+        return pf_fail_memory(err);
+    shared->job = job;
+    shared->workers = workers;
+    for (uint32_t i = 0; i < view->table_count; i++) {
         const st_type_def *type = st_schema_find_table(view->schema, view->tables[i].id);
-        PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
-        PF_TRY(op_pool_workers(call, own, WORKER_BYTES, &workers, err));
-        if (!type || workers < 2 || own < bytes / all_workers * 3 / 2)
-            continue;
-        exported *file = &files[type - view->schema->types];
-        PF_TRY(export_type(job, type, workers, file, err));
-        file->is_shared = true;
+        PF_GOTO(status, done, st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+        if (type && own >= bytes / workers * 3 / 2)
+            PF_GOTO(status, done, add_shared_file(shared, type, files, err));
     }
-    return SLUICE_OK;
+    status = run_rounds(shared, err);
+done:
+    clear_slices(&shared->to_format);
+    clear_slices(&shared->to_move);
+    for (shared_file *file = shared->files; file < shared->files + shared->file_count; file++) {
+        if (status == SLUICE_OK && file->out)
+            status = finish_shared_file(job, file, err);
+        pf_output_discard(file->out);
+    }
+    free(shared);
+    return status;
 }
+
+/* ---- all types ---- */
 
 /* For the other types. The largest one limits what more workers gain. DuckDB has its own threads. */
 static sluice_status count_workers(const export_job *job, unsigned *ret_workers, sluice_error *err)
@@ -446,7 +556,7 @@ static sluice_status export_all(export_job *job, bool one_file, exported *files,
     if (!job->to_s3)
         job->mode = PF_OUTPUT_SWAP;
     if (one_file)
-        return export_type(job, NULL, 1, files, err);
+        return export_type(job, NULL, files, err);
     job->files = files;
     if (!job->to_s3) {
         PF_TRY(export_shared_types(job, files, err));
@@ -454,7 +564,7 @@ static sluice_status export_all(export_job *job, bool one_file, exported *files,
     }
     for (uint32_t i = 0; pool.workers < 2 && i < schema->type_count; i++)
         if (!files[i].is_shared)
-            PF_TRY(export_type(job, &schema->types[i], 1, &files[i], err));
+            PF_TRY(export_type(job, &schema->types[i], &files[i], err));
     pool.work = job->count;
     return pool.workers < 2 ? SLUICE_OK : op_pool_run(job->call, &pool, err);
 }

@@ -8,6 +8,7 @@
  * system has no such files it has one of its own beside its target. Closing gives it the name by a rename.
  */
 #include "platform/files/line_limit.h"
+#include "platform/files/shared_output.h"
 #include "platform/files/user_file.h"
 
 #include "platform/check.h"
@@ -432,4 +433,65 @@ bool pf_output_is_unread(const pf_output *output)
 sluice_status pf_output_make_folder(const char *path, sluice_error *err)
 {
     return mkdir(path, 0777) == 0 ? SLUICE_OK : fail_output(errno, path, err);
+}
+
+/* ---- shared outputs ---- */
+
+bool pf_output_is_shareable(const pf_output *output)
+{
+    return output->swap || output->made;
+}
+
+static sluice_status write_at(const pf_output *output, uint64_t offset, const uint8_t *bytes, size_t length,
+                              sluice_error *err)
+{
+    for (size_t done = 0; done < length;) {
+        const ssize_t n = pwrite(output->fd, bytes + done, length - done, (off_t)(offset + done));
+        if (n > 0)
+            done += (size_t)n;
+        else if (n == 0 || errno != EINTR)
+            return fail_output(n == 0 ? EIO : errno, output->name, err);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status pf_output_move_in(const pf_output *output, uint64_t offset, pf_scratch *from, uint64_t length,
+                                sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    uint8_t *block = malloc(OUTPUT_BUFFER);
+    size_t got = 0;
+
+    PF_ASSERT(pf_output_is_shareable(output) && offset >= output->bytes);
+    if (block == NULL)
+        return pf_fail_memory(err);
+    for (uint64_t at = 0; at < length; at += got) {
+        /* Aligned writes are cheaper, and other writers wait for each one. */
+        const size_t to_boundary = OUTPUT_BUFFER - (size_t)((offset + at) % OUTPUT_BUFFER);
+        const size_t wanted = length - at < to_boundary ? (size_t)(length - at) : to_boundary;
+        PF_GOTO(status, done, pf_scratch_read_at(from, at, block, wanted, &got, err));
+        if (at == 0 && got == 0)
+            goto done;
+        if (got < wanted)
+            PF_GOTO(status, done, pf_fail(err, SLUICE_IO, "the temporary copy of an output is truncated"));
+        PF_GOTO(status, done, write_at(output, offset + at, block, got, err));
+    }
+#ifdef __linux__
+    if (length > 0) /* the sync at the close reports any problem */
+        (void)sync_file_range(output->fd, (off_t)offset, (off_t)length, SYNC_FILE_RANGE_WRITE);
+#endif
+    if (ftruncate(pf_scratch_descriptor(from), 0) != 0)
+        status = pf_fail_errno(err, errno, "a temporary file in TMPDIR");
+done:
+    free(block);
+    return status;
+}
+
+sluice_status pf_output_skip(pf_output *output, uint64_t length, sluice_error *err)
+{
+    PF_ASSERT(pf_output_is_shareable(output) && output->used == 0);
+    output->bytes += length;
+    if (lseek(output->fd, (off_t)output->bytes, SEEK_SET) < 0)
+        output->failed = errno;
+    return output->failed == 0 ? SLUICE_OK : fail_output(output->failed, output->name, err);
 }

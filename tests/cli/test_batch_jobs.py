@@ -5,8 +5,10 @@ import fcntl
 import json
 import os
 import pathlib
+import resource
 import shutil
 import signal
+import subprocess
 import time
 from unittest import mock
 
@@ -83,6 +85,55 @@ class BatchJobs(ProgramTest):
             with mock.patch.dict(BULK, TMPDIR=self.path("missing")):
                 self.assertTrue(self.outcome(words, 3)[0] == expected)
         self.assertTrue(self.outcome(words, 3, "worker.before_done=kill@2")[0] == expected)
+
+    def fill_two_large_types(self):
+        """Returns the words of an export in which 4 workers share both types, and its outcome with one worker."""
+        self.init({"nodes": {name: {"key": "id", "properties": {"id": "int64"}} for name in "AB"}})
+        self.write("n.csv", "id\n" + "".join("%d\n" % i for i in range(4800)))  # 10 slices
+        self.load("A=n.csv", "B=n.csv")
+        words = ("export", "G", "out", "--json", "--force")
+        return words, self.outcome(words, 1)[0]
+
+    def test_an_export_keeps_its_bytes_if_a_worker_dies_or_fails_in_any_round(self):
+        words, expected = self.fill_two_large_types()
+        found, trace = self.outcome(words, 4)
+        self.assertTrue(found == expected)
+        tasks = trace.count("worker.before_done")
+        # The types share three rounds, and a fourth moves the last slices. Each round's leader counts too.
+        self.assertEqual(tasks, 2 * (8 + 8 + 8 + 4) + 4)
+        for first in range(1, tasks, 17):
+            for action, task in ("kill", first + 3), ("kill", first + 4), ("error", first + 5):
+                with self.subTest(action=action, task=task):
+                    found, trace = self.outcome(words, 4, "worker.before_done=%s@%d" % (action, task))
+                    self.assertIn(" " + action, trace)
+                    self.assertTrue(found == expected)
+
+    def test_a_shared_type_replaces_no_file_if_its_output_fails(self):
+        words, (_, _, files) = self.fill_two_large_types()
+        self.write("out/A.csv", "old")
+        self.load("A=" + self.write("n.csv", "id\n" + "".join("%d\n" % (10**18 + i) for i in range(60000))))
+
+        def limit_files():  # a slice fits, and so does the pool's shared memory
+            resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+
+        said = self.run_program(*words, "--workers", "4", preexec_fn=limit_files,
+                                env={**BULK, "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))})
+        self.assertIn("worker.before_done", self.read("trace"))
+        self.assertNotEqual(said.code, 0)
+        self.assertIn("cannot write an output", said.out + said.err)
+        self.assertEqual((self.read("out/A.csv"), sorted(os.listdir(self.path("out")))), ("old", sorted(files)))
+
+    def test_a_large_type_is_exported_to_a_pipe(self):
+        words, (_, _, files) = self.fill_two_large_types()
+        os.remove(self.path("out/A.csv"))
+        os.mkfifo(self.path("out/A.csv"))
+        with subprocess.Popen(["cat", self.path("out/A.csv")], stdout=subprocess.PIPE) as reader:
+            try:
+                self.done(*words, "--workers", "4", env=BULK)
+                self.assertTrue(reader.stdout.read() == files["A.csv"])
+            finally:
+                reader.kill()
+        self.assertTrue(self.read("out/B.csv").encode() == files["B.csv"])
 
     def test_workers_find_damage_in_every_file(self):
         self.fill()
