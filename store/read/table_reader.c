@@ -339,8 +339,8 @@ static const st_run *find_sibling(const st_table_reader *reader, uint32_t i, con
         if (!other || !st_runs_have_one_file(&named->info, &other->info))
             return NULL;
         const st_opened_run *opened = find_opened_run(reader, (uint32_t)k, named->use, 0);
-        if (opened && opened->run)
-            return opened->run;
+        if (opened)
+            return opened->run; /* NULL if the file is damaged */
     }
     return NULL;
 }
