@@ -194,7 +194,7 @@ def a_thread_writes_beside_its_transaction(difference):
             and difference.action.function in ("query", "call") and difference.action is not difference.step)
 
 
-without_sorting = in_step(r""" ORDER BY ((?! RETURN |['"]\]).)*(?=['"]\])""", "")
+without_sorting = in_step(r""" ORDER BY ((?! RETURN |['"]\]).)*(?= RETURN |['"]\])""", "")
 
 
 @exception("0.4.0", rewrite=without_sorting)

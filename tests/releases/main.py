@@ -19,7 +19,7 @@ from releases.program import HANDOVER, parse, text_of
 
 # Those after the range reach rare exceptions, or breaks of 0.4.0. Add a seed that has found a break.
 FIXED_SEEDS = [*range(25), 26, 29, 35, 38, 39, 40, 42, 45, 56, 73, 117, 5775, 680019, 680056, 925772329, 925772393,
-               1798225456]
+               1798225456, 334002661]
 NEW_SEEDS = 150
 
 
