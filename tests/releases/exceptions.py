@@ -244,4 +244,7 @@ class Correction(NamedTuple):
     reason: str  # what 0.5.0 did wrong
 
 
-IMPORT_CORRECTIONS: list[Correction] = []
+IMPORT_CORRECTIONS: list[Correction] = [
+    Correction("the title above a list without a header row goes", r"--as-before .*--skip-lines 0",
+               "It took --skip-lines 0 for an absent flag, skipped the remembered lines, and so deleted a row."),
+]
