@@ -125,6 +125,7 @@
     X(FEATURE_AFTER_LIST, "feature.after_list")                                                                        \
     X(UPGRADE_AFTER_FORMAT, "upgrade.after_format")                                                                    \
     X(UPGRADE_AFTER_LOG, "upgrade.after_log")                                                                          \
+    X(CATALOG_AFTER_REVISION, "catalog.after_revision")                                                                \
     X(CATALOG_BEFORE_PUBLISH, "catalog.before_publish")                                                                \
     X(CATALOG_AFTER_PUBLISH, "catalog.after_publish")                                                                  \
     X(CATALOG_AFTER_RETIRE, "catalog.after_retire")                                                                    \

@@ -24,6 +24,7 @@
 #include "coord/backup/follower.h"
 #include "host/backup/backup.h"
 #include "host/disk/document.h"
+#include "host/disk/revision_file.h"
 #include "platform/array.h"
 #include "platform/s3/objects.h"
 
@@ -99,10 +100,6 @@ char *host_archive_copy(const host_archive *archive, const char *key); /* its pa
 sluice_status host_archive_evict(const host_archive *archive, const char *key, sluice_error *err);
 
 typedef enum host_record_state { HOST_NEW, HOST_COPIED, HOST_REMOVED, HOST_DELETING } host_record_state;
-
-typedef struct host_revision { /* see revision.c; zero: none */
-    uint64_t term, number;
-} host_revision;
 
 typedef struct host_record {
     char key[PF_ID_TEXT];
@@ -284,6 +281,8 @@ sluice_status host_revision_check(pf_volume *catalog, const host_record *record,
 sluice_status host_revision_check_removed(const host_transfer *transfer, const char *key, sluice_error *err);
 /* Before an owner deletes a record of this revision number, and after a promotion has applied all such deletions. */
 sluice_status host_revision_note_deleted(const host_transfer *transfer, uint64_t number, sluice_error *err);
+/* Creates the file for that ahead, so that it needs no room on the disk. */
+sluice_status host_revision_prepare_deleted(const host_transfer *transfer, sluice_error *err);
 sluice_status host_fail_outdated(sluice_error *err);
 
 /* ---- backup.c ---- */

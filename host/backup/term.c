@@ -125,14 +125,6 @@ done:
     return status;
 }
 
-/* An earlier attempt may have died before its sync. */
-static sluice_status sync_revisions(pf_volume *catalog, sluice_error *err)
-{
-    bool has_notes = false;
-    PF_TRY(pf_is_there(catalog, HOST_REVISIONS, &has_notes, err));
-    return has_notes ? pf_sync_dir(catalog, HOST_REVISIONS, err) : SLUICE_OK;
-}
-
 /* The fence goes first, because a running host admits writes as soon as the mark is gone. */
 sluice_status host_term_admit_key(const host_transfer *transfer, const char *key, sluice_error *err)
 {
@@ -143,8 +135,8 @@ sluice_status host_term_admit_key(const host_transfer *transfer, const char *key
     sluice_status status = path ? host_writers_fence_at(path, standing.role != HOST_PRIMARY, err) : pf_fail_memory(err);
     free(path);
     PF_TRY(status);
-    PF_TRY(sync_revisions(transfer->catalog, err));
-    PF_TRY(pf_sync_dir(transfer->catalog, "", err)); /* likewise for the entry */
+    PF_TRY(host_revision_files_sync(transfer->catalog, err));
+    PF_TRY(pf_sync_dir(transfer->catalog, "", err)); /* an earlier attempt may have died before its syncs */
     PF_TRY(host_pending_clear(transfer->catalog, key, err));
     PF_TRY(host_pending_any(transfer->catalog, &pending, err));
     if (pending)
@@ -178,7 +170,7 @@ sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err)
     PF_TRY(host_pending_sync(transfer->catalog, err));
     PF_TRY(PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err));
     PF_TRY(host_revision_note_deleted(transfer, transfer->archive.deleted, err));
-    PF_TRY(sync_revisions(transfer->catalog, err));
+    PF_TRY(host_revision_files_sync(transfer->catalog, err));
     PF_TRY(host_writers_fence(transfer->catalog, &transfer->config, false, err));
     return host_standing_write(transfer, &(host_standing){.role = HOST_PRIMARY, .owner = transfer->archive.writer},
                                err);

@@ -77,6 +77,7 @@ typedef struct copier_state {
     host_copy_result result;
     pf_buffer keys;
     pf_deadline removals_due;
+    bool is_prepared; /* host_revision_prepare_deleted has succeeded */
 } copier_state;
 
 static void log_warning(const char *key, const char *name, const sluice_error *error)
@@ -286,6 +287,8 @@ static sluice_status try_task(copier_state *state, sluice_error *err)
     if (!transfer->catalog)
         PF_GOTO(status, done,
                 host_transfer_join(transfer, transfer->config.backup.destination, primary ? PF_WRITE : PF_READ, err));
+    if (!transfer->link && !state->is_prepared) /* a full disk must not stop the task, so the next one tries again */
+        state->is_prepared = host_revision_prepare_deleted(transfer, NULL) == SLUICE_OK;
     status = transfer->link ? run_key(state, err) : primary ? publish(state, err) : read_changes(state, err);
     state->result.directory = transfer->directory;
     if (status == SLUICE_OK && !transfer->link && state->role == HOST_FENCED)

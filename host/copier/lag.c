@@ -2,7 +2,7 @@
 #include "host/copier/lag.h"
 #include "host/backup/archive.h"
 #include "host/copier/child.h"
-#include "host/disk/entry.h"
+#include "host/disk/revision_file.h"
 #include "host/scheduler/scheduler.h"
 #include "store/fragment/table_files.h"
 #include "store/log/horizon.h"
@@ -99,18 +99,16 @@ static bool read_note(pf_volume *volume, int64_t *ret_time_us)
     return is_valid;
 }
 
-/* A created graph gets its revision with its first copy. */
+/* A created graph gets its first revision with its first copy. */
 static bool was_never_copied(const host_server *host, const host_graph *graph)
 {
-    host_entry_name id;
     pf_volume *catalog = NULL;
-    pf_buffer text = {0};
-    const bool never = graph->created && pf_volume_open(host->config.directory, PF_READ, &catalog, NULL) == SLUICE_OK &&
-                       host_entry_read(catalog, host_entry_file(HOST_REVISIONS "/", host_catalog_id(graph), id),
-                                       HOST_ENTRY_MAX, &text, NULL) == SLUICE_NOT_FOUND;
+    host_revision_note note;
+    if (!graph->created || pf_volume_open(host->config.directory, PF_READ, &catalog, NULL) != SLUICE_OK)
+        return false;
+    const sluice_status status = host_revision_file_read(catalog, host_catalog_id(graph), &note, NULL);
     pf_volume_close(catalog);
-    pf_buffer_free(&text);
-    return never;
+    return status == SLUICE_OK && host_revision_note_is_zero(&note);
 }
 
 /* The first copy of an old graph is not late, so all of its commits count only if that copy fails. */

@@ -1,22 +1,15 @@
 /* See host/disk/entry.h. */
 #include "host/disk/entry.h"
-#include "host/disk/spares.h"
+#include "host/disk/revision_file.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
 #include <string.h>
 
-#define NEXT       ".next"
 #define REMOVED    ".removed-"
 #define TOMBSTONES ".removed"
 #define RETIRED    ".retired"
-
-const char *host_entry_file(const char *id, const char *suffix, host_entry_name name)
-{
-    (void)snprintf(name, sizeof(host_entry_name), "%.56s%.38s", id, suffix);
-    return name;
-}
 
 const char *host_removed_suffix(uint64_t until, host_entry_name suffix)
 {
@@ -92,8 +85,7 @@ static sluice_status forget_if_chosen(void *context, const char *name, pf_kind k
         return SLUICE_OK;
     if (chosen->expires) {
         PF_TRY(remove_retired(chosen->catalog, name, err));
-        (void)snprintf(path, sizeof path, HOST_REVISIONS "/%.36s" HOST_LIVE, name);
-        PF_TRY(pf_remove_if_there(chosen->catalog, path, err));
+        PF_TRY(host_revision_file_remove(chosen->catalog, name, err));
     }
     (void)snprintf(path, sizeof path, TOMBSTONES "/%.80s", name);
     PF_TRY(pf_remove(chosen->catalog, path, err));
@@ -126,14 +118,26 @@ sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *c
  * precedes the new one. */
 sluice_status host_entry_restore(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err)
 {
+    bool exists = false;
     PF_TRY(remove_tombstones((forgetting){.catalog = catalog, .id = id, .before = UINT64_MAX}, err));
     (void)st_reserve_make(catalog, NULL); /* advisory */
+    PF_TRY(host_entry_exists(catalog, id, &exists, err));
+    if (!exists) /* replacing an entry must work on a full disk */
+        PF_TRY(host_revision_file_create(catalog, id, err));
     PF_TRY(host_entry_write(catalog, id, entry, err));
     PF_TRY(PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err));
     return remove_retired(catalog, id, err);
 }
 
 /* ---- creating and removing ---- */
+
+/* Any other revision belongs to a record in a backup, and stays as long as the graph's tombstone. */
+static sluice_status remove_zero_revision(pf_volume *catalog, const char *id, sluice_error *err)
+{
+    host_revision_note note;
+    PF_TRY(host_revision_file_read(catalog, id, &note, err));
+    return host_revision_note_is_zero(&note) ? host_revision_file_remove(catalog, id, err) : SLUICE_OK;
+}
 
 static sluice_status delete_garbage(pf_volume *catalog, const char *id, const char *suffix, sluice_error *err)
 {
@@ -148,8 +152,10 @@ static sluice_status delete_garbage(pf_volume *catalog, const char *id, const ch
         PF_TRY(leave_tombstone(catalog, id, &recorded, err));
     PF_TRY(pf_sync_dir(catalog, "", err));
     PF_TRY(PF_FAILPOINT(CATALOG_AFTER_DELETE, err));
-    if (!recorded)
+    if (!recorded) {
+        PF_TRY(remove_zero_revision(catalog, id, err));
         return pf_remove(catalog, entry, err);
+    }
     PF_TRY(remove_retired(catalog, id, err));
     PF_TRY(pf_publish(catalog, entry, host_entry_file(RETIRED "/", id, retired), err));
     return pf_sync_dir(catalog, RETIRED, err);
@@ -163,6 +169,7 @@ static sluice_status make_graph(pf_volume *catalog, const char *id, const pf_buf
     PF_TRY(st_make_file(catalog, host_entry_file(id, ".new", draft), entry->data, entry->length, err));
     PF_TRY(pf_sync_dir(catalog, "", err));
     PF_TRY(init(context, err));
+    PF_TRY(host_revision_file_create(catalog, id, err));
     (void)st_reserve_make(catalog, NULL); /* advisory */
     PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_PUBLISH, err));
     PF_TRY(pf_publish(catalog, draft, host_entry_file(id, HOST_LIVE, published), err));
@@ -229,74 +236,6 @@ sluice_status host_entry_expire(pf_volume *catalog, const char *id, uint64_t rem
     return PF_FAILPOINT(CATALOG_AFTER_MOVE, err);
 }
 
-sluice_status host_entry_exists(pf_volume *catalog, const char *id, bool *ret_exists, sluice_error *err)
-{
-    host_entry_name name;
-    PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_LIVE, name), ret_exists, err));
-    return *ret_exists ? SLUICE_OK : pf_is_there(catalog, host_entry_file(id, NEXT, name), ret_exists, err);
-}
-
-/* ---- replacing ---- */
-
-/* Returns the name below the folder. */
-static const char *split(const char *path, host_entry_name folder)
-{
-    const char *slash = strrchr(path, '/');
-    (void)snprintf(folder, sizeof(host_entry_name), "%.*s", slash ? (int)(slash - path) : 0, path);
-    return slash ? slash + 1 : path;
-}
-
-/* A writer may delete the first name and rename the second in between, hence the third try. */
-sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_buffer *ret_text, sluice_error *err)
-{
-    static const char *const suffixes[] = {HOST_LIVE, NEXT, HOST_LIVE};
-    host_entry_name name;
-    sluice_status status = SLUICE_NOT_FOUND;
-    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && status == SLUICE_NOT_FOUND; i++) {
-        pf_error_clear(err);
-        status = host_spares_read(volume, host_entry_file(id, suffixes[i], name), max, ret_text, err);
-    }
-    return status;
-}
-
-bool host_entry_equal(const pf_buffer *one, const pf_buffer *other)
-{
-    return one->length == other->length && (one->length == 0 || memcmp(one->data, other->data, one->length) == 0);
-}
-
-sluice_status host_entry_settle(pf_volume *volume, const char *id, sluice_error *err)
-{
-    host_entry_name next, live, folder;
-    bool there = false;
-    PF_TRY(pf_is_there(volume, host_entry_file(id, NEXT, next), &there, err));
-    if (!there)
-        return SLUICE_OK;
-    PF_TRY(pf_is_there(volume, host_entry_file(id, HOST_LIVE, live), &there, err));
-    PF_TRY(there ? pf_remove(volume, next, err) : pf_publish(volume, next, live, err));
-    (void)split(id, folder);
-    return pf_sync_dir(volume, folder, err);
-}
-
-sluice_status host_entry_write(pf_volume *volume, const char *id, const pf_buffer *text, sluice_error *err)
-{
-    host_entry_name next, live, folder;
-    bool exists = false, replaced = false;
-    const char *name = split(host_entry_file(id, HOST_LIVE, live), folder);
-    PF_TRY(host_entry_settle(volume, id, err));
-    PF_TRY(pf_is_there(volume, live, &exists, err));
-    if (!exists)
-        return st_document_create(volume, folder, name, text->data, text->length, err);
-    PF_TRY(host_spares_replace(volume, live, text, &replaced, err));
-    if (replaced)
-        return pf_sync_dir(volume, folder, err);
-    PF_TRY(st_make_file(volume, host_entry_file(id, NEXT, next), text->data, text->length, err));
-    PF_TRY(pf_sync_dir(volume, folder, err));
-    PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_REPLACE, err));
-    PF_TRY(pf_remove(volume, live, err));
-    PF_TRY(PF_FAILPOINT(CATALOG_DURING_REPLACE, err));
-    return host_entry_settle(volume, id, err);
-}
-
 /* ---- listing ---- */
 
 typedef struct entry_walk {
@@ -331,7 +270,7 @@ static sluice_status take_name(void *context, const char *name, pf_kind kind, sl
     const char *suffix = name + strlen(id);
     entry->directory |= kind == PF_KIND_FOLDER;
     entry->live |= strcmp(suffix, HOST_LIVE) == 0;
-    entry->unsettled |= strcmp(suffix, NEXT) == 0;
+    entry->unsettled |= strcmp(suffix, HOST_NEXT) == 0;
     entry->garbage |= strcmp(suffix, ".new") == 0 || strcmp(suffix, HOST_GONE) == 0;
     if (strncmp(suffix, REMOVED, strlen(REMOVED)) == 0 && st_json_text_is_u64(suffix + strlen(REMOVED), &until) &&
         until < INT64_MAX / 1000000)

@@ -12,34 +12,27 @@
  *   .removed/ID-N  its tombstone, an empty file       tells every backup that the graph was deleted at N, not lost
  *   .retired/ID    its last entry, as long as that    tells a restore which tokens were not revoked
  *
- * Creating syncs ID.new, makes the graph, and commits by renaming the entry to ID.json. Removing commits by renaming it
- * to ID.gone, then deletes the graph, and retires the entry last. So only a directory with a garbage entry is ever deleted.
- * A directory that no backup or restore has used keeps neither tombstones nor retired entries.
+ * Creating syncs ID.new, makes the graph and its revision (host/disk/revision_file.h), and commits by renaming the entry
+ * to ID.json. Removing commits by renaming it to ID.gone, then deletes the graph, and retires the entry last. So only a
+ * directory with a garbage entry is ever deleted.
+ * A directory that no backup or restore has used keeps no tombstone, retired entry or revision of a deleted graph.
  * Both can be repeated from any point. Whatever they return, the presence of ID.json decides the outcome.
- *
- * A volume cannot rename over a file. So a change syncs ID.next, commits by deleting ID.json, and then renames ID.next.
- * An entry has one writer at a time, who settles it before anything else. Readers never wait for it.
- * On a disk that is almost full, a change uses a spare file instead (host/disk/spares.h).
+ * A change replaces the entry (host/disk/replace.h).
  */
 #ifndef HOST_DISK_ENTRY_H
 #define HOST_DISK_ENTRY_H
 
-#include "platform/buffer.h"
-#include "platform/volume/volume.h"
+#include "host/disk/replace.h"
 
 #define HOST_ENTRY_MAX   (UINT32_C(2) << 20) /* bytes */
-#define HOST_LIVE        ".json"
 #define HOST_GONE        ".gone"
 #define HOST_BACKUP_ID   "backup"      /* the document that a directory has from its first backup on */
 #define HOST_BACKUP_LOCK "backup.lock" /* the file that it has from its first backup or restore on */
-#define HOST_REVISIONS   ".revisions"  /* see host/backup/revision.c */
 /* A tombstone outlives its record in one backup, because other destinations may not know of the removal yet. One that is
  * not used for this long takes the graph for lost, and keeps its copy. */
 #define HOST_TOMBSTONE_SECONDS (INT64_C(400) * 86400)
 
-typedef char host_entry_name[96];
-const char *host_entry_file(const char *id, const char *suffix, host_entry_name name); /* returns `name` */
-const char *host_removed_suffix(uint64_t until, host_entry_name suffix);               /* returns `suffix` */
+const char *host_removed_suffix(uint64_t until, host_entry_name suffix); /* returns `suffix` */
 
 /* Creates the directory ID/ with a durable graph in it. */
 typedef sluice_status host_init_fn(const void *context, sluice_error *err);
@@ -52,8 +45,6 @@ sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error
 sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *from, const char *to, sluice_error *err);
 /* Makes a removed graph garbage. It flushes nothing, since host_entry_remove does before it deletes anything. */
 sluice_status host_entry_expire(pf_volume *catalog, const char *id, uint64_t removed_until, sluice_error *err);
-/* Has it ID.json or ID.next? The entry must have no writer. */
-sluice_status host_entry_exists(pf_volume *catalog, const char *id, bool *ret_exists, sluice_error *err);
 /* Is a removal of the graph recorded, by its entry or a tombstone? */
 sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err);
 /* The entry of a graph that exists (*ret_live), is removed or was deleted; else NOT_FOUND. `listed`: an earlier listing
@@ -71,14 +62,6 @@ sluice_status host_tombstones_expire(pf_volume *catalog, const char *id, uint64_
 bool host_tombstone_is_older(const char *name, uint64_t before);
 /* Each name that `each` receives starts with the graph's id. */
 sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err);
-
-/* These serve any document that is replaced: `id` is its path without ".json". */
-
-sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_buffer *ret_text, sluice_error *err);
-/* Creates or replaces it, durably. After an error it has the old or the new content. */
-sluice_status host_entry_write(pf_volume *volume, const char *id, const pf_buffer *text, sluice_error *err);
-bool host_entry_equal(const pf_buffer *one, const pf_buffer *other);
-sluice_status host_entry_settle(pf_volume *volume, const char *id, sluice_error *err); /* no ID.next is left */
 
 typedef struct host_entry { /* what a catalog holds under one id; or a directory with another name */
     char id[256];

@@ -1,5 +1,5 @@
 /*
- * Spare files let a host replace its documents on a full disk: entries, revisions and term.json (host/disk/entry.h).
+ * Spare files let a host replace its documents on a full disk: entries, revisions and term.json (host/disk/replace.h).
  *
  * Deleting a reserve would not do, because another writer can take the freed space first. Instead, the new text is written
  * over the blocks of a file in .spare/, which is then exchanged with the document. The old version becomes the spare, so

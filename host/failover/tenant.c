@@ -27,6 +27,7 @@ static sluice_status provide_entry(host_transfer *transfer, const char *key, slu
         status = host_standby_write_entry(transfer, &record, &text, err);
     } else if (!usable && status == SLUICE_NOT_FOUND) {
         PF_GOTO(status, done, host_document_encode(key, NULL, NULL, &text, err));
+        PF_GOTO(status, done, host_revision_file_create(transfer->catalog, key, err));
         status = host_entry_write(transfer->catalog, key, &text, err);
         transfer->relists = true;
     } else {

@@ -54,7 +54,8 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
                         "needs two hosts: tests/serve/test_standby.py strikes here"),
         **dict.fromkeys(("host_rewind.after_draft", "host_uncopied.before_delete"),
                         "needs two hosts: tests/serve/test_rewind.py strikes here"),
-        **dict.fromkeys(("catalog.before_publish", "catalog.after_publish", "catalog.after_retire", "catalog.after_delete"),
+        **dict.fromkeys(("catalog.after_revision", "catalog.before_publish", "catalog.after_publish", "catalog.after_retire",
+                         "catalog.after_delete"),
                         "only a host passes it: tests/serve/test_catalog.py strikes here")}
 
 

@@ -2,6 +2,7 @@
 """Many tenants: graphs that are created and removed at run time, and opened on demand.
 SLUICE_LONG=1: 2,000 graphs with 50 active, within 500 MiB and 1,024 descriptors."""
 
+import glob
 import json
 import os
 import resource
@@ -14,6 +15,7 @@ from serve.serving import SCHEMA, ServeTest, insert, workers
 from support.program import SANITIZED, end_of_orphans, main
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
+HOSTS_OWN_FILES = {"lock", "reserve", ".spare", ".revisions"}
 MIB = 1 << 20
 
 
@@ -53,10 +55,10 @@ class Catalog(ServeTest):
         return sorted(graph["name"] for graph in self.status()["graphs"] if graph["state"] != "leaving")
 
     def entries(self):
-        return sorted(name[36:] for name in set(os.listdir(self.path("graphs"))) - {"lock", "reserve", ".spare"})
+        return sorted(name[36:] for name in set(os.listdir(self.path("graphs"))) - HOSTS_OWN_FILES)
 
     def only_directory(self):
-        return "graphs/" + min(set(os.listdir(self.path("graphs"))) - {".spare"})
+        return "graphs/" + min(set(os.listdir(self.path("graphs"))) - HOSTS_OWN_FILES)
 
     def reload(self):
         before = self.read("log").count("event=reloaded")
@@ -147,6 +149,7 @@ class Catalog(ServeTest):
     def test_a_killed_host_leaves_the_graph_or_nothing(self):
         for point, removes, exists in [
             ("init.after_layout", False, False),
+            ("catalog.after_revision", False, False),
             ("catalog.before_publish", False, False),
             ("catalog.after_publish", False, True),
             ("catalog.after_retire", True, False),
@@ -164,6 +167,7 @@ class Catalog(ServeTest):
                 self.host()
                 self.assertEqual(self.names(), ["a"] * exists)
                 self.until("the garbage is gone", lambda exists=exists: self.entries() == ["", ".json"] * exists)
+                self.assertEqual(len(glob.glob(self.path("graphs/.revisions/*"))), exists)
                 if exists:
                     self.run_job("a", "mutate", text=insert(1))
                 self.end()

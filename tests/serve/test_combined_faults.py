@@ -13,7 +13,7 @@ from machines import MachinesTest
 from serving import insert
 from support import disk
 from support.program import TIMEOUT, main
-from test_health import gauge
+from test_health import gauge, kept_full
 from test_lost_copy import write_until_copied
 from test_rewind import add, await_gauge, listed, negative_ids
 
@@ -188,6 +188,18 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         disks[0].give_back()
         write_until_copied(b, self.token, 5)
         self.await_count(a, 3)
+
+    def test_a_full_standby_takes_over_a_copy_from_which_a_tenant_was_deleted(self) -> None:
+        a, b = self.a, self.b = [self.machine(lag_seconds=0.1, acknowledge="copied", keep_removed="0s") for _ in "ab"]
+        small = self.mount_small_disk(b)
+        self.begin()
+        a.operator.remove("t")
+        a.until("the deletion", lambda: not any(self.key in key for key in self.server.sizes(self.bucket, "backup/")))
+        b.until("the removal", lambda: not os.path.exists(self.new))
+        with kept_full(small):
+            b.run_host("promote")
+            b.await_role("primary")
+            self.assertEqual(b.ids("sound", self.sound), [7])
 
 
 if __name__ == "__main__":

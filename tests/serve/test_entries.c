@@ -151,6 +151,7 @@ static bool run_trial(const pf_sim_disk *base, bool creates, uint64_t seed, tria
     pf_sim_power_loss(t.disk, t.loss);
     bool exists = restart(t.disk);
     assert_true(!answered || exists == creates);
+    assert_int_equal(has(t.disk, ".revisions/" ID ".json"), exists || !creates); /* it stays with the tombstone */
     assert_true(creates || was_removed(t.disk) != exists); /* else a backup would take the graph for lost */
     outcomes[exists] += !answered;
     pf_sim_disk_free(t.disk);

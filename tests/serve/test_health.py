@@ -49,12 +49,14 @@ def kept_full(small: disk.SmallDisk) -> Iterator[None]:
 class FullDisk(CopyTest):
     real_time = True  # the copy is tidied and checked meanwhile
 
-    def small_machine(self, folder: str = "tenants", acknowledge: str = "copied") -> tuple[Machine, disk.SmallDisk]:
+    def small_machine(
+        self, folder: str = "tenants", acknowledge: str = "copied", megabytes: int = 16, **backup: str
+    ) -> tuple[Machine, disk.SmallDisk]:
         if disk.possible():
             self.skipTest(disk.possible())
-        machine = self.machine(lag_seconds=0.1, acknowledge=acknowledge)
+        machine = self.machine(lag_seconds=0.1, acknowledge=acknowledge, **backup)
         try:
-            small = disk.SmallDisk(machine.path("image"), machine.path(folder), 16)
+            small = disk.SmallDisk(machine.path("image"), machine.path(folder), megabytes)
         except OSError as error:
             self.skipTest(f"no small disk can be mounted: {error}")
         self.addCleanup(small.unmount)
@@ -88,6 +90,28 @@ class FullDisk(CopyTest):
             self.wait("the fence", lambda: glob.glob(host.path("tenants/*/cache/fenced")))
         own.give_back()
         self.wait("the recovery", lambda: gauge(host, 'degraded{reason="disk"}') == 0)
+
+    def test_tenants_that_were_never_copied_revoke_tokens_on_a_full_disk(self) -> None:
+        backup, away = Path(self.path("backup")), Path(self.path("away"))
+        host, small = self.small_machine(acknowledge="local", megabytes=64, destination=str(backup))
+        self.host = host
+        host.boot()
+        self.wait("the copy", (backup / "host.json").exists)
+        backup.rename(away)
+        backup.touch()
+        names = [f"t{number}" for number in range(26)]  # more than there are spares
+        for name in names:
+            host.tenant(name, 1)
+            host.operator.grant(name, "leaked")
+        with kept_full(small):
+            backup.unlink()
+            self.assertEqual(list(away.glob("records/*")), [])
+            away.rename(backup)
+            for name in names:
+                host.operator.revoke(name, "leaked")
+                record = json.loads((backup / f"records/{host.operator.show(name)['entry']}.json").read_text())
+                self.assertIn(name, str(record))
+                self.assertNotIn("leaked", str(record))
 
     def test_a_revocation_is_copied_although_a_full_cache_stops_the_rounds(self) -> None:
         host, small = self.small_machine("cache", "local")

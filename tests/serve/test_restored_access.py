@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import os
 import shutil
 from typing import Any
@@ -59,10 +60,16 @@ class RestoredAccess(ManagedTest):
         self.assertEqual({**self.entry("copy"), "name": "a"}, self.entry("a"))
         self.end()
 
+    def test_a_restored_graph_has_the_file_that_a_revocation_on_a_full_disk_needs(self) -> None:
+        self.restore("--as", "copy")
+        revision = json.loads(self.read(f"tenants/.revisions/{self.operator.show('copy')['entry']}.json"))
+        self.assertEqual(revision, {"term": "0", "number": "0", "hash": "0"})
+        self.end()
+
     def test_a_revocation_outlasts_removals_and_killed_restores(self) -> None:
         self.operator.revoke("a", "former")
         self.operator.remove("a")
-        for point in ("catalog.after_forget", "host_restore.after_entry"):
+        for point in ("catalog.after_forget", "catalog.after_revision", "host_restore.after_entry"):
             self.transfer("restore", "--graph", "a", env={"SLUICE_FAILPOINT": point + "=kill"}, code=-9)
         self.reload()
         self.stays_revoked()

@@ -69,5 +69,16 @@ class Tombstones(ManagedTest):
         self.assertEqual((self.tombstones(), self.state()), ([recent], "removed"))
 
 
+class ContinuousCopy(ManagedTest):
+    def test_a_removal_reaches_the_copy_although_a_stray_draft_is_deleted_with_the_graph(self) -> None:
+        self.manage(backup={"destination": "bk", "lag_seconds": 0.1, "acknowledge": "copied"})
+        self.tenant("a", 1)
+        self.write(f"tenants/{self.operator.show('a')['entry']}.new", "an editor's copy")
+        self.operator.remove("a", keep="0s")
+        [copy] = self.command("host", "list", "--config", "c.json", "--json").document["copies"]
+        self.assertEqual((copy["state"], self.files()), ("removed", []))
+        self.end()
+
+
 if __name__ == "__main__":
     main()
