@@ -3,12 +3,11 @@
 #include "host/disk/pending.h"
 #include "host/disk/spares.h"
 #include "platform/s3/s3.h"
-#include "platform/volume/full_disk.h"
 
 #define FULL_BYTES (UINT64_C(64) << 20) /* a disk with less is full, */
 #define FULL_SHARE 10u                  /* unless that is more than a tenth of it */
 
-static bool is_full(pf_disk_space disk)
+bool host_disk_is_full(pf_disk_space disk)
 {
     return disk.free_bytes < FULL_BYTES && disk.free_bytes < disk.size_bytes / FULL_SHARE;
 }
@@ -21,9 +20,9 @@ static double free_share(pf_disk_space disk)
 static void keep_fullest(pf_disk_space *fullest, const char *path)
 {
     const pf_disk_space disk = path && !pf_is_s3_url(path) ? pf_disk_space_at(path) : (pf_disk_space){0};
-    if (disk.size_bytes == 0 || is_full(*fullest))
+    if (disk.size_bytes == 0 || host_disk_is_full(*fullest))
         return;
-    if (fullest->size_bytes == 0 || is_full(disk) || free_share(disk) < free_share(*fullest))
+    if (fullest->size_bytes == 0 || host_disk_is_full(disk) || free_share(disk) < free_share(*fullest))
         *fullest = disk;
 }
 
@@ -35,12 +34,12 @@ static void measure_disks(host_server *host)
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
         if (!graph->created)
             keep_fullest(&disk, graph->config.path);
-    if (is_full(disk) != space->is_full) {
+    if (host_disk_is_full(disk) != space->is_full) {
         host_log(space->is_full ? "info" : "error", space->is_full ? "disk-recovered" : "disk-full", "free_bytes=%llu",
                  (unsigned long long)disk.free_bytes);
         space->refill_ns = 0;
     }
-    space->is_full = is_full(disk);
+    space->is_full = host_disk_is_full(disk);
     space->free_bytes = disk.free_bytes;
     space->size_bytes = disk.size_bytes;
     space->measure_ns = pf_deadline_in_ms(HOST_TICK_MS + (int64_t)host->graph_count).monotonic_ns;

@@ -14,6 +14,11 @@ sluice_status host_promote(host_backup_call *call, bool restores, sluice_error *
 /* The error with which host_promote would refuse this directory. */
 sluice_status host_promotion_check(const host_transfer *transfer, bool restores, sluice_error *err);
 
+/* ---- room.c ---- */
+
+/* NO_SPACE if a promotion would fail for lack of room. It may create revision files, and changes nothing else. */
+sluice_status host_promotion_check_room(host_transfer *transfer, sluice_error *err);
+
 /* ---- forecast.c ---- */
 
 /* Puts the members that say what a promotion would lose or fail to take over. It changes neither the archive nor the directory.

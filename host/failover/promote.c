@@ -1,7 +1,7 @@
 /*
  * The promotion of a standby, and the takeover by a restore (host/backup/backup.h). Under the directory's lock for backups:
  *
- *   1. the directory becomes a standby, so no host admits writes to it
+ *   1. the directory becomes a standby, so no host admits writes to it. If its disk is too full, the promotion ends here (room.c)
  *   2. host.json gets the new owner. From here on the old one completes no new record
  *   3. the records are listed
  *   4. each record's term is raised, then its copy's. Nothing of that key changes any more, and it is fetched.
@@ -129,6 +129,7 @@ static sluice_status take_over(host_transfer *transfer, host_standing *standing,
     if (standing->held && !host_standing_owns(standing, &archive->owner))
         PF_TRY(host_standby_hold(transfer, standing, false, err));
     PF_TRY(host_backup_describe(transfer, err));
+    PF_TRY(host_promotion_check_room(transfer, err));
     PF_TRY(host_announce_term(transfer, err));
     standing->owner = archive->writer;
     if (standing->held)
