@@ -159,6 +159,7 @@ typedef struct host_transfer { /* a backup or a restore */
     bool lost_head;     /* the directory has owned the archive, whose host.json is gone */
     bool shares_term;   /* see co_backup_hooks */
     bool relists;       /* a graph of the directory has appeared, gone or been replaced, or its entry has */
+    bool withdrew;      /* a round has failed, but the archive grants no access that the entry has withdrawn */
     bool condemned;     /* a round has left the deletion of its copy to a sweep */
     co_garbage garbage; /* of the current graph's copy, to be swept without the key's lock */
     bool yields;        /* it uses few workers, because the host's clients wait for the same store */

@@ -68,15 +68,31 @@ static sluice_status write_record(host_transfer *transfer, host_record *record, 
     return SLUICE_OK;
 }
 
+/* Copies the entry without the graph. A graph that has never had a revision has no entry in the archive, or on a standby. */
+static sluice_status withdraw_access(host_transfer *transfer, const char *key, host_record *old, sluice_error *err)
+{
+    if (old->state == HOST_COPIED) {
+        PF_TRY(read_entry(transfer->catalog, key, &old->entry, err));
+        PF_TRY(write_record(transfer, old, err));
+    } else {
+        host_revision_note note;
+        PF_TRY(host_revision_file_read(transfer->catalog, key, &note, err));
+        if (old->state != HOST_NEW || !host_revision_note_is_zero(&note))
+            return SLUICE_OK;
+    }
+    PF_TRY(host_archive_check_writer(&transfer->archive, err));
+    transfer->withdrew = true;
+    return SLUICE_OK;
+}
+
 /* A revocation must reach the standbys even if a full disk stops the rounds. The retry of a round has read `old`. */
 static sluice_status run_round(host_transfer *transfer, const host_record *record, host_record *old, const char *path,
                                sluice_error *err)
 {
     const sluice_status status = host_transfer_round(transfer, record, path, err);
     sluice_error error = {0};
-    if (status == SLUICE_NO_SPACE && old->state == HOST_COPIED && !old->listed &&
-        (read_entry(transfer->catalog, old->key, &old->entry, &error) != SLUICE_OK ||
-         write_record(transfer, old, &error) != SLUICE_OK)) {
+    if (status == SLUICE_NO_SPACE && !record->listed && !old->listed &&
+        withdraw_access(transfer, record->key, old, &error) != SLUICE_OK) {
         *err = error;
         return error.code;
     }

@@ -166,6 +166,7 @@ typedef struct host_hold { /* of a write's reply, until the copy has the write (
     bool on;               /* its output is withheld */
     bool lost;             /* some output could not be kept */
     bool manages;          /* the job only carries the result of an operator's method, and is not listed */
+    bool withdraws;        /* that method only withdraws access, so the copy needs none of the graph's commits */
     bool awaits_writes;    /* it waits for its graph's writes first (host/scheduler/read_only.c) */
     bool in_line;          /* the withheld standard error ends within a line */
     sluice_truth committed;
@@ -354,6 +355,7 @@ typedef struct host_copy {
     uint64_t changes;         /* counts events that may have changed the graph or its entry, its removal too */
     uint64_t awaited;         /* a reply waits for so many: until they are copied, a round is due at once */
     uint64_t copied;          /* covered by the last round that succeeded */
+    uint64_t withdrawn;       /* covered by the last round that failed, but copied the revocations */
     int64_t behind_since_ns;  /* no uncopied change is older; 0: there is none */
     unsigned dated;           /* the urgency with which host/copier/lag.c has corrected that time; 0: it has not */
     int64_t copied_ns;        /* when the last round that succeeded has ended */

@@ -150,7 +150,7 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     host_transfer *transfer = &state->transfer;
     char key[PF_ID_TEXT];
     pf_id_text(&state->task.key, key);
-    transfer->changed = transfer->relists = transfer->repaired = transfer->condemned = false;
+    transfer->changed = transfer->relists = transfer->repaired = transfer->condemned = transfer->withdrew = false;
     PF_TRY(host_transfer_lock(transfer, key, err));
     char *path = host_transfer_path(transfer, key);
     const int64_t began_us = pf_wall_us();
@@ -170,6 +170,7 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     state->result.relists = transfer->relists;
     state->result.repaired = transfer->repaired;
     state->result.condemned = transfer->condemned;
+    state->result.withdrew = transfer->withdrew;
     free(path);
     return status;
 }
@@ -284,9 +285,11 @@ static sluice_status try_task(copier_state *state, sluice_error *err)
         host_transfer_leave(transfer); /* the handle has followed a renamed directory */
         state->result.listed = true;
     }
-    if (!transfer->catalog)
+    if (!transfer->catalog) {
+        state->is_prepared = false;
         PF_GOTO(status, done,
                 host_transfer_join(transfer, transfer->config.backup.destination, primary ? PF_WRITE : PF_READ, err));
+    }
     if (!transfer->link && !state->is_prepared) /* a full disk must not stop the task, so the next one tries again */
         state->is_prepared = host_revision_prepare_deleted(transfer, NULL) == SLUICE_OK;
     status = transfer->link ? run_key(state, err) : primary ? publish(state, err) : read_changes(state, err);

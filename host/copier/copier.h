@@ -49,7 +49,7 @@ typedef struct host_copy_result {
     uint64_t uncopied;
     int64_t tidy_us; /* when the key must be tidied even if it is idle; 0: never, or unknown */
     bool listed;     /* the keys are all that there are */
-    bool changed, relists, repaired, fenced, condemned;
+    bool changed, relists, repaired, fenced, condemned, withdrew;
 } host_copy_result;
 
 typedef struct host_copier { /* in the supervisor */

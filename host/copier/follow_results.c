@@ -112,6 +112,8 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
     }
     if (graph) {
         host_graph_review_pending(host, graph);
+        if (result->withdrew)
+            host_copy_withdrew(host, graph, slot->changes);
         host_copy_ended(host, graph, slot->changes, slot->began_ns, failed ? &result->error : NULL);
     }
     if (result->error.code == SLUICE_FENCED) /* only the head can tell whether the host is */

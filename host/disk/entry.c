@@ -122,7 +122,7 @@ sluice_status host_entry_restore(pf_volume *catalog, const char *id, const pf_bu
     PF_TRY(remove_tombstones((forgetting){.catalog = catalog, .id = id, .before = UINT64_MAX}, err));
     (void)st_reserve_make(catalog, NULL); /* advisory */
     PF_TRY(host_entry_exists(catalog, id, &exists, err));
-    if (!exists) /* replacing an entry must work on a full disk */
+    if (!exists) /* only then, because a full disk must not stop the replacement of an entry */
         PF_TRY(host_revision_file_create(catalog, id, err));
     PF_TRY(host_entry_write(catalog, id, entry, err));
     PF_TRY(PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err));

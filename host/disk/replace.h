@@ -18,7 +18,7 @@
 typedef char host_entry_name[96];
 const char *host_entry_file(const char *id, const char *suffix, host_entry_name name); /* returns `name` */
 
-/* Has it ID.json or ID.next? The document must have no writer. */
+/* A document exists if ID.json or ID.next does. With a concurrent writer, this may miss it. */
 sluice_status host_entry_exists(pf_volume *volume, const char *id, bool *ret_exists, sluice_error *err);
 sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_buffer *ret_text, sluice_error *err);
 /* Creates or replaces it, durably. After an error it has the old or the new content. */

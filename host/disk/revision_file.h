@@ -5,7 +5,7 @@
  * (host/disk/spares.h), but cannot create one. So the file is created ahead, with the revision zero: a graph's before its
  * entry. A missing or damaged file also means zero. Graphs of earlier releases get their file with their first copy.
  *
- * A file has one writer at a time: the holder of its key's lock, or the process that creates or deletes its graph.
+ * A file has one writer at a time: the holder of its key's lock, or the process that creates, restores or deletes its graph.
  */
 #ifndef HOST_DISK_REVISION_FILE_H
 #define HOST_DISK_REVISION_FILE_H
@@ -21,7 +21,7 @@ typedef struct host_revision_note { /* the content of a file */
     uint64_t hash; /* of the record's entry; 0: the record has no live graph */
 } host_revision_note;
 
-/* Is it true that the directory has assigned and adopted no revision? */
+/* True until the directory first assigns or adopts a revision for the key. */
 static inline bool host_revision_note_is_zero(const host_revision_note *note)
 {
     return !note->revision.term && !note->revision.number && !note->hash;

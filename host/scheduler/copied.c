@@ -11,6 +11,8 @@
  *   rounds fail, or take long    IO; committed but not acknowledged. Only its operation id makes it retryable
  *   its graph is being removed   the same, since a later round may copy only the removal
  *
+ * A reply that only withdraws access is also released by a round that a full disk has stopped, if that has copied the entry.
+ *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */
 #include "host/disk/change.h"
@@ -75,12 +77,18 @@ void host_job_output(host_server *host, host_job *job, unsigned stream, const ui
     }
 }
 
+static bool is_copied(const host_job *job)
+{
+    const host_copy *copy = &job->graph->copy;
+    return copy->copied >= job->hold.awaited || (job->hold.withdraws && copy->withdrawn >= job->hold.awaited);
+}
+
 /* False while a client has yet to take what it was sent. */
 static bool release_output(host_server *host, host_job *job)
 {
     static uint8_t bytes[PIECE_MAX];
     host_hold *hold = &job->hold;
-    PF_ASSERT(job->graph->copy.copied >= hold->awaited);
+    PF_ASSERT(is_copied(job));
     while (!hold->lost && hold->released < host_spool_size(&hold->output)) {
         piece_header header = {0};
         if (host_job_has_slow_client(job))
@@ -158,7 +166,7 @@ static void answer_if_due(host_server *host, host_job *job)
             return;
         end_wait_for_writes(job);
     }
-    const bool copied = copy->copied >= job->hold.awaited;
+    const bool copied = is_copied(job);
     if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(job))
         return;
     if (!copied || job->hold.lost)
@@ -244,6 +252,12 @@ void host_copy_changed(host_graph *graph)
 {
     if (graph->copy.changes++ == graph->copy.copied)
         graph->copy.behind_since_ns = pf_monotonic_ns();
+}
+
+void host_copy_withdrew(host_server *host, host_graph *graph, uint64_t changes)
+{
+    graph->copy.withdrawn = changes;
+    host_copy_answer(host);
 }
 
 void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int64_t began_ns,

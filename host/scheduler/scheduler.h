@@ -183,6 +183,8 @@ void host_copy_changed(host_graph *graph);
 /* A round has ended that began at `began_ns`, when the graph had so many changes. `error` is NULL if it succeeded. */
 void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int64_t began_ns,
                      const sluice_error *error);
+/* Such a round has failed, but the copy grants no access that those changes have withdrawn. */
+void host_copy_withdrew(host_server *host, host_graph *graph, uint64_t changes);
 void host_copy_answer(host_server *host); /* the jobs in HOST_COPYING that need wait no longer */
 void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 void host_job_conclude(host_server *host, host_job *job);     /* its work has ended: replies now, or after the copy */

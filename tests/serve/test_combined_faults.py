@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Failovers in which several mechanisms meet: pending tenants, rewinds, scrubbing, bookmarks, gc and full disks."""
 
-import contextlib
 import glob
 import os
 import re
@@ -177,9 +176,8 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         disks[0].fill()
         self.assertEqual(b.run_host("promote", code=10).error["details"], {"promoted": True, "fenced": True})
         a.fails("FENCED", a.operator.update, "t", weight=2)
-        with contextlib.closing(b.connect()) as connection:  # the reply waits for a first round, which needs room
-            connection.send_params("revoke_token", {"graph": "sound", "request": {"name": "first"}}, 1, ())
-            a.until("the withdrawal", lambda: not a.accepts("sound", tokens[0]))
+        b.operator.revoke("sound", "first")
+        a.until("the withdrawal", lambda: not a.accepts("sound", tokens[0]))
         disks[1].give_back()
         a.end()
         a.boot("--standby")
@@ -189,17 +187,56 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         write_until_copied(b, self.token, 5)
         self.await_count(a, 3)
 
-    def test_a_full_standby_takes_over_a_copy_from_which_a_tenant_was_deleted(self) -> None:
+    def begin_with_deleted_tenant(self) -> Any:
+        """Returns the standby's disk."""
         a, b = self.a, self.b = [self.machine(lag_seconds=0.1, acknowledge="copied", keep_removed="0s") for _ in "ab"]
         small = self.mount_small_disk(b)
         self.begin()
         a.operator.remove("t")
         a.until("the deletion", lambda: not any(self.key in key for key in self.server.sizes(self.bucket, "backup/")))
         b.until("the removal", lambda: not os.path.exists(self.new))
+        return small
+
+    def test_a_full_standby_takes_over_a_copy_from_which_a_tenant_was_deleted(self) -> None:
+        with kept_full(self.begin_with_deleted_tenant()):
+            self.b.run_host("promote")
+            self.b.await_role("primary")
+            self.assertEqual(self.b.ids("sound", self.sound), [7])
+            self.b.operator.revoke("sound", "app")
+
+    def assert_promotion_fences_no_host(self) -> None:
+        error = self.b.run_host("promote", code=10).error
+        self.assertEqual((error["code"], error["details"]), ("NO_SPACE", {"promoted": False, "fenced": False}))
+        write_until_copied(self.a, self.sound, 8, "sound")
+
+    def test_a_standby_that_was_full_before_its_upgrade_fences_no_host(self) -> None:
+        small = self.begin_with_deleted_tenant()
+        self.b.kill()
+        os.remove(self.b.path("tenants/.revisions/deleted.json"))
         with kept_full(small):
-            b.run_host("promote")
-            b.await_role("primary")
-            self.assertEqual(b.ids("sound", self.sound), [7])
+            self.b.boot("--standby")
+            self.assert_promotion_fences_no_host()
+
+    def test_a_standby_without_room_for_a_new_tenants_entry_fences_no_host(self) -> None:
+        small = self.mount_small_disk(self.b)
+        self.begin()
+        with kept_full(small):
+            late = self.a.tenant("late", 3)
+            self.assert_promotion_fences_no_host()
+        small.give_back()
+        self.b.run_host("promote")
+        self.assertEqual((self.b.ids("late", late), self.b.ids("sound", self.sound)), ([3], [7, 8]))
+
+    def test_a_standby_with_room_for_only_a_revision_fences_no_host(self) -> None:
+        small = self.mount_small_disk(self.b)
+        self.begin()
+        self.b.kill()
+        self.a.tenant("late", 3)
+        revision = f"tenants/.revisions/{self.a.operator.show('late')['entry']}.json"
+        self.b.write(revision, '{"term":"0","number":"0","hash":"0"}\n')
+        with kept_full(small):
+            self.assert_promotion_fences_no_host()
+        self.assertEqual(glob.glob(self.b.path("tenants/backup.trial")), [])
 
 
 if __name__ == "__main__":

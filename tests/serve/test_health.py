@@ -11,6 +11,7 @@ import threading
 import time
 import unittest
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from copy_work import CopyTest
@@ -103,6 +104,7 @@ class FullDisk(CopyTest):
         for name in names:
             host.tenant(name, 1)
             host.operator.grant(name, "leaked")
+        host.tenant("unused")  # its first use needs room, so it cannot be copied
         with kept_full(small):
             backup.unlink()
             self.assertEqual(list(away.glob("records/*")), [])
@@ -112,6 +114,8 @@ class FullDisk(CopyTest):
                 record = json.loads((backup / f"records/{host.operator.show(name)['entry']}.json").read_text())
                 self.assertIn(name, str(record))
                 self.assertNotIn("leaked", str(record))
+            host.operator.revoke("unused", "app")
+            self.assertNotIn("unused", "".join(path.read_text() for path in backup.glob("records/*.json")))
 
     def test_a_revocation_is_copied_although_a_full_cache_stops_the_rounds(self) -> None:
         host, small = self.small_machine("cache", "local")
@@ -125,9 +129,33 @@ class FullDisk(CopyTest):
         small.fill()
         self.load()
         self.wait("the failure", lambda: "code=NO_SPACE" in host.read("log"))
-        with contextlib.closing(host.connect()) as connection:  # the reply waits for a complete round
-            connection.send_params("revoke_token", {"graph": "t", "request": {"name": "leaked"}}, 1, ())
-            self.wait("the record", lambda: b"leaked" not in self.server.checked("GET", record))
+        host.operator.revoke("t", "leaked")
+        self.assertNotIn(b"leaked", self.server.checked("GET", record))
+
+    def test_after_a_reboot_a_full_host_acknowledges_only_the_revocations_that_the_copy_has(self) -> None:
+        host, small = self.small_machine()
+        self.host = host
+        host.boot()
+        records = {}
+        for name in "t", "lost":
+            host.tenant(name, 1)
+            host.operator.grant(name, "leaked")
+            records[name] = f"/{self.bucket}/backup/records/{host.operator.show(name)['entry']}.json"
+        host.kill()
+        evidence = glob.glob(host.path("tenants/*/cache/preflight-*"))  # it is valid for one boot
+        self.assertEqual(len(evidence), 2)
+        for path in evidence:
+            os.remove(path)
+        with kept_full(small):
+            host.boot()
+            host.operator.revoke("t", "leaked")
+            self.assertNotIn(b"leaked", self.server.checked("GET", records["t"]))
+            self.server.checked("DELETE", records["lost"])  # a standby would keep its own entry
+            with ThreadPoolExecutor() as pool:  # each waits for seconds
+                change = pool.submit(host.operator.update, "t", quota="1G")
+                revocation = pool.submit(host.operator.revoke, "lost", "leaked")
+                host.fails("IO", change.result)
+                host.fails("IO", revocation.result)
 
     def test_a_killed_exchange_leaves_the_old_or_the_new_entry(self) -> None:
         self.begin(lag_seconds=None, acknowledge=None)
