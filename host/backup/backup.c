@@ -69,15 +69,15 @@ static sluice_status write_record(host_transfer *transfer, host_record *record, 
 }
 
 /* Copies the entry without the graph. A graph that has never had a revision has no entry in the archive, or on a standby. */
-static sluice_status withdraw_access(host_transfer *transfer, const char *key, host_record *old, sluice_error *err)
+static sluice_status withdraw_access(host_transfer *transfer, host_record *old, sluice_error *err)
 {
     if (old->state == HOST_COPIED) {
-        PF_TRY(read_entry(transfer->catalog, key, &old->entry, err));
+        PF_TRY(read_entry(transfer->catalog, old->key, &old->entry, err));
         PF_TRY(write_record(transfer, old, err));
     } else {
-        host_revision_note note;
-        PF_TRY(host_revision_file_read(transfer->catalog, key, &note, err));
-        if (old->state != HOST_NEW || !host_revision_note_is_zero(&note))
+        bool is_new = false;
+        PF_TRY(host_revision_file_is_new(transfer->catalog, old->key, &is_new, err));
+        if (old->state != HOST_NEW || !is_new)
             return SLUICE_OK;
     }
     PF_TRY(host_archive_check_writer(&transfer->archive, err));
@@ -91,8 +91,9 @@ static sluice_status run_round(host_transfer *transfer, const host_record *recor
 {
     const sluice_status status = host_transfer_round(transfer, record, path, err);
     sluice_error error = {0};
-    if (status == SLUICE_NO_SPACE && !record->listed && !old->listed &&
-        withdraw_access(transfer, record->key, old, &error) != SLUICE_OK) {
+    const bool has_read_old = old->key[0] != '\0';
+    if (status == SLUICE_NO_SPACE && has_read_old && !record->listed && !old->listed &&
+        withdraw_access(transfer, old, &error) != SLUICE_OK) {
         *err = error;
         return error.code;
     }

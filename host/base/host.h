@@ -166,7 +166,7 @@ typedef struct host_hold { /* of a write's reply, until the copy has the write (
     bool on;               /* its output is withheld */
     bool lost;             /* some output could not be kept */
     bool manages;          /* the job only carries the result of an operator's method, and is not listed */
-    bool withdraws;        /* that method only withdraws access, so the copy needs none of the graph's commits */
+    bool withdraws;        /* that method revokes or expires a token, so the copy needs none of the graph's commits */
     bool awaits_writes;    /* it waits for its graph's writes first (host/scheduler/read_only.c) */
     bool in_line;          /* the withheld standard error ends within a line */
     sluice_truth committed;

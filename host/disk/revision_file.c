@@ -15,9 +15,9 @@ static const char *id_of(const char *key, host_entry_name name)
     return name;
 }
 
-/* Taking a damaged file for zero makes the directory the older side. */
-sluice_status host_revision_file_read(pf_volume *catalog, const char *key, host_revision_note *ret_note,
-                                      sluice_error *err)
+/* Taking a missing or damaged file for zero makes the directory the older side. */
+static sluice_status read_file(pf_volume *catalog, const char *key, host_revision_note *ret_note, bool *ret_is_intact,
+                               sluice_error *err)
 {
     host_entry_name id;
     pf_buffer text = {0};
@@ -31,10 +31,26 @@ sluice_status host_revision_file_read(pf_volume *catalog, const char *key, host_
 done:
     st_json_free(document);
     pf_buffer_free(&text);
+    *ret_is_intact = status == SLUICE_OK;
     if (status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
         return status;
     pf_error_clear(err);
     *ret_note = (host_revision_note){0};
+    return SLUICE_OK;
+}
+
+sluice_status host_revision_file_read(pf_volume *catalog, const char *key, host_revision_note *ret_note,
+                                      sluice_error *err)
+{
+    return read_file(catalog, key, ret_note, &(bool){false}, err);
+}
+
+sluice_status host_revision_file_is_new(pf_volume *catalog, const char *key, bool *ret_is_new, sluice_error *err)
+{
+    host_revision_note note;
+    bool is_intact = false;
+    PF_TRY(read_file(catalog, key, &note, &is_intact, err));
+    *ret_is_new = is_intact && host_revision_note_is_zero(&note);
     return SLUICE_OK;
 }
 

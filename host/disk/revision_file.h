@@ -21,7 +21,6 @@ typedef struct host_revision_note { /* the content of a file */
     uint64_t hash; /* of the record's entry; 0: the record has no live graph */
 } host_revision_note;
 
-/* True until the directory first assigns or adopts a revision for the key. */
 static inline bool host_revision_note_is_zero(const host_revision_note *note)
 {
     return !note->revision.term && !note->revision.number && !note->hash;
@@ -29,6 +28,8 @@ static inline bool host_revision_note_is_zero(const host_revision_note *note)
 
 sluice_status host_revision_file_read(pf_volume *catalog, const char *key, host_revision_note *ret_note,
                                       sluice_error *err);
+/* True if the file is still as it was created, which proves that the directory has assigned and adopted no revision. */
+sluice_status host_revision_file_is_new(pf_volume *catalog, const char *key, bool *ret_is_new, sluice_error *err);
 /* Makes all files durable, in case a writer has died before its sync. */
 sluice_status host_revision_files_sync(pf_volume *catalog, sluice_error *err);
 

@@ -16,8 +16,8 @@ sluice_status host_promotion_check(const host_transfer *transfer, bool restores,
 
 /* ---- room.c ---- */
 
-/* NO_SPACE if a promotion would fail for lack of room. It may create revision files, and changes nothing else. */
-sluice_status host_promotion_check_room(host_transfer *transfer, sluice_error *err);
+/* For a standby that is not held. NO_SPACE if its promotion would fail for lack of room. It does not change the archive. */
+sluice_status host_promotion_reserve_room(host_transfer *transfer, sluice_error *err);
 
 /* ---- forecast.c ---- */
 
@@ -27,6 +27,8 @@ sluice_status host_promotion_forecast(const host_backup_call *call, bool examine
 
 /* ---- tenant.c; the caller holds the key's lock ---- */
 
+/* Gives the graph the entry of its record. If that is unusable, a graph without an entry gets one with its key as the name. */
+sluice_status host_provide_entry(host_transfer *transfer, const char *key, sluice_error *err);
 /* Raises the key's terms and fetches it. After a failure of that key alone, it is pending and counts as degraded. */
 sluice_status host_take_over_key(host_transfer *transfer, const char *key, sluice_error *err);
 /* The same for a primary, if the key is pending. Success ends that state, unless its graph is removed. */
@@ -52,7 +54,9 @@ sluice_status host_claim(host_transfer *transfer, bool *ret_outdated,
 /* Calls `each` for host_standby_keys, in worker processes and under the key's lock. Its failures count in the transfer. */
 typedef sluice_status host_key_fn(host_transfer *transfer, const char *key, sluice_error *err);
 sluice_status host_keys_each(host_transfer *transfer, host_key_fn *each, sluice_error *err);
-/* Likewise for these keys. */
+/* Calls it for one key, in this process and under the key's lock. The transfer must have a link. */
+sluice_status host_key_take(host_transfer *transfer, host_key_fn *each, const char *key, sluice_error *err);
+/* Like host_keys_each, for these keys. */
 sluice_status host_keys_each_of(host_transfer *transfer, const pf_buffer *keys, host_key_fn *each, sluice_error *err);
 /* Likewise for the copies that have neither a record nor an entry. It lists every object of the archive. */
 sluice_status host_keys_each_unrecorded(host_transfer *transfer, host_key_fn *each, sluice_error *err);
@@ -65,6 +69,8 @@ sluice_status host_keys_each_changed(host_transfer *transfer, host_key_fn *each,
 sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_standing, sluice_error *err);
 /* Stores the role of a standby, held or not. */
 sluice_status host_standby_hold(const host_transfer *transfer, host_standing *standing, bool held, sluice_error *err);
+/* For a key without an entry: undoes a removal on this machine that the archive does not have. */
+sluice_status host_standby_revive(host_transfer *transfer, const char *key, sluice_error *err);
 /* Applies the record's entry. `current`: the directory's, which is empty if there is none. */
 sluice_status host_standby_write_entry(host_transfer *transfer, const host_record *record, const pf_buffer *current,
                                        sluice_error *err);

@@ -1,67 +1,90 @@
 /*
- * Finds out whether a full disk has room for the files that a promotion must create (host/failover/failover.h).
+ * On a full disk, creates the files that a promotion cannot do without, before it fences the primary (host/failover/promote.c).
  *
  * A graph whose files do not fit only becomes pending. But even that needs an entry and a revision, and a promotion that
- * cannot create them fails. It must find that out before it fences the primary. All its other changes use spare files.
+ * cannot create them fails. Creating them first also keeps the fetches from taking their room. All other changes use spare files.
+ *
+ * If the promotion goes no further, the standby has entries without files, as after any failed promotion, and fetches those.
  */
 #include "host/disk/entry.h"
 #include "host/disk/space.h"
 #include "host/failover/failover.h"
-#include "store/graph/internal.h"
 
-#define TRIAL "backup.trial" /* garbage after a crash; the next trial deletes it */
-
-/* Adds the size of the key's entry to *bytes, unless the directory has or needs none. */
-static sluice_status prepare_key(host_transfer *transfer, const char *key, uint64_t *bytes, sluice_error *err)
+/* The promotion reads each record again, and reports a failure as that of its key. */
+static sluice_status peek_record(host_transfer *transfer, const char *key, bool *ret_has_graph)
 {
-    host_record record = {0};
-    bool is_known = false;
-    PF_TRY(host_entry_exists(transfer->catalog, key, &is_known, err));
-    if (!is_known)
-        PF_TRY(host_entry_was_removed(transfer->catalog, key, &is_known, err));
-    if (is_known)
-        return SLUICE_OK;
-    /* An unreadable record is no reason to refuse: the promotion reports it as the failure of that key. */
-    const bool is_readable = host_record_read(&transfer->archive, key, &record, &(sluice_error){0}) == SLUICE_OK;
-    const size_t length = record.entry.length;
+    host_record record;
+    const sluice_status status = host_record_read(&transfer->archive, key, &record, &(sluice_error){0});
+    *ret_has_graph = status == SLUICE_OK && record.state == HOST_COPIED;
     pf_buffer_free(&record.entry);
-    if (!is_readable || record.state != HOST_COPIED || record.listed)
-        return SLUICE_OK;
-    *bytes += length;
-    PF_TRY(host_transfer_lock(transfer, key, err));
-    const sluice_status status = host_revision_file_create(transfer->catalog, key, err);
-    host_transfer_unlock(transfer, key);
     return status;
 }
 
-/* The entries themselves cannot be created ahead, because a standby would then serve graphs that have no files. */
-static sluice_status try_writing(pf_volume *catalog, uint64_t bytes, sluice_error *err)
+static sluice_status create_entry(host_transfer *transfer, const char *key, sluice_error *err)
 {
-    PF_TRY(pf_remove_if_there(catalog, TRIAL, err));
-    const sluice_status written = st_make_zero_file(catalog, TRIAL, bytes, err);
-    const sluice_status removed = pf_remove_if_there(catalog, TRIAL, written == SLUICE_OK ? err : NULL);
-    PF_TRY(written);
-    PF_TRY(removed);
-    return pf_sync_dir(catalog, "", err); /* the blocks are free once the removal is on disk */
+    bool exists = false, has_graph = false;
+    PF_TRY(host_entry_exists(transfer->catalog, key, &exists, err));
+    if (exists)
+        return SLUICE_OK;
+    const bool is_damaged = peek_record(transfer, key, &has_graph) == SLUICE_CORRUPT;
+    if (has_graph)
+        PF_TRY(host_standby_revive(transfer, key, err));
+    return has_graph || is_damaged ? host_provide_entry(transfer, key, err) : SLUICE_OK;
 }
 
-sluice_status host_promotion_check_room(host_transfer *transfer, sluice_error *err)
+/* A standby that is not running may still have the files of removed graphs. */
+static sluice_status apply_removal(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    const host_backup_report report = transfer->call->report;
+    bool has_graph = false;
+    const sluice_status status = peek_record(transfer, key, &has_graph);
+    (void)err;
+    if (!has_graph && (status == SLUICE_OK || status == SLUICE_NOT_FOUND))
+        (void)host_standby_fetch(transfer, key,
+                                 &(sluice_error){0}); /* the promotion repeats it, and reports a failure */
+    transfer->call->report = report;                  /* likewise, it counts the key */
+    return SLUICE_OK;
+}
+
+/* Not in parallel, because the keys compete for the same few blocks. */
+static sluice_status for_each_key(host_transfer *transfer, const pf_buffer *keys, host_key_fn *each, sluice_error *err)
+{
+    host_link link = {0}, *const own_link = transfer->link;
+    sluice_status status = SLUICE_OK;
+    transfer->link = &link;
+    for (size_t at = 0; status == SLUICE_OK && at < keys->length; at += PF_ID_TEXT)
+        if (!host_transfer_listed(transfer, (const char *)keys->data + at))
+            status = host_key_take(transfer, each, (const char *)keys->data + at, err);
+    transfer->link = own_link;
+    return status;
+}
+
+static sluice_status create_files(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
+{
+    if (transfer->archive.deleted)
+        PF_TRY(host_revision_prepare_deleted(transfer, err));
+    return for_each_key(transfer, keys, create_entry, err);
+}
+
+sluice_status host_promotion_reserve_room(host_transfer *transfer, sluice_error *err)
 {
     pf_buffer keys = {0};
-    uint64_t bytes = 0;
     sluice_status status;
     if (!host_disk_is_full(pf_disk_space_of(transfer->catalog)))
         return SLUICE_OK;
-    if (transfer->archive.deleted)
-        PF_GOTO(status, done, host_revision_prepare_deleted(transfer, err));
-    PF_GOTO(status, done, host_record_keys(&transfer->archive, &keys, err));
-    for (size_t at = 0; at < keys.length; at += PF_ID_TEXT)
-        PF_GOTO(status, done, prepare_key(transfer, (const char *)keys.data + at, &bytes, err));
-    if (bytes > 0)
-        status = try_writing(transfer->catalog, bytes, err);
+    PF_GOTO(status, done, host_standby_keys(transfer, &keys, err));
+    status = create_files(transfer, &keys, err);
+    if (status != SLUICE_NO_SPACE)
+        goto done;
+    pf_error_clear(err); /* removals cost a request for every key, so they come only now */
+    PF_GOTO(status, done, for_each_key(transfer, &keys, apply_removal, err));
+    status = create_files(transfer, &keys, err);
+    if (status == SLUICE_NO_SPACE) {
+        pf_error_clear(err);
+        pf_fail(err, status, "the disk has no room to record the graphs that were created or deleted since it filled");
+        pf_hint(err, "free some space in the host's directory, and promote again");
+    }
 done:
     pf_buffer_free(&keys);
-    if (status == SLUICE_NO_SPACE)
-        pf_hint(err, "free some space in the host's directory, and promote again");
     return status;
 }

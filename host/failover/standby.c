@@ -231,7 +231,6 @@ typedef struct revival {
     const char *key;
 } revival;
 
-/* Undoes a removal on this machine that the archive does not have. */
 static sluice_status revive(void *context, const host_entry *entry, sluice_error *err)
 {
     const revival *wanted = context;
@@ -241,6 +240,11 @@ static sluice_status revive(void *context, const host_entry *entry, sluice_error
     return entry->garbage ? host_entry_remove(wanted->catalog, entry->id, err)
                           : host_entry_move(wanted->catalog, entry->id,
                                             host_removed_suffix(entry->removed_until, suffix), HOST_LIVE, err);
+}
+
+sluice_status host_standby_revive(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    return host_entries_each(transfer->catalog, revive, &(revival){transfer->catalog, key}, err);
 }
 
 sluice_status host_standby_write_entry(host_transfer *transfer, const host_record *record, const pf_buffer *current,
@@ -347,7 +351,7 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
     if (record->state != HOST_COPIED)
         return drop(transfer, record, path, exists, err);
     if (!exists && !pf_folder_is_missing(path))
-        PF_TRY(host_entries_each(transfer->catalog, revive, &(revival){transfer->catalog, record->key}, err));
+        PF_TRY(host_standby_revive(transfer, record->key, err));
     if (!current || !exists)
         PF_TRY(fetch_files(transfer, record, path, err));
     return exists ? SLUICE_OK : host_standby_write_entry(transfer, record, &(pf_buffer){0}, err);

@@ -12,9 +12,8 @@
 #include "platform/check.h"
 #include "platform/s3/store_failure.h"
 
-/* The entry reserves the graph's name, and lets its clients and its operator see the failure. Without a usable record,
- * a graph that the directory has never seen is named by its key. */
-static sluice_status provide_entry(host_transfer *transfer, const char *key, sluice_error *err)
+/* The entry reserves the graph's name, and lets its clients and its operator see the failure. */
+sluice_status host_provide_entry(host_transfer *transfer, const char *key, sluice_error *err)
 {
     host_record record;
     host_document document;
@@ -47,7 +46,7 @@ static sluice_status degrade(host_transfer *transfer, const char *key, const slu
     if (cause->code == SLUICE_NO_SPACE || cause->code == SLUICE_QUOTA) /* the other graphs need the room */
         PF_TRY(host_archive_evict(&transfer->archive, key, err));
     PF_TRY(host_pending_mark(transfer->catalog, key, cause, err));
-    return pending.revoked || host_transfer_listed(transfer, key) ? SLUICE_OK : provide_entry(transfer, key, err);
+    return pending.revoked || host_transfer_listed(transfer, key) ? SLUICE_OK : host_provide_entry(transfer, key, err);
 }
 
 /* A fetch would drop a graph whose record is missing or removed. But the record of a degraded graph can only have been lost,

@@ -491,7 +491,7 @@ static sluice_status read_request(const host_management *method, host_managing *
     return SLUICE_OK;
 }
 
-static bool only_withdraws_access(const host_management *method)
+static bool revokes_or_expires_token(const host_management *method)
 {
     return method->run == host_revoke_token || method->run == host_expire_token;
 }
@@ -499,7 +499,7 @@ static bool only_withdraws_access(const host_management *method)
 /* A promotion must not give back access that was withdrawn, so those methods wait whatever the graph acknowledges. */
 static bool waits_for_copy(const host_management *method, const host_managing *request)
 {
-    const bool withdraws = only_withdraws_access(method) || method->run == update_graph;
+    const bool withdraws = revokes_or_expires_token(method) || method->run == update_graph;
     return request->host->config.backup.lag_ms > 0 && request->graph->created && method->run != adopt_graph &&
            (withdraws || host_acknowledges_copied(request->host, request->graph));
 }
@@ -520,7 +520,7 @@ static sluice_status hold_reply(host_managing *request, sluice_status status, sl
         return status;
     }
     job->hold.manages = true;
-    job->hold.withdraws = only_withdraws_access(request->method);
+    job->hold.withdraws = revokes_or_expires_token(request->method);
     job->hold.awaits_writes = waits_for_writes(request, status);
     job->code = status;
     if (status != SLUICE_OK)

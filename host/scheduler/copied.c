@@ -11,7 +11,8 @@
  *   rounds fail, or take long    IO; committed but not acknowledged. Only its operation id makes it retryable
  *   its graph is being removed   the same, since a later round may copy only the removal
  *
- * A reply that only withdraws access is also released by a round that a full disk has stopped, if that has copied the entry.
+ * A round that a full disk has stopped also releases a reply that revokes or expires a token, if the copy then has the new entry,
+ * or has never had one.
  *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */

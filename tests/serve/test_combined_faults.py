@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Failovers in which several mechanisms meet: pending tenants, rewinds, scrubbing, bookmarks, gc and full disks."""
 
+import functools
 import glob
 import os
 import re
@@ -227,16 +228,61 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         self.b.run_host("promote")
         self.assertEqual((self.b.ids("late", late), self.b.ids("sound", self.sound)), ([3], [7, 8]))
 
-    def test_a_standby_with_room_for_only_a_revision_fences_no_host(self) -> None:
+    def test_a_standby_without_room_for_a_restored_tenants_entry_fences_no_host(self) -> None:
+        small = self.mount_small_disk(self.b)
+        self.begin()
+        self.a.operator.remove("t")
+        self.b.until("the removal", lambda: glob.glob(self.b.path("tenants/.retired/*")))
+        with kept_full(small):
+            self.a.run_host("restore", "--graph", "t")
+            write_until_copied(self.a, self.token, 2)
+            self.assert_promotion_fences_no_host()
+
+    def stop_standby_and_add_tenants(self) -> tuple[Any, dict[str, str]]:
+        """Returns the standby's disk, and the tokens of the new tenants, which each have row 3."""
         small = self.mount_small_disk(self.b)
         self.begin()
         self.b.kill()
-        self.a.tenant("late", 3)
-        revision = f"tenants/.revisions/{self.a.operator.show('late')['entry']}.json"
-        self.b.write(revision, '{"term":"0","number":"0","hash":"0"}\n')
-        with kept_full(small):
-            self.assert_promotion_fences_no_host()
-        self.assertEqual(glob.glob(self.b.path("tenants/backup.trial")), [])
+        return small, {name: self.a.tenant(name, 3) for name in ("first", "second", "third")}
+
+    def promote_with_one_more_kilobyte(self) -> dict[str, bool]:
+        ballast = self.b.path("tenants/ballast")
+        os.truncate(ballast, os.path.getsize(ballast) - 1024)
+        return dict(self.b.run_host("promote", code=10).error["details"])
+
+    def test_with_any_amount_of_room_a_promotion_succeeds_or_fences_no_host(self) -> None:
+        small, tokens = self.stop_standby_and_add_tenants()
+        small.fill()
+        refusals = 0
+        while (outcome := self.promote_with_one_more_kilobyte()) == {"promoted": False, "fenced": False}:
+            refusals += 1
+        self.assertEqual((outcome, refusals > 0), ({"promoted": True, "fenced": True}, True))
+        small.give_back()
+        self.b.boot()
+        for name, token in tokens.items():
+            write_until_copied(self.b, token, 4, name)
+
+    def test_a_standby_follows_again_after_a_promotion_has_created_only_some_entries(self) -> None:
+        small, tokens = self.stop_standby_and_add_tenants()
+        small.fill()
+        while len(glob.glob(self.b.path("tenants/*-*.json"))) == 2:
+            self.assertFalse(self.promote_with_one_more_kilobyte()["fenced"])
+        self.b.boot("--standby")
+        small.give_back()
+        for name, token in tokens.items():
+            scan = functools.partial(self.b.ask, "GET", "scan", token=token, graph=name, type="P")
+            self.b.until(name, lambda scan=scan: scan().status == 200)
+            self.assertEqual(self.b.ids(name, token), [3])
+
+    def test_a_full_standby_makes_room_for_its_promotion_by_applying_a_removal(self) -> None:
+        small, tokens = self.stop_standby_and_add_tenants()
+        self.a.operator.remove("t")
+        self.b.write(f"tenants/{self.key}/cache/data", "x" * 8_000_000)
+        small.fill()
+        self.b.run_host("promote")
+        self.b.boot()
+        self.assertEqual(self.b.names(), ["first", "second", "sound", "third"])
+        self.assertEqual(self.b.ids("third", tokens["third"]), [3])
 
 
 if __name__ == "__main__":

@@ -137,25 +137,26 @@ class FullDisk(CopyTest):
         self.host = host
         host.boot()
         records = {}
-        for name in "t", "lost":
+        for name in "t", "lost", "both":
             host.tenant(name, 1)
             host.operator.grant(name, "leaked")
             records[name] = f"/{self.bucket}/backup/records/{host.operator.show(name)['entry']}.json"
         host.kill()
         evidence = glob.glob(host.path("tenants/*/cache/preflight-*"))  # it is valid for one boot
-        self.assertEqual(len(evidence), 2)
+        self.assertEqual(len(evidence), 3)
         for path in evidence:
             os.remove(path)
         with kept_full(small):
             host.boot()
             host.operator.revoke("t", "leaked")
             self.assertNotIn(b"leaked", self.server.checked("GET", records["t"]))
-            self.server.checked("DELETE", records["lost"])  # a standby would keep its own entry
+            for name in "lost", "both":  # a standby would keep its own entry
+                self.server.checked("DELETE", records[name])
+            os.remove(host.path("tenants/.revisions/" + os.path.basename(records["both"])))
             with ThreadPoolExecutor() as pool:  # each waits for seconds
-                change = pool.submit(host.operator.update, "t", quota="1G")
-                revocation = pool.submit(host.operator.revoke, "lost", "leaked")
-                host.fails("IO", change.result)
-                host.fails("IO", revocation.result)
+                replies = [pool.submit(host.operator.revoke, name, "leaked") for name in ("lost", "both")]
+                for reply in [*replies, pool.submit(host.operator.update, "t", quota="1G")]:
+                    host.fails("IO", reply.result)
 
     def test_a_killed_exchange_leaves_the_old_or_the_new_entry(self) -> None:
         self.begin(lag_seconds=None, acknowledge=None)
