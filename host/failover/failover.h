@@ -16,7 +16,8 @@ sluice_status host_promotion_check(const host_transfer *transfer, bool restores,
 
 /* ---- room.c ---- */
 
-/* For a standby that is not held. NO_SPACE if its promotion would fail for lack of room. It does not change the archive. */
+/* On a full disk, creates the entries that a standby lacks, and may delete removed graphs for that. NO_SPACE if they do not fit.
+ * The standby must not be held. It does not change the archive. */
 sluice_status host_promotion_reserve_room(host_transfer *transfer, sluice_error *err);
 
 /* ---- forecast.c ---- */
@@ -54,9 +55,7 @@ sluice_status host_claim(host_transfer *transfer, bool *ret_outdated,
 /* Calls `each` for host_standby_keys, in worker processes and under the key's lock. Its failures count in the transfer. */
 typedef sluice_status host_key_fn(host_transfer *transfer, const char *key, sluice_error *err);
 sluice_status host_keys_each(host_transfer *transfer, host_key_fn *each, sluice_error *err);
-/* Calls it for one key, in this process and under the key's lock. The transfer must have a link. */
-sluice_status host_key_take(host_transfer *transfer, host_key_fn *each, const char *key, sluice_error *err);
-/* Like host_keys_each, for these keys. */
+/* Likewise for these keys. */
 sluice_status host_keys_each_of(host_transfer *transfer, const pf_buffer *keys, host_key_fn *each, sluice_error *err);
 /* Likewise for the copies that have neither a record nor an entry. It lists every object of the archive. */
 sluice_status host_keys_each_unrecorded(host_transfer *transfer, host_key_fn *each, sluice_error *err);

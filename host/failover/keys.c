@@ -21,7 +21,7 @@ typedef struct shared_work {
     worker_result results[WORKERS];
 } shared_work;
 
-sluice_status host_key_take(host_transfer *transfer, host_key_fn *each, const char *key, sluice_error *err)
+static sluice_status take_key(host_transfer *transfer, host_key_fn *each, const char *key, sluice_error *err)
 {
     PF_TRY(host_transfer_lock(transfer, key, err));
     sluice_status status = each(transfer, key, err);
@@ -64,7 +64,7 @@ static _Noreturn void work(const host_transfer *parent, const pf_buffer *keys, s
          !has_failed_as_whole(&result->call) && (at = atomic_fetch_add(&shared->next, PF_ID_TEXT)) < keys->length;) {
         const char *key = (const char *)keys->data + at;
         sluice_error error = {0};
-        if (host_key_take(&transfer, shared->each, key, &error) != SLUICE_OK)
+        if (take_key(&transfer, shared->each, key, &error) != SLUICE_OK)
             report_failure(&transfer, key, &error);
     }
     result->first = transfer.first;

@@ -2,7 +2,8 @@
  * On a full disk, creates the files that a promotion cannot do without, before it fences the primary (host/failover/promote.c).
  *
  * A graph whose files do not fit only becomes pending. But even that needs an entry and a revision, and a promotion that
- * cannot create them fails. Creating them first also keeps the fetches from taking their room. All other changes use spare files.
+ * cannot create them fails. Creating them first also keeps the fetches from taking their room.
+ * A directory that has run as a standby has spare files for all other changes.
  *
  * If the promotion goes no further, the standby has entries without files, as after any failed promotion, and fetches those.
  */
@@ -32,7 +33,25 @@ static sluice_status create_entry(host_transfer *transfer, const char *key, slui
     return has_graph || is_damaged ? host_provide_entry(transfer, key, err) : SLUICE_OK;
 }
 
-/* A standby that is not running may still have the files of removed graphs. */
+/* Not in parallel, because the keys compete for the same few blocks. */
+static sluice_status create_files(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
+{
+    if (transfer->archive.deleted)
+        PF_TRY(host_revision_prepare_deleted(transfer, err));
+    for (size_t at = 0; at < keys->length; at += PF_ID_TEXT) {
+        const char *key = (const char *)keys->data + at;
+        if (host_transfer_listed(transfer, key))
+            continue;
+        PF_TRY(host_transfer_lock(transfer, key, err));
+        const sluice_status status = create_entry(transfer, key, err);
+        host_transfer_unlock(transfer, key);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+/* A standby that is not running may still have the files of removed graphs. The promotion fetches the key again, and
+ * only then counts it or reports its failure. */
 static sluice_status apply_removal(host_transfer *transfer, const char *key, sluice_error *err)
 {
     const host_backup_report report = transfer->call->report;
@@ -40,30 +59,9 @@ static sluice_status apply_removal(host_transfer *transfer, const char *key, slu
     const sluice_status status = peek_record(transfer, key, &has_graph);
     (void)err;
     if (!has_graph && (status == SLUICE_OK || status == SLUICE_NOT_FOUND))
-        (void)host_standby_fetch(transfer, key,
-                                 &(sluice_error){0}); /* the promotion repeats it, and reports a failure */
-    transfer->call->report = report;                  /* likewise, it counts the key */
+        (void)host_standby_fetch(transfer, key, &(sluice_error){0});
+    transfer->call->report = report;
     return SLUICE_OK;
-}
-
-/* Not in parallel, because the keys compete for the same few blocks. */
-static sluice_status for_each_key(host_transfer *transfer, const pf_buffer *keys, host_key_fn *each, sluice_error *err)
-{
-    host_link link = {0}, *const own_link = transfer->link;
-    sluice_status status = SLUICE_OK;
-    transfer->link = &link;
-    for (size_t at = 0; status == SLUICE_OK && at < keys->length; at += PF_ID_TEXT)
-        if (!host_transfer_listed(transfer, (const char *)keys->data + at))
-            status = host_key_take(transfer, each, (const char *)keys->data + at, err);
-    transfer->link = own_link;
-    return status;
-}
-
-static sluice_status create_files(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
-{
-    if (transfer->archive.deleted)
-        PF_TRY(host_revision_prepare_deleted(transfer, err));
-    return for_each_key(transfer, keys, create_entry, err);
 }
 
 sluice_status host_promotion_reserve_room(host_transfer *transfer, sluice_error *err)
@@ -77,11 +75,12 @@ sluice_status host_promotion_reserve_room(host_transfer *transfer, sluice_error 
     if (status != SLUICE_NO_SPACE)
         goto done;
     pf_error_clear(err); /* removals cost a request for every key, so they come only now */
-    PF_GOTO(status, done, for_each_key(transfer, &keys, apply_removal, err));
+    PF_GOTO(status, done, host_keys_each_of(transfer, &keys, apply_removal, err));
+    PF_GOTO(status, done, host_transfer_check(transfer, "examined", err));
     status = create_files(transfer, &keys, err);
     if (status == SLUICE_NO_SPACE) {
         pf_error_clear(err);
-        pf_fail(err, status, "the disk has no room to record the graphs that were created or deleted since it filled");
+        pf_fail(err, status, "the disk has no room for the settings of the graphs that this host lacks");
         pf_hint(err, "free some space in the host's directory, and promote again");
     }
 done:

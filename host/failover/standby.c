@@ -2,8 +2,8 @@
  * Makes a host's directory follow an archive, one key at a time (host/backup/archive.h).
  *
  * Unlike in a restore, the archive outranks the directory. But only a newer record adds access, and no commit is destroyed that only the directory has: such a
- * graph is rewound or set aside (host/failover/rewind.h). A new graph gets its entry after its
- * files. A missing record is a removal only in an archive that has been complete, since a lost one is written again.
+ * graph is rewound or set aside (host/failover/rewind.h). A new graph gets its entry after its files, except in a promotion that
+ * cannot fetch them (tenant.c, room.c). A missing record is a removal only in an archive that has been complete, since a lost one is written again.
  * Even then the graph stays restorable for a while. Every step can be repeated after a crash.
  */
 #include "coord/backup/uncopied.h"

@@ -3,6 +3,7 @@
 
 import functools
 import glob
+import json
 import os
 import re
 from typing import Any
@@ -188,14 +189,20 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         write_until_copied(b, self.token, 5)
         self.await_count(a, 3)
 
+    def use_hosts_that_delete_at_once(self) -> None:
+        self.a, self.b = (self.machine(lag_seconds=0.1, acknowledge="copied", keep_removed="0s") for _ in range(2))
+
+    def delete_tenant(self) -> None:
+        self.a.operator.remove("t")
+        self.a.until("the deletion", lambda: self.key not in "".join(self.server.sizes(self.bucket, "backup/")))
+
     def begin_with_deleted_tenant(self) -> Any:
         """Returns the standby's disk."""
-        a, b = self.a, self.b = [self.machine(lag_seconds=0.1, acknowledge="copied", keep_removed="0s") for _ in "ab"]
-        small = self.mount_small_disk(b)
+        self.use_hosts_that_delete_at_once()
+        small = self.mount_small_disk(self.b)
         self.begin()
-        a.operator.remove("t")
-        a.until("the deletion", lambda: not any(self.key in key for key in self.server.sizes(self.bucket, "backup/")))
-        b.until("the removal", lambda: not os.path.exists(self.new))
+        self.delete_tenant()
+        self.b.until("the removal", lambda: not os.path.exists(self.new))
         return small
 
     def test_a_full_standby_takes_over_a_copy_from_which_a_tenant_was_deleted(self) -> None:
@@ -275,14 +282,33 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
             self.assertEqual(self.b.ids(name, token), [3])
 
     def test_a_full_standby_makes_room_for_its_promotion_by_applying_a_removal(self) -> None:
+        self.use_hosts_that_delete_at_once()
         small, tokens = self.stop_standby_and_add_tenants()
-        self.a.operator.remove("t")
+        self.delete_tenant()
         self.b.write(f"tenants/{self.key}/cache/data", "x" * 8_000_000)
         small.fill()
         self.b.run_host("promote")
+        head = json.loads(self.server.get(self.bucket, "backup/host.json"))
+        self.assertEqual(head["configuration"], self.b.read("c.json"))
         self.b.boot()
         self.assertEqual(self.b.names(), ["first", "second", "sound", "third"])
         self.assertEqual(self.b.ids("third", tokens["third"]), [3])
+
+    def test_a_new_machine_reports_a_lost_record_although_its_first_attempt_has_left_an_entry(self) -> None:
+        self.a.boot()
+        for name in "lost", "first", "second":
+            self.a.tenant(name, 1)
+        lost = self.a.operator.show("lost")["entry"]
+        self.a.kill()
+        self.server.checked("DELETE", f"/{self.bucket}/backup/records/{lost}.json")
+        small = self.mount_small_disk(self.b)
+        small.fill()
+        ballast = self.b.path("tenants/ballast")
+        while not glob.glob(self.b.path("tenants/*-*.json")):
+            os.truncate(ballast, os.path.getsize(ballast) - 1024)
+            self.b.run_host("restore", "--take-over", code=10)
+        small.give_back()
+        self.assertIn(lost, self.b.run_host("restore", "--take-over", code=8).err)
 
 
 if __name__ == "__main__":
