@@ -90,14 +90,12 @@ static sluice_status count_graph(void *count, const host_entry *entry, sluice_er
     return SLUICE_OK;
 }
 
-/* Steps 3 and 4. */
-static sluice_status take_or_defer_keys(host_transfer *transfer, pf_buffer *deferred, sluice_error *err)
+/* Steps 3 and 4. `graphs`: those that the directory had before the promotion. */
+static sluice_status take_or_defer_keys(host_transfer *transfer, size_t graphs, pf_buffer *deferred, sluice_error *err)
 {
     const size_t most = (size_t)pf_test_switch("SLUICE_TEST_EAGER_KEYS", EAGER_KEYS);
     pf_buffer keys = {0}, eager = {0};
-    size_t graphs = 0;
     PF_TRY(host_pending_clear_all(transfer->catalog, err));
-    PF_TRY(host_entries_each(transfer->catalog, count_graph, &graphs, err));
     if (graphs == 0) { /* it has no entry that would reveal a lost record, and reads every object anyway */
         PF_TRY(host_keys_each(transfer, host_take_over_key, err));
         return host_keys_each_unrecorded(transfer, host_take_over_key, err);
@@ -126,10 +124,12 @@ static sluice_status take_over(host_transfer *transfer, host_standing *standing,
 {
     host_archive *archive = &transfer->archive;
     bool outdated = true;
+    size_t graphs = 0;
     PF_ALWAYS(transfer->lock_held && standing->role == HOST_STANDBY);
     if (standing->held && !host_standing_owns(standing, &archive->owner))
         PF_TRY(host_standby_hold(transfer, standing, false, err));
     PF_TRY(host_backup_describe(transfer, err));
+    PF_TRY(host_entries_each(transfer->catalog, count_graph, &graphs, err));
     if (!standing->held) /* a held directory may have removals that the archive lacks, which this would undo */
         PF_TRY(host_promotion_reserve_room(transfer, err));
     PF_TRY(host_announce_term(transfer, err));
@@ -139,7 +139,7 @@ static sluice_status take_over(host_transfer *transfer, host_standing *standing,
     if (standing->held && outdated)
         PF_TRY(host_standby_hold(transfer, standing, false, err));
     PF_ALWAYS(outdated != standing->held); /* a held directory's own commits survive */
-    PF_TRY(outdated ? take_or_defer_keys(transfer, deferred, err)
+    PF_TRY(outdated ? take_or_defer_keys(transfer, graphs, deferred, err)
                     : host_pending_keys(transfer->catalog, deferred, err));
     PF_TRY(host_archive_check_writer(archive, err));
     return may_admit(transfer, deferred) ? host_term_admit(transfer, err)
