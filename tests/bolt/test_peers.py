@@ -181,7 +181,7 @@ class Peers(MachinesTest):  # type: ignore[misc]
         peer = self.mock_peer(
             lambda request: prove(a, request.path.removeprefix("/term/"), 9 if is_honest.is_set() else 1))
         (a,) = self.peers(1, {"peers": [peer]}, lag_seconds=0.1, heartbeat_seconds=0.2)
-        a.boot(failpoint="catalog.before_replace=stop")
+        a.boot(failpoint="catalog.before_replace=stop@2")  # the first copy replaces the revision
         a.operator.create("G")
         a.until("it is copied", lambda: a.status()["lag_seconds"] == 0)
         a.cut()
