@@ -67,6 +67,7 @@ static const struct {
     {PF_FP_WORKER_BEFORE_DONE, pooled},
     {PF_FP_COPY_AFTER_GUARD, hosted},
     {PF_FP_COPY_AFTER_TERM, hosted},
+    {PF_FP_CATALOG_AFTER_REVISION, hosted},
     {PF_FP_CATALOG_BEFORE_PUBLISH, hosted},
     {PF_FP_CATALOG_AFTER_PUBLISH, hosted},
     {PF_FP_CATALOG_AFTER_RETIRE, hosted},
