@@ -2,8 +2,9 @@
 """Records a release, or a new format version, in releases/NAME (see recording.py). Needs strace.
 
     SLUICE=BUILD/sluice SLUICE_BUILD_DIR=BUILD SLUICE_SOURCE_DIR=SOURCE PYTHONPATH=tests \\
-        build/venv/bin/python tests/compat/freeze.py NAME
+        SLUICE_TEST_DIR=/tmp/recording build/venv/bin/python tests/compat/freeze.py NAME
 
+Hosts store the paths of their copies, so give SLUICE_TEST_DIR a neutral name.
 A NAME that starts with "format-" records only the graphs and their results, not the interfaces.
 A release also gets a subdirectory for each of TOPICS. Record its manual afterwards, with freeze_manual.py.
 Recordings contain their own commands, so this script may grow with the product without affecting older ones.
@@ -23,8 +24,8 @@ from compat import clients, freeze_copies, freeze_receipts, interfaces, services
 from compat.recording import RELEASES, pack, shape
 
 # Each has a script freeze_TOPIC.py.
-TOPICS = ("blocks borrowed dropped failover id_ranges imports increments joined merge_rules notes parts pattern_ids "
-          "points rdf readings replay undo").split()
+TOPICS = ("blocks borrowed dropped failover id_ranges imports increments intents joined merge_rules notes parts "
+          "pattern_ids points rdf readings replay tenants undo").split()
 VALUES = {
     "bool": True,
     "int32": -(2**31),

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A release's continuous copy is verified, restored, followed and taken over, and its deleted tenants stay deleted.
 
-freeze_copies.py and freeze_failover.py describe the recorded copies and directories.
+freeze_copies.py, freeze_failover.py and freeze_tenants.py describe the recorded copies and directories.
 """
 
 from __future__ import annotations
@@ -177,6 +177,34 @@ class IncompleteFailover(Copies):  # type: ignore[misc]
                 with tarfile.open(release / "failover.tar.xz") as archive:
                     archive.extractall(self.folder)  # extract() refuses hard links
                 self.continue_hosts(json.loads((release / "failover.json").read_text()))
+
+
+class Tenants(Copies):  # type: ignore[misc]
+    def check_tenants(self, host: Any, tenants: dict[str, Any]) -> None:
+        host.boot()
+        for name, recorded in tenants.items():
+            self.assertEqual(host.operator.show(name)["settings"], recorded["settings"])
+            self.assertEqual(rows(host, name, recorded["token"]), recorded["rows"])
+            reply = host.ask("POST", "mutate", insert(9), graph=name, token=recorded["token"])
+            self.assertEqual(reply.status == 200, "read_only" not in recorded["settings"], reply.body)
+        host.end()
+
+    def test_settings_and_earlier_states_are_kept(self) -> None:
+        for release in releases("tenants.json"):
+            with self.subTest(release=name_of(release)):
+                self.setUp()
+                extract(release / "tenants.tar.xz", self.folder, "")
+                facts = json.loads((release / "tenants.json").read_text())
+                backup = self.destination("directory")
+                original, restored, rewound = (self.machine(destination=backup) for _ in range(3))
+                rewound.run_host("restore", "--graph", "fitted", "--at", facts["earlier"])
+                rewound.boot()
+                self.assertEqual(rows(rewound, "fitted", facts["tenants"]["fitted"]["token"]), [1])
+                rewound.end()
+                restored.run_host("restore")
+                self.check_tenants(restored, facts["tenants"])
+                shutil.move(self.path("directory/primary"), original.path("tenants"))
+                self.check_tenants(original, facts["tenants"])
 
 
 if __name__ == "__main__":
