@@ -227,10 +227,6 @@ static sluice_status ask_socket(tenant_call *own, sluice_error *err)
     const st_node *result = NULL;
     sluice_status status;
     PF_TRY(cli_connect(own->run, cli_text_or(own->run, TENANT_SOCKET, NULL), NULL, &call, err));
-    if (cli_option_named(own->run, "keep")->given) { /* an older host lacks this method, and would ignore --keep */
-        PF_GOTO(status, done, co_call_ask(call, "show_backup", NULL, &tree, &result, err));
-        st_tree_free(tree);
-    }
     PF_GOTO(status, done, co_call_ask(call, own->call.op->name, (const char *)own->request.data, &tree, &result, err));
     status = print_result(own, result, err);
 done:

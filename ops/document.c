@@ -188,30 +188,6 @@ static void read_details(const st_node *details, sluice_error *error)
     pf_buffer_free(&text);
 }
 
-/* Hosts up to 0.3.0 send no reason. This is their released wording, for the reasons that a client acts on. */
-static pf_reason reason_from_old_host(const sluice_error *error)
-{
-    static const struct {
-        const char *phrase;
-        pf_reason reason;
-    } phrases[] = {
-        {"none of the keys exists", PF_REASON_NO_KEYS},
-        {"there is no path", PF_REASON_NO_PATH},
-        {"the statement writes", PF_REASON_READ_ONLY},
-        {"the host is degraded", PF_REASON_HOST_DEGRADED},
-        {"clock differs from the object store", PF_REASON_CLOCK_SKEW},
-        {"the object store", PF_REASON_STORE_REQUEST},
-        {"credential", PF_REASON_STORE_SETUP},
-        {"Read this property with SQL.", PF_REASON_WIDE_NUMBER},
-        {"the output is incomplete; run the command again", PF_REASON_OUTPUT_INCOMPLETE},
-        {"resume the feed after its last cursor", PF_REASON_OUTPUT_INCOMPLETE},
-    };
-    for (size_t i = 0; i < sizeof phrases / sizeof *phrases; i++)
-        if (strstr(error->message, phrases[i].phrase) || strcmp(error->hint, phrases[i].phrase) == 0)
-            return phrases[i].reason;
-    return PF_REASON_NONE;
-}
-
 sluice_status op_read_error(const st_node *object, sluice_error *ret_error)
 {
     sluice_status code = code_named(text_of(object, "code"));
@@ -229,7 +205,6 @@ sluice_status op_read_error(const st_node *object, sluice_error *ret_error)
         if (strcmp(sluice_phase_name(phase), text_of(object, "phase")) == 0)
             ret_error->phase = phase;
     read_details(op_member(object, "details"), ret_error);
-    pf_set_reason(ret_error, st_node_member(object, "reason") ? pf_reason_named(text_of(object, "reason"))
-                                                              : reason_from_old_host(ret_error));
+    pf_set_reason(ret_error, pf_reason_named(text_of(object, "reason")));
     return code;
 }

@@ -204,7 +204,7 @@ static void encode_value(st_json *json, const op_field *field, const op_value *v
         st_json_bytes_text(json, choice, strcspn(choice, "|"));
         break;
     case OP_LIST:
-        if (field->traits & OP_ONE_OR_MORE && value->number == 1) { /* as older hosts need it */
+        if (field->traits & OP_ONE_OR_MORE && value->number == 1) { /* stored digests of imports hash this form */
             st_json_text(json, value->items[0]);
             break;
         }

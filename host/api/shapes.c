@@ -80,8 +80,8 @@ static const struct {
           "minimum:any,maximum:any,frequent:[{value:any,count:int}]}],"
           "label?:text,edge?:bool,properties?:{*:text},between?:[[text]],rules?:[any]}", ""),
      "`type` and `columns`, or with by=label the other members"},
-    {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,if_same?:bool,branch?:text,types?:[text]}",
-     "`if_same` shows that a load takes that field; `branch` is the one that a place such as draft~1 names"},
+    {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,branch?:text,types?:[text]}",
+     "`branch` is the one that a place such as draft~1 names"},
     {"Splits", "splits ", "{commit:id,splits:[text]}", "Pass each to scan as split, with the same type and branch"},
     {"Schema", "schema_show infer ", "{open?:bool,points?:bool,merge_rules?:{*:text},nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
     {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text" WARNED "}", NULL},

@@ -51,7 +51,6 @@ static sluice_status run_snapshot(op_call *call, sluice_error *err)
     op_put_number(json, "generation", view->generation);
     op_put_number(json, "index", view->index);
     op_put_time(call, view->head_time_us);
-    op_put_bool(json, "if_same", true); /* a load has that field; older hosts lack both */
     PF_TRY(put_origin(call, json, err));
     if (op_given(call, "types-of"))
         PF_TRY(put_types(call->snapshot, op_text(call, "types-of"), json, err));

@@ -101,7 +101,7 @@ static int hold_result(void *held, const void *bytes, size_t length)
     return pf_buffer_append(held, bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
 }
 
-/* Our warnings precede the host's. The result of an older host has no list. */
+/* Our warnings precede the host's. A result without a list of warnings passes unchanged. */
 static sluice_status write_result(const op_call *call, const pf_buffer *result, sluice_error *err)
 {
     static const char list[] = "\"" OP_WARNINGS_MEMBER "\":[";

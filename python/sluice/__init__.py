@@ -18,7 +18,6 @@ from .copies import salvage
 from .display import preview
 from .elements import Duration, Node, Path, Relationship, Temporal, temporal
 from .errors import GapError, MergeConflict, SluiceError
-from .errors import _unpickled as _unpickled  # pickles of version 0.1.0 name it here
 from .feed import Feed
 from .graph import Graph, import_graph, infer_schema
 from .parquet import to_parquet

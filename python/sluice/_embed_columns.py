@@ -41,9 +41,7 @@ def _move_values(target: Target, moves: list[tuple[str, str, str]], loss: str) -
     try:
         target.graph.query(statement, {"moves": [list(move) for move in moves]}, branch=target.branch, message="embed")
     except SluiceError as error:
-        if error.details.get("detail") == "ProcedureNotFound":
-            _log.warning("%s, since the host's version of Sluice is too old", loss)
-        elif error.code in ("QUOTA", "RESOURCE_LIMIT", "NO_SPACE"):
+        if error.code in ("QUOTA", "RESOURCE_LIMIT", "NO_SPACE"):
             _log.warning("%s: %s; once there is more room, call embed again", loss, error.text)
         elif error.code == "TIMEOUT" or error.code in _CONTENTION:
             _log.warning("%s: %s", loss, error.text)

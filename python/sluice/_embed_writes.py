@@ -7,8 +7,7 @@ bare name means.
 
 A batch is sent as arrays if its types have a key, and columns for the vector, the hash and the sources. Otherwise it is
 sent as a mutation, which takes several times as long for each vector. A batch is also sent as a mutation if it has
-fewer than about 12,000 numbers (_LOAD_COST), or if the host lacks conditional upserts. open_columns and commit_batch
-decide.
+fewer than about 12,000 numbers (_LOAD_COST). open_columns and commit_batch decide.
 """
 
 from __future__ import annotations
@@ -153,9 +152,6 @@ def open_columns(target: Target, snapshot: Snapshot, scanned: pyarrow.Schema, si
 
     if target.key is None:
         decline(f"{target.name} has no key")
-        return None
-    if not snapshot._run("snapshot").document.get("if_same"):
-        decline("the host's version of Sluice is too old")
         return None
     declared = target.list_types(snapshot.schema())
     names = [target.name]

@@ -104,7 +104,6 @@ class Host(abc.ABC):
         self.make_another = make_another  # can be pickled; its repr shows the token
         self.environment = environment  # with which the command reaches the same host
         self.closed = False
-        self._without_captions: set[str] = set()  # the operations for which the host lacks them
 
     def close(self) -> None:
         self.closed = True
@@ -123,26 +122,6 @@ class Host(abc.ABC):
 
     def stream(self, operation: Operation) -> Generator[bytes, None, None]:
         """The output in pieces. Closing the generator early cancels a read."""
-        return self._stream_with_captions(operation) if "captions" in operation.request else self._stream(operation)
-
-    def _stream_with_captions(self, operation: Operation) -> Generator[bytes, None, None]:
-        """An older host refuses that field before any output. Any other cause of a refusal comes back without it."""
-        if operation.name not in self._without_captions:
-            has_output = False
-            try:
-                with contextlib.closing(self._stream(operation)) as output:
-                    for piece in output:
-                        has_output = True
-                        yield piece
-                return
-            except SluiceError as error:
-                if has_output or error.code != "USAGE":
-                    raise
-        del operation.request["captions"]
-        yield from self._stream(operation)
-        self._without_captions.add(operation.name)
-
-    def _stream(self, operation: Operation) -> Generator[bytes, None, None]:
         if operation.request.get("workers") == 0:
             del operation.request["workers"]
         if operation.name in WITH_ID or (operation.name == "query" and operation.writes):

@@ -61,17 +61,6 @@ def _load() -> tuple[Any, Any]:
     return ffi, library
 
 
-def _report_old_distribution() -> None:
-    """Releases up to 0.3.0 had another name, so pip leaves them registered as owners of this package's files."""
-    if any(os.path.isdir(f"{os.path.dirname(_bundled)}-0.{minor}.0.dist-info") for minor in (1, 2, 3)):
-        import logging  # not warnings, which a program may have turned into errors
-
-        logging.getLogger("sluice").warning(
-            "sluice: removing or upgrading the old distribution 'sluice' would delete files of 'sluice-graph'; "
-            "run `pip uninstall sluice sluice-graph`, and then install sluice-graph again")
-
-
-_report_old_distribution()
 missing = ""  # why there is no library
 try:
     ffi, lib = _load()

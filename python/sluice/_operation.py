@@ -32,7 +32,7 @@ def new_operation_id() -> str:
 
 
 def names_field(names: str | Iterable[str] | None) -> str | list[str] | None:
-    """The value of a repeatable flag. It is None without names, so that an older host does not refuse the request."""
+    """The value of a repeatable flag. It is None without names, so that the flag does not count as given."""
     return names if names is None or isinstance(names, str) else list(names) or None
 
 
@@ -107,8 +107,7 @@ class Operation:
                 logging.getLogger(logger).warning("%s", text.removeprefix("warning: "))
 
     def receipt_with_warnings(self) -> Receipt:
-        """An older host's result has no coded warnings."""
-        coded = self.document.get("coded_warnings", ())
+        coded = self.document["coded_warnings"]
         self.receipt.coded_warnings = tuple(CodedWarning(each["code"], each["risk"], each["text"]) for each in coded)
         return self.receipt
 

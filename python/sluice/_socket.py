@@ -35,7 +35,7 @@ def _bundle_statement(operation: Operation, params: Document, file: IO[bytes]) -
         parts["<statements>"] = to_json(request["transaction"].pop("statements"))
     if len(_line(params)) >= _LINE_BYTES - 256:  # with room for the bundle's list
         parts["<query>"] = request["query"]
-        request["query"] = request["query"][:2048] + "\n(..."  # never parses: an older host would run it
+        request["query"] = request["query"][:2048] + "\n(..."  # never parses, so the excerpt cannot run
         params["effect"] = "rows" if operation.writes else "read"
     params["inputs"] = [_BUNDLE]
     params["bundle"] = [{"name": name, "bytes": file.write(text.encode())} for name, text in parts.items()]

@@ -41,13 +41,6 @@ def _spelled(code: str, text: str, hint: str) -> tuple[str, str]:
     return string(err.text), string(err.hint)
 
 
-def _reason_from_old_host(err: Document) -> str | None:
-    """Hosts up to 0.3.0 send no reason. This is their released wording, for the reasons that the package acts on."""
-    if err.get("hint") == "Read this property with SQL.":
-        return "wide_number"
-    return {"none of the keys exists": "no_keys", "there is no path": "no_path"}.get(err["message"])
-
-
 class SluiceError(Exception):
     """A failed operation.
 
@@ -58,7 +51,7 @@ class SluiceError(Exception):
 
     def __init__(self, err: Document) -> None:
         self.code: str = err["code"]
-        self.reason: str | None = err["reason"] if "reason" in err else _reason_from_old_host(err)
+        self.reason: str | None = err.get("reason")
         self.message: str = err["message"]
         text, hint = _spelled(self.code, err.get("text") or self.message, err.get("hint") or "")
         retryable, action = _CODES.get(self.code) or (bool(err.get("retryable")), err.get("action", "none"))

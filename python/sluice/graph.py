@@ -622,9 +622,9 @@ class Graph:
 
         by="label" counts for each label instead, such as ":Person" or "[:KNOWS]", and by="both" for both.
         """
-        chosen = None if choice(by, ("type", "label", "both")) == "type" else by  # older hosts lack the field
         done = self._run("diff", from_=place(a), to=place(b), branch=branch, workers=workers, memory=memory,
-                         progress=progress, since_fork=bool(since_fork) or None, by=chosen, type=_chosen_types(types))
+                         progress=progress, since_fork=bool(since_fork), by=choice(by, ("type", "label", "both")),
+                         type=_chosen_types(types))
         found: dict[str, Difference] = {}
         for each in done.lines:
             counts = Difference._make(map(each.get, Difference._fields))

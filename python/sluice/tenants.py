@@ -112,8 +112,6 @@ class Operator:
 
     def remove(self, graph: str, *, keep: str | datetime.timedelta | None = None) -> str | None:
         """Removes a graph, and returns the time until which it can be restored. `keep` overrides the host's default."""
-        if keep is not None:
-            self._ask("show_backup")  # an older host lacks this method, and its socket would ignore `keep`
         until: str | None = self._request("remove_graph", graph, keep=_when(keep)).get("restorable_until")
         return until
 

@@ -1,4 +1,4 @@
-"""Installations on other systems: without time zones, with upstream's libedit, under systemd, over an old release."""
+"""Installations on other systems: without time zones, with upstream's libedit, and under systemd."""
 
 import glob
 import os
@@ -6,7 +6,6 @@ import pathlib
 import pty
 import shutil
 import subprocess
-import sys
 
 import tzdata
 from support.program import TIMEOUT, ProgramTest, main
@@ -53,16 +52,6 @@ class Systems(ProgramTest):
         for setting in ("Wants", "After"):
             self.assertRegex(unit, rf"\n{setting}=.*network-online\.target")
         self.assertIn("\nOOMPolicy=continue\n", service)
-
-    def test_an_old_distribution_is_reported_and_does_not_stop_the_import(self) -> None:
-        os.mkdir(self.path("sluice"))
-        shutil.copy(SOURCE / "python/sluice/_library.py", self.path("sluice"))
-        self.write("sluice/__init__.py", "from . import _library")
-        for name, reported in (("sluice_graph-0.4.0", False), ("sluice-0.3.0", True)):
-            os.mkdir(self.path(name + ".dist-info"))
-            done = subprocess.run([sys.executable, "-Werror", "-c", "import sluice"], cwd=self.folder, check=True,
-                                  capture_output=True, text=True)
-            self.assertEqual("pip uninstall sluice sluice-graph" in done.stderr, reported)
 
 
 if __name__ == "__main__":

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import pickle
 from typing import Any
-from unittest import mock
 
 import support.package  # noqa: F401
 from gateway import ApiTest
 from support.program import main
 
 import sluice
-from sluice._http import HttpHost
 
 ADA, BO = '(:Person {name: "Ada"})', '(:Person {name: "Bo"})'
 KNOWS = f"{ADA}-[:KNOWS]->{BO}"
@@ -60,23 +58,7 @@ class Captions(ApiTest):
         self.assertIn("--format jsonl", self.refused(2, "changes", "G", "--captions", "--format", "arrow").err)
 
     def test_on_a_host(self) -> None:
-        graph = self.hosted_graph()
-        with self.assertRaises(sluice.SluiceError):  # which must not pass for the refusal of an older host
-            graph.neighbors("Person", "Ada", columns=["nothing"])
-        self.check(graph)
-
-    def test_an_older_host_is_asked_once(self) -> None:
-        graph, exchange, refused = self.hosted_graph(), HttpHost._exchange, []
-
-        def refuse_captions(host: HttpHost, operation: Any, files: Any) -> Any:
-            if "captions" in operation.request:
-                refused.append(operation.name)
-                raise sluice.SluiceError({"code": "USAGE", "message": "unknown request field"})
-            return exchange(host, operation, files)
-
-        with mock.patch.object(HttpHost, "_exchange", refuse_captions):
-            self.assertEqual([captions(graph.neighbors("Person", "Ada")) for _ in range(2)], [[None], [None]])
-        self.assertEqual(refused, ["neighbors"])
+        self.check(self.hosted_graph())
 
 
 if __name__ == "__main__":

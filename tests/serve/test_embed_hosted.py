@@ -1,4 +1,4 @@
-"""Graph.embed through a host: as arrays, and as mutations if the host has no conditional upserts."""
+"""Graph.embed through a host, within a token's role and a tenant's quota."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from managed import ManagedTest
 from support.program import main
 
 import sluice
-from sluice.remote import RemoteSnapshot
 
 
 class HostedEmbedding(ManagedTest):
@@ -21,12 +20,6 @@ class HostedEmbedding(ManagedTest):
                 return [[float(text)] * 1024 for text in texts]
 
             return graph.embed(":D", "v", source="t", using=using, model=model, **options), graph.log(limit=1)[0].kind
-
-        def answer_as_older_host(*arguments: Any, run: Any = RemoteSnapshot._run, **request: Any) -> Any:
-            self.assertNotIn("types_of", request)
-            done = run(*arguments, **request)
-            done.output = done.output.replace(b',"if_same":true', b"")
-            return done
 
         self.enterContext(mock.patch("sluice._embed_writes._LOAD_COST", 4096))  # so that a few rows go as arrays
         self.manage()
@@ -39,9 +32,6 @@ class HostedEmbedding(ManagedTest):
         graph = self.enterContext(sluice.connect(self.url("a"), token=token))
         self.assertEqual(embed("2"), (8, "load"))
         self.assertEqual([row[0] for row in graph.query("MATCH (d:D) RETURN d.v[9] = toFloat(d.t)")], [True] * 8)
-        with mock.patch.object(RemoteSnapshot, "_run", answer_as_older_host):
-            self.assertRaisesRegex(sluice.SluiceError, "too old", embed, "3", single_commit=True)
-            self.assertEqual(embed("3"), (7, "mutate"))
         self.operator.update("a", quota="8M")
         graph.query("UNWIND range(1, 2500) AS n CREATE (:D {t: 'same'})")
         with self.assertRaisesRegex(sluice.SluiceError, "quota"):

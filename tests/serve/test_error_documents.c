@@ -106,7 +106,7 @@ static void a_detail_matches_as_a_whole(void **state)
     assert_false(pf_has_detail(&err, "TypeError", NULL));
 }
 
-static void wording_counts_only_from_a_host_without_reasons(void **state)
+static void the_reason_does_not_depend_on_the_wording(void **state)
 {
     (void)state;
     static const struct {
@@ -116,8 +116,7 @@ static void wording_counts_only_from_a_host_without_reasons(void **state)
         {"{\"message\":\"reworded\",\"reason\":\"no_path\",\"details\":{\"line\":1}}", PF_REASON_NO_PATH},
         {"{\"message\":\"there is no path\",\"reason\":null}", PF_REASON_NONE},
         {"{\"message\":\"there is no path\",\"reason\":\"of_a_newer_host\"}", PF_REASON_NONE},
-        {"{\"message\":\"there is no path\"}", PF_REASON_NO_PATH},
-        {"{\"hint\":\"resume the feed after its last cursor\"}", PF_REASON_OUTPUT_INCOMPLETE},
+        {"{\"message\":\"there is no path\"}", PF_REASON_NONE},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         sluice_error err;
@@ -138,7 +137,7 @@ int main(void)
         cmocka_unit_test(advice_agrees_for_every_code_and_outcome),
         cmocka_unit_test(advice_follows_the_table),
         cmocka_unit_test(a_detail_matches_as_a_whole),
-        cmocka_unit_test(wording_counts_only_from_a_host_without_reasons),
+        cmocka_unit_test(the_reason_does_not_depend_on_the_wording),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -49,12 +49,6 @@ class Reasons(ApiTest):
         for given in ("P=zeros.csv", "P=text.csv"):
             self.assertEqual(run("load", "G", given, "--evolve").count("schema apply"), 1)
 
-    def test_wording_counts_only_from_a_host_without_reasons(self):
-        for message, reason in (("none of the keys exists", "no_keys"), ("there is no path", "no_path")):
-            released = {"code": "NOT_FOUND", "message": message}
-            self.assertEqual(sluice.SluiceError(released).reason, reason)
-            self.assertIsNone(sluice.SluiceError({**released, "reason": None}).reason)
-
 
 if __name__ == "__main__":
     main()

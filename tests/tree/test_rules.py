@@ -236,8 +236,6 @@ READERS_OF_WORDING = {
     "platform/duckdb_errors.c",  # DuckDB gives only text
     "python/sluice/_values.py:to_json",  # so does Python's json
     "python/sluice/errors.py:batches",  # and an Arrow stream
-    "ops/document.c:reason_from_old_host",  # and a host up to 0.3.0
-    "python/sluice/errors.py:_reason_from_old_host",
     "platform/reason.c:pf_detail",  # these two read and edit the JSON of the details
     "query/error.c:qy_mark_compile_time",
     "ops/spell.c:op_hint_branch",  # inserts a branch into a suggested command
