@@ -13,8 +13,6 @@
  *
  * A primary that is started as a standby may be the original, with uncopied commits, or its twin. So it is *held*: it fetches
  * nothing until the archive has another owner, or changes that it lacks. Until then its promotion is only a claim.
- *
- * While a graph is pending (host/disk/pending.h), term.json has format 2, which releases that would serve the graph refuse.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
@@ -24,10 +22,10 @@
 #include "platform/reason.h"
 #include "platform/sabotage.h"
 
-#define FORMAT         "sluice-host-term/1"
-#define FORMAT_PENDING "sluice-host-term/2"
-#define STANDING       "term"
-#define STANDING_MAX   (UINT32_C(64) << 10)
+#define FORMAT       "sluice-host-term/2"
+#define FORMAT_1     "sluice-host-term/1" /* has the same members */
+#define STANDING     "term"
+#define STANDING_MAX (UINT32_C(64) << 10)
 
 static const char *destination_of(const host_config *config)
 {
@@ -38,7 +36,7 @@ static sluice_status decode(const cJSON *document, const host_config *config, ho
                             sluice_error *err)
 {
     const char *role = NULL, *destination = NULL;
-    if (st_json_check_format(document, FORMAT_PENDING, NULL) != SLUICE_OK)
+    if (st_json_check_format(document, FORMAT_1, NULL) != SLUICE_OK)
         PF_TRY(st_json_check_format(document, FORMAT, err));
     PF_TRY(st_json_get_text(document, "destination", &destination, err));
     PF_TRY(st_json_get_text(document, "role", &role, err));
@@ -88,13 +86,10 @@ static sluice_status store_standing(const host_transfer *transfer, const host_st
 {
     pf_buffer text = {0};
     st_json json;
-    bool pending = false;
     PF_ALWAYS(!standing->held || standing->role == HOST_STANDBY);
-    if (!fetches_all(standing))
-        PF_TRY(host_pending_any(transfer->catalog, &pending, err));
     st_json_begin(&json, &text);
     st_json_object(&json);
-    op_put_text(&json, "format", pending ? FORMAT_PENDING : FORMAT);
+    op_put_text(&json, "format", FORMAT);
     op_put_text(&json, "destination", destination_of(&transfer->config));
     op_put_text(&json, "role", host_server_role_names[standing->role]);
     st_json_name(&json, "owner");
@@ -129,7 +124,6 @@ done:
 sluice_status host_term_admit_key(const host_transfer *transfer, const char *key, sluice_error *err)
 {
     host_standing standing;
-    bool pending = false;
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     char *path = host_transfer_path(transfer, key);
     sluice_status status = path ? host_writers_fence_at(path, standing.role != HOST_PRIMARY, err) : pf_fail_memory(err);
@@ -137,16 +131,7 @@ sluice_status host_term_admit_key(const host_transfer *transfer, const char *key
     PF_TRY(status);
     PF_TRY(host_revision_files_sync(transfer->catalog, err));
     PF_TRY(pf_sync_dir(transfer->catalog, "", err)); /* an earlier attempt may have died before its syncs */
-    PF_TRY(host_pending_clear(transfer->catalog, key, err));
-    PF_TRY(host_pending_any(transfer->catalog, &pending, err));
-    if (pending)
-        return SLUICE_OK;
-    PF_TRY(host_transfer_lock(transfer, STANDING, err));
-    status = host_standing_read(transfer->catalog, &transfer->config, &standing, err);
-    if (status == SLUICE_OK && standing.stored)
-        status = store_standing(transfer, &standing, err);
-    host_transfer_unlock(transfer, STANDING);
-    return status;
+    return host_pending_clear(transfer->catalog, key, err);
 }
 
 sluice_status host_term_fence(const host_transfer *transfer, sluice_error *err)

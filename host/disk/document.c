@@ -6,42 +6,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FORMAT_1 "sluice-hosted-graph/1"
-#define FORMAT_2 "sluice-hosted-graph/2" /* tokens have "expires", "branches" and "write_branches" */
-#define FORMAT_3 "sluice-hosted-graph/3" /* "retention", settings that are booleans, and "maintenance" without a task */
-#define FORMAT_4 "sluice-hosted-graph/4" /* "read_only", and "fit_quota" in "retention" */
+#define FORMAT "sluice-hosted-graph/4"
 
 static bool is_object(const st_node *node)
 {
     return node && node->kind == ST_NODE_OBJECT;
 }
 
-static bool has_boolean(const st_node *object)
-{
-    for (const st_node *member = is_object(object) ? object->first : NULL; member; member = member->next)
-        if (member->kind == ST_NODE_BOOL)
-            return true;
-    return false;
-}
-
-static const char *format_for(const st_node *settings)
-{
-    const st_node *tokens = op_member(settings, "tokens"), *maintenance = op_member(settings, "maintenance");
-    if (op_member(settings, "read_only") || op_member(op_member(settings, "retention"), "fit_quota"))
-        return FORMAT_4;
-    if (op_member(settings, "retention") || has_boolean(settings) || has_boolean(maintenance) ||
-        has_boolean(op_member(maintenance, "optimize")) ||
-        (maintenance && !op_member(maintenance, "optimize") && !op_member(maintenance, "gc")))
-        return FORMAT_3;
-    for (const st_node *token = tokens ? tokens->first : NULL; token; token = token->next)
-        if (op_member(token, "expires") || op_member(token, "branches") || op_member(token, "write_branches"))
-            return FORMAT_2;
-    return FORMAT_1;
-}
-
+/* Each version only allows more settings than the one before, so all are read alike. */
 static bool is_known_format(const char *format)
 {
-    static const char *const known[] = {FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4};
+    static const char *const known[] = {"sluice-hosted-graph/1", "sluice-hosted-graph/2", "sluice-hosted-graph/3",
+                                        FORMAT};
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         if (strcmp(format, known[i]) == 0)
             return true;
@@ -71,48 +47,23 @@ static void put_patched(st_json *json, const st_node *base, const st_node *patch
     st_json_object_end(json);
 }
 
-static sluice_status encode_entry(const char *name, const st_node *settings, pf_buffer *entry, sluice_error *err)
+sluice_status host_document_encode(const char *name, const st_node *settings, const st_node *patch, pf_buffer *entry,
+                                   sluice_error *err)
 {
     st_json json;
     st_json_begin(&json, entry);
     st_json_object(&json);
-    op_put_text(&json, "format", format_for(settings));
+    op_put_text(&json, "format", FORMAT);
     op_put_text(&json, "name", name);
-    if (settings) {
+    if (settings || patch) {
         st_json_name(&json, "settings");
-        op_put_node(&json, settings);
+        put_patched(&json, settings, patch);
     }
     st_json_object_end(&json);
     PF_TRY(st_json_end(&json, true, err));
     if (entry->length > HOST_ENTRY_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the settings of a graph have at most %u bytes", HOST_ENTRY_MAX);
     return SLUICE_OK;
-}
-
-/* The format depends on the patched settings, so they are computed first. */
-sluice_status host_document_encode(const char *name, const st_node *settings, const st_node *patch, pf_buffer *entry,
-                                   sluice_error *err)
-{
-    pf_buffer text = {0};
-    st_tree *patched = NULL;
-    const char *problem = NULL;
-    sluice_status status;
-    st_json json;
-    if (!patch)
-        return encode_entry(name, settings, entry, err);
-    st_json_begin(&json, &text);
-    put_patched(&json, settings, patch);
-    PF_GOTO(status, done, st_json_end(&json, false, err));
-    status =
-        st_tree_parse((const char *)text.data, text.length, HOST_NODES_MAX, &patched, &problem, &(uint64_t){0}, err);
-    if (status == SLUICE_INPUT_SYNTAX)
-        pf_fail(err, status, "the changed settings are invalid: %s", problem);
-    if (status == SLUICE_OK)
-        status = encode_entry(name, st_tree_root(patched), entry, err);
-done:
-    st_tree_free(patched);
-    pf_buffer_free(&text);
-    return status;
 }
 
 sluice_status host_document_parse(const char *file, const pf_buffer *text, host_document *ret_document,

@@ -1,8 +1,8 @@
 /*
  * The content of a graph's entry (host/disk/entry.h): {"format", "name", "settings"}.
  *
- * An entry is written in the oldest format that can express it. So release 0.2.0 still serves the graphs that use nothing
- * newer, and refuses those whose tokens have limits that it would not enforce.
+ * An entry is written in the newest format. One of an earlier format keeps its text until it changes, because a hash of that
+ * text is in its revision (host/backup/revision.c).
  */
 #ifndef HOST_DISK_DOCUMENT_H
 #define HOST_DISK_DOCUMENT_H

@@ -98,15 +98,6 @@ sluice_status host_pending_keys(pf_volume *catalog, pf_buffer *keys, sluice_erro
     return pf_list_if_there(catalog, FOLDER, add_key, keys, err);
 }
 
-sluice_status host_pending_any(pf_volume *catalog, bool *ret_any, sluice_error *err)
-{
-    pf_buffer keys = {0};
-    const sluice_status status = host_pending_keys(catalog, &keys, err);
-    *ret_any = keys.length > 0;
-    pf_buffer_free(&keys);
-    return status;
-}
-
 /* A full disk may have room only for the empty mark. */
 static void write_cause(pf_file *file, const sluice_error *cause)
 {

@@ -35,7 +35,6 @@ sluice_status host_pending_read(pf_volume *catalog, const char *key, host_pendin
 sluice_status host_pending_refuse(const host_pending *pending, sluice_error *err);
 /* Appends each marked key, as PF_ID_TEXT bytes. */
 sluice_status host_pending_keys(pf_volume *catalog, pf_buffer *keys, sluice_error *err);
-sluice_status host_pending_any(pf_volume *catalog, bool *ret_any, sluice_error *err);
 
 /* `cause` may be NULL. The mark is durable after host_pending_sync. */
 sluice_status host_pending_mark(pf_volume *catalog, const char *key, const sluice_error *cause, sluice_error *err);

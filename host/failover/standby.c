@@ -256,6 +256,8 @@ sluice_status host_standby_write_entry(host_transfer *transfer, const host_recor
     sluice_status status = host_document_parse(record->key, &record->entry, &document, err);
     host_document_free(&document);
     PF_TRY(status);
+    if (host_entry_equal(&record->entry, current)) /* encoding it again could change its format, and so its hash */
+        return SLUICE_OK;
     PF_TRY(host_revision_is_newer(transfer->catalog, record, &newer, err));
     if (!newer)
         status = host_revocations_apply(transfer, record, &reduced, err);

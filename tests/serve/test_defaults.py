@@ -60,21 +60,18 @@ class Defaults(ManagedTest):
         self.assertEqual((self.effective("G"), self.effective("t")), (DEFAULTS, DEFAULTS))
         for name in DEFAULTS:
             self.assertEqual(self.operator.update("t", **{name: False})["effective"], {**DEFAULTS, name: OFF[name]})
-            self.assertEqual(self.entry("t")["format"], "sluice-hosted-graph/3")
             self.assertEqual(self.operator.update("t", **{name: None})["effective"], DEFAULTS)
-            self.assertEqual(self.entry("t")["format"], "sluice-hosted-graph/1")
         own = self.operator.update("t", quota="9M", maintenance={"gc": {"bytes": 5, "keep": 7}})["effective"]
         self.assertEqual((own["quota"], own["retention"]), (9 * MIB, {"keep": 7, "drop_metadata": False}))
         self.assertEqual(own["maintenance"], {**DEFAULTS["maintenance"], "gc": {"bytes": 5}})
         self.fails("INPUT_SYNTAX", self.operator.update, "t", retention={"keep": 2})
         self.end()
 
-    def test_an_entry_with_compress_has_format_3(self) -> None:
+    def test_compress_survives_a_restart(self) -> None:
         self.manage()
         self.tenant("t")
-        for compress, version in ((True, 3), (None, 1), (False, 3)):
+        for compress in (True, None, False):
             self.operator.update("t", maintenance={"optimize": {**OPTIMIZE, "compress": compress}})
-            self.assertEqual(self.entry("t")["format"], f"sluice-hosted-graph/{version}")
         self.end()
         self.restart()
         self.assertEqual(self.effective("t")["maintenance"]["optimize"], {**OPTIMIZE, "compress": False})

@@ -23,10 +23,6 @@ PATIENT = {"SLUICE_TEST_COPY_WAIT": str(TIMEOUT * 1000)}
 long_only = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "a variant of a case that always runs")
 
 
-def term_format(machine: Machine) -> str:
-    return json.loads(machine.read("tenants/term.json"))["format"]
-
-
 class DegradedTenants(MachinesTest):
     def setUp(self) -> None:
         """The stopped standby b has row 1 of the tenant t. The primary a and the copy also have row 2."""
@@ -120,7 +116,6 @@ class DegradedTenants(MachinesTest):
         b.serve(env=PATIENT)
         self.assertEqual(write(b, self.sound, 8, "sound"), "ok")
         self.assert_degraded("CORRUPT")
-        self.assertEqual(term_format(b), "sluice-host-term/2")
         self.assertIn(os.path.basename(file), b.operator.show("t")["problem"])
         b.fails("WRITER_BUSY", b.operator.grant, "t", "other")
         self.assert_refuses_direct_writes()
@@ -130,7 +125,6 @@ class DegradedTenants(MachinesTest):
         write_until_copied(b, self.token, 5)
         self.assertFalse(b.accepts("t", self.reader))
         self.assert_goes_on(1, 2)
-        self.assertEqual(term_format(b), "sluice-host-term/1")
 
     def test_only_the_old_primary_acknowledges_until_the_term_is_raised(self) -> None:
         a, b = self.a, self.b
@@ -152,6 +146,23 @@ class DegradedTenants(MachinesTest):
         self.assertEqual(waiting.getresponse().status, 503)
         self.assert_goes_on(1, 2, 3)
 
+    def test_a_failed_takeover_leaves_an_entry_of_an_earlier_format_as_it_is(self) -> None:
+        a, b, path = self.a, self.b, f"tenants/{self.key}.json"
+        a.end()
+        entry = a.read(path).replace("sluice-hosted-graph/4", "sluice-hosted-graph/1")
+        a.write(path, entry)
+        a.boot()
+        b.boot()
+        b.until("it has the entry", lambda: b.read(path) == entry)
+        b.end()
+        write_until_copied(a, self.token, 3)
+        a.kill()
+        b.proxy.rule = lambda request: (
+            (403, "AccessDenied") if self.key in request.key and request.method == "PUT" else None
+        )
+        self.assertTrue(b.run_host("promote", code=2).error["details"]["promoted"])
+        self.assertEqual((a.read(path), b.read(path)), (entry, entry))
+
     def test_a_failing_store_degrades_no_tenant_and_one_tenant_fails_no_claim(self) -> None:
         a, b = self.a, self.b
         a.end()
@@ -167,7 +178,6 @@ class DegradedTenants(MachinesTest):
             self.assertEqual((details["promoted"], details["fenced"]), (False, fenced))
         b.proxy.rule = lambda request: None
         self.assertEqual(b.run_host("promote").document["graphs"], 2)
-        self.assertEqual(term_format(b), "sluice-host-term/1")
 
     def test_a_lost_record_is_no_removal_and_the_old_directory_restores_the_tenant(self) -> None:
         a, b = self.a, self.b
@@ -361,7 +371,7 @@ class DegradedTenants(MachinesTest):
         b.operator.remove(self.key)
         b.until("its copy expires", lambda: not self.server.sizes(self.bucket, self.record))
         b.until("it is healthy", lambda: b.fetch("/healthz")[1].startswith("ok"))
-        self.assertEqual((self.server.sizes(self.bucket, self.copy), term_format(b)), ({}, "sluice-host-term/1"))
+        self.assertEqual(self.server.sizes(self.bucket, self.copy), {})
 
     @long_only
     def test_long_a_new_machine_finds_a_copy_without_record(self) -> None:

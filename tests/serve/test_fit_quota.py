@@ -100,7 +100,7 @@ class FitQuota(ManagedTest):
         self.assertEqual(self.list_expiries(), [])
         self.end()
 
-    def test_only_an_entry_with_the_option_has_format_4(self) -> None:
+    def test_the_entry_stores_the_option(self) -> None:
         self.manage()
         self.operator.create("t", SCHEMA, quota="16M", retention={**MONTH, "fit_quota": True})
         self.assertEqual(self.entry("t"), json.loads(FIXTURE.read_text()))
@@ -110,7 +110,7 @@ class FitQuota(ManagedTest):
         self.restart()
         self.assertTrue(self.operator.show("t")["effective"]["retention"]["fit_quota"])
         self.operator.update("t", retention={"fit_quota": None})
-        self.assertEqual(self.entry("t")["format"], "sluice-hosted-graph/3")
+        self.assertNotIn("fit_quota", self.entry("t")["settings"]["retention"])
         self.end()
         self.assertRegex(self.done("serve", "--config", "c.json", "--check").err, "^[^\n]*graph t: .*fit_quota.*\n$")
 

@@ -28,7 +28,7 @@ class Management(ManagedTest):
             self.assertEqual(operator.revoke(name, old["id"]), [{"name": "app", "role": "write", "id": old["id"]}])
             self.assertIn("operation=revoke_token", self.read("log").split("subject=token:" + old["id"])[-2])
             self.fails("NOT_FOUND", operator.revoke, name, old["id"])
-        self.assertEqual(self.entry("c")["format"], "sluice-hosted-graph/1")
+        self.assertEqual(self.entry("c")["format"], "sluice-hosted-graph/4")
         for restarts in (True, False):
             self.assertEqual((self.accepts("c", old["token"]), self.accepts("c", new["token"])), (False, True))
             self.assertEqual(self.ok("GET", "status", graph="c", token=new["token"]).document["quota_bytes"], 8 * MIB)
@@ -41,7 +41,6 @@ class Management(ManagedTest):
         self.assertEqual(usage, {"G": (None, 0), "a b": (8 * MIB, 0), "c": (8 * MIB, 1)})
         made = self.ok("POST", "token_create", graph="c", token="operator", name="curl", expires="1h").document
         self.assertTrue(self.accepts("c", made["token"]))
-        self.assertEqual(self.entry("c")["format"], "sluice-hosted-graph/2")
         for secret in (made["token"], new["token"]):
             self.assertNotIn(secret, self.read("log") + json.dumps(self.entry("c")))
         self.end()

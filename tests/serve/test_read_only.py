@@ -164,7 +164,7 @@ class ReadOnly(ManagedTest):
         self.until("a round", lambda: "task=optimize outcome=done" in self.read("log"), step=60)
         self.end()
 
-    def test_the_entry_has_format_4_only_while_it_has_the_setting(self) -> None:
+    def test_the_entry_stores_the_setting(self) -> None:
         self.manage()
         self.operator.create("t", read_only=True)
         self.assertEqual(self.entry("t"), json.loads(FIXTURE.read_text()))
@@ -176,7 +176,7 @@ class ReadOnly(ManagedTest):
         self.assertTrue(self.operator.show("t")["effective"]["read_only"])
         self.fails("INPUT_SYNTAX", self.operator.update, "t", read_only="yes")
         self.operator.update("t", read_only=None)
-        self.assertEqual(self.entry("t")["format"], "sluice-hosted-graph/1")
+        self.assertEqual(self.entry("t")["settings"], {})
         self.end()
 
 
