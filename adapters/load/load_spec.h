@@ -36,7 +36,6 @@ typedef struct load_spec {
     load_input *inputs;
     uint32_t input_count, spool_tasks;
     uint64_t held_bytes;
-    bool inputs_apart; /* no two of them share a staged item */
     int *descriptors;
     co_job job;
     const co_task_phase *phases[LOAD_PHASES_MAX + 1];

@@ -62,8 +62,7 @@ uint64_t load_input_records(const load_job *job, uint32_t input)
  * in an item have 32 bits. */
 static bool can_share(const load_job *job, uint32_t input)
 {
-    return !job->spec->inputs_apart && !job->files[input].fault.present &&
-           load_input_records(job, input) < UINT32_MAX / LOAD_TASK_INPUTS;
+    return !job->files[input].fault.present && load_input_records(job, input) < UINT32_MAX / LOAD_TASK_INPUTS;
 }
 
 static bool shares_fragment(const load_job *job, uint32_t first, uint32_t input)

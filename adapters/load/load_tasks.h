@@ -56,7 +56,7 @@ typedef struct load_span { /* the records of one input in a staged item */
 /* Moves a zeroed span to the item's first input, and then to each next one. False after the last. */
 bool load_span_next(const struct load_job *job, const wk_staged *item, load_span *span);
 
-/* An input's share as members of its object in a part's result. Results of older releases have none. */
+/* An input's share as members of its object in a part's result. The first input of an item has none. */
 void load_share_put(const load_share *share, st_json *json);
 sluice_status load_share_take(const cJSON *input, load_share *ret_share, sluice_error *err);
 

@@ -39,7 +39,8 @@ const char *sluice_parts_ticket(const sluice_parts *parts); /* valid until the h
 /* Parses, checks and stores the rows of part `number`, counted from 0. `graph` is any handle of the graph that can
  * write. `request` and `options` are those of sluice_call for "load", limited to the inputs, the fields that say how
  * to read them, "compress", "mode", "on_error" and "max_errors". Free *ret_result with sluice_free.
- * READ_SET_CHANGED: the schema changed since the load began, unless the part writes by label. FENCED: the load has ended. */
+ * READ_SET_CHANGED: the schema changed since the load began, unless the part writes by label. FENCED: the load has ended.
+ * UNSUPPORTED_FORMAT: the ticket is of a release with another format. */
 sluice_status sluice_parts_stage(sluice_graph *graph, const char *ticket, uint64_t number, const char *request,
                                  const struct sluice_call_options *options, char **ret_result, sluice_error *err);
 

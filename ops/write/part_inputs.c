@@ -93,13 +93,10 @@ static sluice_status check_records(imp_job *job, sluice_error *err)
 
 sluice_status op_part_open(imp_job *job, const char *ticket, op_part *part, sluice_error *err)
 {
-    bool takes_unbound = false;
-
-    PF_TRY(co_parts_read_ticket(job->call->graph, ticket, &part->branch, &takes_unbound, err));
+    PF_TRY(co_parts_read_ticket(job->call->graph, ticket, &part->branch, err));
     job->options.branch = (const char *)part->branch.data;
     PF_TRY(imp_list_inputs(job, !job->call->hosted, false, err));
-    if (takes_unbound)
-        PF_TRY(choose_kind(job, &part->kind, err));
+    PF_TRY(choose_kind(job, &part->kind, err));
     if (part->kind == CO_PART_STAGED)
         return SLUICE_OK;
     PF_TRY(check_names(job, err));

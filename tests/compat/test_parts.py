@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""A release's part of a distributed load by label is committed, and its load is recognized (freeze_parts.py)."""
+"""A release's distributed load by label is recognized (freeze_parts.py), and its drivers are refused."""
 
 import json
-import shutil
 from collections.abc import Iterator
 from typing import Any
 
@@ -25,16 +24,13 @@ class Parts(Session):  # type: ignore[misc]
             rows = [{"name": name} for name in names]
             return load.commit([sluice.stage(self.path("G"), load.ticket, 0, {":Person": rows})])
 
-    def test_a_stored_part_is_committed_under_a_new_ticket(self) -> None:
-        for graph in self.recorded_graphs():
-            part = self.read("part")
-            with sluice.DistributedLoad(graph, 1) as load:
-                attempt = json.loads(load.ticket)["attempt"]
-                shutil.copytree(self.path("inputs"), self.path(f"G/attempts/{attempt}"), dirs_exist_ok=True)
-                load.commit([part.replace(json.loads(part)["attempt"], attempt)])
-            (row,) = graph.query("MATCH (a)-[k:KNOWS]->(b) RETURN [a.name, k.since, b.name] AS edge")
-            self.assertEqual(row["edge"], ["Cy", 2020, "Ann"])
-            self.clean()
+    def test_a_worker_refuses_the_ticket_of_another_format(self) -> None:
+        with sluice.Graph.create(self.path("G")) as graph, sluice.DistributedLoad(graph, 1) as load:
+            for other in ("sluice-load-ticket/1", "sluice-load-ticket/3"):
+                ticket = json.dumps({**json.loads(load.ticket), "format": other}, separators=(",", ":"))
+                with self.assertRaisesRegex(sluice.SluiceError, "different releases") as raised:
+                    sluice.stage(self.path("G"), ticket, 0, {":Person": [{"name": "Ann"}]})
+                self.assertEqual(raised.exception.code, "UNSUPPORTED_FORMAT")
 
     def test_a_retry_is_recognized_in_another_order_and_other_rows_are_refused(self) -> None:
         for graph in self.recorded_graphs():

@@ -279,8 +279,6 @@ class Local(Labels, ProgramTest):
         with sluice.DistributedLoad(self.graph, 1) as load:
             self.fails("USAGE", "no label", self.stage, load, [{":Nope": [{"id": 1}]}])
             self.fails("INPUT_SYNTAX", "a.csv:3", self.stage, load, [{":Q": self.file("a.csv", b"id\n1\n2,3\n")}])
-            older = json.dumps({name: value for name, value in json.loads(load.ticket).items() if name != "unbound"})
-            self.fails("USAGE", "no type", sluice.stage, self.location, older, 0, {":Q": [{"id": 1}]})
             self.assertEqual(self.stored_inputs(), [])
 
     def test_the_commit_checks_the_parts(self):

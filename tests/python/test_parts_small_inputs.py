@@ -1,6 +1,5 @@
 """The small inputs of a part share a fragment, and the commit still names the input and row of each fault."""
 
-import json
 import os
 from unittest import mock
 
@@ -33,14 +32,6 @@ class SmallInputsOfParts(ProgramTest):
             paths = [self.path(self.write(f"{i}.csv", f"id,age\n{i},0\n{10 + min(i, 1)},0\n")) for i in range(3)]
             with self.assertRaisesRegex(sluice.SluiceError, r"2\.csv: row 2: .* already on row 2 of part 0: .*1\.csv"):
                 load.commit([sluice.stage(graph.path, load.ticket, 0, {"P": paths})])
-
-    def test_inputs_stay_apart_for_the_commit_of_an_older_release(self):
-        """That commit takes all rows of a chunk for those of its first input."""
-        with sluice.Graph.create(self.path("G"), SCHEMA) as graph, sluice.DistributedLoad(graph, 1) as load:
-            paths = [self.path(self.write(f"{i}.csv", f"id,age\n{i},0\n")) for i in range(3)]
-            older = json.dumps({name: value for name, value in json.loads(load.ticket).items() if name != "shares"})
-            results = [sluice.stage(graph.path, ticket, 0, {"P": paths}) for ticket in (load.ticket, older)]
-            self.assertEqual([len(json.loads(result)["chunks"]) for result in results], [1, 3])
 
 
 if __name__ == "__main__":

@@ -30,6 +30,7 @@ LONG = bool(os.environ.get("SLUICE_LONG"))
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}},
                     "Person": {"key": "id", "properties": {"id": "int64", "name": "string"}}},
           "edges": {"K": {"from": "P", "to": "P", "key": []}}}
+TICKETS = Path(__file__).parent / "fixtures/tickets"
 SECRET = "a-secret-that-names-nothing"
 
 
@@ -215,6 +216,23 @@ class OnS3(Anywhere, PartsTest):
 
 
 class InDirectory(Anywhere, PartsTest):
+    def test_a_load_goes_on_with_a_stored_ticket_of_each_format(self):
+        self.open()
+        for version in (1, 2):
+            with sluice.DistributedLoad(self.graph, 2) as load:
+                first = stage(load, 0, {"P": people(version)})
+                self.end()
+                (folder,) = self.holds()
+                path = Path(folder, "ticket")
+                written = json.loads(path.read_text())
+                recorded = json.loads((TICKETS / f"{version}.json").read_text())
+                recorded.update({name: written[name] for name in ("graph", "attempt", "operation", "schema")})
+                self.assertEqual(recorded == written, version == 2)
+                path.write_text(json.dumps(recorded, separators=(",", ":")))
+                self.restart()
+                load.commit([first, stage(load, 1, {"P": people(-version)})])
+        self.assertEqual(sorted(self.stored()), [-2, -1, 1, 2])
+
     COMMIT_POINTS = ["arm.after", "publish.after_log_record_write"]
 
     def test_files_and_bad_rows_over_each_transport(self):

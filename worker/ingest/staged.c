@@ -34,7 +34,7 @@ static const st_field fault_fields[] = {
     {0},
 };
 
-/* The parts of a distributed load send this between machines, and so between releases. */
+/* The parts of a distributed load send this between machines, and a host stores it for its open loads. */
 static const st_field staged_fields[] = {
     ST_FIELD_FORMAT("sluice-staged/1"),
     ST_FIELD_U64(wk_staged, table, "table"),

@@ -44,6 +44,14 @@ static sluice_status read_text(const co_held_load *load, const char *name, pf_bu
     return pf_buffer_append(text, "", 1, err);
 }
 
+/* An open load outlives its host, also if that is replaced by a later release. */
+static sluice_status read_ticket_text(const co_held_load *load, pf_buffer *text, sluice_error *err)
+{
+    PF_TRY(read_text(load, TICKET, text, err));
+    load_ticket_upgrade((char *)text->data);
+    return SLUICE_OK;
+}
+
 static sluice_status find_marker(const co_held_load *load, const char *name, bool *ret_found, sluice_error *err)
 {
     char path[PATH_BYTES];
@@ -58,7 +66,7 @@ static sluice_status read_ticket(co_held_load *load, const char *branch, sluice_
     load_parts parts = {0};
     sluice_status status;
 
-    PF_TRY(read_text(load, TICKET, &load->ticket, err));
+    PF_TRY(read_ticket_text(load, &load->ticket, err));
     PF_GOTO(status, done, load_ticket_read(load->graph, (const char *)load->ticket.data, &parts, err));
     if (strcmp(parts.branch, branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
@@ -309,7 +317,7 @@ static sluice_status pin_commit(const co_held_load *load, st_snapshot **ret_snap
     load_parts parts = {0};
     sluice_status status;
 
-    PF_GOTO(status, done, read_text(load, TICKET, &ticket, err));
+    PF_GOTO(status, done, read_ticket_text(load, &ticket, err));
     PF_GOTO(status, done, load_ticket_read(load->graph, (const char *)ticket.data, &parts, err));
     PF_GOTO(status, done, read_text(load, SETTLED, &commit, err));
     if (!pf_id_parse((const char *)commit.data, &(pf_id){0}))

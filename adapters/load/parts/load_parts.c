@@ -9,7 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TICKET_FORMAT "sluice-load-ticket/1"
+#define TICKET_FORMAT   "sluice-load-ticket/2"
+#define TICKET_FORMAT_1 "sluice-load-ticket/1"
 
 /* Inserts and overwrites stage the same rows. */
 const char *load_parts_staged_for(const load_spec *spec)
@@ -79,11 +80,6 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
         load_put_u64(&json, "parts", part_count);
         st_json_name(&json, "schema");
         st_json_sha256(&json, &st_snapshot_view(snapshot)->schema_identity);
-        /* The commit reads shares (load_tasks.h). That of an older release would name the wrong input of a fault. */
-        st_json_name(&json, "shares");
-        st_json_bool(&json, true);
-        st_json_name(&json, "unbound"); /* it also takes such parts */
-        st_json_bool(&json, true);
         st_json_name(&json, "operation_given");
         st_json_bool(&json, !pf_id_is_nil(operation));
         st_json_object_end(&json);
@@ -135,21 +131,34 @@ sluice_status load_parts_blame_result(sluice_status status, sluice_error *err)
 sluice_status load_ticket_read(st_graph *graph, const char *text, load_parts *parts, sluice_error *err)
 {
     pf_id id;
-    PF_TRY(blame_caller(decode_ticket(text, parts, &id, err), "this is not the ticket of a load", err));
+    const sluice_status status = decode_ticket(text, parts, &id, err);
+
+    if (status == SLUICE_UNSUPPORTED_FORMAT) {
+        pf_fail(err, status, "the driver and a worker are of different releases");
+        pf_hint(err, "install the same release on all machines");
+    }
+    PF_TRY(blame_caller(status, "this is not the ticket of a load", err));
     return pf_id_equal(&id, st_graph_id(graph)) ? SLUICE_OK
                                                 : pf_fail(err, SLUICE_USAGE, "the ticket is for another graph");
 }
 
-sluice_status co_parts_read_ticket(st_graph *graph, const char *ticket, pf_buffer *branch, bool *ret_takes_unbound,
-                                   sluice_error *err)
+void load_ticket_upgrade(char *text)
+{
+    static const char stored[] = "{\"format\":\"" TICKET_FORMAT_1 "\"";
+    static const char current[] = "{\"format\":\"" TICKET_FORMAT "\"";
+
+    _Static_assert(sizeof stored == sizeof current, "the tag is replaced in place");
+    if (strncmp(text, stored, sizeof stored - 1) == 0)
+        memcpy(text, current, sizeof current - 1);
+}
+
+sluice_status co_parts_read_ticket(st_graph *graph, const char *ticket, pf_buffer *branch, sluice_error *err)
 {
     load_parts parts = {0};
     sluice_status status = load_ticket_read(graph, ticket, &parts, err);
 
-    if (status == SLUICE_OK) {
-        *ret_takes_unbound = cJSON_IsTrue(st_json_field(parts.document, "unbound"));
+    if (status == SLUICE_OK)
         status = pf_buffer_append(branch, parts.branch, strlen(parts.branch) + 1, err);
-    }
     st_json_free(parts.document);
     return status;
 }

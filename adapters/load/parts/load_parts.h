@@ -26,9 +26,8 @@
 /* `branch` NULL: main; `operation` nil: a new id. Appends the ticket. */
 sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
                              co_attempt *ret_attempt, pf_buffer *ticket, sluice_error *err);
-/* Appends the name of the branch, terminated. A driver of release 0.4.0 or before takes no unbound part. */
-sluice_status co_parts_read_ticket(st_graph *graph, const char *ticket, pf_buffer *branch, bool *ret_takes_unbound,
-                                   sluice_error *err);
+/* Appends the name of the branch, terminated. */
+sluice_status co_parts_read_ticket(st_graph *graph, const char *ticket, pf_buffer *branch, sluice_error *err);
 
 /* A repeated part is unbound and stores nothing. Its digests let the commit recognize a load that has committed already. */
 typedef enum co_part_kind { CO_PART_STAGED, CO_PART_UNBOUND, CO_PART_REPEATED } co_part_kind;

@@ -16,7 +16,7 @@
 #include "adapters/load/parts/load_parts.h"
 
 #define LOAD_STAGED_FORMAT  "sluice-load-part/1"
-#define LOAD_CARRY_FORMAT   "sluice-load-part/2" /* with "mode" and "carried", which an older release would ignore */
+#define LOAD_CARRY_FORMAT   "sluice-load-part/2" /* with "mode" and "carried" */
 #define LOAD_UNBOUND_FORMAT "sluice-load-part/3" /* with "mode" and "stored", and without chunks */
 #define LOAD_INVALID_RESULT "this is not the result of staging a part"
 
@@ -73,7 +73,9 @@ static inline bool load_part_is_unbound(const cJSON *result)
 
 /* ---- load_parts.c ---- */
 
-/* Free parts->document, also on failure. */
+/* Gives a ticket that a host up to 0.6.0 has stored the current format, whose members it has too. Any other stays as it is. */
+void load_ticket_upgrade(char *text);
+/* Free parts->document, also on failure. UNSUPPORTED_FORMAT: the driver is of another release. */
 sluice_status load_ticket_read(st_graph *graph, const char *text, load_parts *parts, sluice_error *err);
 /* READ_SET_CHANGED unless the branch is the ticket's; the second also requires the ticket's schema. */
 sluice_status load_ticket_check_branch(st_graph *graph, const load_parts *parts, sluice_error *err);

@@ -121,7 +121,6 @@ static sluice_status prepare_staging(st_graph *graph, load_spec *spec, sluice_er
     PF_TRY(load_find_types(graph, spec, err));
     for (uint32_t i = 0; i < spec->input_count; i++)
         spec->inputs[i].scratch = false; /* other machines read the rows */
-    spec->inputs_apart = !cJSON_IsTrue(st_json_field(spec->parts->document, "shares"));
     spec->first_number = pf_random_u64() >> (64 - NUMBER_BITS);
     return SLUICE_OK;
 }
