@@ -244,15 +244,9 @@ static sluice_status commit(purge *job, purge_step step, const pf_id *operation,
 /* By an empty write, which first recovers a dead writer that has the id. */
 static sluice_status look_up(purge *job, co_receipt *ret_receipt, sluice_error *err)
 {
-    static const char any_purge[] = "sluice-purge-request/1"; /* the request in receipts up to release 0.3.0 */
     const pf_id *operation = &job->options->operation;
     if (pf_id_is_nil(operation))
         return SLUICE_OK;
-    sluice_status status = commit(job, NOTHING, operation, &(pf_id){0}, ret_receipt, err);
-    if (status != SLUICE_IDEMPOTENCY_CONFLICT)
-        return status;
-    pf_error_clear(err);
-    job->digest = pf_sha256_of(any_purge, sizeof any_purge);
     return commit(job, NOTHING, operation, &(pf_id){0}, ret_receipt, err);
 }
 

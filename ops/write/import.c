@@ -117,7 +117,7 @@ static sluice_status fail_as_before(const import_run *run, sluice_error *err)
 
 static sluice_status find_receipt(import_run *run, sluice_error *err)
 {
-    return imp_identify(run->job, run->result, &run->is_done, err);
+    return imp_identify(run->job, err);
 }
 
 static sluice_status decide_tables(import_run *run, sluice_error *err)

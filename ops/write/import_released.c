@@ -1,13 +1,11 @@
 /*
- * What an import or a load does only because programs of earlier releases rely on it. A new design would have none of this.
+ * The special cases of an import or a load that stored receipts and the manual require.
  *
- *   - Their receipts have other digests, and a retry must still find its first commit:
+ *   - Receipts have one of two digests, and a retry must find its first commit by either:
  *
  *       | the first attempt                        | its receipt has                          |
  *       | `load --evolve` without a plan           | the load's digest                        |
- *       | any other, and a load by label           | the digest BY_CONTENT (import/retry.c)   |
- *       | up to 0.3.0, added types or rewrote rows | the digest BY_PATH; it was a merge       |
- *       | up to 0.3.0, any other                   | the load's digest                        |
+ *       | any other, and a load by label           | the import's digest (import/retry.c)     |
  *
  *   - The bare name of a label adds a type of that name, and means the label only if that fails.
  *   - `load --evolve` accepts every input that `load` does, even one that inference would refuse.
@@ -19,22 +17,18 @@
 
 /* ---- receipts ---- */
 
-sluice_status imp_identify(imp_job *job, co_load_result *result, bool *ret_is_done, sluice_error *err)
+sluice_status imp_identify(imp_job *job, sluice_error *err)
 {
     pf_sha256 first;
 
     if (pf_id_is_nil(&job->options.operation))
         return SLUICE_OK;
     if (!job->as_loaded && !job->options.request)
-        PF_TRY(imp_digest_request(job, IMP_BY_CONTENT, err));
+        PF_TRY(imp_digest_request(job, err));
     if (job->base)
         PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
-    if (!job->repeats || pf_sha256_equal(&first, &job->digest))
-        return SLUICE_OK;
-    PF_TRY(imp_digest_request(job, IMP_BY_PATH, err));
-    if ((*ret_is_done = pf_sha256_equal(&first, &job->digest)))
-        return imp_repeat(job, result, err);
-    job->options.request = NULL;
+    if (job->repeats && !pf_sha256_equal(&first, &job->digest))
+        job->options.request = NULL; /* the load compares its own digest, and refuses any other */
     return SLUICE_OK;
 }
 
@@ -55,7 +49,7 @@ sluice_status imp_repeat_by_name(imp_job *job, const pf_sha256 *first, imp_load_
 
 /* ---- the bare name of a label ---- */
 
-/* The one choice that follows a refusal, because released programs rely on both of its outcomes (BIND_IF_REFUSED). */
+/* The one choice that follows a refusal, because the manual promises both of its outcomes (BIND_IF_REFUSED). */
 sluice_status imp_load_as_type_or_label(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
 {
     job->has_fallback = true;

@@ -4,7 +4,7 @@
  *   import_new_graph.c  the load into a graph that does not exist yet
  *   import_existing.c   the checks and the load in one that does
  *   import_by_label.c   inputs whose names may be labels
- *   import_released.c   the detours that programs of earlier releases rely on
+ *   import_released.c   the special cases that stored receipts and the manual require
  */
 #ifndef OPS_WRITE_IMPORT_STEPS_H
 #define OPS_WRITE_IMPORT_STEPS_H
@@ -49,9 +49,8 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
 
 /* ---- import_released.c ---- */
 
-/* Looks up the operation id, and sets job->options.request. Call it after each imp_read_base. *ret_is_done: the result is that of
- * the first attempt. */
-sluice_status imp_identify(imp_job *job, co_load_result *result, bool *ret_is_done, sluice_error *err);
+/* Looks up the operation id, and sets job->options.request. Call it after each imp_read_base. */
+sluice_status imp_identify(imp_job *job, sluice_error *err);
 /* A retry of a load that may have been bound. `first` is the digest in its receipt. */
 sluice_status imp_repeat_by_name(imp_job *job, const pf_sha256 *first, imp_load_fn *by_type, co_load_result *result,
                                  sluice_error *err);

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""A retry of a release's load, import, mutation, statement or transaction is recognized. Other content is refused."""
+"""A retry of a release's load, import, mutation, statement or transaction is recognized. Other content is refused.
+
+The digests of some imports and of purges by 0.3.0 are not computed any more. Their retries are refused too.
+"""
 
 import json
 

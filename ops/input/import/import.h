@@ -58,9 +58,8 @@ sluice_status imp_find_steps(imp_job *job, sluice_error *err);
 
 /* ---- retry.c ---- */
 
-typedef enum imp_digest_kind { IMP_BY_CONTENT, IMP_BY_PATH } imp_digest_kind;
-sluice_status imp_digest_request(imp_job *job, imp_digest_kind kind, sluice_error *err); /* sets job->options.request */
-/* The same by content, unless the caller has set it. A generated operation id can be retried too. */
+sluice_status imp_digest_request(imp_job *job, sluice_error *err); /* sets job->options.request */
+/* The same, unless the caller has set it. A generated operation id can be retried too. */
 sluice_status imp_digest_inputs(imp_job *job, sluice_error *err);
 /* The first receipt of an import that has no plan. */
 sluice_status imp_repeat(imp_job *job, co_load_result *result, sluice_error *err);

@@ -2,8 +2,8 @@
  * What identifies an import under its operation id.
  *
  * A load is identified by the bytes that it parses. Those of an import depend on its plan, and so on the graph, which the first
- * attempt changes. So an import has a digest of its own, of its options and its files as they were given. The receipts of earlier
- * releases have others (ops/write/import_released.c).
+ * attempt changes. So an import has a digest of its own, of its options and its files as they were given. Some receipts have the
+ * load's digest instead (ops/write/import_released.c).
  */
 #include "ops/input/import/recall.h"
 #include "ops/write/inputs.h"
@@ -43,19 +43,18 @@ static void digest_name(imp_job *job, pf_sha256_stream *stream, const imp_table 
     }
 }
 
-static bool is_ignored(const op_field *field, const op_value *value, imp_digest_kind kind)
+static bool is_ignored(const op_field *field, const op_value *value)
 {
     const size_t length = strlen(field->name);
 
     if (imp_is_one_of(field->name, length, "op-id workers memory message rejects strict allow"))
         return true;
-    return kind == IMP_BY_CONTENT &&
-           ((field->kind == OP_CHOICE && value->number == 0) ||
-            imp_is_one_of(field->name, length,
-                          "inputs plan branch evolve compress no-compress index no-index dry-run"));
+    if (field->kind == OP_CHOICE && value->number == 0)
+        return true;
+    return imp_is_one_of(field->name, length, "inputs plan branch evolve compress no-compress index no-index dry-run");
 }
 
-sluice_status imp_digest_request(imp_job *job, imp_digest_kind kind, sluice_error *err)
+sluice_status imp_digest_request(imp_job *job, sluice_error *err)
 {
     op_call request = {.op = job->call->op};
     pf_sha256_stream *stream = NULL;
@@ -63,7 +62,7 @@ sluice_status imp_digest_request(imp_job *job, imp_digest_kind kind, sluice_erro
     st_json json;
 
     for (size_t i = 0; request.op->fields[i].name; i++)
-        if (!is_ignored(&request.op->fields[i], &job->call->values[i], kind))
+        if (!is_ignored(&request.op->fields[i], &job->call->values[i]))
             request.values[i] = job->call->values[i];
     PF_TRY(pf_sha256_begin(&stream, err));
     st_json_begin(&json, &text);
@@ -76,8 +75,7 @@ sluice_status imp_digest_request(imp_job *job, imp_digest_kind kind, sluice_erro
     if (job->entries)
         pf_sha256_add(stream, job->plan.data, job->plan.length);
     for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++) {
-        if (kind == IMP_BY_CONTENT)
-            digest_name(job, stream, &job->tables[i]);
+        digest_name(job, stream, &job->tables[i]);
         status = digest_source(stream, &job->tables[i].input.source, err);
     }
     job->digest = pf_sha256_end(stream);
@@ -88,7 +86,7 @@ sluice_status imp_digest_request(imp_job *job, imp_digest_kind kind, sluice_erro
 sluice_status imp_digest_inputs(imp_job *job, sluice_error *err)
 {
     if (!job->options.request || job->options.request == &job->digest)
-        return imp_digest_request(job, IMP_BY_CONTENT, err);
+        return imp_digest_request(job, err);
     job->digest = *job->options.request; /* the caller's, as that of a load in parts */
     return SLUICE_OK;
 }
