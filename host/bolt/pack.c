@@ -5,6 +5,7 @@
  * store/format would refuse U+0000 and deep nesting, which results may have.
  */
 #include "host/bolt/packstream.h"
+#include "platform/hex.h"
 #include "query/graph/id_form.h"
 #include "query/value/temporal.h"
 #include "store/value/point.h"
@@ -142,7 +143,7 @@ static sluice_status put_text(const packer *p, span text)
 /* Our writers escape only ASCII. */
 static sluice_status unquote(const packer *p, span quoted, span *ret)
 {
-    static const char letters[] = "b\bf\fn\nr\rt\t\"\"\\\\//", digits[] = "0123456789abcdef";
+    static const char letters[] = "b\bf\fn\nr\rt\t\"\"\\\\//";
     const span text = *ret = inside(quoted);
     char *to;
     if (!opens(quoted, '"'))
@@ -156,10 +157,10 @@ static sluice_status unquote(const packer *p, span quoted, span *ret)
         if (text.at[at] != '\\') {
             to[ret->length++] = text.at[at];
         } else if (text.length - at >= 6 && memcmp(text.at + at + 1, "u00", 3) == 0) {
-            const char *high = memchr(digits, text.at[at + 4], 8), *low = memchr(digits, text.at[at + 5] | 0x20, 16);
-            if (!high || !low)
+            uint32_t point = 0;
+            if (!pf_hex_read(text.at + at + 4, 2, &point) || point >= 0x80)
                 return malformed(p);
-            to[ret->length++] = (char)((high - digits) * 16 + (low - digits));
+            to[ret->length++] = (char)point;
             at += 5;
         } else if (++at < text.length && (letter = memchr(letters, text.at[at], sizeof letters - 2))) {
             to[ret->length++] = letter[1];

@@ -2,6 +2,7 @@
  * The functions that encode or take apart a text: code points, bytes, Soundex, UUIDs and URLs.
  */
 #include "query/apoc/apoc.h"
+#include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 
 #define SOUNDEX_LENGTH 4
@@ -23,7 +24,7 @@ static sluice_status make_character(const qy_call *call, qy_value *ret)
 {
     const int64_t code = call->arguments[0].integer;
     uint8_t bytes[4];
-    if (code < 0 || code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF))
+    if (code < 0 || !st_is_unicode_scalar((uint64_t)code))
         return SLUICE_OK;
     return qy_string_copy(call->cx, bytes, st_utf8_put((uint32_t)code, bytes), ret);
 }

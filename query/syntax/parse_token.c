@@ -3,6 +3,8 @@
  */
 #include "query/syntax/parser.h"
 
+#include "platform/hex.h"
+#include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
 #include <math.h>
@@ -168,14 +170,6 @@ sluice_status qy_parameter(qy_parser *p, uint32_t at, const char *name, qy_expr 
     return QY_PUSH(p, &p->ast->parameters, name);
 }
 
-/* 16 or more for anything else. */
-static unsigned hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return (unsigned)(c - '0');
-    return (c | 32) >= 'a' && (c | 32) <= 'f' ? (unsigned)((c | 32) - 'a' + 10) : 16;
-}
-
 static sluice_status parse_float(qy_parser *p, const qy_token *t, bool negative, qy_value *ret)
 {
     const char *text = p->ast->text + t->at;
@@ -206,7 +200,7 @@ sluice_status qy_parse_number(qy_parser *p, bool negative, qy_value *ret)
     bool valid = digit < end, fits = true;
     for (; valid && digit < end; digit++) {
         digit += *digit == '_' && digit + 1 < end;
-        unsigned d = hex_digit(*digit);
+        unsigned d = pf_hex_digit(*digit);
         valid = d < base;
         fits = fits && value <= (most - d) / base;
         value = value * base + d;
@@ -220,23 +214,6 @@ sluice_status qy_parse_number(qy_parser *p, bool negative, qy_value *ret)
         return QY_INVALID(p, t->at, "IntegerOverflow", "%.*s does not fit a 64-bit integer", shown(p, t), text);
     *ret = qy_integer((int64_t)(negative ? 0 - value : value));
     return SLUICE_OK;
-}
-
-/* Reads \uXXXX or \UXXXXXXXX at *at, which it advances. UINT32_MAX if there is none. The closing quote stops it. */
-static uint32_t unicode_escape(const char **at)
-{
-    const char *s = *at;
-    if (s[0] != '\\' || (s[1] | 32) != 'u')
-        return UINT32_MAX;
-    uint32_t value = 0;
-    size_t size = s[1] == 'u' ? 6 : 10;
-    for (size_t i = 2; i < size; i++) {
-        if (hex_digit(s[i]) > 15)
-            return UINT32_MAX;
-        value = value << 4 | hex_digit(s[i]);
-    }
-    *at += size;
-    return value;
 }
 
 sluice_status qy_parse_string(qy_parser *p, qy_value *ret)
@@ -253,15 +230,13 @@ sluice_status qy_parse_string(qy_parser *p, qy_value *ret)
             s += 2;
         } else if (*s == '\\' && (s[1] | 32) == 'u') {
             size_t at = (size_t)(s - p->ast->text);
-            uint32_t c = unicode_escape(&s);
-            if (c >= 0xD800 && c < 0xDC00) {
-                uint32_t low = unicode_escape(&s);
-                c = low >= 0xDC00 && low < 0xE000 ? 0x10000 + ((c - 0xD800) << 10) + (low - 0xDC00) : UINT32_MAX;
-            }
-            if (c > 0x10FFFF || (c >= 0xD800 && c < 0xE000))
+            uint32_t c = 0;
+            const size_t taken = st_unicode_escape_read(s, (size_t)(end - s), ST_LOW_SURROGATE_SHORT_OR_LONG, &c);
+            if (taken == 0 || !st_is_unicode_scalar(c))
                 return QY_HINT(p, QY_INVALID(p, at, "InvalidUnicodeLiteral", "this escape is not a Unicode character"),
                                "write four hexadecimal digits, as in \\u00E9, or \\\\ for a backslash");
             length += st_utf8_put(c, (uint8_t *)out + length);
+            s += taken;
         } else {
             out[length++] = *s++; /* also the backslash of an unknown escape, as in the regular expression '\d' */
         }

@@ -3,6 +3,7 @@
  */
 #include "store/format/tokens.h"
 #include "platform/check.h"
+#include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include <string.h>
 
@@ -82,32 +83,6 @@ static bool close_container(st_tokens *tokens, st_token *ret_token, bool array)
     return true;
 }
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
-
-/* The four hex digits at p; -1 when they are not. */
-static int32_t hex4(const char *p, const char *end)
-{
-    int32_t value = 0;
-    if (end - p < 4)
-        return -1;
-    for (int i = 0; i < 4; i++) {
-        int digit = hex_digit(p[i]);
-        if (digit < 0)
-            return -1;
-        value = value << 4 | digit;
-    }
-    return value;
-}
-
 /* One escape at p (behind the backslash): its code point, and how many bytes it takes; false with the problem. */
 static bool read_escape(const char *p, const char *end, uint32_t *ret_point, size_t *ret_length,
                         const char **ret_problem)
@@ -122,20 +97,14 @@ static bool read_escape(const char *p, const char *end, uint32_t *ret_point, siz
     }
     if (p == end || *p != 'u')
         return false;
-    int32_t high = hex4(p + 1, end);
-    if (high < 0)
+    const size_t length = st_unicode_escape_read(p - 1, (size_t)(end - p) + 1, ST_LOW_SURROGATE_SHORT, ret_point);
+    if (length == 0)
         return false;
-    *ret_length = 5;
-    *ret_point = (uint32_t)high;
-    if (high < 0xD800 || high > 0xDFFF)
-        return true;
-    int32_t low = high <= 0xDBFF && end - p >= 7 && p[5] == '\\' && p[6] == 'u' ? hex4(p + 7, end) : -1;
-    if (low < 0xDC00 || low > 0xDFFF) {
+    if (!st_is_unicode_scalar(*ret_point)) {
         *ret_problem = "half of a surrogate pair in a string";
         return false;
     }
-    *ret_length = 11;
-    *ret_point = 0x10000u + (((uint32_t)high - 0xD800u) << 10) + ((uint32_t)low - 0xDC00u);
+    *ret_length = length - 1;
     return true;
 }
 

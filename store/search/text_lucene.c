@@ -10,6 +10,8 @@
  *
  * A request with `fields` may be prose, such as "re: meeting at 10:30?". Its colons and question marks can be punctuation.
  */
+#include "platform/hex.h"
+#include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include "store/search/text_query.h"
 #include <math.h>
@@ -89,16 +91,14 @@ static bool take_number(parser *p, double *number)
 /* After the backslash. */
 static sluice_status read_escape(parser *p)
 {
-    char digits[5] = "";
+    uint32_t point = 0;
     if (!*p->at)
         return expected(p, "a character after \\");
     if (*p->at != 'u') {
         *p->free++ = *p->at++;
         return SLUICE_OK;
     }
-    memcpy(digits, p->at + 1, strnlen(p->at + 1, 4));
-    const uint32_t point = strspn(digits, "0123456789abcdefABCDEF") == 4 ? (uint32_t)strtoul(digits, NULL, 16) : 0;
-    if (point == 0 || (point >= 0xD800 && point <= 0xDFFF))
+    if (!pf_hex_read(p->at + 1, 4, &point) || point == 0 || !st_is_unicode_scalar(point))
         return expected(p, "four hexadecimal digits of a character");
     p->free += st_utf8_put(point, (uint8_t *)p->free);
     p->at += 5;

@@ -10,6 +10,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include "store/value/pattern_java.h"
 #include "platform/buffer.h"
+#include "store/format/unicode_escape.h"
 #include <pcre2.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,29 +93,25 @@ static bool take(const char **at, const char *text)
 
 /* ---- escapes ---- */
 
-static bool take_utf16(translation *t, unsigned long *ret_unit)
+/* Takes \uXXXX, or a surrogate pair of them. Java has no \U. */
+static bool take_utf16(translation *t, uint32_t *ret_point)
 {
-    char text[7] = "";
-    memcpy(text, t->at, strnlen(t->at, 6));
-    if (strncmp(text, "\\u", 2) != 0 || strspn(text + 2, "0123456789abcdefABCDEF") != 4)
+    if (strncmp(t->at, "\\u", 2) != 0)
         return false;
-    *ret_unit = strtoul(text + 2, NULL, 16);
-    t->at += 6;
-    return true;
+    const size_t length = st_unicode_escape_read(t->at, SIZE_MAX, ST_LOW_SURROGATE_SHORT, ret_point);
+    t->at += length;
+    return length > 0;
 }
 
 /* One character, or a quotation, or an escape that PCRE2 shares. */
 static void put_character(translation *t)
 {
-    unsigned long point = 0, low = 0;
+    uint32_t point = 0;
     char text[32];
-    if (take_utf16(t, &point)) {
-        if (point >> 10 == 0xD800 >> 10 && take_utf16(t, &low) && low >> 10 == 0xDC00 >> 10)
-            point = 0x10000 + ((point & 0x3FF) << 10 | (low & 0x3FF));
-    } else if (take(&t->at, "\\0")) {
+    if (take(&t->at, "\\0")) {
         for (int i = 0; i < 3 && *t->at >= '0' && *t->at <= '7' && point < 040; i++)
-            point = 8 * point + (unsigned long)(*t->at++ - '0');
-    } else {
+            point = 8 * point + (uint32_t)(*t->at++ - '0');
+    } else if (!take_utf16(t, &point)) {
         const char letter = *t->at == '\\' ? t->at[1] : '\0';
         const char *end = letter == 'Q'                      ? strstr(t->at, "\\E")
                           : letter == 'x' && t->at[2] == '{' ? strchr(t->at, '}')
@@ -126,7 +123,7 @@ static void put_character(translation *t)
             copy(t, 1);
         return;
     }
-    put_bytes(t, text, (size_t)snprintf(text, sizeof text, "\\x{%lx}", point));
+    put_bytes(t, text, (size_t)snprintf(text, sizeof text, "\\x{%x}", (unsigned)point));
 }
 
 typedef struct class_escape {

@@ -2,8 +2,10 @@
  * Lists and vectors as text (value_list.h). One pass; items go through the operations of their own type.
  */
 #include "store/value/value_list.h"
+#include "platform/hex.h"
 #include "store/arrow/list.h"
 #include "store/format/tokens.h"
+#include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include <stdlib.h>
 
@@ -61,16 +63,14 @@ static bool take_prefix(list_parser *list, const char *prefix)
 static sluice_status unescape_point(list_parser *list, sluice_error *err)
 {
     size_t count = *list->at == 'x' ? 2 : *list->at == 'u' ? 4 : 8;
-    char digits[9] = "";
+    uint32_t point = 0;
     uint8_t bytes[4];
 
-    if ((size_t)(list->end - list->at) > count)
-        memcpy(digits, list->at + 1, count);
-    unsigned long point = strspn(digits, "0123456789abcdefABCDEF") == count ? strtoul(digits, NULL, 16) : 0;
-    if (point == 0 || point > 0x10FFFF || (point >= 0xD800 && point <= 0xDFFF))
+    const bool has_digits = (size_t)(list->end - list->at) > count && pf_hex_read(list->at + 1, count, &point);
+    if (!has_digits || point == 0 || !st_is_unicode_scalar(point))
         return refuse(list, "has an invalid escape", err);
     list->at += count;
-    return pf_buffer_append(&list->unquoted, bytes, st_utf8_put((uint32_t)point, bytes), err);
+    return pf_buffer_append(&list->unquoted, bytes, st_utf8_put(point, bytes), err);
 }
 
 /* Python's and PostgreSQL's quoting; any other escape is refused rather than guessed. */

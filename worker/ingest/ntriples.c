@@ -3,6 +3,7 @@
  * be reported as it was written.
  */
 #include "worker/ingest/ntriples.h"
+#include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include "worker/ingest/foreign.h"
 
@@ -63,40 +64,18 @@ static inline char *skip_plain(char *at, bool in_iri)
     }
 }
 
-static bool read_hex(const char *text, size_t digits, uint32_t *ret_value)
-{
-    *ret_value = 0;
-    for (size_t i = 0; i < digits; i++) {
-        const int lower = text[i] | 0x20;
-        const bool is_digit = text[i] >= '0' && text[i] <= '9';
-        if (!is_digit && (lower < 'a' || lower > 'f'))
-            return false;
-        *ret_value = *ret_value << 4 | (uint32_t)(is_digit ? text[i] - '0' : lower - 'a' + 10);
-    }
-    return true;
-}
-
 /* The length of the escape at this backslash; 0 if it stands for no character. */
 static size_t read_escape(const char *text, uint32_t *ret_code)
 {
     static const char letters[] = "tbnrf\"'\\", characters[] = "\t\b\n\r\f\"'\\";
     const char *letter = memchr(letters, text[1], sizeof letters - 1);
-    const size_t digits = text[1] == 'u' ? 4 : 8;
-    uint32_t low;
 
     if (letter) {
         *ret_code = (uint8_t)characters[letter - letters];
         return 2;
     }
-    if ((text[1] != 'u' && text[1] != 'U') || !read_hex(text + 2, digits, ret_code) || *ret_code > 0x10FFFF)
-        return 0;
-    if (*ret_code < 0xD800 || *ret_code > 0xDFFF)
-        return 2 + digits;
-    text += 2 + digits;
-    if (*ret_code >= 0xDC00 || text[0] != '\\' || text[1] != 'u' || !read_hex(text + 2, 4, &low) || low >> 10 != 0x37)
-        return 0;
-    *ret_code = 0x10000 + ((*ret_code - 0xD800) << 10) + (low - 0xDC00);
-    return 2 + digits + 6;
+    const size_t length = st_unicode_escape_read(text, SIZE_MAX, ST_LOW_SURROGATE_SHORT, ret_code);
+    return length > 0 && st_is_unicode_scalar(*ret_code) ? length : 0;
 }
 
 static bool take_escape(parser *p, bool in_iri)

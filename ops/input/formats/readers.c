@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "platform/files/user_tree.h"
 #include "store/format/tokens.h"
+#include "store/format/unicode_escape.h"
 #include "worker/ingest/foreign.h"
 
 #define NAME_BYTES 512u
@@ -83,7 +84,7 @@ static uint32_t entity_character(const char *name, size_t length)
         if (strspn(name + 1 + hex, hex ? "0123456789abcdefABCDEF" : "0123456789") != length - 1 - hex)
             return 0;
         unsigned long code = strtoul(name + 1 + hex, NULL, hex ? 16 : 10);
-        return code > 0x10FFFF || (code >= 0xD800 && code < 0xE000) ? 0 : (uint32_t)code;
+        return st_is_unicode_scalar(code) ? (uint32_t)code : 0;
     }
     for (const char *at = names; *at; at = strchr(at, ' ') + 1, number++)
         if (strncmp(at, name, length) == 0 && at[length] == ' ' && !memchr(name, ' ', length))
