@@ -8,8 +8,8 @@
 #include "host/manage/manage.h"
 #include "ops/remote/remote.h"
 #include "platform/net/http_client.h"
+#include "platform/percent.h"
 #include "platform/reason.h"
-#include <ctype.h>
 #include <string.h>
 
 #define SCHEMA_MAX (UINT32_C(512) << 10)
@@ -237,14 +237,6 @@ done:
 
 /* ---- the HTTP API ---- */
 
-static sluice_status put_escaped(pf_buffer *url, const char *text, sluice_error *err)
-{
-    for (; *text; text++)
-        PF_TRY(isalnum((unsigned char)*text) ? pf_buffer_append(url, text, 1, err)
-                                             : pf_buffer_append_format(url, err, "%%%02X", (unsigned char)*text));
-    return SLUICE_OK;
-}
-
 /* --keep is in the query, because a proxy may drop the body of a DELETE. */
 static sluice_status put_url(tenant_call *own, const char *host, sluice_error *err)
 {
@@ -254,10 +246,10 @@ static sluice_status put_url(tenant_call *own, const char *host, sluice_error *e
         return pf_fail(err, SLUICE_USAGE, "--url must be the host's address, such as https://HOST:PORT");
     PF_TRY(pf_buffer_append(&own->url, host, length - (host[length - 1] == '/'), err));
     PF_TRY(pf_buffer_append_text(&own->url, *path == '/' ? "" : "/v1/graphs/", err));
-    PF_TRY(put_escaped(&own->url, own->graph, err));
+    PF_TRY(pf_percent_append(&own->url, own->graph, "", err));
     PF_TRY(pf_buffer_append_format(&own->url, err, "%s%s%s", *path && *path != '/' ? "/" : "", path,
                                    keep ? "?keep=" : ""));
-    PF_TRY(put_escaped(&own->url, keep ? keep : "", err));
+    PF_TRY(pf_percent_append(&own->url, keep ? keep : "", "", err));
     return pf_buffer_append(&own->url, "", 1, err);
 }
 

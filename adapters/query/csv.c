@@ -8,9 +8,9 @@
 #include "worker/ingest/csv.h"
 #include "adapters/query/statement.h"
 #include "platform/files/confined.h"
+#include "platform/percent.h"
 #include "store/format/utf8.h"
 #include "worker/ingest/tidy.h"
-#include <ctype.h>
 #include <inttypes.h>
 #include <strings.h>
 
@@ -41,13 +41,9 @@ static sluice_status decode_name(char *name, sluice_error *err)
     }
     if (!is_file)
         return SLUICE_OK;
-    for (const char *at = name + 5 + slashes; *at;) {
-        const bool escaped = *at == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]);
-        const long byte = escaped ? strtol((char[]){at[1], at[2], '\0'}, NULL, 16) : 0;
-        *name++ = (char)(byte ? byte : *at);
-        at += byte ? 3 : 1;
-    }
-    *name = '\0';
+    const char *path = name + 5 + slashes;
+    const size_t length = pf_percent_decode(path, strlen(path), PF_PERCENT_KEEP_NUL, name);
+    name[length] = '\0';
     return SLUICE_OK;
 }
 

@@ -4,7 +4,7 @@
  */
 #include "host/api/multipart.h"
 #include "platform/buffer.h"
-#include <ctype.h>
+#include "platform/percent.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,12 +64,9 @@ static sluice_status get_file_name(const char *disposition, char name[VALUE_BYTE
     PF_TRY(get_parameter(disposition, "filename*", name, err));
     if (strncasecmp(name, prefix, strlen(prefix)) != 0)
         return get_parameter(disposition, "filename", name, err);
-    for (const char *at = name + strlen(prefix); *at; name++) {
-        bool escape = at[0] == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]);
-        *name = (char)(escape ? strtol((char[]){at[1], at[2], '\0'}, NULL, 16) : *at);
-        at += escape ? 3 : 1;
-    }
-    *name = '\0';
+    const char *encoded = name + strlen(prefix);
+    const size_t length = pf_percent_decode(encoded, strlen(encoded), 0, name);
+    name[length] = '\0';
     return SLUICE_OK;
 }
 

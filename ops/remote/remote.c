@@ -6,6 +6,7 @@
 #include "ops/operation.h"
 #include "ops/remote/response.h"
 #include "ops/remote/upload.h"
+#include "platform/percent.h"
 #include "platform/process/interruption.h"
 #include "platform/process/watch.h"
 #include "platform/reason.h"
@@ -60,10 +61,7 @@ static sluice_status put_route(const op_call *call, pf_buffer *url, sluice_error
 static sluice_status put_parameter(pf_buffer *url, const char *name, const st_node *value, sluice_error *err)
 {
     PF_TRY(pf_buffer_append_format(url, err, "%c%s=", memchr(url->data, '?', url->length) ? '&' : '?', name));
-    for (const char *at = value->kind == ST_NODE_BOOL ? "true" : value->text; *at; at++)
-        PF_TRY(isalnum((unsigned char)*at) ? pf_buffer_append(url, at, 1, err)
-                                           : pf_buffer_append_format(url, err, "%%%02X", (unsigned char)*at));
-    return SLUICE_OK;
+    return pf_percent_append(url, value->kind == ST_NODE_BOOL ? "true" : value->text, "", err);
 }
 
 static sluice_status put_query(void *context, const st_node *request, sluice_error *err)

@@ -1,4 +1,5 @@
 #include "platform/s3/s3.h"
+#include "platform/percent.h"
 #include "platform/reason.h"
 #include "platform/s3/s3_impl.h"
 #include <stdio.h>
@@ -167,16 +168,8 @@ typedef struct listing {
 
 void pf_s3_decode_key(char *key)
 {
-    char *to = key;
-    for (const char *from = key; *from; from++) {
-        if (*from == '%' && from[1] && from[2]) {
-            *to++ = (char)strtoul((char[]){from[1], from[2], '\0'}, NULL, 16);
-            from += 2;
-        } else {
-            *to++ = (char)(*from == '+' ? ' ' : *from);
-        }
-    }
-    *to = '\0';
+    const size_t length = pf_percent_decode(key, strlen(key), PF_PERCENT_PLUS_IS_SPACE, key);
+    key[length] = '\0';
 }
 
 static sluice_status take_element(void *context, const char *path, const char *text, sluice_error *err)

@@ -11,6 +11,7 @@
  */
 #define OPENSSL_SUPPRESS_DEPRECATED /* see digest.c */
 #include "platform/crc32c.h"
+#include "platform/percent.h"
 #include "platform/reason.h"
 #include "platform/s3/s3_impl.h"
 #include <arpa/inet.h>
@@ -34,7 +35,6 @@
 #define CRC_FROM_BYTES     (1u << 20)
 #define CRC_HEADER         "x-amz-checksum-crc32c"
 #define VERSION_HEADER     "x-amz-version-id:"
-#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define QUOTA_CODES        " QuotaExceeded XMinioAdminBucketQuotaExceeded "
 /* Transient errors after which a write may still take effect. */
 #define IN_DOUBT_CODES                                                                                                 \
@@ -64,15 +64,7 @@ typedef struct transfer {
 
 sluice_status pf_s3_encode(pf_buffer *url, const char *text, bool keep_slashes, sluice_error *err)
 {
-    for (; *text; text++) {
-        if (strchr(LETTERS_AND_DIGITS "-._~", *text) || (keep_slashes && *text == '/'))
-            PF_TRY(pf_buffer_append(url, text, 1, err));
-        else
-            PF_TRY(pf_buffer_append_format(url, err, "%%%02X", (unsigned char)*text));
-    }
-    PF_TRY(pf_buffer_append(url, "", 1, err));
-    url->length--;
-    return SLUICE_OK;
+    return pf_percent_append(url, text, keep_slashes ? "-._~/" : "-._~", err);
 }
 
 /* ---- connections ---- */

@@ -1,13 +1,13 @@
 /*
  * apoc.text. Positions and lengths count code points. A result is joined from parts in the arena, which bounds it.
  */
+#include "platform/percent.h"
 #include "query/apoc/apoc.h"
 #include "query/value/convert.h"
 #include "query/value/regex.h"
 #include "store/format/utf8.h"
 #include "store/value/pattern.h"
 #include "store/value/scalar.h"
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -184,16 +184,12 @@ static sluice_status repeat(const qy_call *call, qy_value *ret)
 static sluice_status url_encode(const qy_call *call, qy_value *ret)
 {
     const qy_value text = call->arguments[0];
-    size_t length = 0;
     char *made;
     PF_TRY(qy_string_new(call->cx, 3 * (uint64_t)text.length + 1, &made, ret));
-    for (size_t i = 0; i < text.length; i++) {
-        const unsigned char byte = (unsigned char)text.text[i];
-        if (byte && byte < 0x80 && (isalnum(byte) || strchr(" .-*_", byte)))
-            made[length++] = (char)(byte == ' ' ? '+' : byte);
-        else
-            length += (size_t)snprintf(made + length, 4, "%%%02X", byte);
-    }
+    const size_t length = pf_percent_encode(text.text, text.length, " .-*_", made);
+    for (size_t i = 0; i < length; i++)
+        if (made[i] == ' ')
+            made[i] = '+';
     *ret = qy_string(made, length);
     return SLUICE_OK;
 }
@@ -201,14 +197,11 @@ static sluice_status url_encode(const qy_call *call, qy_value *ret)
 static sluice_status url_decode(const qy_call *call, qy_value *ret)
 {
     const qy_value text = call->arguments[0];
-    size_t length = 0;
     char *made;
     PF_TRY(qy_string_new(call->cx, text.length, &made, ret));
-    for (const char *at = text.text, *end = at + text.length; at < end; at += *at == '%' ? 3 : 1) {
-        if (*at == '%' && (end - at < 3 || !isxdigit((unsigned char)at[1]) || !isxdigit((unsigned char)at[2])))
-            return APOC_FAIL(call->cx, "%% in a URL needs two hexadecimal digits");
-        made[length++] = (char)(*at == '%' ? strtol((char[]){at[1], at[2], '\0'}, NULL, 16) : *at == '+' ? ' ' : *at);
-    }
+    if (!pf_percent_is_valid(text.text, text.length))
+        return APOC_FAIL(call->cx, "%% in a URL needs two hexadecimal digits");
+    const size_t length = pf_percent_decode(text.text, text.length, PF_PERCENT_PLUS_IS_SPACE, made);
     *ret = qy_string(made, length);
     return st_utf8_is_valid(made, length) ? SLUICE_OK : APOC_FAIL(call->cx, "the decoded text is not UTF-8");
 }

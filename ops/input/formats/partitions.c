@@ -9,9 +9,11 @@
  */
 #include "ops/input/formats/job.h"
 #include "platform/files/path.h"
+#include "platform/percent.h"
 #include <stdlib.h>
 
-#define MARK "/./"
+#define MARK       "/./"
+#define NAME_BYTES ((size_t)256) /* more than in any directory's name */
 
 typedef struct imp_partition {
     struct imp_partition *next;
@@ -19,18 +21,15 @@ typedef struct imp_partition {
     wk_cell value;
 } imp_partition;
 
+/* Decodes a column's name or value. The result is empty if it is too long. */
 static const char *unescape(imp_job *job, const char *text, const char *end)
 {
-    char plain[256];
-    size_t length = 0;
+    char plain[3 * NAME_BYTES];
 
-    for (; text < end && length < sizeof plain; text++) {
-        bool coded = *text == '%' && end - text > 2 && strspn(text + 1, "0123456789abcdefABCDEF") >= 2;
-        long byte = coded ? strtol((char[]){text[1], text[2], '\0'}, NULL, 16) : 0;
-        plain[length++] = (char)(byte ? byte : *text);
-        text += byte ? 2 : 0;
-    }
-    return text < end ? "" : imp_format(job, "%.*s", (int)length, plain); /* longer than any directory's name */
+    if ((size_t)(end - text) > sizeof plain)
+        return "";
+    const size_t length = pf_percent_decode(text, (size_t)(end - text), PF_PERCENT_KEEP_NUL, plain);
+    return length > NAME_BYTES ? "" : imp_format(job, "%.*s", (int)length, plain);
 }
 
 static bool is_null(const char *value)
