@@ -12,14 +12,14 @@
 #include "platform/process/memory.h"
 #include "platform/test_switch.h"
 #include "platform/volume/disk_usage.h"
+#include "store/format/varint.h"
 #include "store/schema/large.h"
 #include <stdio.h>
 
-#define COPIED_ROWS  4096u                   /* the most that are planned in memory although they could borrow */
-#define ROW_BYTES    3072u                   /* of the memory bound, for each row that is planned in memory */
-#define OPEN_ROWS    (MUT_BATCH_RECORDS / 2) /* in all pieces that are still in memory */
-#define OPEN_BYTES   (UINT64_C(2) << 20)
-#define NUMBER_BYTES ((size_t)10)
+#define COPIED_ROWS 4096u                   /* the most that are planned in memory although they could borrow */
+#define ROW_BYTES   3072u                   /* of the memory bound, for each row that is planned in memory */
+#define OPEN_ROWS   (MUT_BATCH_RECORDS / 2) /* in all pieces that are still in memory */
+#define OPEN_BYTES  (UINT64_C(2) << 20)
 
 /* SLUICE_TEST_SPOOL=1: every effect is spooled, in several pieces. */
 static bool is_forced(void)
@@ -89,22 +89,12 @@ void mut_spool_close(mut_spool *spool)
 
 /* ---- writing ---- */
 
-/* The caller has reserved the room. */
-static inline void put_number(pf_buffer *bytes, uint64_t number)
-{
-    uint8_t *at = bytes->data + bytes->length;
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at++ = (uint8_t)number;
-    bytes->length = (size_t)(at - bytes->data);
-}
-
 /* It leaves room for the numbers that can precede the record's next value. */
 static sluice_status put_value(pf_buffer *bytes, st_datum value, sluice_error *err)
 {
     const size_t length = value.bytes ? value.length : 0;
-    PF_TRY(pf_buffer_reserve(bytes, length + 5 * NUMBER_BYTES, err));
-    put_number(bytes, value.bytes ? length + 1 : 0);
+    PF_TRY(pf_buffer_reserve(bytes, length + 5 * (size_t)ST_VARINT_BYTES, err));
+    st_varint_append(bytes, value.bytes ? length + 1 : 0);
     if (length > 0)
         memcpy(bytes->data + bytes->length, value.bytes, length);
     bytes->length += length;
@@ -115,7 +105,7 @@ static sluice_status put_value(pf_buffer *bytes, st_datum value, sluice_error *e
 static sluice_status put_key(pf_buffer *bytes, const st_type_def *type, const st_datum *members, sluice_error *err)
 {
     const uint32_t count = !members ? 0 : type->key_count > 0 ? type->key_count : 1;
-    put_number(bytes, count);
+    st_varint_append(bytes, count);
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(put_value(bytes, members[i], err));
     return SLUICE_OK;
@@ -147,16 +137,16 @@ static sluice_status begin_record(mut_spool *spool, uint32_t type, uint32_t frag
         PF_TRY(pf_number_map_add(&spool->open_by_fragment, group, at, err));
     }
     *ret_open = &spool->open.items[at];
-    PF_TRY(pf_buffer_reserve(&(*ret_open)->bytes, 6 * NUMBER_BYTES, err));
-    put_number(&(*ret_open)->bytes, ++spool->records);
+    PF_TRY(pf_buffer_reserve(&(*ret_open)->bytes, 6 * (size_t)ST_VARINT_BYTES, err));
+    st_varint_append(&(*ret_open)->bytes, ++spool->records);
     return SLUICE_OK;
 }
 
 static sluice_status end_record(mut_spool *spool, mut_open_piece *open, const mut_typed *record, sluice_error *err)
 {
-    put_number(&open->bytes, record->set_count);
+    st_varint_append(&open->bytes, record->set_count);
     for (uint32_t i = 0; i < record->set_count; i++) {
-        put_number(&open->bytes, record->set[i].property);
+        st_varint_append(&open->bytes, record->set[i].property);
         PF_TRY(put_value(&open->bytes, record->set[i].value, err));
     }
     spool->open_bytes += open->bytes.length - open->piece.length;
@@ -201,7 +191,7 @@ sluice_status mut_spool_update(mut_spool *spool, uint64_t place, const mut_typed
     mut_open_piece *open = NULL;
     PF_TRY(add_place(spool, &spool->types[record->type].updated, place, err));
     PF_TRY(begin_record(spool, record->type, (uint32_t)(place >> 32), &open, err));
-    put_number(&open->bytes, (uint32_t)place);
+    st_varint_append(&open->bytes, (uint32_t)place);
     return end_record(spool, open, record, err);
 }
 
@@ -235,15 +225,12 @@ sluice_status mut_spool_seal(mut_spool *spool, sluice_error *err)
 
 static inline uint64_t take_number(co_result *bytes)
 {
+    const uint8_t *end = bytes->data + bytes->length;
     uint64_t number = 0;
-    for (unsigned shift = 0;; shift += 7) {
-        PF_ALWAYS(bytes->length > 0 && shift < 64);
-        const uint8_t byte = *bytes->data++;
-        bytes->length--;
-        number |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80)
-            return number;
-    }
+    const bool is_valid = st_varint_get(&bytes->data, end, ST_VARINT_BYTES, &number);
+    PF_ALWAYS(is_valid);
+    bytes->length = (size_t)(end - bytes->data);
+    return number;
 }
 
 static inline st_datum take_value(co_result *bytes)

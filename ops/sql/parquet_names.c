@@ -2,6 +2,7 @@
 
 #include "ops/output/rows.h"
 #include "platform/check.h"
+#include "store/format/varint.h"
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -56,9 +57,10 @@ static sluice_status write_footer(const char *at, const char *end, const sql_par
         memcpy(digits, found + MARKER_BYTES, DIGITS);
         const char *name = names->specs[strtoul(digits, NULL, 10)].name;
         size_t length = strlen(name);
-        uint8_t varint[2] = {(uint8_t)(length < 128 ? length : length | 128), (uint8_t)(length >> 7)};
+        uint8_t varint[ST_VARINT_BYTES];
+        const uint8_t *varint_end = st_varint_put(varint, length);
         PF_TRY(pf_output_write(out, at, (size_t)(found - 1 - at), err));
-        PF_TRY(pf_output_write(out, varint, length < 128 ? 1 : 2, err));
+        PF_TRY(pf_output_write(out, varint, (size_t)(varint_end - varint), err));
         PF_TRY(pf_output_write(out, name, length, err));
         at = found + MARKER_BYTES + DIGITS;
     }

@@ -13,10 +13,9 @@
 #include "query/run/packed_rows.h"
 
 #include "platform/check.h"
-#include "store/index/dictionary.h"
+#include "store/format/varint.h"
 
 #define PACKED_ITEMS  1024u
-#define VARINT_BYTES  5u
 #define LINK_BYTES    (1 + sizeof(void *))
 #define FIRST_CHUNK   512u /* holds any value, apart from its items */
 #define LARGEST_CHUNK 16384u
@@ -112,7 +111,7 @@ static sluice_status pack_map(const packer *to, qy_value map)
 
 static sluice_status pack_value(const packer *to, qy_value value)
 {
-    uint8_t length[VARINT_BYTES];
+    uint8_t length[ST_VARINT32_BYTES];
     if ((value.kind != QY_LIST && value.kind != QY_MAP) || value.length > PACKED_ITEMS)
         return pack_whole(to, value);
     PF_TRY(qy_tick(to->run, value.length));
@@ -144,7 +143,7 @@ static inline void take_bytes(const uint8_t **at, void *bytes, size_t length)
 static inline uint32_t take_varint(const uint8_t **at)
 {
     uint32_t number = 0;
-    const bool is_valid = st_varint_get(at, *at + VARINT_BYTES, &number);
+    const bool is_valid = st_varint_get32(at, *at + ST_VARINT32_BYTES, &number);
     PF_ALWAYS(is_valid);
     return number;
 }

@@ -2,8 +2,8 @@
  * Packed lists and vectors (list.h). Packed bytes come from files, so every length is checked.
  */
 #include "store/arrow/list.h"
+#include "store/format/varint.h"
 
-#define PREFIX_MAX  5u /* bytes of LEB128 for 32 bits */
 #define BATCH_BYTES (UINT64_C(8) << 20)
 
 sluice_status st_items_check_count(st_type type, uint64_t count, sluice_error *err)
@@ -19,11 +19,8 @@ sluice_status st_items_check_count(st_type type, uint64_t count, sluice_error *e
 sluice_status st_items_put(st_type type, st_datum item, pf_buffer *packed, sluice_error *err)
 {
     if (st_type_kind(type) == ST_LIST) {
-        uint64_t prefix = item.bytes ? item.length + 1 : 0;
-        PF_TRY(pf_buffer_reserve(packed, 2 * sizeof prefix, err));
-        for (; prefix >= 0x80; prefix >>= 7)
-            packed->data[packed->length++] = (uint8_t)(prefix | 0x80);
-        packed->data[packed->length++] = (uint8_t)prefix;
+        PF_TRY(pf_buffer_reserve(packed, ST_VARINT_BYTES, err));
+        st_varint_append(packed, item.bytes ? item.length + 1 : 0);
     } else if (!item.bytes) {
         return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a vector cannot hold null");
     }
@@ -34,14 +31,13 @@ bool st_items_next(st_type type, st_datum *rest, st_datum *ret_item)
 {
     const uint8_t *bytes = rest->bytes;
     size_t width = st_type_item(type) == ST_BOOL ? 1 : st_type_width(st_type_item(type)), used = 0;
-    bool more = st_type_kind(type) == ST_LIST;
-    uint64_t prefix = more ? 0 : width + 1;
+    uint64_t prefix = width + 1;
 
-    for (; more; used++) {
-        if (used == rest->length || used == PREFIX_MAX)
+    if (st_type_kind(type) == ST_LIST) {
+        const uint8_t *at = bytes;
+        if (rest->length == 0 || !st_varint_get(&at, bytes + rest->length, ST_VARINT32_BYTES, &prefix))
             return false;
-        prefix |= (uint64_t)(bytes[used] & 0x7F) << 7 * used;
-        more = bytes[used] >= 0x80;
+        used = (size_t)(at - bytes);
     }
     size_t length = prefix ? prefix - 1 : 0;
     if (length > rest->length - used || (prefix && width && length != width))

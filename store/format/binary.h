@@ -7,10 +7,9 @@
 #define STORE_FORMAT_BINARY_H
 
 #include "platform/buffer.h"
+#include "store/format/varint.h"
 #include <stdbool.h>
 #include <string.h>
-
-#define ST_NUMBER_BYTES_MAX 10u
 
 typedef struct st_binary_writer {
     pf_buffer *buffer;
@@ -35,13 +34,8 @@ static inline void st_write_bytes(st_binary_writer *out, const void *bytes, size
 
 static inline void st_write_number(st_binary_writer *out, uint64_t number)
 {
-    if (!st_write_room(out, ST_NUMBER_BYTES_MAX))
-        return;
-    uint8_t *at = out->buffer->data + out->buffer->length;
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at++ = (uint8_t)number;
-    out->buffer->length = (size_t)(at - out->buffer->data);
+    if (st_write_room(out, ST_VARINT_BYTES))
+        st_varint_append(out->buffer, number);
 }
 
 static inline void st_write_text(st_binary_writer *out, const char *text)
@@ -92,15 +86,15 @@ static inline void st_read_bytes(st_binary_reader *in, void *ret_bytes, size_t l
 /* A number of at most `most`. */
 static inline uint64_t st_read_number(st_binary_reader *in, uint64_t most)
 {
+    const uint8_t *next = in->at;
     uint64_t number = 0;
-    for (unsigned shift = 0; st_read_require(in, in->left > 0 && (shift < 63 || *in->at <= 1)); shift += 7) {
-        uint8_t byte = *in->at++;
-        in->left--;
-        number |= (uint64_t)(byte & 0x7F) << shift;
-        if (byte < 0x80)
-            return st_read_require(in, number <= most) ? number : 0;
-    }
-    return 0;
+    if (!st_read_require(in, in->left > 0 && st_varint_get(&next, next + in->left, ST_VARINT_BYTES, &number)))
+        return 0;
+    const size_t length = (size_t)(next - in->at);
+    const bool fits_64_bits = length < ST_VARINT_BYTES || next[-1] <= 1;
+    in->at = next;
+    in->left -= length;
+    return st_read_require(in, fits_64_bits && number <= most) ? number : 0;
 }
 
 /* The number of the items that follow, each of at least `least_bytes`: this bounds what hostile bytes allocate. */

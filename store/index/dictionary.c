@@ -109,8 +109,8 @@ static sluice_status read_entry(st_term *term, sluice_error *err)
     const uint8_t *end = term->group_end;
     uint32_t shared = 0, more = 0;
 
-    if (!st_varint_get(&term->next, end, &shared) || !st_varint_get(&term->next, end, &more) ||
-        !st_varint_get(&term->next, end, &term->rows) || !st_varint_get(&term->next, end, &term->postings_bytes) ||
+    if (!st_varint_get32(&term->next, end, &shared) || !st_varint_get32(&term->next, end, &more) ||
+        !st_varint_get32(&term->next, end, &term->rows) || !st_varint_get32(&term->next, end, &term->postings_bytes) ||
         shared > term->length || more > ST_TERM_MAX - shared || more > (size_t)(end - term->next) || term->rows == 0 ||
         term->rows > part->rows)
         return st_index_fail(part, err);

@@ -16,33 +16,11 @@
 #define STORE_INDEX_DICTIONARY_H
 
 #include "platform/bytes.h"
+#include "store/format/varint.h"
 #include "store/fragment/sorted_term.h"
 #include "store/index/index.h"
 
 #define ST_POSTING_MAX 10u /* bytes */
-
-static inline uint8_t *st_varint_put(uint8_t *to, uint32_t value)
-{
-    for (; value > 127; value >>= 7)
-        *to++ = (uint8_t)(value | 128);
-    *to++ = (uint8_t)value;
-    return to;
-}
-
-/* False if it is truncated or too long. */
-static inline bool st_varint_get(const uint8_t **at, const uint8_t *end, uint32_t *ret_value)
-{
-    uint32_t value = 0;
-    for (unsigned shift = 0; *at < end && shift < 32; shift += 7) {
-        uint32_t byte = *(*at)++;
-        value |= (byte & 127) << shift;
-        if (byte < 128) {
-            *ret_value = value;
-            return true;
-        }
-    }
-    return false;
-}
 
 /* The order of terms: by memcmp, then by length. The first eight bytes decide for numbers, and for most strings. */
 static inline int st_compare_terms(const void *a, size_t a_length, const void *b, size_t b_length)
@@ -121,8 +99,8 @@ static inline bool st_postings_next(st_postings *postings)
 {
     uint32_t code = 0;
     postings->frequency = 1;
-    if (postings->left == 0 || !st_varint_get(&postings->at, postings->end, &code) ||
-        (!(code & 1) && !st_varint_get(&postings->at, postings->end, &postings->frequency)) ||
+    if (postings->left == 0 || !st_varint_get32(&postings->at, postings->end, &code) ||
+        (!(code & 1) && !st_varint_get32(&postings->at, postings->end, &postings->frequency)) ||
         code / 2 >= postings->rows - postings->row)
         return false;
     postings->row += code / 2;

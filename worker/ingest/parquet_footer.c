@@ -3,6 +3,7 @@
  * unexpected type is skipped. The numbers of the fields are those of parquet.thrift.
  */
 #include "worker/ingest/parquet_footer.h"
+#include "store/format/varint.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -60,20 +61,14 @@ static uint64_t take_varint(cursor *c)
 {
     uint64_t value = 0;
 
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-        const uint8_t byte = take_byte(c);
-        value |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80)
-            return value;
-    }
-    fail(c);
-    return 0;
+    if (!st_varint_get(&c->at, c->end, ST_VARINT_BYTES, &value))
+        fail(c);
+    return value;
 }
 
 static int64_t take_integer(cursor *c)
 {
-    const uint64_t zigzag = take_varint(c);
-    return (int64_t)(zigzag >> 1) ^ -(int64_t)(zigzag & 1);
+    return (int64_t)st_zigzag_decode(take_varint(c));
 }
 
 /* Replaces a FIELD, which is 0 at first, by the next one. False at the end of the struct. */

@@ -6,6 +6,7 @@
 #include "ops/input/bind/bound_rows.h"
 #include "store/arrow/bits.h"
 #include "store/format/mix.h"
+#include "store/format/varint.h"
 #include "store/labels/element_text.h"
 #include "store/rules/rule_check.h"
 #include "store/schema/pattern_ids.h"
@@ -135,30 +136,9 @@ static sluice_status read_extent(bound_reader *reader, sluice_error *err)
     return reader->bytes.length == extent->length ? SLUICE_OK : bind_fail_missing_file(err);
 }
 
-static inline uint64_t take_number(const uint8_t **at)
-{
-    uint64_t number = *(*at)++;
-
-    if (number < 0x80)
-        return number;
-    number &= 0x7F;
-    for (unsigned shift = 7;; shift += 7) {
-        const uint8_t byte = *(*at)++;
-        number |= (uint64_t)(byte & 0x7F) << shift;
-        if (byte < 0x80)
-            return number;
-    }
-}
-
-static inline uint64_t take_signed(const uint8_t **at)
-{
-    const uint64_t number = take_number(at);
-    return number >> 1 ^ (0 - (number & 1));
-}
-
 static inline st_datum take_bytes(const uint8_t **at)
 {
-    const size_t length = take_number(at);
+    const size_t length = st_varint_take(at);
     const st_datum bytes = {*at, length};
 
     *at += length;
@@ -175,7 +155,7 @@ static inline void take_field(const uint8_t **at, bound_field *field)
         break;
     case BIND_TAG_ID:
     case BIND_TAG_INTEGER:
-        field->number = take_signed(at);
+        field->number = st_zigzag_decode(st_varint_take(at));
         break;
     case BIND_TAG_FLOAT:
         memcpy(&field->number, *at, sizeof field->number);
@@ -187,11 +167,11 @@ static inline void take_field(const uint8_t **at, bound_field *field)
         content->text = take_bytes(at);
         break;
     case BIND_TAG_VALUE:
-        content->type = (st_type)take_number(at);
+        content->type = (st_type)st_varint_take(at);
         content->value = take_bytes(at);
         break;
     case BIND_TAG_OFFER:
-        content->type = (st_type)take_number(at);
+        content->type = (st_type)st_varint_take(at);
         content->flags = *(*at)++;
         content->value = content->flags & BIND_HAS_VALUE ? take_bytes(at) : (st_datum){0};
         content->text = content->flags & BIND_HAS_TEXT ? take_bytes(at) : (st_datum){0};
@@ -207,7 +187,7 @@ static void refuse_duplicate(bound_reader *reader, uint32_t rule)
     sluice_error cause = {0};
 
     PF_ALWAYS(reader->flags & BIND_HAS_CLAIMS);
-    for (uint64_t claimed; (claimed = take_number(&at)) != rule + 1; (void)take_bytes(&at))
+    for (uint64_t claimed; (claimed = st_varint_take(&at)) != rule + 1; (void)take_bytes(&at))
         PF_ALWAYS(claimed != 0);
     (void)st_fail_duplicate(&reader->route->binder->base->rules[rule], take_bytes(&at), &cause);
     wk_fault_from_error(&reader->refusal, &cause);
@@ -308,7 +288,7 @@ static sluice_status apply_corrections(bound_reader *reader, uint64_t row, sluic
 
 static void take_refusal(bound_reader *reader, const uint8_t **at)
 {
-    const sluice_status code = (sluice_status)take_number(at);
+    const sluice_status code = (sluice_status)st_varint_take(at);
     const st_datum text = take_bytes(at);
 
     reader->refusal = (wk_fault){0};
@@ -341,7 +321,7 @@ static inline void take_fields(bound_reader *reader, const uint8_t **at)
         labels->tag = BIND_TAG_ABSENT;
     }
     reader->claims = *at;
-    while (reader->flags & BIND_HAS_CLAIMS && take_number(at) != 0)
+    while (reader->flags & BIND_HAS_CLAIMS && st_varint_take(at) != 0)
         (void)take_bytes(at);
 }
 
@@ -351,8 +331,8 @@ static sluice_status take_record(bound_reader *reader, sluice_error *err)
     const uint8_t *at = record->text = reader->bytes.data + reader->at;
 
     reader->flags = *at++;
-    record->line = reader->last.line += take_signed(&at);
-    reader->last.row += take_signed(&at);
+    record->line = reader->last.line += st_zigzag_decode(st_varint_take(&at));
+    reader->last.row += st_zigzag_decode(st_varint_take(&at));
     reader->source = reader->flags & BIND_HAS_SOURCE ? take_bytes(&at) : (st_datum){0};
     if (reader->flags & BIND_REJECTED)
         take_refusal(reader, &at);

@@ -8,6 +8,7 @@
 #include "ops/input/bind/points.h"
 #include "ops/input/bind/verdicts.h"
 #include "store/format/mix.h"
+#include "store/format/varint.h"
 #include "store/labels/element_text.h"
 #include "store/labels/first_value.h"
 #include "store/schema/open_hint.h"
@@ -51,19 +52,9 @@ typedef struct bind_writer {
 
 /* ---- bytes; the caller has reserved HEAD_BYTES ---- */
 
-static inline void put_number(pf_buffer *out, uint64_t number)
-{
-    uint8_t *at = out->data + out->length;
-
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at++ = (uint8_t)number;
-    out->length = (size_t)(at - out->data);
-}
-
 static inline void put_signed(pf_buffer *out, uint64_t number)
 {
-    put_number(out, number << 1 ^ (0 - (number >> 63)));
+    st_varint_append(out, st_zigzag_encode(number));
 }
 
 static inline void put_step(pf_buffer *out, uint64_t *last, uint64_t number)
@@ -81,7 +72,7 @@ static inline sluice_status make_room(pf_buffer *out, size_t bytes, sluice_error
 /* It reserves HEAD_BYTES after them. */
 static inline sluice_status put_bytes(pf_buffer *out, st_datum bytes, sluice_error *err)
 {
-    put_number(out, bytes.length);
+    st_varint_append(out, bytes.length);
     PF_TRY(make_room(out, bytes.length, err));
     if (bytes.length > 0)
         memcpy(out->data + out->length, bytes.bytes, bytes.length);
@@ -119,7 +110,7 @@ static inline sluice_status put_value(pf_buffer *out, st_type type, st_datum val
         return put_tag(out, BIND_TAG_NULL, err);
     if (type != ST_INT64 && type != ST_FLOAT64) {
         PF_TRY(put_tag(out, BIND_TAG_VALUE, err));
-        put_number(out, type);
+        st_varint_append(out, type);
         return put_bytes(out, value, err);
     }
     PF_TRY(put_tag(out, type == ST_INT64 ? BIND_TAG_INTEGER : BIND_TAG_FLOAT, err));
@@ -271,7 +262,7 @@ static sluice_status put_reject(bind_state *binder, const wk_fault *fault, sluic
     segment *own = &writer->segments.items[writer->first];
     const size_t start = own->pending.length;
     PF_TRY(begin_record(binder, own, BIND_REJECTED, err));
-    put_number(&own->pending, (uint64_t)fault->code);
+    st_varint_append(&own->pending, (uint64_t)fault->code);
     PF_TRY(put_bytes(&own->pending, (st_datum){fault->text, strlen(fault->text)}, err));
     return end_record(binder, own, start, err);
 }
@@ -317,7 +308,7 @@ static sluice_status put_offer(const bind_state *binder, segment *own, uint32_t 
 
     PF_TRY(note_wish(binder, own, field, column, must_spill, err));
     PF_TRY(put_tag(out, BIND_TAG_OFFER, err));
-    put_number(out, value->type);
+    st_varint_append(out, value->type);
     out->data[out->length++] = (uint8_t)((value->datum.bytes ? BIND_HAS_VALUE : 0) | (has_text ? BIND_HAS_TEXT : 0) |
                                          (is_list ? BIND_TEXT_IS_LIST : 0) | (must_spill ? BIND_MUST_SPILL : 0));
     if (value->datum.bytes)
@@ -606,7 +597,7 @@ static sluice_status put_claims(bind_state *binder, pf_buffer *out, sluice_error
         if (binder->value.length == 0)
             continue;
         PF_TRY(make_room(out, 0, err));
-        put_number(out, bind_rule_number(binder, rule) + 1);
+        st_varint_append(out, bind_rule_number(binder, rule) + 1);
         PF_TRY(put_bytes(out, st_bytes_of(&binder->value), err));
     }
     return pf_buffer_append(out, "", 1, err);

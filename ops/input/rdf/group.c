@@ -125,7 +125,7 @@ static void chain_values(grouper *g)
     for (uint32_t run = 0; run < g->import->range_count; run++)
         for (const uint8_t *end = at + pieces[run].extent.length; at < end;) {
             const uint8_t *record = at++;
-            const uint64_t position = g->import->runs[run].base + rdf_take_number(&at);
+            const uint64_t position = g->import->runs[run].base + st_varint_take(&at);
             if (*record == RDF_MENTION) {
                 (void)take_node(g, &at, position);
             } else if (*record == RDF_SUBJECT) {
@@ -154,7 +154,7 @@ static void list_values(const grouper *g, const node *n, rdf_value *values)
         uint64_t term;
         to--;
         to->kind = (rdf_kind)*at++;
-        to->position = g->import->runs[chains[i - 1].run].base + rdf_take_number(&at);
+        to->position = g->import->runs[chains[i - 1].run].base + st_varint_take(&at);
         memcpy(&term, at, sizeof term);
         at += sizeof term;
         to->term = (uint32_t)pf_number_map_find(&g->import->by_hash, term);
@@ -270,9 +270,9 @@ static sluice_status put_edges(grouper *g, st_datum key, const rdf_value *edges,
     for (const rdf_value *edge = edges; edge < edges + count; edge++) {
         output *out = &g->outputs[g->import->terms.items[edge->term].stream];
         PF_TRY(rdf_reserve(&out->records, key.length + edge->datum.length, err));
-        uint8_t *at = rdf_put_number(out->records.data + out->records.length, edge->position);
-        at = out == last && out->block.records > 0 ? rdf_put_number(at, 0) : rdf_put_bytes(at, key);
-        PF_TRY(end_record(g, out, rdf_put_bytes(rdf_put_number(at, edge->term), edge->datum), err));
+        uint8_t *at = st_varint_put(out->records.data + out->records.length, edge->position);
+        at = out == last && out->block.records > 0 ? st_varint_put(at, 0) : rdf_put_bytes(at, key);
+        PF_TRY(end_record(g, out, rdf_put_bytes(st_varint_put(at, edge->term), edge->datum), err));
         last = out;
     }
     return SLUICE_OK;
@@ -316,10 +316,10 @@ static sluice_status put_node(grouper *g, const node *n, const rdf_value *values
         PF_TRY(add_to_sum(g, term * RDF_SHAPES + shape, 1, err));
     }
     PF_TRY(rdf_reserve(&g->outputs->records, bytes, err));
-    uint8_t *at = rdf_put_number(g->outputs->records.data + g->outputs->records.length, n->position);
-    at = rdf_put_number(rdf_put_bytes(at, key), count);
+    uint8_t *at = st_varint_put(g->outputs->records.data + g->outputs->records.length, n->position);
+    at = st_varint_put(rdf_put_bytes(at, key), count);
     for (const rdf_value *value = values; value < values + count; value++) {
-        at = rdf_put_number(at, value->term);
+        at = st_varint_put(at, value->term);
         *at++ = (uint8_t)value->kind;
         at = rdf_put_bytes(at, value->datum);
     }

@@ -182,10 +182,10 @@ static sluice_status count_block(counter *c, const rdf_block *block, sluice_erro
     PF_TRY(rdf_read(c->import, RDF_ROWS, block->extent, c->block.bytes, err));
     const uint8_t *at = c->block.bytes;
     for (uint32_t i = 0; i < block->records; i++) {
-        c->position = rdf_take_number(&at);
+        c->position = st_varint_take(&at);
         const st_datum key = rdf_take_bytes(&at);
         c->values.count = 0;
-        for (uint64_t left = rdf_take_number(&at); left > 0; left--)
+        for (uint64_t left = st_varint_take(&at); left > 0; left--)
             PF_TRY(PF_ARRAY_PUSH(&c->values, err, rdf_take_value(&at)));
         if (c->values.count > 0 && !rdf_is_blank(key))
             PF_TRY(count_node(c, key, err));

@@ -162,7 +162,7 @@ static inline sluice_status put_key(parser *p, rdf_kind kind, st_datum key, slui
     PF_TRY(rdf_reserve(&to->records, key.length, err));
     uint8_t *at = to->records.data + to->records.length;
     *at++ = (uint8_t)kind;
-    to->records.length = (size_t)(rdf_put_bytes(rdf_put_number(at, p->summary.lines), key) - to->records.data);
+    to->records.length = (size_t)(rdf_put_bytes(st_varint_put(at, p->summary.lines), key) - to->records.data);
     to->keys++;
     if (kind == RDF_SUBJECT) {
         p->current = to;
@@ -179,7 +179,7 @@ static inline sluice_status put_value(parser *p, uint64_t term, rdf_kind kind, s
     PF_TRY(rdf_reserve(records, value.length, err));
     uint8_t *at = records->data + records->length;
     *at++ = (uint8_t)kind;
-    at = rdf_put_number(at, p->summary.lines);
+    at = st_varint_put(at, p->summary.lines);
     memcpy(at, &term, sizeof term);
     records->length = (size_t)(rdf_put_bytes(at + sizeof term, value) - records->data);
     p->current->values++;
@@ -256,7 +256,7 @@ static sluice_status put_bad_line(parser *p, const wk_triple *triple, st_datum l
         return SLUICE_OK;
     }
     PF_TRY(rdf_reserve(&p->bad_lines, strlen(problem) + line.length, err));
-    uint8_t *at = rdf_put_number(p->bad_lines.data + p->bad_lines.length, p->summary.lines);
+    uint8_t *at = st_varint_put(p->bad_lines.data + p->bad_lines.length, p->summary.lines);
     at = rdf_put_bytes(rdf_put_bytes(at, (st_datum){problem, strlen(problem)}), line);
     p->bad_lines.length = (size_t)(at - p->bad_lines.data);
     p->bad_block.records++;

@@ -161,7 +161,7 @@ static inline st_datum spell_key(reader *r, st_datum key, unsigned end)
 static sluice_status take_node(reader *r, sluice_error *err)
 {
     r->keys[0] = spell_key(r, rdf_take_bytes(&r->at), 0);
-    const size_t count = (size_t)rdf_take_number(&r->at);
+    const size_t count = (size_t)st_varint_take(&r->at);
     r->values.count = 0;
     PF_TRY(PF_ARRAY_RESERVE(&r->values, count, err));
     for (; r->values.count < count; r->values.count++)
@@ -175,7 +175,7 @@ static void take_edge(reader *r)
 
     if (subject.length > 0)
         r->keys[0] = spell_key(r, subject, 0);
-    r->term = (uint32_t)rdf_take_number(&r->at);
+    r->term = (uint32_t)st_varint_take(&r->at);
     r->keys[1] = spell_key(r, rdf_take_bytes(&r->at), 1);
 }
 
@@ -194,7 +194,7 @@ static sluice_status next_record(void *context, wk_record **ret_record, sluice_e
     }
     const uint8_t *start = r->at;
     r->record.number = r->next++;
-    r->record.line = r->block->base + rdf_take_number(&r->at);
+    r->record.line = r->block->base + st_varint_take(&r->at);
     r->problem.bytes = NULL;
     if (r->block->has_bad_lines) {
         r->problem = rdf_take_bytes(&r->at);

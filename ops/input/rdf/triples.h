@@ -22,6 +22,7 @@
 #include "ops/input/rdf/rdf.h"
 #include "platform/number_map.h"
 #include "platform/process/process.h"
+#include "store/format/varint.h"
 #include "store/state/notes.h"
 
 #define RDF_NODE_TYPE   "Resource"
@@ -236,36 +237,16 @@ void rdf_stream_open(rdf_stream *stream); /* rows.c: sets its source and route, 
 
 /* ---- records ---- */
 
-static inline uint8_t *rdf_put_number(uint8_t *to, uint64_t number)
-{
-    for (; number >= 0x80; number >>= 7)
-        *to++ = (uint8_t)(number | 0x80);
-    *to++ = (uint8_t)number;
-    return to;
-}
-
 static inline uint8_t *rdf_put_bytes(uint8_t *to, st_datum bytes)
 {
-    to = rdf_put_number(to, bytes.length);
+    to = st_varint_put(to, bytes.length);
     memcpy(to, bytes.bytes, bytes.length);
     return to + bytes.length;
 }
 
-static inline uint64_t rdf_take_number(const uint8_t **at)
-{
-    uint64_t number = 0;
-
-    for (unsigned shift = 0;; shift += 7) {
-        const uint8_t byte = *(*at)++;
-        number |= (uint64_t)(byte & 0x7F) << shift;
-        if (byte < 0x80)
-            return number;
-    }
-}
-
 static inline st_datum rdf_take_bytes(const uint8_t **at)
 {
-    const size_t length = (size_t)rdf_take_number(at);
+    const size_t length = (size_t)st_varint_take(at);
 
     *at += length;
     return (st_datum){*at - length, length};
@@ -280,7 +261,7 @@ static inline sluice_status rdf_reserve(pf_buffer *buffer, size_t text, sluice_e
 
 static inline rdf_value rdf_take_value(const uint8_t **at) /* of a node */
 {
-    rdf_value value = {.term = (uint32_t)rdf_take_number(at)};
+    rdf_value value = {.term = (uint32_t)st_varint_take(at)};
 
     value.kind = (rdf_kind) * (*at)++;
     value.datum = rdf_take_bytes(at);
