@@ -1,4 +1,5 @@
 #include "ops/output/text.h"
+#include "store/value/calendar.h"
 #include <stdbool.h>
 #include <stdio.h>
 
@@ -11,18 +12,9 @@ void op_time_text(int64_t microseconds, char ret_text[OP_TIME_TEXT])
         rest += day_us;
         days--;
     }
-    /* Days to a civil date over eras of 400 years that begin in March. */
-    int64_t shifted = days + 719468;
-    int64_t era = (shifted >= 0 ? shifted : shifted - 146096) / 146097;
-    int64_t day_of_era = shifted - era * 146097;
-    int64_t year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-    int64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    int64_t month = (5 * day_of_year + 2) / 153;
-    int64_t day = day_of_year - (153 * month + 2) / 5 + 1;
-    month += month < 10 ? 3 : -9;
-    int64_t year = year_of_era + era * 400 + (month <= 2);
-    (void)snprintf(ret_text, OP_TIME_TEXT, "%04d-%02d-%02dT%02d:%02d:%02d.%06dZ", (int)year, (int)month, (int)day,
-                   (int)(rest / 3600000000), (int)(rest / 60000000 % 60), (int)(rest / 1000000 % 60),
+    const st_date date = st_date_of(days);
+    (void)snprintf(ret_text, OP_TIME_TEXT, "%04d-%02d-%02dT%02d:%02d:%02d.%06dZ", (int)date.year, (int)date.month,
+                   (int)date.day, (int)(rest / 3600000000), (int)(rest / 60000000 % 60), (int)(rest / 1000000 % 60),
                    (int)(rest % 1000000));
 }
 

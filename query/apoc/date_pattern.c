@@ -54,15 +54,15 @@ static void set_field(qy_date_fields *fields, int letter, int64_t value)
 static void set_date(qy_date_fields *fields, int64_t day)
 {
     const int64_t saturday = day + 6 - qy_weekday(day) % 7; /* a week belongs to the year in which it ends */
-    const qy_date date = qy_date_of(day);
+    const st_date date = st_date_of(day);
     set_field(fields, 'y', date.year);
     set_field(fields, 'Q', (date.month + 2) / 3);
     set_field(fields, 'M', date.month);
     set_field(fields, 'd', date.day);
-    set_field(fields, 'D', day - qy_day_of(date.year, 1, 1) + 1);
+    set_field(fields, 'D', day - st_day_of(date.year, 1, 1) + 1);
     set_field(fields, 'E', qy_weekday(day));
-    set_field(fields, 'Y', qy_date_of(saturday).year);
-    set_field(fields, 'w', (saturday - qy_day_of(fields->of['Y'], 1, 1)) / 7 + 1);
+    set_field(fields, 'Y', st_date_of(saturday).year);
+    set_field(fields, 'w', (saturday - st_day_of(fields->of['Y'], 1, 1)) / 7 + 1);
 }
 
 static void set_time(qy_date_fields *fields, int64_t time)
@@ -97,7 +97,7 @@ static int64_t field_or(const qy_date_fields *fields, int letter, int64_t otherw
 qy_moment qy_date_fields_moment(const qy_date_fields *fields)
 {
     const int64_t *of = fields->of, month = 12 * field_or(fields, 'y', 1970) + field_or(fields, 'M', 1) - 1;
-    const int64_t first = qy_day_of((int64_t)qy_floor_divide(month, 12), qy_floor_modulo(month, 12) + 1, 1);
+    const int64_t first = st_day_of((int64_t)qy_floor_divide(month, 12), qy_floor_modulo(month, 12) + 1, 1);
     const int64_t day = first + field_or(fields, 'd', fields->has['M'] ? 1 : field_or(fields, 'D', 1)) - 1;
     const int64_t hour = fields->has['H']   ? of['H']
                          : fields->has['k'] ? (of['k'] == 24 ? 0 : of['k'])
@@ -333,7 +333,7 @@ static bool read_name(input *in, const char *const *words, int64_t *ret)
 /* Two digits are a year from 2000 on, or in the lenient dialect one from 80 years ago on. */
 static int64_t expand_year(const scanner *s, int64_t digits)
 {
-    const int64_t this_year = qy_date_of(s->cx->now_us / (QY_DAY / 1000)).year;
+    const int64_t this_year = st_date_of(s->cx->now_us / (QY_DAY / 1000)).year;
     const int64_t first = s->dialect == QY_SIMPLE_DATE_FORMAT ? this_year - 80 : 2000;
     return first + qy_floor_modulo(digits - first, 100);
 }

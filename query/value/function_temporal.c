@@ -195,11 +195,11 @@ static bool truncate_moment(qy_value unit, qy_kind from, qy_moment *moment)
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         if (!is(unit, units[i].name))
             continue;
-        qy_date date = qy_date_of(moment->day);
+        st_date date = st_date_of(moment->day);
         int64_t months = date.year * 12 + date.month - 1, nanos = units[i].nanos;
         moment->time = nanos ? moment->time - moment->time % nanos : 0;
         if (units[i].months)
-            moment->day = qy_day_of(0, 1 + months - qy_floor_modulo(months, units[i].months), 1);
+            moment->day = st_day_of(0, 1 + months - qy_floor_modulo(months, units[i].months), 1);
         else if (!nanos)
             moment->day = is(unit, "week") ? moment->day + 1 - qy_weekday(moment->day)
                                            : qy_first_monday(qy_week_year(moment->day));
@@ -299,7 +299,7 @@ static sluice_status between(const qy_call *call, qy_value *ret)
     PF_TRY(qy_moment_move(cx, &to, end));
     qy_duration result = {0};
     if (parts & MONTHS) {
-        qy_date a = qy_date_of(from.day), b = qy_date_of(last_whole_day(from, to));
+        st_date a = st_date_of(from.day), b = st_date_of(last_whole_day(from, to));
         result.months = (((b.year - a.year) * 12 + b.month - a.month) * 32 + b.day - a.day) / 32;
         PF_TRY(qy_moment_add(cx, &from, result));
     }

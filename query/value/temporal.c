@@ -1,5 +1,5 @@
 /*
- * The calendar, the representation of temporal values, and their arithmetic (temporal.h).
+ * Weeks and months, the representation of temporal values, and their arithmetic (temporal.h).
  *
  * An instant holds seconds since 1970 in UTC in `integer`, nanoseconds in `length` and minutes east of UTC in `offset`.
  * One with a zone's name, or with seconds in its offset, points to a `zoned` instead. A duration always points.
@@ -18,24 +18,6 @@ typedef struct zoned {
     char zone[]; /* may be empty */
 } zoned;
 
-/* Years are counted from March, so that the leap day comes last, and in eras of 400 years or 146097 days. */
-int64_t qy_day_of(int64_t year, int64_t month, int64_t day)
-{
-    int64_t months = year * 12 + month - 3, era = (int64_t)qy_floor_divide(months, 4800);
-    int64_t years = (months - era * 4800) / 12, from_march = (months - era * 4800) % 12;
-    return era * 146097 + years * 365 + years / 4 - years / 100 + (153 * from_march + 2) / 5 + day - 719469;
-}
-
-qy_date qy_date_of(int64_t day)
-{
-    int64_t era = (int64_t)qy_floor_divide(day + 719468, 146097), days = day + 719468 - era * 146097;
-    int64_t years = (days - days / 1460 + days / 36524 - days / 146096) / 365;
-    days -= 365 * years + years / 4 - years / 100;
-    int64_t from_march = (5 * days + 2) / 153;
-    return (qy_date){era * 400 + years + (from_march >= 10), (from_march + 2) % 12 + 1,
-                     days - (153 * from_march + 2) / 5 + 1};
-}
-
 int64_t qy_weekday(int64_t day)
 {
     return qy_floor_modulo(day + 3, 7) + 1;
@@ -43,20 +25,20 @@ int64_t qy_weekday(int64_t day)
 
 int64_t qy_week_year(int64_t day)
 {
-    return qy_date_of(day + 4 - qy_weekday(day)).year; /* that of the week's Thursday */
+    return st_date_of(day + 4 - qy_weekday(day)).year; /* that of the week's Thursday */
 }
 
 int64_t qy_first_monday(int64_t week_year)
 {
-    int64_t fourth = qy_day_of(week_year, 1, 4);
+    int64_t fourth = st_day_of(week_year, 1, 4);
     return fourth + 1 - qy_weekday(fourth);
 }
 
 int64_t qy_add_months(int64_t day, int64_t months)
 {
-    qy_date date = qy_date_of(day);
-    int64_t same = qy_day_of(date.year, date.month + months, date.day);
-    int64_t last = qy_day_of(date.year, date.month + months + 1, 0);
+    st_date date = st_date_of(day);
+    int64_t same = st_day_of(date.year, date.month + months, date.day);
+    int64_t last = st_day_of(date.year, date.month + months + 1, 0);
     return same < last ? same : last;
 }
 
@@ -106,7 +88,7 @@ sluice_status qy_instant(qy_context *cx, qy_moment moment, qy_value *ret)
     moment.time = kind & QY_WITH_TIME ? moment.time : 0;
     moment.offset = kind & QY_WITH_ZONE ? moment.offset : 0;
     const char *zone = moment.kind == QY_DATETIME && moment.zone ? moment.zone : "";
-    if (moment.day < qy_day_of(-QY_YEAR_MAX, 1, 1) || moment.day > qy_day_of(QY_YEAR_MAX, 12, 31))
+    if (moment.day < st_day_of(-QY_YEAR_MAX, 1, 1) || moment.day > st_day_of(QY_YEAR_MAX, 12, 31))
         return out_of_range(cx, moment.kind);
     *ret = (qy_value){.kind = (uint8_t)moment.kind,
                       .offset = (int16_t)(moment.offset / 60),

@@ -11,6 +11,7 @@
 #define QUERY_VALUE_TEMPORAL_H
 
 #include "query/value/convert.h"
+#include "store/value/calendar.h"
 
 typedef __int128 qy_nanos;
 #define QY_SECOND        INT64_C(1000000000)
@@ -49,14 +50,9 @@ static inline int64_t qy_floor_modulo(qy_nanos a, int64_t b)
     return (int64_t)(a - qy_floor_divide(a, b) * b);
 }
 
-/* ---- the calendar (temporal.c) ---- */
+/* ---- weeks and months (temporal.c) ---- */
 
-typedef struct qy_date {
-    int64_t year, month, day;
-} qy_date;
-qy_date qy_date_of(int64_t day);
-int64_t qy_day_of(int64_t year, int64_t month, int64_t day); /* month and day may overflow into later ones */
-int64_t qy_weekday(int64_t day);                             /* 1 for Monday */
+int64_t qy_weekday(int64_t day); /* 1 for Monday */
 int64_t qy_week_year(int64_t day);
 int64_t qy_first_monday(int64_t week_year);
 int64_t qy_add_months(int64_t day, int64_t months); /* at most to the month's last day */

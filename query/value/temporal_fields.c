@@ -56,7 +56,7 @@ static qy_nanos field_of(qy_moment moment, qy_field field)
         return qy_floor_divide(qy_moment_nanos(moment), row->unit);
     if (field >= QY_F_HOUR)
         return moment.time / row->unit % (row->most + 1);
-    qy_date date = qy_date_of(moment.day);
+    st_date date = st_date_of(moment.day);
     int64_t quarter = (date.month + 2) / 3;
     const int64_t values[] = {date.year,
                               date.month,
@@ -64,8 +64,8 @@ static qy_nanos field_of(qy_moment moment, qy_field field)
                               (moment.day - qy_first_monday(qy_week_year(moment.day))) / 7 + 1,
                               qy_weekday(moment.day),
                               quarter,
-                              moment.day - qy_day_of(date.year, 3 * quarter - 2, 0),
-                              moment.day - qy_day_of(date.year, 1, 0)};
+                              moment.day - st_day_of(date.year, 3 * quarter - 2, 0),
+                              moment.day - st_day_of(date.year, 1, 0)};
     return values[field];
 }
 
@@ -86,7 +86,7 @@ static sluice_status apply_date(qy_context *cx, const qy_fields *fields, qy_mome
     if (!!(given & CALENDAR) + !!(given & WEEKS) + !!(given & QUARTERS) + !!(given & BIT(ORDINAL_DAY)) > 1)
         return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
                        "give a date by only one of month, week, quarter and ordinalDay");
-    qy_date date = qy_date_of(moment->day);
+    st_date date = st_date_of(moment->day);
     int64_t year = given_or(fields, QY_F_YEAR, *moment), month = given_or(fields, QY_F_MONTH, *moment);
     if (given & WEEKS) {
         moment->day = qy_first_monday(given & BIT(YEAR) ? year : qy_week_year(moment->day)) +
@@ -100,8 +100,8 @@ static sluice_status apply_date(qy_context *cx, const qy_fields *fields, qy_mome
     qy_field field = given & BIT(ORDINAL_DAY) ? QY_F_ORDINAL_DAY : given & QUARTERS ? QY_F_DAY_OF_QUARTER : QY_F_DAY;
     int64_t period = field == QY_F_ORDINAL_DAY ? 12 : field == QY_F_DAY ? 1 : 3, first = month - (month - 1) % period;
     if (given >> field & 1)
-        moment->day = qy_day_of(year, first, fields->values[field]);
-    return moment->day < qy_day_of(year, first + period, 1) ? SLUICE_OK : invalid(cx, fields, field);
+        moment->day = st_day_of(year, first, fields->values[field]);
+    return moment->day < st_day_of(year, first + period, 1) ? SLUICE_OK : invalid(cx, fields, field);
 }
 
 sluice_status qy_fields_apply(qy_context *cx, const qy_fields *fields, qy_moment *moment)

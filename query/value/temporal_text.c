@@ -61,7 +61,7 @@ size_t qy_temporal_format(qy_value value, bool with_seconds, char text[QY_SCALAR
     qy_moment moment = qy_moment_of(value);
     size_t length = 0;
     if (qy_has_kind(value, QY_WITH_DATE)) {
-        qy_date date = qy_date_of(moment.day);
+        st_date date = st_date_of(moment.day);
         const char *sign = date.year < 0 ? "-" : date.year > 9999 ? "+" : "";
         PRINT("%s%04lld-%02d-%02d%s", sign, llabs(date.year), (int)date.month, (int)date.day,
               value.kind == QY_DATE ? "" : "T");

@@ -84,9 +84,9 @@ static bool parse_rule(qy_zone *zone, char *at)
 
 static int64_t change_time(const yearly_change *change, int64_t year, long offset_before)
 {
-    int64_t first = qy_day_of(year, change->month, 1);
+    int64_t first = st_day_of(year, change->month, 1);
     int64_t day = first + qy_floor_modulo(change->weekday - qy_weekday(first), 7) + 7 * (change->week - 1);
-    if (day >= qy_day_of(year, change->month + 1, 1))
+    if (day >= st_day_of(year, change->month + 1, 1))
         day -= 7;
     return day * 86400 + change->seconds - offset_before;
 }
@@ -95,7 +95,7 @@ static long rule_offset(const qy_zone *zone, int64_t seconds)
 {
     if (!zone->has_summer)
         return zone->standard;
-    int64_t year = qy_date_of((int64_t)qy_floor_divide(seconds, 86400)).year;
+    int64_t year = st_date_of((int64_t)qy_floor_divide(seconds, 86400)).year;
     int64_t start = change_time(&zone->start, year, zone->standard), end = change_time(&zone->end, year, zone->summer);
     bool summer = start < end ? seconds >= start && seconds < end : seconds >= start || seconds < end;
     return summer ? zone->summer : zone->standard;

@@ -3,6 +3,7 @@
  */
 #include "store/value/scalar.h"
 #include "platform/check.h"
+#include "store/value/calendar.h"
 #include <string.h>
 
 #define MINUTE_US INT64_C(60000000)
@@ -173,36 +174,6 @@ size_t st_format_base64(const void *bytes, size_t length, char *ret_text)
 
 /* ---- dates and timestamps: the proleptic Gregorian calendar, days from 1970-01-01 ---- */
 
-static int64_t days_from_civil(int64_t year, unsigned month, unsigned day)
-{
-    year -= month <= 2;
-    int64_t era = (year >= 0 ? year : year - 399) / 400;
-    unsigned year_of_era = (unsigned)(year - era * 400);
-    unsigned day_of_year = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1;
-    unsigned day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    return era * 146097 + (int64_t)day_of_era - 719468;
-}
-
-static void civil_from_days(int64_t days, int64_t *ret_year, unsigned *ret_month, unsigned *ret_day)
-{
-    days += 719468;
-    int64_t era = (days >= 0 ? days : days - 146096) / 146097;
-    unsigned day_of_era = (unsigned)(days - era * 146097);
-    unsigned year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-    unsigned day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    unsigned shifted = (5 * day_of_year + 2) / 153;
-    *ret_day = day_of_year - (153 * shifted + 2) / 5 + 1;
-    *ret_month = shifted < 10 ? shifted + 3 : shifted - 9;
-    *ret_year = (int64_t)year_of_era + era * 400 + (*ret_month <= 2);
-}
-
-static unsigned days_in_month(int64_t year, unsigned month)
-{
-    static const uint8_t days[12] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    bool leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    return days[month - 1] + (month == 2 && leap);
-}
-
 typedef struct text_reader {
     const char *at, *end;
     bool inexact;
@@ -237,9 +208,9 @@ static st_parse take_date(text_reader *reader, int64_t *ret_days)
         !take_digits(reader, 2, &month) || !take_char(reader, '-') || !take_digits(reader, 2, &day))
         return ST_PARSE_BAD;
     int64_t year = minus ? -(int64_t)magnitude : (int64_t)magnitude;
-    if ((minus && magnitude == 0) || month < 1 || month > 12 || day < 1 || day > days_in_month(year, month))
+    if ((minus && magnitude == 0) || month < 1 || month > 12 || day < 1 || day > st_days_in_month(year, month))
         return ST_PARSE_BAD;
-    *ret_days = days_from_civil(year, month, day);
+    *ret_days = st_day_of(year, month, day);
     return ST_PARSE_OK;
 }
 
@@ -365,17 +336,15 @@ static size_t put_padded(uint64_t value, size_t width, char *ret_text)
 
 static size_t put_date(int64_t days, char *ret_text)
 {
-    int64_t year;
-    unsigned month, day;
+    const st_date date = st_date_of(days);
     size_t at = 0;
-    civil_from_days(days, &year, &month, &day);
-    if (year < 0)
+    if (date.year < 0)
         ret_text[at++] = '-';
-    at += put_padded((uint64_t)(year < 0 ? -year : year), 4, ret_text + at);
+    at += put_padded((uint64_t)(date.year < 0 ? -date.year : date.year), 4, ret_text + at);
     ret_text[at++] = '-';
-    at += put_padded(month, 2, ret_text + at);
+    at += put_padded((uint64_t)date.month, 2, ret_text + at);
     ret_text[at++] = '-';
-    return at + put_padded(day, 2, ret_text + at);
+    return at + put_padded((uint64_t)date.day, 2, ret_text + at);
 }
 
 size_t st_format_date(int32_t days, char *ret_text)
