@@ -7,6 +7,7 @@
 #include "host/request/call.h"
 #include "platform/clock.h"
 #include "platform/process/terminal.h"
+#include "platform/utf8_boundary.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,11 +43,7 @@ static const char *const process_columns[] = {"runner", "graph", "command", "sta
 static size_t shortened(const char *text, size_t most)
 {
     size_t length = strlen(text);
-    if (length <= most)
-        return length;
-    while (most > 0 && ((unsigned char)text[most] & 0xC0) == 0x80)
-        most--;
-    return most;
+    return length <= most ? length : pf_utf8_character_start(text, most);
 }
 
 static const char *text_of(const st_node *graph, const char *name)

@@ -5,35 +5,17 @@
 #include "platform/fail.h"
 #include "platform/linux/kernel.h"
 #include "platform/reason.h"
+#include "platform/utf8_boundary.h"
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-/* The length of `text` without an incomplete UTF-8 sequence at its end. */
-static size_t whole_characters(const char *text, size_t length)
-{
-    size_t start = length;
-    while (start > 0 && length - start < 4) {
-        start--;
-        unsigned char byte = (unsigned char)text[start];
-        if ((byte & 0xC0) == 0x80)
-            continue;
-        size_t want = byte < 0x80             ? 1
-                      : (byte & 0xE0) == 0xC0 ? 2
-                      : (byte & 0xF0) == 0xE0 ? 3
-                      : (byte & 0xF8) == 0xF0 ? 4
-                                              : 1;
-        return length - start < want ? start : length;
-    }
-    return length;
-}
-
 static void copy_text(char *to, size_t size, const char *from)
 {
     size_t length = strnlen(from, size);
     if (length == size)
-        length = whole_characters(from, size - 1);
+        length = pf_utf8_complete_length(from, size - 1);
     memmove(to, from, length);
     to[length] = '\0';
 }

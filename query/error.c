@@ -3,6 +3,7 @@
  */
 #include "query/error.h"
 #include "platform/reason.h"
+#include "platform/utf8_boundary.h"
 #include "query/password.h"
 #include "store/format/utf8.h"
 #include <stdarg.h>
@@ -51,11 +52,6 @@ void qy_mark_compile_time(sluice_error *err)
         memcpy(phase + 1, "compile", 7);
 }
 
-static bool is_continuation(char byte)
-{
-    return (byte & 0xC0) == 0x80;
-}
-
 void qy_locate(sluice_error *err, const char *statement, size_t length, size_t at)
 {
     if (!statement || !is_classified(err) || pf_has_detail(err, "line", NULL))
@@ -63,12 +59,12 @@ void qy_locate(sluice_error *err, const char *statement, size_t length, size_t a
     at = at < length ? at : length;
     size_t line = 1, column = 1, start = 0;
     for (size_t i = 0; i < at; i++) {
-        column += !is_continuation(statement[i]);
+        column += !pf_utf8_is_continuation(statement[i]);
         if (statement[i] == '\n')
             line++, column = 1, start = i + 1;
     }
     if (at - start > EXCERPT_BYTES)
-        for (start = at - EXCERPT_BYTES; start < at && is_continuation(statement[start]);)
+        for (start = at - EXCERPT_BYTES; start < at && pf_utf8_is_continuation(statement[start]);)
             start++;
     char excerpt[2 * EXCERPT_BYTES + 8];
     size_t used = 0;

@@ -1,5 +1,6 @@
 /* See load_captions.h. */
 #include "adapters/load/load_captions.h"
+#include "platform/utf8_boundary.h"
 #include <stdio.h>
 
 bool load_edges_have_captions(const st_schema *schema, const st_type_def *type)
@@ -12,10 +13,8 @@ bool load_edges_have_captions(const st_schema *schema, const st_type_def *type)
 static void put_caption(bool of_edge, const pf_buffer *pattern, char ret_caption[LOAD_CAPTION_ROOM])
 {
     const size_t room = LOAD_CAPTION_ROOM - sizeof "edge ...";
-    size_t length = pattern->length < room ? pattern->length : room;
+    const size_t length = pattern->length <= room ? pattern->length : pf_utf8_character_start(pattern->data, room);
 
-    while (length < pattern->length && (pattern->data[length] & 0xC0) == 0x80) /* within a character */
-        length--;
     (void)snprintf(ret_caption, LOAD_CAPTION_ROOM, "%s %.*s%s", of_edge ? "edge" : "node", (int)length,
                    (const char *)pattern->data, length < pattern->length ? "..." : "");
 }

@@ -3,6 +3,7 @@
 #include "host/request/files.h"
 #include "ops/cypher/statement.h"
 #include "platform/check.h"
+#include "platform/utf8_boundary.h"
 #include "store/format/tokens.h"
 
 #define PARAM_LIST_MAX ((size_t)4 << 20) /* its conversion builds a tree, which is far larger than its text */
@@ -52,11 +53,9 @@ sluice_status host_statement_add(host_statement_inputs *inputs, const char *name
 sluice_status host_statement_move_text(host_statement_inputs *inputs, const char **text, sluice_error *err)
 {
     const size_t length = strlen(*text);
-    int kept = HOST_EXCERPT_MAX;
     if (length <= HOST_FIELD_MAX)
         return SLUICE_OK;
-    while (kept > 0 && ((*text)[kept] & 0xC0) == 0x80)
-        kept--;
+    const int kept = (int)pf_utf8_character_start(*text, HOST_EXCERPT_MAX);
     PF_TRY(host_statement_add(inputs, OP_TEXT_INPUT, *text, length, err));
     PF_TRY(pf_buffer_append_format(&inputs->excerpt, err, "%.*s\n(...%c", kept, *text, '\0'));
     *text = (const char *)inputs->excerpt.data;

@@ -7,6 +7,7 @@
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include "host/scheduler/waiting.h"
+#include "platform/utf8_boundary.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,19 +15,6 @@
 
 #define READ_STEP   65536u
 #define ANSWER_STEP 8192u
-
-/* How many bytes at the end are the beginning of a character. */
-static uint32_t open_end(const uint8_t *bytes, size_t length)
-{
-    for (uint32_t back = 1; back <= 3 && back <= length; back++) {
-        uint8_t byte = bytes[length - back];
-        if ((byte & 0xC0) == 0x80)
-            continue;
-        uint32_t needs = byte >= 0xF0 ? 4 : byte >= 0xE0 ? 3 : byte >= 0xC0 ? 2 : 1;
-        return needs > back ? back : 0;
-    }
-    return 0;
-}
 
 /* Reads what is there, at most so many times; true when there was no more. */
 static bool read_output(host_server *host, host_runner *runner, unsigned stream, unsigned times)
@@ -45,7 +33,7 @@ static bool read_output(host_server *host, host_runner *runner, unsigned stream,
             return true;
         }
         got += before;
-        uint32_t tail = open_end(bytes, got);
+        uint32_t tail = (uint32_t)(got - pf_utf8_complete_length(bytes, got));
         memcpy(runner->tail[stream], bytes + got - tail, tail);
         runner->tail_length[stream] = tail;
         if (runner->job && stream == 1)

@@ -5,6 +5,7 @@
  * names the row. A long value is cut to the part where the two begin to differ.
  */
 #include "ops/history/diff.h"
+#include "platform/utf8_boundary.h"
 #include "store/labels/element_text.h"
 #include "store/labels/extra_scan.h"
 #include "store/schema/families.h"
@@ -37,9 +38,7 @@ typedef struct value_list {
 
 static size_t start_of_character(const pf_buffer *text, size_t at)
 {
-    while (at > 0 && at < text->length && (text->data[at] & 0xC0) == 0x80)
-        at--;
-    return at;
+    return at < text->length ? pf_utf8_character_start(text->data, at) : at;
 }
 
 static sluice_status shorten(const pf_buffer *whole, size_t difference, pf_buffer *shown, sluice_error *err)

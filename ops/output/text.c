@@ -1,4 +1,5 @@
 #include "ops/output/text.h"
+#include "store/format/utf8.h"
 #include "store/value/calendar.h"
 #include <stdbool.h>
 #include <stdio.h>
@@ -34,27 +35,6 @@ void op_size_text(uint64_t bytes, char ret_text[OP_SIZE_TEXT])
     (void)snprintf(ret_text, OP_SIZE_TEXT, "%.1f %s", value / 1024, units[unit]);
 }
 
-/* The length of the well-formed UTF-8 character at `bytes`; 0 when there is none. */
-static size_t character_length(const unsigned char *bytes, size_t length)
-{
-    unsigned char first = bytes[0];
-    size_t want = first < 0x80                    ? 1
-                  : first >= 0xC2 && first < 0xE0 ? 2
-                  : (first & 0xF0) == 0xE0        ? 3
-                  : first >= 0xF0 && first < 0xF5 ? 4
-                                                  : 0;
-    if (want == 0 || want > length)
-        return 0;
-    for (size_t i = 1; i < want; i++) {
-        if ((bytes[i] & 0xC0) != 0x80)
-            return 0;
-    }
-    if ((first == 0xE0 && bytes[1] < 0xA0) || (first == 0xED && bytes[1] > 0x9F) ||
-        (first == 0xF0 && bytes[1] < 0x90) || (first == 0xF4 && bytes[1] > 0x8F))
-        return 0;
-    return want;
-}
-
 /* Characters that a terminal acts on instead of showing: C0, DEL, C1, and those that turn the writing direction. */
 static bool acts_on_terminal(const unsigned char *bytes, size_t length)
 {
@@ -73,7 +53,7 @@ sluice_status op_append_visible(pf_buffer *buffer, const void *text, size_t leng
     const unsigned char *bytes = text;
     size_t start = 0;
     for (size_t i = 0; i < length;) {
-        size_t span = character_length(bytes + i, length - i);
+        size_t span = st_utf8_sequence(bytes + i, length - i);
         if (span > 0 && !acts_on_terminal(bytes + i, span)) {
             i += span;
             continue;

@@ -7,6 +7,7 @@
 #include "ops/read/describe_labels.h"
 #include "ops/read/label_warning.h"
 #include "platform/array.h"
+#include "platform/utf8_boundary.h"
 #include "store/read/profile.h"
 #include "store/schema/placement.h"
 #include <stdlib.h>
@@ -92,9 +93,7 @@ static sluice_status append_shown(pf_buffer *line, const st_column *column, uint
     PF_TRY(column->type == ST_STRUCT ? st_value_json(column, row, line, err) : st_value_text(column, row, line, err));
     if (line->length - start <= SHOWN_BYTES)
         return SLUICE_OK;
-    line->length = start + SHOWN_BYTES;
-    while (line->length > start && (line->data[line->length] & 0xC0) == 0x80) /* not inside a character */
-        line->length--;
+    line->length = start + pf_utf8_character_start(line->data + start, SHOWN_BYTES);
     return pf_buffer_append_text(line, "...", err);
 }
 

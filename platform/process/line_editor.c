@@ -4,6 +4,7 @@
 #include "platform/process/line_editor.h"
 #include "platform/library.h"
 #include "platform/process/terminal.h"
+#include "platform/utf8_boundary.h"
 #include <errno.h>
 #include <locale.h>
 #include <poll.h>
@@ -70,22 +71,17 @@ static const char *get_prompt(void *line)
 
 /* ---- completion ---- */
 
-static bool continues_character(char byte)
-{
-    return ((unsigned char)byte & 0xC0) == 0x80;
-}
-
 /* Replaces what was typed by the words' common prefix. If that adds nothing, lists them. */
 static unsigned char offer(void *line, const char *typed, char *words, size_t size)
 {
     size_t common = strlen(words), count = 0, column = 0;
     int characters = 0;
     for (const char *word = words; word < words + size; word += strlen(word) + 1, count++)
-        while (strncmp(word, words, common) != 0 || (common > 0 && continues_character(words[common])))
+        while (strncmp(word, words, common) != 0 || (common > 0 && pf_utf8_is_continuation(words[common])))
             common--;
     if (count == 1 || common > strlen(typed)) {
         for (const char *at = typed; *at; at++)
-            characters += !continues_character(*at);
+            characters += !pf_utf8_is_continuation(*at);
         words[common] = '\0';
         current->el_deletestr(line, characters);
         return current->el_insertstr(line, words) == 0 ? CC_REFRESH : CC_ERROR;

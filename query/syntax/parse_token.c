@@ -4,6 +4,7 @@
 #include "query/syntax/parser.h"
 
 #include "platform/hex.h"
+#include "platform/utf8_boundary.h"
 #include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
@@ -54,8 +55,7 @@ static int shown(const qy_parser *p, const qy_token *t)
 {
     uint32_t length = t->end - t->at;
     if (length > SHOWN_BYTES)
-        for (length = SHOWN_BYTES; (p->ast->text[t->at + length] & 0xC0) == 0x80;)
-            length--;
+        length = (uint32_t)pf_utf8_character_start(p->ast->text + t->at, SHOWN_BYTES);
     return (int)length;
 }
 

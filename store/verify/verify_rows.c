@@ -5,6 +5,7 @@
  * A table that several branches have in the same state is checked once.
  */
 #include "platform/check.h"
+#include "platform/utf8_boundary.h"
 #include "store/read/semi_join.h"
 #include "store/rules/rule_check.h"
 #include "store/verify/verify.h"
@@ -380,11 +381,9 @@ static sluice_status report_violation(void *context, const st_violation *violati
     column_check *check = context;
     if (++check->problems > NAMED_MAX)
         return SLUICE_OK;
-    int shown = (int)strnlen(violation->error->text, VIOLATION_BYTES);
-    while (shown > 0 && ((uint8_t)violation->error->text[shown] & 0xC0) == 0x80) /* inside a character */
-        shown--;
-    return st_verify_report(check->verify, ST_VERIFY_RULES, err, "on branch %.100s: %.*s", check->branch, shown,
-                            violation->error->text);
+    const char *text = violation->error->text;
+    const int shown = (int)pf_utf8_character_start(text, strnlen(text, VIOLATION_BYTES));
+    return st_verify_report(check->verify, ST_VERIFY_RULES, err, "on branch %.100s: %.*s", check->branch, shown, text);
 }
 
 static sluice_status check_rules(const rows_check *rows, const char *branch, sluice_error *err)

@@ -7,6 +7,7 @@
  * The result of a task is a range_summary, then an array of file_count, the terms, the blocks of bad lines, and a fault.
  */
 #include "ops/input/rdf/triples.h"
+#include "platform/utf8_boundary.h"
 #include "worker/ingest/ntriples.h"
 #include <stdio.h>
 
@@ -127,10 +128,8 @@ sluice_status rdf_add_term(rdf_import *import, rdf_term term, sluice_error *err)
 static size_t shorten(wk_name text, uint8_t *to)
 {
     const pf_sha256 digest = pf_sha256_of(text.text, text.length);
-    size_t length = KEY_PREFIX;
+    const size_t length = pf_utf8_character_start(text.text, KEY_PREFIX);
 
-    while ((text.text[length] & 0xC0) == 0x80)
-        length--;
     memcpy(to, text.text, length);
     to[length] = '-';
     pf_sha256_text(&digest, (char *)to + length + 1);
