@@ -39,7 +39,7 @@ typedef struct op_warnings { /* private */
 
 /* A warning with the same code and text as one that the call has sent is not sent again. */
 void op_warn(op_call *call, op_warning code, const char *fmt, ...) PF_PRINTF(3, 4);
-/* Its note has one more member, by which older programs recognize it. */
+/* Its note has one more member, by which the Python package chooses its logger. */
 void op_warn_with(op_call *call, op_warning code, const char *member, const char *value, const char *text);
 /* Its note has the member "input": a file or its column is not read as the user may expect. */
 void op_warn_of_input(op_call *call, op_warning code, const char *path, const char *text);

@@ -2,7 +2,7 @@
  * Reasons: the values by which code distinguishes errors that share a status. No code decides by an error's wording.
  *
  * An error has at most one reason, set where the error arises. pf_fail resets it; pf_hint, pf_details and copying the
- * struct keep it. sluice_error cannot grow, and released clients compare its details byte for byte, so the reason is
+ * struct keep it. sluice_error cannot grow, and programs may compare its details byte for byte, so the reason is
  * kept in a byte of `details` that the JSON never reaches. Only names are stable: numbers do not leave a build.
  *
  * docs/reference/errors.md defines each reason. Do not include this file from a widely used header.

@@ -331,7 +331,8 @@ static sluice_status describe_input(const load_input *input, pf_buffer *buffer, 
         st_json_text(&json, dialect->null_token);
     else
         st_json_null(&json);
-    if (dialect->no_quote || dialect->spelling.decimal_comma || dialect->spelling.date_format) { /* else as in 0.1.0 */
+    /* The digests in stored receipts lack these three members unless one of them is set. */
+    if (dialect->no_quote || dialect->spelling.decimal_comma || dialect->spelling.date_format) {
         st_json_named_truth(&json, "no_quote", dialect->no_quote ? SLUICE_TRUE : SLUICE_FALSE);
         st_json_named_truth(&json, "decimal_comma", dialect->spelling.decimal_comma ? SLUICE_TRUE : SLUICE_FALSE);
         st_json_named_text(&json, "date_format", dialect->spelling.date_format);

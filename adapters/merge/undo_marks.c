@@ -1,6 +1,6 @@
 /*
  * The mark of an undo (undo_job.h): the text "undo COMMIT". It is the commit's message or, if the user gave another, its
- * trailer (store/state/trailer.h). Neither is a new field, so every release reads such a commit.
+ * trailer (store/state/trailer.h).
  *
  * Marks only keep a sum from being reduced twice. An undo that has lost its trailer to gc, or to recovery by a release up to
  * 0.4.0, counts as a plain revert.

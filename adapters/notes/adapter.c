@@ -1,6 +1,6 @@
 /*
- * The adapter of commits that change only notes (notes.h). It stages nothing and writes no intent, so no release has to
- * recover its kind:
+ * The adapter of commits that change only notes (notes.h). It stages nothing and writes no intent, so there is nothing
+ * to recover:
  *
  * | intent | in the branch's history | read set | what is done            |
  * |--------|-------------------------|----------|-------------------------|

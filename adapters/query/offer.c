@@ -19,7 +19,7 @@
 #include "store/graph/transaction.h"
 
 #define CLOCK_BYTES    8u
-#define TRANSACTION    UINT64_MAX /* no text has this length, so leaders of older releases decline it */
+#define TRANSACTION    UINT64_MAX /* in place of the length of a text, which is never that long */
 #define REHEARSED      (UINT64_MAX - 1)
 #define PAIR_BYTES     16u
 #define GUEST_STEPS    4096u /* bounds of a statement that a leader runs for a member */

@@ -233,8 +233,8 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Commit ids hold a checksum of the digest. So until a graph has points, a map like their tag counts without $map, as it
- * did in release 0.4.0. */
+/* Stored commit ids hold a checksum of the digest, so this encoding is permanent. Until a graph has points, a map like their
+ * tag counts without $map. */
 static sluice_status digest_row(ad_run *run, qy_context *cx, const qy_value *row, st_datum encoded)
 {
     uint64_t *digest = &run->outcome->digest;

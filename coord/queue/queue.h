@@ -62,7 +62,7 @@ typedef struct co_queue {
     st_shared_file shared; /* on an object store, the owner of `file` */
     uint64_t first_lock;   /* the offset of the leader and slot bytes */
     pf_file_futex futex;
-    uint32_t id;          /* random, and no slot's number, which earlier releases use in a lease */
+    uint32_t id;          /* random, and never 0; it identifies the holder of a lease */
     uint32_t slot;        /* of its offer; without one, the slot that it tries next */
     bool crowded;         /* all slots were taken lately, so it does not search for a free one */
     uint64_t token;       /* of this handle's offer; 0: none */

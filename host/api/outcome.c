@@ -2,7 +2,7 @@
  * What an HTTP client is told of a write that failed before its operation id was looked up (ops/unchecked.h).
  *
  * The command and the Python package ask for events, and send an `op_id` with every write, mostly one that they have generated.
- * Their releases decide on retries by `committed`. So they get the outcome of the attempt, and correct it for their own callers.
+ * They decide on retries by `committed`. So they get the outcome of the attempt, and correct it for their own callers.
  */
 #include "host/api/api.h"
 #include "ops/advice.h"

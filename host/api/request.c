@@ -270,8 +270,8 @@ static sluice_status choose_format(api_request *request, const op_field *field, 
 }
 
 /*
- * Release 0.2.0 sent JSON Lines to every client that accepted any JSON. Programs rely on that where it was documented:
- * for wildcards, and for all lists that are not rows. So Accept chooses a document only if it rules out JSON Lines.
+ * The manual promises JSON Lines for wildcards, and for all lists that are not rows. So Accept chooses a document only for
+ * rows, and only if it rules out JSON Lines.
  */
 static bool accepts_only_json(const op_field *format, const char *accept)
 {

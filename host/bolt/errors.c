@@ -12,7 +12,7 @@
 #define DETAIL(name)    .detail = "detail", .value = name
 #define VIOLATION       CLIENT("Schema.ConstraintValidationFailed")
 
-/* The first row that fits applies. Released programs catch these codes, so they stay even where Neo4j has finer ones. */
+/* The first row that fits applies. Programs catch these documented codes, so they stay even where Neo4j has finer ones. */
 static const struct {
     sluice_status status;
     pf_reason reason; /* NONE: any */

@@ -6,7 +6,7 @@
  * the later entries of a graph can be found from an earlier one.
  *
  * An id also holds its depth: the number of restores under another name that lie between it and the created graph. This
- * distinguishes a copy from its original without a member in the entry, which older releases would refuse.
+ * distinguishes a copy from its original.
  */
 #ifndef HOST_DISK_ANCESTRY_H
 #define HOST_DISK_ANCESTRY_H

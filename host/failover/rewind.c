@@ -200,7 +200,7 @@ static sluice_status begin_job(rewinding *job, sluice_error *err)
     return recover_draft(job, err);
 }
 
-/* The draft may have filled the disk, and the marks would keep earlier releases out of a graph that shares nothing. */
+/* The draft may have filled the disk, and a graph that shares nothing needs no marks. */
 static sluice_status abandon_job(rewinding *job, sluice_error *err)
 {
     pf_volume *graph = NULL;

@@ -76,7 +76,7 @@ static sluice_status send_entry(void *context, const char *name, pf_kind kind, s
     return SLUICE_OK;
 }
 
-/* Without the marks that belong to the directory, which an older client would refuse. */
+/* Sends FORMAT without the marks, which belong to the directory and are never copied. */
 static sluice_status send_format(const sender *to, sluice_error *err)
 {
     char text[ST_FORMAT_BYTES];

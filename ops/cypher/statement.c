@@ -133,7 +133,7 @@ static sluice_status summarize_write(op_call *call, op_statement *statement, slu
     PUT(properties_set), PUT(labels_added), PUT(labels_removed), PUT(constraints_added), PUT(constraints_removed);
 #undef PUT
     st_json_object_end(json);
-    if (summary->indexes.added + summary->indexes.removed > 0) { /* older clients know every member of "changes" */
+    if (summary->indexes.added + summary->indexes.removed > 0) {
         op_put_object(json, "index_changes");
         op_put_number(json, "indexes_added", summary->indexes.added);
         op_put_number(json, "indexes_removed", summary->indexes.removed);

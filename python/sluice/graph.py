@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 _NO_OPTIONS = (*[None] * 8, False, None, None)
 _MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
-# In 0.3.0 ":memory:" was a directory, which a program could close and open again. So this maps each such absolute path
+# A program may close a graph named ":memory:" and open it again, like a directory. So this maps each such absolute path
 # to the newest temporary graph created for it: its path, and the object whose life keeps it on disk.
 _in_memory: dict[str, tuple[str, object]] = {}
 

@@ -540,7 +540,7 @@ sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *comma
     rule.dimensions =
         rule.kind == ST_RULE_VECTOR && !given.dimensions ? find_dimensions(graph->schema, &rule) : given.dimensions;
     const st_rule *namesake = name ? find_named(graph->schema, st_rule_is_constraint(&rule), rule.name) : NULL;
-    /* Released programs may give two constraints one name. The second gets its default name. */
+    /* A program may give two constraints one name. The second gets its default name. */
     const st_rule *existing = namesake && rule.kind != ST_RULE_UNIQUE ? namesake : find_equivalent(graph->schema, rule);
     if (existing)
         return command->lenient ? qy_warn_of_unindexed(graph, existing, err) : refuse_existing(existing, err);

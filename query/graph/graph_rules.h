@@ -24,7 +24,7 @@ sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command
 /* A list of rows, each a list of name, type, entityType, labelsOrTypes, properties and, for an index, options. */
 sluice_status qy_graph_rules(qy_graph *graph, bool constraints, pf_arena *arena, qy_value *ret_rows, sluice_error *err);
 
-/* Apart from qy_changes, whose layout the commit queue shares with other releases. */
+/* Apart from qy_changes, as "index_changes" is apart from "changes" in the summary of a statement. */
 typedef struct qy_index_changes {
     uint32_t added, removed;
 } qy_index_changes;

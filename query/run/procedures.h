@@ -32,7 +32,7 @@ qy_procedure_call qy_call_body;
 
 /* Each in turn; NULL after the last. */
 const qy_procedure *qy_procedure_at(size_t index);
-/* How many of its outputs a call returns that names none. Released programs unpack those, so later ones need YIELD. */
+/* How many of its outputs a call returns that names none. Programs unpack those, so later ones need YIELD. */
 size_t qy_default_output_count(const qy_procedure *procedure);
 /* The kinds that an input accepts besides null. An integer is converted for a FLOAT. */
 qy_kinds qy_field_kinds(const qy_procedure_field *field);

@@ -13,7 +13,7 @@
 
 #define RULE_COLUMNS "name type entityType labelsOrTypes properties"
 
-/* Without YIELD or a filter, indexes and constraints have just the columns that released programs unpack. */
+/* Without YIELD or a filter, indexes and constraints have just the documented columns, which programs unpack. */
 static const struct {
     const char *one, *many, *columns;
 } nouns[] = {[QY_SHOW_INDEXES] = {"INDEX", "INDEXES", RULE_COLUMNS " options"},

@@ -45,7 +45,7 @@ class InDirectory(ReservationCases, ProgramTest):
         self.assertEqual(self.values("Q")[0], 32)
 
     def test_a_write_whose_reservations_do_not_help_reserves_the_branch(self):
-        """Its rival ignores them, as an older release does."""
+        """Its rival ignores them."""
         statement = self.reserved("query", "G", ALL_OF_P)
         for value in (2, 3):
             self.command(*self.mutation(update("P", 0, value)), env={"SLUICE_NO_RESERVATIONS": "1"})

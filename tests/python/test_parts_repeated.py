@@ -79,7 +79,7 @@ class Repeated:
         self.assertEqual(self.graph.get("P", 1)["a"], "late")
 
     def test_a_receipt_without_a_sum_of_rows_is_recognized_in_its_own_order(self):
-        """As that of release 0.4.0, or of a load whose workers have that release."""
+        """As a receipt that release 0.4.0 has stored."""
         def without_sums(*arguments, **flags):
             result = json.loads(stage(*arguments, **flags))
             del result["rows"]

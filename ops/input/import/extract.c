@@ -274,7 +274,7 @@ static sluice_status extract_row(splitter *s, const imp_table *table, const imp_
     if (is_distinct(mapping))
         PF_TRY(is_first_such_row(s, table, mapping, &is_first, err));
     s->counts[table->number].missing_nodes += mapping->if_missing;
-    /* A retry stores nothing, and an older release's receipt has the digest of unmarked rows (retry.c). */
+    /* A retry stores nothing, and a receipt of 0.3.0 has the load's digest, of unmarked rows (retry.c). */
     const bool marks_absent = job->options.mode == CO_LOAD_SYNC && !job->repeats;
     return is_first ? end_row(job, table, mapping, marks_absent, err) : SLUICE_OK;
 }
@@ -479,7 +479,8 @@ static sluice_status extract_matrix_nodes(splitter *s, imp_table *table, const i
     table->line = table->dialect.skip_lines;
     table->row = table->input.source.size + 1; /* after all others */
     for (uint64_t id = 1; id <= count; id++) {
-        table->cells[column] = (wk_cell){WK_CELL_BARE, text, st_format_u64(id, text)};
+        const size_t length = st_format_u64(id, text);
+        table->cells[column] = (wk_cell){WK_CELL_BARE, text, length};
         sluice_status status = extract(s, table, mapping, err);
         table->cells[column] = (wk_cell){WK_CELL_ABSENT, "", 0};
         PF_TRY(status);

@@ -263,7 +263,7 @@ void imp_find_missing_elsewhere(imp_inference *in)
         (job->base && job->base->open) || imp_option(job, "open")->given || imp_option(job, "shared-types")->given;
     const bool stores_every_row = !job->options.skip_bad_rows && job->options.mode != CO_LOAD_UPSERT;
 
-    /* An import that might succeed with the required property keeps it, since released programs get that schema. */
+    /* An import that might succeed with the required property keeps it, since programs rely on that schema. */
     if (!is_open || !stores_every_row || job->has_fallback)
         return;
     IMP_EACH (const imp_group, group, in->groups)

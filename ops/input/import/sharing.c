@@ -10,7 +10,7 @@
 #include "ops/input/import/survey.h"
 #include "ops/write/inputs.h"
 
-#define OWN_TYPES_MAX 1024u /* release 0.3.0 made this many, and programs use their names */
+#define OWN_TYPES_MAX 1024u /* the manual promises this many, and programs use their names */
 
 static bool is_labelled(const imp_group *group)
 {

@@ -182,7 +182,7 @@ static sluice_status weigh_values(imp_inference *in, imp_group *group, contest *
     return SLUICE_OK;
 }
 
-/* Earlier releases always took the first pair, and nothing speaks against it, unless years merely happen to be keys. */
+/* The first pair of columns is taken if it holds keys, unless those are years that merely happen to be keys. */
 static sluice_status may_take_first(imp_inference *in, const imp_group *group, contest c, bool *ret_may,
                                     sluice_error *err)
 {
