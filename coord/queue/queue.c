@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define VERSION    3u /* a leader declines offers of any other version */
+#define VERSION    4u /* a leader declines offers of any other version */
 #define BLOCK      UINT64_C(16384)
 #define PATH_ROOM  96u
 #define FIRST_READ 2048u /* holds most offers */
