@@ -139,23 +139,19 @@ sluice_status co_objects_list(st_graph *graph, const pf_id *attempt, co_objects 
     return status;
 }
 
+static int compare_path(const void *path, const void *item)
+{
+    const co_object *object = item;
+    return strcmp(path, object->path);
+}
+
 static sluice_status mark_one(void *context, const char *path, sluice_error *err)
 {
     (void)err;
     co_objects *objects = context;
-    size_t low = 0, high = objects->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = strcmp(objects->items[middle].path, path);
-        if (order == 0) {
-            objects->items[middle].named = true;
-            return SLUICE_OK;
-        }
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    const size_t at = PF_ARRAY_LOWER_BOUND(objects, path, compare_path);
+    if (at < objects->count && strcmp(objects->items[at].path, path) == 0)
+        objects->items[at].named = true;
     return SLUICE_OK;
 }
 

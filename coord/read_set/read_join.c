@@ -138,15 +138,7 @@ static sluice_status gather(join_state *join, uint64_t low, uint64_t high, sluic
 /* The first hit with this hash or a greater one. */
 static size_t find(const join_state *join, uint64_t hash)
 {
-    size_t low = 0, high = join->hits.count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (join->hits.items[middle].hash < hash)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return PF_ARRAY_LOWER_BOUND(&join->hits, &(hash_hit){.hash = hash}, by_hash);
 }
 
 /* ---- the key behind a hash ---- */

@@ -8,6 +8,7 @@
  * Listing any directory lists all of tables/ once. Until the next refresh that listing also answers for sizes and
  * existence, which otherwise come from the cache.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/ids.h"
@@ -34,17 +35,15 @@ void st_bucket_forget_objects(pf_volume *volume)
     bk_listing_forget(bk_of(volume));
 }
 
+static int compare_key(const void *key, const void *item)
+{
+    const bk_listed *listed = item;
+    return strcmp(key, listed->key);
+}
+
 static size_t seek(const bk_volume *bucket, const char *key)
 {
-    size_t low = 0, high = bucket->listed_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (strcmp(bucket->listed[middle].key, key) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return pf_items_lower_bound(bucket->listed, bucket->listed_count, sizeof(bk_listed), key, compare_key);
 }
 
 static bk_listed *find(const bk_volume *bucket, const char *key)

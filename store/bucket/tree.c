@@ -2,6 +2,7 @@
  * Metadata files in memory. A file is its image, overlaid with pages and extended with zeros, so that a log segment
  * costs only what was appended to it. A node lives while it is in the tree or open.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/bucket/internal.h"
 #include <stdlib.h>
@@ -50,17 +51,16 @@ size_t bk_node_page_bytes(const bk_node *node)
     return bytes;
 }
 
+static int compare_index(const void *index, const void *item)
+{
+    const bk_page *page = item;
+    const uint64_t page_index = page->index;
+    return pf_compare_u64(index, &page_index);
+}
+
 static uint32_t seek_page(const bk_node *node, uint64_t index)
 {
-    uint32_t low = 0, high = node->page_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (node->pages[middle].index < index)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return (uint32_t)pf_items_lower_bound(node->pages, node->page_count, sizeof(bk_page), &index, compare_index);
 }
 
 /* Copies from a source that continues with zeros after `size`. */
@@ -135,17 +135,15 @@ sluice_status bk_node_write(bk_node *node, uint64_t offset, const uint8_t *bytes
 
 /* ---- the tree ---- */
 
+static int compare_path(const void *path, const void *item)
+{
+    const bk_node *const *node = item;
+    return strcmp(path, (*node)->path);
+}
+
 size_t bk_tree_seek(const bk_tree *tree, const char *path)
 {
-    size_t low = 0, high = tree->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (strcmp(tree->nodes[middle]->path, path) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return pf_items_lower_bound(tree->nodes, tree->count, sizeof(bk_node *), path, compare_path);
 }
 
 bk_node *bk_tree_find(const bk_tree *tree, const char *path)

@@ -7,22 +7,22 @@
 #include "store/graph/boundary.h"
 #include "store/graph/internal.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
 
+static int compare_incarnation(const void *incarnation, const void *item)
+{
+    const st_boundary *boundary = item;
+    return pf_compare_u64(incarnation, &boundary->incarnation);
+}
+
 /* The first that is not below the incarnation. */
 static uint32_t bound(const st_control *control, uint64_t incarnation)
 {
-    uint32_t low = 0, high = control->boundary_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (control->boundaries[middle].incarnation < incarnation)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return (uint32_t)pf_items_lower_bound(control->boundaries, control->boundary_count, sizeof(st_boundary),
+                                          &incarnation, compare_incarnation);
 }
 
 const st_boundary *st_control_find_boundary(const st_control *control, uint64_t incarnation)
@@ -65,17 +65,16 @@ void st_control_drop_boundary(st_control *control, uint64_t incarnation)
             (control->boundary_count - at) * sizeof(*control->boundaries));
 }
 
+static int compare_last(const void *generation, const void *item)
+{
+    const st_range *range = item;
+    return pf_compare_u64(generation, &range->last);
+}
+
 uint32_t st_boundary_seek(const st_boundary *boundary, uint64_t generation)
 {
-    uint32_t low = 0, high = boundary->kept_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (boundary->kept[middle].last < generation)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return (uint32_t)pf_items_lower_bound(boundary->kept, boundary->kept_count, sizeof(st_range), &generation,
+                                          compare_last);
 }
 
 bool st_boundary_dropped(const st_boundary *boundary, uint64_t generation)

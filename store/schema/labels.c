@@ -2,6 +2,7 @@
  * Labels and hidden properties (labels.h).
  */
 #include "store/schema/labels.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/schema/pattern_ids.h"
@@ -23,17 +24,15 @@ bool st_label_is_valid(const char *label, size_t length)
 
 /* ---- sets ---- */
 
+static int compare_label(const void *label, const void *item)
+{
+    const char *const *name = item;
+    return strcmp(label, *name);
+}
+
 static uint32_t lower_bound(const st_labels *labels, const char *label)
 {
-    uint32_t low = 0, high = labels->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (strcmp(labels->names[middle], label) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return (uint32_t)pf_items_lower_bound(labels->names, labels->count, sizeof(char *), label, compare_label);
 }
 
 bool st_labels_has(const st_labels *labels, const char *label)

@@ -182,29 +182,28 @@ void st_property_rules_free(st_property_rules *rules)
     *rules = (st_property_rules){0};
 }
 
-static int compare_subject(const st_property_rule *rule, const char *property, const char *label)
+typedef struct rule_subject {
+    const char *property, *label;
+} rule_subject;
+
+static int compare_subject(const void *key, const void *item)
 {
-    const int order = strcmp(rule->property, property);
-    return order ? order : strcmp(rule->label, label);
+    const rule_subject *subject = key;
+    const st_property_rule *rule = item;
+    const int order = strcmp(subject->property, rule->property);
+    return order ? order : strcmp(subject->label, rule->label);
 }
 
 static uint32_t lower_bound(const st_property_rules *rules, const char *property, const char *label)
 {
-    uint32_t low = 0;
-    for (uint32_t high = rules->count; low < high;) {
-        const uint32_t middle = (low + high) / 2;
-        if (compare_subject(&rules->items[middle], property, label) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    const rule_subject subject = {property, label};
+    return (uint32_t)PF_ARRAY_LOWER_BOUND(rules, &subject, compare_subject);
 }
 
 st_settlement st_property_rules_get(const st_property_rules *rules, const st_property_rule *like)
 {
     const uint32_t at = lower_bound(rules, like->property, like->label);
-    return at < rules->count && compare_subject(&rules->items[at], like->property, like->label) == 0
+    return at < rules->count && compare_subject(&(rule_subject){like->property, like->label}, &rules->items[at]) == 0
                ? rules->items[at].settlement
                : ST_SETTLE_NONE;
 }

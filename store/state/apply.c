@@ -18,18 +18,16 @@ void st_entries_free(st_entries *entries)
     *entries = (st_entries){0};
 }
 
+static int compare_id(const void *table, const void *item)
+{
+    const st_table_entry *entry = item;
+    return pf_compare_u64(table, &entry->id);
+}
+
 /* The first entry whose id is not below `table`. */
 static uint32_t lower_bound(const st_entries *entries, uint64_t table)
 {
-    uint32_t low = 0, high = entries->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (entries->items[middle].id < table)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return (uint32_t)PF_ARRAY_LOWER_BOUND(entries, &table, compare_id);
 }
 
 int64_t st_entries_find(const st_entries *entries, uint64_t table)

@@ -7,6 +7,7 @@
  */
 #include "store/verify/salvage_files.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/document.h"
 #include "store/format/json.h"
@@ -106,18 +107,17 @@ static void facts_free(facts *known)
     *known = (facts){0};
 }
 
+static int compare_name(const void *name, const void *item)
+{
+    const st_item *fact = item;
+    return strcmp(name, fact->add.fragment.name);
+}
+
 static size_t facts_at(const facts *known, const char *name, bool *ret_found)
 {
-    size_t low = 0, high = known->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (strcmp(known->items[middle].add.fragment.name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *ret_found = low < known->count && strcmp(known->items[low].add.fragment.name, name) == 0;
-    return low;
+    const size_t at = PF_ARRAY_LOWER_BOUND(known, name, compare_name);
+    *ret_found = at < known->count && compare_name(name, &known->items[at]) == 0;
+    return at;
 }
 
 /* Takes over the items of a page that no newer one has named. */
@@ -388,12 +388,6 @@ static sluice_status note_table(void *context, const char *name, pf_kind kind, s
     return SLUICE_OK;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-    return (left > right) - (left < right);
-}
-
 /* Moves one type into the schema; one that does not fit there is left where it is, and told. */
 static sluice_status put_type(st_salvage *salvage, st_type_def *def, const source *ends, st_schema *schema,
                               sluice_error *err)
@@ -444,7 +438,7 @@ sluice_status st_files_schema(st_salvage *salvage, st_schema **ret_schema, sluic
         goto done;
     }
     if (found.count > 0)
-        qsort(found.items, found.count, sizeof(*found.items), by_number);
+        qsort(found.items, found.count, sizeof(*found.items), pf_compare_u64);
     for (size_t i = 0; i < found.count; i++)
         PF_GOTO(status, done, look_at_table(salvage, found.items[i], &types, err));
     schema->types = calloc((size_t)types.schema->type_count + 1, sizeof(*schema->types));
