@@ -353,47 +353,25 @@ sluice_status co_schema_check_key(st_snapshot *rows, const st_type_def *keyed, s
 
 static sluice_status check_step(const schema_check *check)
 {
-    switch (check->step->kind) {
-    case ST_STEP_FORBID_NULL:
+    const st_step_kind kind = check->step->kind;
+    if (kind == ST_STEP_FORBID_NULL)
         return check_rows(check, NULL);
-    case ST_STEP_TIGHTEN_CHECKS:
+    if (kind == ST_STEP_TIGHTEN_CHECKS)
         return check_values(check);
-    case ST_STEP_ADD_PROPERTY: { /* in a merge, its constraints may have changed since its initial value was set */
+    if (kind ==
+        ST_STEP_ADD_PROPERTY) { /* in a merge, its constraints may have changed since its initial value was set */
         const st_property *added = &check->type->properties[check->step->property_after];
         if (!added->nullable && st_initial_is_null(added))
             PF_TRY(check_rows(check, NULL));
         return check_values(check);
     }
-    case ST_STEP_ADD_UNIQUE:
+    if (kind == ST_STEP_ADD_UNIQUE) {
         PF_TRY(check_extra(check->rows, check->type, check->step->unique, check->err));
         return check_groups(check, ST_RUN_UNIQUE, find_twins, 1);
-    case ST_STEP_TIGHTEN_CARDINALITY:
+    }
+    if (kind == ST_STEP_TIGHTEN_CARDINALITY) {
         PF_TRY(check_groups(check, ST_RUN_FROM, find_crowds, check->type->max_out));
         return check_groups(check, ST_RUN_TO, find_crowds, check->type->max_in);
-    case ST_STEP_ADD_TYPE:
-    case ST_STEP_DROP_TYPE:
-    case ST_STEP_RENAME_TYPE:
-    case ST_STEP_DROP_PROPERTY:
-    case ST_STEP_RENAME_PROPERTY:
-    case ST_STEP_WIDEN_PROPERTY:
-    case ST_STEP_RETYPE_PROPERTY:
-    case ST_STEP_ALLOW_NULL:
-    case ST_STEP_DEFAULT:
-    case ST_STEP_LOOSEN_CHECKS:
-    case ST_STEP_DROP_UNIQUE:
-    case ST_STEP_LOOSEN_CARDINALITY:
-    case ST_STEP_KEY:
-    case ST_STEP_ENDS:
-    case ST_STEP_ORDER:
-    case ST_STEP_LABELS:
-    case ST_STEP_OPEN:
-    case ST_STEP_ADD_INDEX:
-    case ST_STEP_DROP_INDEX:
-    case ST_STEP_ADD_RULE:
-    case ST_STEP_DROP_RULE:
-    case ST_STEP_MERGE_RULE:
-    case ST_STEP_KIND_COUNT:
-        break;
     }
     return SLUICE_OK;
 }

@@ -113,6 +113,12 @@ static sluice_status judge_extra(st_snapshot *base, const st_step *step, co_sche
     return SLUICE_OK;
 }
 
+static bool tightens_constraint(st_step_kind kind)
+{
+    return kind == ST_STEP_FORBID_NULL || kind == ST_STEP_TIGHTEN_CHECKS || kind == ST_STEP_ADD_UNIQUE ||
+           kind == ST_STEP_TIGHTEN_CARDINALITY;
+}
+
 sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err)
 {
     *ret_step = (co_schema_step){.cost = CO_COST_METADATA};
@@ -120,53 +126,24 @@ sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_
         PF_TRY(judge_extra(base, step, ret_step, err));
     if (ret_step->cost == CO_COST_REFUSED)
         return SLUICE_OK;
-    switch (step->kind) {
-    case ST_STEP_ADD_PROPERTY:
+    const st_step_kind kind = step->kind;
+    if (kind == ST_STEP_ADD_PROPERTY) {
         *ret_step = judge_added(base, step);
-        break;
-    case ST_STEP_DROP_TYPE:
+    } else if (kind == ST_STEP_DROP_TYPE) {
         ret_step->rows = count_rows(base, step->before);
         ret_step->cost = ret_step->rows > 0 ? CO_COST_LOSES : CO_COST_METADATA;
-        break;
-    case ST_STEP_DROP_PROPERTY:
+    } else if (kind == ST_STEP_DROP_PROPERTY) {
         PF_TRY(count_values(base, step->before, step->property_before, &ret_step->rows, err));
         ret_step->cost = ret_step->rows > 0 ? CO_COST_LOSES : CO_COST_METADATA;
-        break;
-    case ST_STEP_RETYPE_PROPERTY:
-    case ST_STEP_KEY:
+    } else if (kind == ST_STEP_RETYPE_PROPERTY || kind == ST_STEP_KEY) {
         *ret_step = judge_rewrite(base, step);
-        break;
-    case ST_STEP_ENDS:
+    } else if (kind == ST_STEP_ENDS) {
         if (has_fragments(st_snapshot_view(base), step->before))
             *ret_step = refused(SLUICE_CONSTRAINT_CHECK, "the identity of existing rows cannot change: export the "
                                                          "type, drop it, add it again, and load it");
-        break;
-    case ST_STEP_FORBID_NULL:
-    case ST_STEP_TIGHTEN_CHECKS:
-    case ST_STEP_ADD_UNIQUE:
-    case ST_STEP_TIGHTEN_CARDINALITY:
+    } else if (tightens_constraint(kind)) {
         ret_step->rows = step->before ? count_rows(base, step->before) : 0;
         ret_step->cost = ret_step->rows > 0 ? CO_COST_CHECKS : CO_COST_METADATA;
-        break;
-    case ST_STEP_ADD_TYPE:
-    case ST_STEP_RENAME_TYPE:
-    case ST_STEP_RENAME_PROPERTY:
-    case ST_STEP_WIDEN_PROPERTY:
-    case ST_STEP_ALLOW_NULL:
-    case ST_STEP_DEFAULT:
-    case ST_STEP_LOOSEN_CHECKS:
-    case ST_STEP_DROP_UNIQUE:
-    case ST_STEP_LOOSEN_CARDINALITY:
-    case ST_STEP_ORDER:
-    case ST_STEP_LABELS:
-    case ST_STEP_OPEN:
-    case ST_STEP_ADD_INDEX:
-    case ST_STEP_DROP_INDEX:
-    case ST_STEP_ADD_RULE:
-    case ST_STEP_DROP_RULE:
-    case ST_STEP_MERGE_RULE:
-    case ST_STEP_KIND_COUNT:
-        break;
     }
     return SLUICE_OK;
 }

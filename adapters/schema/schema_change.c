@@ -178,7 +178,8 @@ static sluice_status assign_ids(schema_writer *writer, co_write *write, st_schem
     return SLUICE_OK;
 }
 
-/* What the verdict on a step rests on: every row that is there, or that there is none. */
+/* Does the verdict on a step depend on the table's rows, or on their absence? The compiler demands a case for each kind.
+ * A new kind that depends on rows also needs a cost in co_schema_judge, and perhaps a check in common/schema_check.c. */
 static bool depends_on_rows(const st_step *step)
 {
     switch (step->kind) {
