@@ -12,6 +12,7 @@
 #include "store/schema/index_forms.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/rule_forms.h"
+#include "store/schema/write_checks.h"
 #include <string.h>
 
 #define FORMAT_4_COUNT_MAX 1024u /* of types, and of labels in a set */
@@ -24,12 +25,8 @@ void st_schema_write_flag(st_json *json, const char *name, bool value)
     st_json_bool(json, true);
 }
 
-static void write_constant(st_json *json, const char *name, const st_value *value, pf_buffer *scratch)
+static void write_constant(st_json *json, const st_value *value, pf_buffer *scratch)
 {
-    if (!value->present)
-        return;
-    if (name)
-        st_json_name(json, name);
     if (value->is_null) {
         st_json_null(json);
         return;
@@ -39,6 +36,37 @@ static void write_constant(st_json *json, const char *name, const st_value *valu
     if (status != SLUICE_OK && json->status == SLUICE_OK)
         json->status = status;
     st_json_bytes_text(json, scratch->data, scratch->length);
+}
+
+void st_schema_write_checks(st_json *json, const st_property *property, const st_check_form *form, pf_buffer *scratch)
+{
+    if (property->minimum.present) {
+        st_json_name(json, "min");
+        form->constant(json, &property->minimum, scratch);
+    }
+    if (property->maximum.present) {
+        st_json_name(json, "max");
+        form->constant(json, &property->maximum, scratch);
+    }
+    if (property->has_min_length) {
+        st_json_name(json, "min_length");
+        form->length(json, property->min_length);
+    }
+    if (property->has_max_length) {
+        st_json_name(json, "max_length");
+        form->length(json, property->max_length);
+    }
+    if (property->pattern) {
+        st_json_name(json, "pattern");
+        st_json_text(json, property->pattern);
+    }
+    if (property->enumeration_count > 0) {
+        st_json_name(json, "enum");
+        st_json_array(json);
+        for (uint32_t i = 0; i < property->enumeration_count; i++)
+            form->constant(json, &property->enumeration[i], scratch);
+        st_json_array_end(json);
+    }
 }
 
 static void write_property(st_json *json, const st_property *property, bool ids, pf_buffer *scratch)
@@ -54,30 +82,15 @@ static void write_property(st_json *json, const st_property *property, bool ids,
     st_json_text(json, st_type_name(property->type));
     st_json_name(json, "nullable");
     st_json_bool(json, property->nullable);
-    write_constant(json, "default", &property->default_value, scratch);
-    if (ids)
-        write_constant(json, "initial", &property->initial, scratch);
-    write_constant(json, "min", &property->minimum, scratch);
-    write_constant(json, "max", &property->maximum, scratch);
-    if (property->has_min_length) {
-        st_json_name(json, "min_length");
-        st_json_u64(json, property->min_length);
+    if (property->default_value.present) {
+        st_json_name(json, "default");
+        write_constant(json, &property->default_value, scratch);
     }
-    if (property->has_max_length) {
-        st_json_name(json, "max_length");
-        st_json_u64(json, property->max_length);
+    if (ids && property->initial.present) {
+        st_json_name(json, "initial");
+        write_constant(json, &property->initial, scratch);
     }
-    if (property->pattern) {
-        st_json_name(json, "pattern");
-        st_json_text(json, property->pattern);
-    }
-    if (property->enumeration_count > 0) {
-        st_json_name(json, "enum");
-        st_json_array(json);
-        for (uint32_t i = 0; i < property->enumeration_count; i++)
-            write_constant(json, NULL, &property->enumeration[i], scratch);
-        st_json_array_end(json);
-    }
+    st_schema_write_checks(json, property, &(st_check_form){write_constant, st_json_u64}, scratch);
     st_json_object_end(json);
 }
 

@@ -8,6 +8,7 @@
 #include "store/schema/points.h"
 #include "store/schema/property_rules.h"
 #include "store/schema/rule_forms.h"
+#include "store/schema/write_checks.h"
 #include <string.h>
 
 static void show_text(st_json *json, const char *name, const char *text)
@@ -74,33 +75,7 @@ static void show_property_checks(st_json *json, const st_property *property, pf_
 {
     st_json_name(json, property->name);
     st_json_object(json);
-    if (property->minimum.present) {
-        st_json_name(json, "min");
-        show_constant(json, &property->minimum, scratch);
-    }
-    if (property->maximum.present) {
-        st_json_name(json, "max");
-        show_constant(json, &property->maximum, scratch);
-    }
-    if (property->has_min_length) {
-        st_json_name(json, "min_length");
-        st_json_unsigned(json, property->min_length);
-    }
-    if (property->has_max_length) {
-        st_json_name(json, "max_length");
-        st_json_unsigned(json, property->max_length);
-    }
-    if (property->pattern) {
-        st_json_name(json, "pattern");
-        st_json_text(json, property->pattern);
-    }
-    if (property->enumeration_count > 0) {
-        st_json_name(json, "enum");
-        st_json_array(json);
-        for (uint32_t i = 0; i < property->enumeration_count; i++)
-            show_constant(json, &property->enumeration[i], scratch);
-        st_json_array_end(json);
-    }
+    st_schema_write_checks(json, property, &(st_check_form){show_constant, st_json_unsigned}, scratch);
     st_json_object_end(json);
 }
 
