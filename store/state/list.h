@@ -82,6 +82,10 @@ sluice_status st_list_node_decode(uint64_t table, const void *bytes, size_t leng
                                   sluice_error *err);
 void st_list_node_free(st_list_node *node); /* its insides */
 void st_item_free(st_item *item);
+/* Makes room for `more` fragments after the last one. */
+sluice_status st_table_list_reserve(st_table_list *list, uint32_t more, sluice_error *err);
+/* Appends the item's fragment and deleted rows to a list that has room, and which then owns them. */
+void st_table_list_adopt(st_table_list *list, st_item *item);
 extern const st_field st_item_fields[];
 /* Reads a staged file of tables/<table>/lists/ and checks its digest (CORRUPT, also when it is missing). */
 sluice_status st_list_file_read(pf_volume *volume, uint64_t table, const char *file, const pf_sha256 *digest,

@@ -66,6 +66,20 @@ static sluice_status count_item(void *context, st_item *item, sluice_error *err)
     return SLUICE_OK;
 }
 
+void st_table_list_adopt(st_table_list *list, st_item *item)
+{
+    list->fragments[list->count] = item->add;
+    list->dead[list->count] = item->dead;
+    list->dead_count[list->count] = item->dead_count;
+    list->count++;
+    item->add.borrows = (st_borrows){0};
+    item->add.runs = NULL;
+    item->add.run_count = 0;
+    item->add.fragment.content = NULL;
+    item->dead = NULL;
+    item->dead_count = 0;
+}
+
 typedef struct flattening {
     st_list *list;
     st_table_list *into;
@@ -75,20 +89,10 @@ typedef struct flattening {
 static sluice_status take_item(void *context, st_item *item, sluice_error *err)
 {
     flattening *flat = context;
-    st_table_list *into = flat->into;
     PF_TRY(st_item_load_dead(flat->list, item, err));
     item->add.low = item->low;
     item->add.high = item->high;
-    into->fragments[into->count] = item->add;
-    into->dead[into->count] = item->dead;
-    into->dead_count[into->count] = item->dead_count;
-    into->count++;
-    item->add.borrows = (st_borrows){0};
-    item->add.runs = NULL;
-    item->add.run_count = 0;
-    item->add.fragment.content = NULL;
-    item->dead = NULL;
-    item->dead_count = 0;
+    st_table_list_adopt(flat->into, item);
     return SLUICE_OK;
 }
 
@@ -110,7 +114,7 @@ static sluice_status flatten(st_list *list, st_table_list *ret_list, sluice_erro
 
 #define DELETES_MAX 128u /* of an edit, applied one by one; for more it is cheaper to make the list anew */
 
-static sluice_status make_room(st_table_list *list, uint32_t more, sluice_error *err)
+sluice_status st_table_list_reserve(st_table_list *list, uint32_t more, sluice_error *err)
 {
     if ((size_t)list->count + more < list->room)
         return SLUICE_OK;
@@ -156,7 +160,7 @@ static sluice_status extend_by(st_list *shell, const st_bound_edit *bound, st_ta
     flattening flat = {shell, list};
     uint64_t next_row = bound->first_row;
     uint32_t before = list->count;
-    sluice_status status = make_room(list, bound->edit.add_count, err);
+    sluice_status status = st_table_list_reserve(list, bound->edit.add_count, err);
     for (uint32_t i = 0; i < bound->edit.add_count && status == SLUICE_OK; i++) {
         st_item item = {0};
         status = st_list_make_item(shell, &bound->edit.adds[i], &bound->commit, &next_row, &item, err);

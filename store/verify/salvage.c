@@ -200,7 +200,6 @@ typedef struct taking {
     st_salvage *salvage;
     st_list *list;
     st_table_list *into;
-    uint32_t room;
     st_row_set *seen;      /* ids of living rows that were taken; NULL: it is not asked */
     bool files;            /* of fragments that no list names */
     uint64_t largest_file; /* bytes */
@@ -266,7 +265,6 @@ static sluice_status choose_version(const taking *take, st_item *item, sluice_er
 static sluice_status take_item(void *context, st_item *item, sluice_error *err)
 {
     taking *take = context;
-    st_table_list *into = take->into;
     sluice_error local = {0};
     char object[OBJECT_ROOM];
     if (take->files && (item->add.fragment.bytes > take->largest_file || is_mere_lender(take, item)))
@@ -286,31 +284,8 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     take->taken += take->files;
     if (take->seen)
         PF_TRY(look_at_ids(take, item, err));
-    if (into->count == take->room) {
-        uint32_t room = take->room ? take->room * 2 : 64;
-        st_edit_add *fragments = realloc(into->fragments, room * sizeof(*fragments));
-        if (fragments)
-            into->fragments = fragments;
-        st_row_set **dead = realloc(into->dead, room * sizeof(*dead));
-        if (dead)
-            into->dead = dead;
-        uint64_t *counts = realloc(into->dead_count, room * sizeof(*counts));
-        if (counts)
-            into->dead_count = counts;
-        if (!fragments || !dead || !counts)
-            return pf_fail_memory(err);
-        take->room = room;
-    }
-    into->fragments[into->count] = item->add;
-    into->dead[into->count] = item->dead;
-    into->dead_count[into->count] = item->dead_count;
-    into->count++;
-    item->add.borrows = (st_borrows){0};
-    item->add.runs = NULL;
-    item->add.run_count = 0;
-    item->add.fragment.content = NULL;
-    item->dead = NULL;
-    item->dead_count = 0;
+    PF_TRY(st_table_list_reserve(take->into, 1, err));
+    st_table_list_adopt(take->into, item);
     return SLUICE_OK;
 }
 
