@@ -13,6 +13,7 @@
 #include "adapters/registry.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
+#include "platform/digest_texts.h"
 #include "store/diff/diff.h"
 #include "store/graph/transaction.h"
 #include "store/labels/extra_scan.h"
@@ -181,12 +182,7 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
 static sluice_status digest_request(const co_revert_request *request, pf_sha256 *ret_digest, sluice_error *err)
 {
     const char *const parts[] = {"revert", request->to};
-    pf_sha256_stream *stream = NULL;
-    PF_TRY(pf_sha256_begin(&stream, err));
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-        pf_sha256_add(stream, parts[i], strlen(parts[i]) + 1);
-    *ret_digest = pf_sha256_end(stream);
-    return SLUICE_OK;
+    return pf_sha256_of_texts(parts, sizeof parts / sizeof *parts, ret_digest, err);
 }
 
 sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_receipt *ret_receipt, sluice_error *err)

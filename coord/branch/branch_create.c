@@ -14,6 +14,7 @@
 #include "coord/commit/require.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/digest_texts.h"
 #include "platform/failpoint.h"
 #include "store/graph/transaction.h"
 #include <stdio.h>
@@ -27,12 +28,7 @@ static sluice_status digest_request(const co_branch_request *request, pf_sha256 
         return SLUICE_OK;
     const char *const parts[] = {CO_BRANCH_CREATE, request->name, request->from ? request->from : ST_MAIN_BRANCH,
                                  request->at ? request->at : ""};
-    pf_sha256_stream *stream = NULL;
-    PF_TRY(pf_sha256_begin(&stream, err));
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-        pf_sha256_add(stream, parts[i], strlen(parts[i]) + 1);
-    *ret_digest = pf_sha256_end(stream);
-    return SLUICE_OK;
+    return pf_sha256_of_texts(parts, sizeof parts / sizeof *parts, ret_digest, err);
 }
 
 static void answer(const st_control_receipt *receipt, bool repeated, co_branch_receipt *ret_receipt)

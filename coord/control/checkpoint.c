@@ -10,6 +10,7 @@
 #include "coord/write.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/digest_texts.h"
 #include "store/graph/transaction.h"
 #include <stdio.h>
 #include <string.h>
@@ -31,12 +32,7 @@ static sluice_status digest_request(const co_checkpoint_request *request, const 
 {
     const char *const parts[] = {kind, request->name, request->branch ? request->branch : ST_MAIN_BRANCH,
                                  request->at ? request->at : ""};
-    pf_sha256_stream *stream = NULL;
-    PF_TRY(pf_sha256_begin(&stream, err));
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-        pf_sha256_add(stream, parts[i], strlen(parts[i]) + 1);
-    *ret_digest = pf_sha256_end(stream);
-    return SLUICE_OK;
+    return pf_sha256_of_texts(parts, sizeof parts / sizeof *parts, ret_digest, err);
 }
 
 static sluice_status check_name(const char *name, sluice_error *err)

@@ -8,6 +8,7 @@
 #ifndef COORD_CONTROL_CHECKPOINT_H
 #define COORD_CONTROL_CHECKPOINT_H
 
+#include "coord/branch/branch.h"
 #include "store/read/snapshot.h"
 
 typedef struct co_checkpoint_request {
@@ -20,12 +21,7 @@ typedef struct co_checkpoint_request {
     int64_t wait_ms;      /* bound of every wait; 0: CO_WAIT_MS */
 } co_checkpoint_request;
 
-typedef struct co_checkpoint_receipt {
-    bool repeated;
-    pf_id commit;
-    uint64_t generation;
-    uint32_t index;
-} co_checkpoint_receipt;
+typedef co_branch_receipt co_checkpoint_receipt; /* its incarnation is 0 */
 
 /* INVALID_NAME: not a name of a branch's kind, or one that means a place by itself; ALREADY_EXISTS; NOT_FOUND: no such
  * branch or commit; RESOURCE_LIMIT: there are too many. */

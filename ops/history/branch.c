@@ -2,6 +2,7 @@
  * branch_create, branch_delete and branch_list.
  */
 #include "coord/branch/branch.h"
+#include "ops/history/named.h"
 #include "ops/operation.h"
 #include "platform/number_map.h"
 #include "store/state/lineage.h"
@@ -39,14 +40,7 @@ static sluice_status run_change(op_call *call, sluice_error *err)
         request.dry_run = op_given(call, "dry-run");
         PF_TRY(co_branch_delete(call->graph, &request, &receipt, err));
     }
-    call->receipt = (co_receipt){.committed = !request.dry_run,
-                                 .acknowledged = true,
-                                 .repeated = receipt.repeated,
-                                 .operation = request.operation,
-                                 .commit = receipt.commit,
-                                 .generation = receipt.generation,
-                                 .index = receipt.index};
-    return op_report_named(call, receipt.incarnation, err);
+    return op_report_name_change(call, request.operation, request.dry_run, &receipt, err);
 }
 
 /* ---- list ---- */

@@ -2,6 +2,7 @@
  * checkpoint_create, checkpoint_delete and checkpoint_list.
  */
 #include "coord/control/checkpoint.h"
+#include "ops/history/named.h"
 #include "ops/operation.h"
 #include "store/graph/ref_names.h"
 
@@ -34,14 +35,7 @@ static sluice_status run_change(op_call *call, sluice_error *err)
         request.dry_run = op_given(call, "dry-run");
         PF_TRY(co_checkpoint_delete(call->graph, &request, &receipt, err));
     }
-    call->receipt = (co_receipt){.committed = !request.dry_run,
-                                 .acknowledged = true,
-                                 .repeated = receipt.repeated,
-                                 .operation = request.operation,
-                                 .commit = receipt.commit,
-                                 .generation = receipt.generation,
-                                 .index = receipt.index};
-    return op_report_named(call, 0, err);
+    return op_report_name_change(call, request.operation, request.dry_run, &receipt, err);
 }
 
 static sluice_status report_checkpoint(op_call *call, st_ref_names *names, const st_checkpoint *checkpoint,
