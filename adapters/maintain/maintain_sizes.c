@@ -6,6 +6,7 @@
  * the last note with the head. A repeated request has no note, and then gets the head's sizes twice.
  */
 #include "adapters/maintain/maintain_job.h"
+#include "coord/stages/commit_outcome.h"
 #include <stdlib.h>
 
 #define HEAD_TRIES 8u
@@ -112,21 +113,10 @@ sluice_status co_maintain_measure(st_graph *graph, const co_maintain_options *op
 static sluice_status parent_of(st_graph *graph, const co_receipt *receipt, pf_id *ret_parent, sluice_error *err)
 {
     st_log *log = NULL;
-    st_record record = {0};
-    st_generation generation = {0};
-    sluice_status status;
+    int64_t clock_us = 0;
     PF_TRY(st_graph_log(graph, receipt->incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
-    PF_GOTO(status, done, st_log_read_lineage(log, receipt->generation, &record, err));
-    PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
-    if (receipt->index >= generation.commit_count)
-        status = pf_fail(err, SLUICE_CORRUPT, "a receipt names a commit that its generation does not have");
-    else
-        *ret_parent = generation.commits[receipt->index].parents[0];
-done:
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
+    return co_commit_origin(graph, receipt, ret_parent, &clock_us, err);
 }
 
 static sluice_status measure_around_commit(const maintain_spec *spec, co_maintain_result *result, sluice_error *err)
