@@ -91,16 +91,10 @@ static sluice_status on_file(void *context, const char *name, pf_kind kind, slui
 /* Lists a folder that may be absent. */
 static sluice_status list_folder(st_graph *graph, const char *path, pf_list_fn *each, void *context, sluice_error *err)
 {
-    pf_stat stat;
-    sluice_error stat_error = {0};
-    sluice_status status = pf_stat_path(st_graph_volume(graph), path, &stat, &stat_error);
-    if (status == SLUICE_NOT_FOUND)
+    bool exists = false;
+    PF_TRY(pf_is_there(st_graph_volume(graph), path, &exists, err));
+    if (!exists)
         return SLUICE_OK;
-    if (status != SLUICE_OK) {
-        if (err)
-            *err = stat_error;
-        return status;
-    }
     return pf_list_if_there(st_graph_volume(graph), path, each, context, err);
 }
 

@@ -89,15 +89,9 @@ static sluice_status on_entry(void *context, const char *name, pf_kind kind, slu
 sluice_status co_quarantine_list(st_graph *graph, co_quarantine_fn *each, void *context, sluice_error *err)
 {
     quarantine_walk walk = {graph, each, context};
-    pf_stat stat;
-    sluice_error stat_error = {0};
-    sluice_status status = pf_stat_path(st_graph_volume(graph), FOLDER, &stat, &stat_error);
-    if (status == SLUICE_NOT_FOUND)
+    bool exists = false;
+    PF_TRY(pf_is_there(st_graph_volume(graph), FOLDER, &exists, err));
+    if (!exists)
         return SLUICE_OK;
-    if (status != SLUICE_OK) {
-        if (err)
-            *err = stat_error;
-        return status;
-    }
     return pf_list_if_there(st_graph_volume(graph), FOLDER, on_entry, &walk, err);
 }

@@ -106,8 +106,7 @@ sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err
     return status;
 }
 
-/* The time left as poll's argument: rounded up, so that a wait never ends before its deadline. */
-static int poll_timeout(pf_deadline deadline)
+int pf_poll_timeout(pf_deadline deadline)
 {
     if (deadline.monotonic_ns == INT64_MAX)
         return -1;
@@ -123,7 +122,7 @@ sluice_status pf_child_wait(pf_child *child, pf_deadline deadline, bool *ret_end
     *ret_ended = false;
     for (;;) {
         struct pollfd ready = {.fd = child->pidfd, .events = POLLIN};
-        int count = poll(&ready, 1, poll_timeout(deadline));
+        int count = poll(&ready, 1, pf_poll_timeout(deadline));
         if (count < 0 && errno != EINTR)
             return pf_fail_errno(err, errno, "waiting for a process");
         if (count > 0)

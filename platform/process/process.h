@@ -46,4 +46,8 @@ void pf_shared_memory_free(pf_shared_memory *memory);
 void pf_futex_wait(const uint32_t *word, uint32_t value, pf_deadline deadline);
 void pf_futex_wake_all(const uint32_t *word);
 
+/* The time left, as the timeout of poll or epoll_wait: -1 for PF_FOREVER, and otherwise milliseconds, rounded up. It is at
+ * most a minute, so the caller must check the deadline again. */
+int pf_poll_timeout(pf_deadline deadline);
+
 #endif

@@ -189,16 +189,6 @@ void pf_watch_forget(pf_watch *watch, const pf_child *child)
     (void)epoll_ctl(watch->epoll, EPOLL_CTL_DEL, child->pidfd, NULL); /* fails only when it never came to be watched */
 }
 
-static int milliseconds_until(pf_deadline deadline)
-{
-    if (deadline.monotonic_ns == INT64_MAX)
-        return -1;
-    if (pf_deadline_passed(deadline))
-        return 0;
-    int64_t left = (deadline.monotonic_ns - pf_monotonic_ns() + 999999) / 1000000;
-    return left < 0 ? 0 : left > 60000 ? 60000 : (int)left;
-}
-
 /* Takes what made the descriptor ready, so that it is not told twice. False: somebody else took it. */
 static bool consume(const pf_watch *watch, pf_event *event)
 {
@@ -224,7 +214,7 @@ sluice_status pf_watch_next(pf_watch *watch, pf_deadline deadline, pf_event *ret
 {
     for (;;) {
         struct epoll_event ready;
-        int count = epoll_wait(watch->epoll, &ready, 1, milliseconds_until(deadline));
+        int count = epoll_wait(watch->epoll, &ready, 1, pf_poll_timeout(deadline));
         if (count < 0 && errno != EINTR)
             return pf_fail_errno(err, errno, "waiting for workers");
         if (count == 1) {
