@@ -1,6 +1,6 @@
 # Sluice: one static library per folder of the architecture, dependencies downward only; one program; the tests.
 cmake_minimum_required(VERSION 3.25)
-project(sluice VERSION 0.6.0 LANGUAGES C)
+project(sluice VERSION 0.7.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)

@@ -1,7 +1,7 @@
 /*
  * Batches and their results (cluster.h). Both are JSON:
  *
- *   {"format":FORMAT,"release":"0.6.0","plan":ID,"base":ID,"body":BASE64,"digest":SHA-256,"signature":SHA-256}
+ *   {"format":FORMAT,"release":"0.7.0","plan":ID,"base":ID,"body":BASE64,"digest":SHA-256,"signature":SHA-256}
  *
  * A body is a sequence of items (result.h) that begins with a batch_head. In a batch, a reference to the list of shared
  * files follows. In a result, the error follows. If it is empty, the batch's progress and the entries of the files that it

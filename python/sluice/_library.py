@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from typing import Any, NoReturn
 
-VERSION = "0.6.0"
+VERSION = "0.7.0"
 SONAME = "libsluice.dll" if os.name == "nt" else "libsluice.so.0"
 
 _bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), SONAME)

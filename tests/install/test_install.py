@@ -105,7 +105,7 @@ def check_package(top):
     for other in packages[1:]:
         assert filecmp.cmp(packages[0], other, shallow=False), "two packages of one build differ"
     fields = run("dpkg-deb", "--field", packages[0])
-    assert re.search(r"^Package: sluice$", fields, re.M) and re.search(r"^Version: 0\.6\.0", fields, re.M), fields
+    assert re.search(r"^Package: sluice$", fields, re.M) and re.search(r"^Version: 0\.7\.0", fields, re.M), fields
     for library in ("libc6", "libcjson1", "libzstd1", "libmicrohttpd12", "libutf8proc2", "tzdata"):
         assert re.search(r"^Depends: .*%s" % library, fields, re.M), fields
     whole = os.path.join(top, "package")

@@ -478,9 +478,9 @@ class Package(unittest.TestCase):
         self.assertTrue(os.path.isfile(os.path.join(target, "sluice/libsluice.so.0")))
         said = subprocess.run([sys.executable, "-c", script, target], check=True, stdout=subprocess.PIPE, text=True,
                               env=dict(os.environ, PYTHONPATH=target, SLUICE_LIBRARY="")).stdout
-        self.assertEqual(said, "0.6.0\n")
+        self.assertEqual(said, "0.7.0\n")
         self.assertTrue(os.path.isfile(os.path.join(target, "sluice/libduckdb.so")))
-        self.assertIn(b"0.6.0", subprocess.check_output([os.path.join(target, "bin/sluice"), "version"], env={"PYTHONPATH": target}))
+        self.assertIn(b"0.7.0", subprocess.check_output([os.path.join(target, "bin/sluice"), "version"], env={"PYTHONPATH": target}))
 
     def copy_of_package(self):
         """pip builds in the folder itself: not in the sources."""
