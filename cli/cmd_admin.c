@@ -13,8 +13,6 @@ static sluice_status render_status(cli_run *run, const st_node *status, sluice_e
         "graph {graph_id}, {mode} writers, on {filesystem}"
         "{filesystem=overlay?: deleted when the container is removed|"
         "{journal?| without a journal: check the filesystem after a power loss}}\n"
-        "{format=1?format 1: `sluice upgrade GRAPH` makes small commits faster\n}"
-        "{features?required features: {features*{feature} (to {needed_to})|, }\n}"
         "{quota_bytes?uses {disk_bytes:size} of its quota of {quota_bytes:size}\n}"
         "{retention_missing?warning: the graph is growing, and no retention expires its history; "
         "ask the host's operator to set \"retention\" for it, or in \"defaults\"\n}";
@@ -113,7 +111,7 @@ const cli_command cli_recover = {.name = "recover",
 const cli_command cli_upgrade = {
     .name = "upgrade",
     .operands = "GRAPH",
-    .summary = "Convert a graph to the newest format, which older versions of Sluice refuse.",
+    .summary = "Convert all branches to the newest format at once, as their next writes would.",
     .least = 1,
     .most = 1,
     .forms = {{&op_upgrade_def, .text = "{upgraded?upgraded from format {from} to {to}|the graph has format {to}}\n"}}};

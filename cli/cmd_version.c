@@ -5,7 +5,7 @@
 #include "cli/output.h"
 #include "platform/failpoint.h"
 
-#define FORMAT_NAME "sluice-graph/2"
+#define FORMAT_NAME "sluice-graph/5"
 
 #if defined(__clang__)
 #define COMPILER "clang " __clang_version__

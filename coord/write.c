@@ -7,7 +7,7 @@
 #include "coord/base/events.h"
 #include "coord/queue/combine.h"
 #include "coord/read_set/rule_reads.h"
-#include "coord/stages/features.h"
+#include "coord/stages/new_schema.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/speculate.h"
 #include "coord/targets/targets.h"
@@ -33,13 +33,13 @@ static const struct {
     sluice_phase phase;
     co_stage_fn *run;
 } stages[] = {
-    {SLUICE_PHASE_BARRIER, co_stage_open},     /* A  find the branch */
-    {SLUICE_PHASE_BARRIER, co_combine_enter},  /*      commit queue: be served, lead, or go on alone */
-    {SLUICE_PHASE_BARRIER, co_stage_barrier},  /*    pass admission; reserve; recover the intents of dead writers */
-    {SLUICE_PHASE_PREPARE, co_stage_prepare},  /* B  pin the base; search for the operation; payload and plan */
-    {SLUICE_PHASE_PREPARE, co_stage_features}, /*    record the required features that the plan uses */
-    {SLUICE_PHASE_PREPARE, co_combine_plan},   /*      commit queue: plan the guests */
-    {SLUICE_PHASE_PREPARE, co_stage_seal},     /*    add incremental compaction; digest the delta */
+    {SLUICE_PHASE_BARRIER, co_stage_open},       /* A  find the branch */
+    {SLUICE_PHASE_BARRIER, co_combine_enter},    /*      commit queue: be served, lead, or go on alone */
+    {SLUICE_PHASE_BARRIER, co_stage_barrier},    /*    pass admission; reserve; recover the intents of dead writers */
+    {SLUICE_PHASE_PREPARE, co_stage_prepare},    /* B  pin the base; search for the operation; payload and plan */
+    {SLUICE_PHASE_PREPARE, co_stage_new_schema}, /*    check the plan's new schema */
+    {SLUICE_PHASE_PREPARE, co_combine_plan},     /*      commit queue: plan the guests */
+    {SLUICE_PHASE_PREPARE, co_stage_seal},       /*    add incremental compaction; digest the delta */
     {SLUICE_PHASE_GATES, take_gates}, /* C  wait for reservations; take the gates; list intents; check the fence */
     {SLUICE_PHASE_REVALIDATE, co_stage_revalidate}, /* D  check the new generations against the read set */
     {SLUICE_PHASE_ARM, co_stage_arm},               /* E  write the intent */

@@ -122,7 +122,6 @@
     X(INIT_AFTER_LAYOUT, "init.after_layout")                                                                          \
     X(INIT_BEFORE_PUBLISH, "init.before_publish")                                                                      \
     X(INIT_AFTER_PUBLISH, "init.after_publish")                                                                        \
-    X(FEATURE_AFTER_LIST, "feature.after_list")                                                                        \
     X(UPGRADE_AFTER_FORMAT, "upgrade.after_format")                                                                    \
     X(UPGRADE_AFTER_LOG, "upgrade.after_log")                                                                          \
     X(CATALOG_AFTER_REVISION, "catalog.after_revision")                                                                \

@@ -19,6 +19,7 @@
     X(TIME_LIMIT, "time_limit")                                                                                        \
     X(STALE_INPUT, "stale_input")                                                                                      \
     X(NO_GRAPH, "no_graph")                                                                                            \
+    X(NEWER_FORMAT, "newer_format")                                                                                    \
     X(NO_BRANCH, "no_branch")                                                                                          \
     X(NO_COMMIT, "no_commit")                                                                                          \
     X(NO_KEYS, "no_keys")                                                                                              \

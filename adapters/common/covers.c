@@ -7,11 +7,6 @@
 #define PIECE_EDGES (UINT64_C(256) << 10) /* at least; each piece hashes all edges of its cover again */
 #define PIECES_MAX  64u                   /* of one file */
 
-typedef struct file_result {
-    st_run_info info;
-    bool serves_as_runs;
-} file_result;
-
 typedef struct split {
     uint32_t pieces, files; /* 0 pieces: the files are not split */
 } split;
@@ -60,7 +55,6 @@ static sluice_status describe(const co_runner *runner, const ad_covering *coveri
                               wk_neighbourhood *ret_work, sluice_error *err)
 {
     *ret_work = (wk_neighbourhood){.volume = runner->spool.volume,
-                                   .graph_format = st_graph_format(runner->graph),
                                    .spool = &runner->spool,
                                    .is_piece = is_piece,
                                    .direction = file % 2 ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT};
@@ -133,13 +127,12 @@ static sluice_status write_file(const co_runner *runner, const ad_covering *cove
 sluice_status ad_cover_file(const co_runner *runner, const ad_covering *covering, co_task *task, sluice_error *err)
 {
     wk_neighbourhood work;
-    file_result result;
+    st_run_info result;
     sluice_status status;
 
     memset(&result, 0, sizeof result); /* its padding is stored */
     PF_GOTO(status, done, describe(runner, covering, task->index, false, &work, err));
-    PF_GOTO(status, done, write_file(runner, covering, task->index, &work, &result.info, err));
-    result.serves_as_runs = wk_neighbourhood_serves_as_runs(&work);
+    PF_GOTO(status, done, write_file(runner, covering, task->index, &work, &result, err));
     status = co_put(&task->result, &result, sizeof result, err);
 done:
     free(work.fragments);
@@ -149,10 +142,9 @@ done:
 sluice_status ad_cover_result(const co_runner *runner, const ad_covering *covering, uint32_t cover, wk_cover *ret_cover,
                               sluice_error *err)
 {
-    file_result out, in;
+    st_run_info out, in;
     PF_TRY(co_result_copy(runner, covering->files, 2 * cover, &out, sizeof out, err));
     PF_TRY(co_result_copy(runner, covering->files, 2 * cover + 1, &in, sizeof in, err));
-    *ret_cover = (wk_cover){.index = {.present = true, .out = out.info, .in = in.info},
-                            .serves_as_runs = out.serves_as_runs && in.serves_as_runs};
+    *ret_cover = (wk_cover){.index = {.present = true, .out = out, .in = in}, .serves_as_runs = true};
     return SLUICE_OK;
 }

@@ -99,9 +99,8 @@ static sluice_status cover(const load_job *job, uint64_t table, uint32_t first, 
     wk_staged *items = &added_rows(job)->items[first];
     const st_edit_add *fragments[2];
     char attempt[PF_ID_TEXT];
-    wk_cover made = {.index.present = true};
+    wk_cover made = {.index.present = true, .serves_as_runs = true};
     wk_neighbourhood work = {.volume = job->runner.spool.volume,
-                             .graph_format = st_graph_format(job->runner.graph),
                              .spool = &job->runner.spool,
                              .table = table,
                              .fragments = fragments,
@@ -120,7 +119,6 @@ static sluice_status cover(const load_job *job, uint64_t table, uint32_t first, 
         PF_TRY(wk_neighbourhood_write(&work, in ? &made.index.in : &made.index.out, err));
         PF_TRY(PF_FAILPOINT(LOAD_AFTER_ADJACENCY, err));
     }
-    made.serves_as_runs = wk_neighbourhood_serves_as_runs(&work);
     for (unsigned i = 0; i < 2; i++) {
         if (items[i].add.fragment.rows == 0)
             continue;

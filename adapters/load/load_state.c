@@ -18,7 +18,7 @@ bool load_is_certain_to_index(const load_job *job)
 {
     const load_spec *spec = job->spec;
     return spec->options->index && spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
-           !spec->parts && st_graph_format(job->runner.graph) > 1;
+           !spec->parts;
 }
 
 /* ---- row sets ---- */

@@ -16,7 +16,6 @@
 #include "platform/join.h"
 #include "platform/process/memory.h"
 #include "platform/test_switch.h"
-#include "store/graph/schemas.h"
 #include "store/schema/large.h"
 
 #define LEAST_TABLES 32
@@ -183,12 +182,9 @@ static sluice_status plan(load_job *job, co_write *write, sluice_error *err)
 {
     const load_spec *spec = job->spec;
     const st_view *base = st_snapshot_view(write->base);
-    st_log *log = NULL;
 
-    PF_TRY(st_graph_log(write->graph, base->incarnation, &log, err));
-    /* Its row blocks may go into any record, which needs the feature `large-schemas`. A new schema records that. */
-    write->row_records =
-        st_log_version(log) >= 2 && (spec->options->evolved || st_graph_is_large(write->graph, base->schema));
+    /* Its row blocks may go into any record, which only a large schema allows. */
+    write->row_records = spec->options->evolved || st_schema_is_large(base->schema);
     write->arms = !write->row_records;
     write->delta.commit.rejected = job->wide->rejected;
     PF_TRY(spec->options->evolved ? plan_with_schema(job, write, err) : plan_records(job, write, err));

@@ -92,8 +92,6 @@ static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhoo
     work->table = item->table;
     work->tries = WK_SINK_NAMES;
     maintain_names(job, number, work->prefix, &work->number);
-    if (item->no_ends && work->graph_format < 2) /* this handle is older than an upgrade that the leader has seen */
-        work->graph_format = 2;
     PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
     if (item->task == MAINTAIN_COMPACT && work->is_piece) {
         work->compaction = optimize_compaction(job, item);

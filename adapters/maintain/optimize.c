@@ -125,7 +125,7 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
     const uint64_t rows = live_rows_of(c->list, group, count);
     if (indexed && rows <= c->rows_aim + c->rows_aim / 2) /* more do not fit into a worker's part of the memory */
         item.covered = rows;
-    item.no_ends = item.covered > 0 && wk_neighbourhood_is_runs(rows) && st_graph_format(c->job->runner.graph) > 1;
+    item.no_ends = item.covered > 0 && wk_neighbourhood_is_runs(rows);
     return maintain_work_add(c->work, item, group, err);
 }
 
@@ -515,7 +515,6 @@ wk_compaction optimize_compaction(const maintain_job *job, const maintain_item *
 {
     const st_schema *schema = st_snapshot_view(job->work.base)->schema;
     return (wk_compaction){.volume = job->runner.spool.volume,
-                           .graph_format = st_graph_format(job->runner.graph),
                            .base = job->work.base,
                            .type = st_schema_find_table(schema, item->table),
                            .fragments = job->work.fragments.items + item->first,

@@ -17,7 +17,6 @@
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
 #include "store/bucket/heartbeat.h"
-#include "store/graph/schemas.h"
 #include "store/log/horizon.h"
 #include "store/schema/large.h"
 #include "store/state/notes.h"
@@ -179,7 +178,7 @@ static sluice_status merge_notes(const mrg_job *job, co_write *write, sluice_err
 static sluice_status plan_rows(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
-    job->stages = job->options->delete_source && !st_graph_is_large(job->graph, mrg_schema(job));
+    job->stages = job->options->delete_source && !st_schema_is_large(mrg_schema(job));
     if (job->result->conflicts_found == 0)
         PF_TRY(compare_all(job, err));
     PF_TRY(target ? mrg_check_double_undos(job, target, err) : SLUICE_OK);

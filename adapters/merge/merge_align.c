@@ -2,9 +2,9 @@
 #include "adapters/merge/merge_align.h"
 #include "adapters/merge/merge_named.h"
 #include "store/fragment/row_block.h"
-#include "store/graph/schemas.h"
 #include "store/labels/extra_scan.h"
 #include "store/schema/equality.h"
+#include "store/schema/large.h"
 #include "store/schema/merge.h"
 #include "store/state/workspace.h"
 #include <stdio.h>
@@ -176,7 +176,7 @@ static sluice_status show_fragment(writer *out, const mrg_move *first, size_t ro
         st_builder_view(out->builders[i], &views[i]);
     (void)snprintf(add.fragment.name, sizeof add.fragment.name, MRG_ALIGNED "%u-%u.arrow", first->side,
                    reader->list.count);
-    PF_TRY(st_graph_is_large(out->job->graph, mrg_schema(out->job))
+    PF_TRY(st_schema_is_large(mrg_schema(out->job))
                ? st_row_block_encode(out->specs, views, out->count + 2, &add.fragment, err)
                : st_workspace_encode(out->job->graph, NULL, reader->table, out->specs, views, out->count + 2,
                                      &add.fragment, err));

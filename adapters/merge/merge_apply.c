@@ -14,8 +14,8 @@
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/fragment/row_block.h"
-#include "store/graph/schemas.h"
 #include "store/read/table_compression.h"
+#include "store/schema/large.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <stdio.h>
@@ -156,7 +156,7 @@ static sluice_status attach(copier *copy, uint32_t rows, st_edit_add *add, sluic
     *add = (st_edit_add){.fragment = {.rows = rows, .explicit_ids = true}, .low = ids[0], .high = ids[rows - 1]};
     pf_id_text(&job->write->delta.commit.id, id);
     (void)snprintf(add->fragment.name, sizeof add->fragment.name, "%s-%u.arrow", id, (unsigned)job->fragments++);
-    PF_TRY(st_graph_is_large(job->graph, mrg_schema(job))
+    PF_TRY(st_schema_is_large(mrg_schema(job))
                ? st_row_block_encode(copy->table->specs, copy->views, copy->count, &add->fragment, err)
                : st_workspace_encode(job->graph, NULL, copy->table->type->table, copy->table->specs, copy->views,
                                      copy->count, &add->fragment, err));

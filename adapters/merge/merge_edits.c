@@ -13,15 +13,15 @@
 #include "adapters/registry.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
-#include "store/graph/schemas.h"
 #include "store/rules/rule_check.h"
+#include "store/schema/large.h"
 #include <inttypes.h>
 #include <stdio.h>
 
 sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err)
 {
     job->write->arms = true;
-    job->stages |= !st_graph_is_large(job->graph, mrg_schema(job));
+    job->stages |= !st_schema_is_large(mrg_schema(job));
     return co_write_need_attempt(job->write, err);
 }
 

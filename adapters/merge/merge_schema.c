@@ -288,7 +288,7 @@ static sluice_status warn_of_restored_maps(const mrg_job *job, sluice_error *err
     return found ? ad_warn(&job->result->remaining, AD_WARN_MAP_AS_POINT, err, "%s", warning) : SLUICE_OK;
 }
 
-/* coord/stages/features.c checks the target. */
+/* coord/stages/new_schema.c checks the target. */
 static sluice_status check_source_maps(const mrg_job *job, sluice_error *err)
 {
     if (!st_schema_has_points(st_snapshot_view(job->write->base)->schema) ||

@@ -18,8 +18,8 @@
 #include "platform/volume/disk_usage.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
-#include "store/graph/schemas.h"
 #include "store/read/table_compression.h"
+#include "store/schema/large.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
@@ -213,9 +213,7 @@ uint64_t mut_wide_bytes(const mut_job *job, uint32_t tables)
 {
     if (tables < WIDE_TABLES || !job->write->row_records || job->write->arms || !ad_may_attach(0, 0))
         return 0;
-    const bool has_feature = st_delta_changes_schema(&job->write->delta) ? st_schema_is_large(job->schema)
-                                                                         : st_graph_is_large(job->graph, job->schema);
-    return has_feature ? mut_wide_bytes_max(tables) : 0;
+    return st_schema_is_large(job->schema) ? mut_wide_bytes_max(tables) : 0;
 }
 
 typedef struct record_size {

@@ -202,7 +202,6 @@ sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newe
                                     .label_changes = label_changes,
                                     .moves_vectors = part->moves_vectors};
     wk_compaction compaction = {.volume = task->spool.volume,
-                                .graph_format = st_graph_format(task->base->graph),
                                 .base = task->base,
                                 .fragments = part->fragments,
                                 .count = part->count,

@@ -31,7 +31,6 @@
 #include "platform/sabotage.h"
 #include "platform/volume/parking.h"
 #include "store/bucket/bucket.h"
-#include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
 #include "store/graph/transaction.h"
@@ -198,7 +197,7 @@ sluice_status co_backup_with_cut(st_graph *graph, co_cut_fn *use, void *context,
     co_backup_job job = {.source = graph, .report = &report};
     sluice_status status = co_backup_take_cut(&job, err);
     if (status == SLUICE_OK)
-        status = st_features_check_graph(graph, PF_WRITE, err);
+        status = st_format_read(st_graph_volume(graph), &(unsigned){0}, err); /* a later format may have more files */
     if (status == SLUICE_OK)
         status = use(context, &job.cut, err);
     release_cut(&job);
@@ -432,9 +431,6 @@ static sluice_status run(co_backup_job *job, sluice_error *err)
     PF_TRY(look_at_folder(job, err));
     PF_TRY(co_backup_take_cut(job, err));
     PF_TRY(st_format_read(st_graph_volume(job->source), &format, err));
-    PF_TRY(st_features_check_graph(job->source, PF_WRITE, err)); /* an unknown feature may have files of its own */
-    if (job->there)
-        PF_TRY(st_features_check_graph(job->there, PF_WRITE, err));
     PF_TRY(job->there ? begin_again(job, err) : begin_first(job, err));
     if (job->there)
         PF_TRY(st_format_raise(job->to, format, err));

@@ -19,7 +19,6 @@
 #include "platform/volume/free_space.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/upload.h"
-#include "store/graph/features.h"
 #include "store/read/snapshot.h"
 #include "store/schema/files.h"
 #include <stdio.h>
@@ -274,14 +273,9 @@ static sluice_status remove_if_dropped(void *context, const char *path, sluice_e
 
 sluice_status co_backup_copy_audit(co_backup_job *job, sluice_error *err)
 {
-    st_control control = {0};
     if (st_is_bucket(job->to)) /* every commit would carry the rows */
         return SLUICE_OK;
-    PF_TRY(st_control_read(job->view, &control, err));
-    const bool drops = st_features_listed(&control) & ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA);
-    st_control_free(&control);
-    if (drops)
-        PF_TRY(co_audit_list_expired(job->to, 0, remove_if_dropped, job, err));
+    PF_TRY(co_audit_list_expired(job->to, 0, remove_if_dropped, job, err));
     return copy_documents(job, "audit", on_audit_row, err);
 }
 

@@ -15,7 +15,6 @@
 #include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
-#include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
 #include "store/log/horizon.h"
@@ -230,7 +229,6 @@ static sluice_status plan_branch(increment *step, st_verify *verify, const st_lo
 static sluice_status plan(increment *step, sluice_error *err)
 {
     co_backup_job *job = &step->job;
-    PF_TRY(st_features_check_graph(job->source, PF_WRITE, err));
     const bool remembers = step->memory->view != NULL;
     if (remembers) {
         st_graph_close(job->view);

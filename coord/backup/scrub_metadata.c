@@ -96,7 +96,7 @@ sluice_status co_scrub_open_copy(co_scrub *scrub, pf_volume **ret_copy, st_cut *
     if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND && status != SLUICE_UNSUPPORTED_FORMAT &&
         status != SLUICE_SUSPECT)
         return status;
-    if (pf_detail(err, "feature", &(size_t){0})) /* a later release has written it */
+    if (pf_error_is(err, PF_REASON_NEWER_FORMAT))
         return status;
     pf_error_clear(err);
     scrub->is_broken = true;

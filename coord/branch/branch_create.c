@@ -11,7 +11,6 @@
  * of calls and bytes: those of a log's first segment with one page per some dozens of types, whatever the graph holds.
  */
 #include "coord/branch/branch_impl.h"
-#include "coord/commit/require.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/digest_texts.h"
@@ -107,7 +106,6 @@ static sluice_status create(st_graph *graph, const co_branch_request *request, c
             *err = taken;
         return status;
     }
-    PF_TRY(co_adopt_deltas(graph, err));
     PF_GOTO(status, done, co_source_find(graph, request->from, request->at, &source, err));
     PF_GOTO(status, done, st_snapshot_open(graph, source.name, source.at, &source.snapshot, err));
     PF_GOTO(status, done,

@@ -1,6 +1,6 @@
 /*
  * Publishes deltas as one generation (coord/commit/append.h). The steps are:
- *   1. Check that the writer's epoch is still valid, upgrade the log's format if necessary, and check its features.
+ *   1. Check that the writer's epoch is still valid, and upgrade the log's format if necessary.
  *   2. Check that every file that the deltas reference exists. An object store cannot check that at the instant of
  *      the commit, and relies on the write's lease and pins instead (coord/targets/object_store.c).
  *   3. Build the record on the branch's head, and check that no delta has changed since it was prepared.
@@ -15,14 +15,14 @@
  */
 #include "coord/commit/append.h"
 #include "coord/base/epoch.h"
+#include "coord/base/request.h"
 #include "locks/held.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
 #include "platform/sabotage.h"
-#include "store/graph/features.h"
-#include "store/graph/format.h"
 #include "store/graph/schemas.h"
 #include "store/graph/transaction.h"
+#include "store/graph/upgrade.h"
 #include "store/log/horizon.h"
 #include "store/state/head.h"
 #include "store/state/workspace.h"
@@ -74,16 +74,16 @@ sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err)
 {
     opening_context context = {graph, log, NULL};
     st_opening_source opening = {.context = &context, .encode = encode_healed};
-    if (st_log_version(log) >= st_graph_format(graph))
+    if (st_log_version(log) == ST_FORMAT)
         return SLUICE_OK;
-    PF_TRY(
-        st_format_raise(st_graph_volume(graph), st_graph_format(graph), err)); /* its writer may not have synced it */
-    return st_log_upgrade(log, st_graph_format(graph), &opening, err);
+    PF_TRY(st_graph_upgrade(graph, pf_deadline_in_ms(CO_WAIT_MS), err));
+    return st_graph_upgrade_log(graph, log, &opening, err);
 }
 
 sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err)
 {
     opening_context context = {graph, log, NULL};
+    PF_TRY(co_upgrade_log(graph, log, err));
     return st_log_rotate(log, &(st_opening_source){.context = &context, .encode = encode_healed}, err);
 }
 
@@ -92,8 +92,7 @@ sluice_status co_drop_segments(st_graph *graph, st_log *log, uint64_t horizon, c
 {
     opening_context context = {graph, log, NULL};
     const st_opening_source opening = {.context = &context, .encode = encode_healed};
-    PF_TRY(
-        st_log_upgrade(log, ST_FORMAT_FEATURES, &opening, err)); /* the feature skips a branch that was just deleted */
+    PF_TRY(co_upgrade_log(graph, log, err));
     return st_log_drop(log, horizon, spared, count, &opening, err);
 }
 
@@ -284,7 +283,6 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     if (append->epoch)
         PF_TRY(co_epoch_check(append->graph, append->epoch, err));
     PF_TRY(co_upgrade_log(append->graph, append->log, err));
-    PF_TRY(st_features_check_log(append->graph, append->log, PF_WRITE, err));
     bool guarded = false;
     for (uint32_t i = 0; i < append->count; i++)
         guarded = guarded || !is_self_contained(append->parts[i].delta);

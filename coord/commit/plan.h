@@ -6,7 +6,7 @@
  *   - The magic "SLUICPLN".
  *   - The length of the read set and the length of the delta, each a little-endian u64.
  *   - The read set and the delta, as their own encoders write them.
- *   - The delta's attached fragments, if any. They require the feature `large-schemas`.
+ *   - The delta's attached fragments, if any.
  *
  * The intent's frame holds the plan's SHA-256. It also holds the plan itself, if that fits and has no attached
  * fragments. Otherwise the plan is in a side file in the attempt's directory.

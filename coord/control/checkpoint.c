@@ -6,7 +6,6 @@
  */
 #include "coord/control/checkpoint.h"
 #include "coord/branch/branch_impl.h"
-#include "coord/commit/require.h"
 #include "coord/write.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -146,8 +145,6 @@ static sluice_status create(st_graph *graph, const co_checkpoint_request *reques
     co_source source = {0};
     char name[256];
     sluice_status status;
-    if (!request->dry_run)
-        PF_TRY(co_adopt_deltas(graph, err));
     PF_GOTO(status, done, co_source_find(graph, request->branch, request->at, &source, err));
     PF_GOTO(status, done, st_snapshot_open(graph, source.name, source.at, &source.snapshot, err));
     const st_view *view = st_snapshot_view(source.snapshot);

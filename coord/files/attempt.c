@@ -11,6 +11,7 @@
  */
 #include "coord/files/attempt.h"
 #include "coord/base/request.h"
+#include "coord/commit/upgrade.h"
 #include "coord/files/hold.h"
 #include "coord/files/lease.h"
 #include "coord/files/objects.h"
@@ -18,8 +19,8 @@
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
 #include "store/fragment/table_files.h"
-#include "store/graph/features.h"
 #include "store/schema/grow.h"
+#include "store/schema/large.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -233,19 +234,29 @@ static sluice_status note_other(void *context, const char *name, pf_kind kind, s
     return SLUICE_OK;
 }
 
+/* Only a large schema leaves directories to a table's first file. See coord/gc/gc_tables.c for the upgrade. */
+static sluice_status may_remove_directories(st_graph *graph, uint64_t incarnation, bool *ret_may, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_view *head = NULL;
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    PF_TRY(st_view_load(graph, log, true, &head, err));
+    *ret_may = st_schema_is_large(head->schema);
+    st_view_free(head);
+    return *ret_may ? co_is_upgraded(graph, ret_may, err) : SLUICE_OK;
+}
+
 /* Removes the directories of the tables that are left without files (coord/stages/attach.h), unless there is another attempt;
  * gc removes the rest. The reclaim lock keeps new attempts out, and a fold without one tolerates a missing directory. */
-static sluice_status remove_directories(st_graph *graph, const pf_id *attempt, const co_objects *objects,
+static sluice_status remove_directories(st_graph *graph, const co_attempt *attempt, const co_objects *objects,
                                         sluice_error *err)
 {
     pf_volume *volume = st_graph_volume(graph);
     lk_lockfile *locks = NULL;
-    st_control control = {0};
-    naming other = {attempt, false};
-    PF_TRY(st_control_read(graph, &control, err));
-    const bool has_feature = st_features_enforced(&control) & ST_FEATURE_BIT(ST_FEATURE_LARGE_SCHEMAS);
-    st_control_free(&control);
-    if (!has_feature)
+    naming other = {&attempt->id, false};
+    bool may_remove = false;
+    PF_TRY(may_remove_directories(graph, attempt->incarnation, &may_remove, err));
+    if (!may_remove)
         return SLUICE_OK;
     PF_TRY(lk_lockfile_open(volume, "locks/graph", &locks, err));
     sluice_status status = SLUICE_OK;
@@ -280,7 +291,7 @@ static sluice_status sweep_objects(st_graph *graph, const co_attempt *attempt, m
         PF_GOTO(status, done, co_objects_mark(graph, &objects, attempt->incarnation, attempt->since, &end, err));
     status = remove_unnamed(sweep, &objects, err);
     if (status == SLUICE_OK && measure == MEASURE_SINCE && sweep->folder && sweep->files > 0)
-        status = remove_directories(graph, &attempt->id, &objects, err);
+        status = remove_directories(graph, attempt, &objects, err);
 done:
     co_objects_free(&objects);
     return status;

@@ -23,7 +23,6 @@
  *
  * Crash rule: one control record forgets the branches, and deletes nothing. They are then no roots, so any gc removes them.
  */
-#include "coord/commit/require.h"
 #include "coord/gc/gc_merges.h"
 #include "locks/held.h"
 #include "platform/check.h"
@@ -387,17 +386,13 @@ static sluice_status publish_plan(forgetting *all, sluice_error *err)
 
 sluice_status gc_forget_branches(gc_job *gc, const co_retention *retention, bool *ret_changed, sluice_error *err)
 {
-    const st_feature_set feature = ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA);
-    const bool may_publish = gc->options->dry_run || (st_features_enforced(&gc->control) & feature);
     forgetting all = {.gc = gc, .retention = retention};
     PF_ALWAYS(gc->options->drop_metadata && !gc->options->files_only);
     PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
     sluice_status status = make_plan(&all, err);
-    if (status == SLUICE_OK && all.frees_root && may_publish)
+    if (status == SLUICE_OK && all.frees_root)
         status = publish_plan(&all, err);
     lk_release(gc->graph_locks, LK_GRAPH_REFS);
-    if (status == SLUICE_OK && all.frees_root && !may_publish) /* it takes the refs lock, so the plan is made again */
-        status = co_features_require(gc->graph, feature, err);
     *ret_changed = all.frees_root;
     for (uint32_t i = 0; all.facts && i < all.roots.count; i++)
         PF_ARRAY_FREE(&all.facts[i].entries);

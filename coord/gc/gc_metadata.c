@@ -22,7 +22,6 @@
  */
 #include "coord/commit/append.h"
 #include "coord/commit/durable.h"
-#include "coord/commit/require.h"
 #include "coord/gc/gc_merges.h"
 #include "coord/recovery/audit.h"
 #include "platform/check.h"
@@ -294,7 +293,6 @@ static sluice_status publish_plan(gc_job *gc, const st_boundary *boundary, const
     lk_lockfile *locks = NULL;
     gc_numbers spared = {0};
     sluice_status status;
-    PF_TRY(co_features_require(gc->graph, ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA), err));
     for (size_t i = 0; i < plan->horizon; i++) {
         if (plan->is_spared[i])
             PF_GOTO(status, done, PF_ARRAY_PUSH(&spared, err, plan->segments[i].number));
@@ -346,8 +344,6 @@ static sluice_status drop_audit_row(void *context, const char *path, sluice_erro
     gc_job *gc = context;
     if (gc->options->dry_run)
         return gc_delete(gc, path, err);
-    /* The feature tells a backup that these rows were dropped, not lost. */
-    PF_TRY(co_features_require(gc->graph, ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA), err));
     PF_TRY(gc_delete(gc, path, err));
     return PF_FAILPOINT(DROP_AFTER_FILE, err);
 }

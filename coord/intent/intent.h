@@ -83,8 +83,7 @@ void co_scope_encode(const co_scope *scope, uint8_t ret_bytes[CO_SCOPE_BYTES]);
 /* False when the header is damaged (or zero). */
 bool co_scope_decode(const uint8_t bytes[CO_SCOPE_BYTES], co_scope *ret_scope);
 
-/* Sets the kind and version as they are stored, and turns them back into those of the adapter. */
-void co_intent_store_kind(co_intent *intent, const char *kind, uint32_t version);
+/* Releases 0.4.0 to 0.6.0 stored a statement as the kind "mutate" with version 0. This makes it that of its adapter. */
 void co_intent_load_kind(co_intent *intent);
 /* The JSON of a frame; decoding re-encodes and compares. */
 sluice_status co_intent_encode(const co_intent *intent, pf_buffer *buffer, sluice_error *err);

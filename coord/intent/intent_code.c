@@ -66,35 +66,12 @@ static const st_field intent_fields[] = {
     {0},
 };
 
-/* Releases before 0.3.0 quarantine the kind "query". A statement is recovered exactly as a mutation is, so it is stored
- * as one, with a version that no mutation has and that they accept. Any other new kind needs a required feature. */
-typedef struct strategy {
-    const char *kind;
-    uint32_t version;
-} strategy;
-static const strategy statement = {"query", 1}, stored_statement = {"mutate", 0};
-
-static void set_strategy(co_intent *intent, strategy to)
-{
-    (void)snprintf(intent->kind, sizeof intent->kind, "%s", to.kind);
-    intent->version = to.version;
-}
-
-static void replace_strategy(co_intent *intent, strategy from, strategy to)
-{
-    if (intent->version == from.version && strcmp(intent->kind, from.kind) == 0)
-        set_strategy(intent, to);
-}
-
-void co_intent_store_kind(co_intent *intent, const char *kind, uint32_t version)
-{
-    set_strategy(intent, (strategy){kind, version});
-    replace_strategy(intent, statement, stored_statement);
-}
-
 void co_intent_load_kind(co_intent *intent)
 {
-    replace_strategy(intent, stored_statement, statement);
+    if (intent->version != 0 || strcmp(intent->kind, "mutate") != 0)
+        return;
+    (void)snprintf(intent->kind, sizeof intent->kind, "%s", "query");
+    intent->version = 1;
 }
 
 sluice_status co_intent_encode(const co_intent *intent, pf_buffer *buffer, sluice_error *err)

@@ -23,7 +23,7 @@
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
-#include "store/graph/features.h"
+#include "store/graph/format.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -99,7 +99,7 @@ static sluice_status resolve_held(recovery_state *recovery, co_slot *slot, co_sl
                                   const co_intent *intent, co_recovered *line, sluice_error *err)
 {
     /* A later release's intent must not be taken for a damaged one. */
-    PF_TRY(st_features_check_graph(recovery->graph, PF_WRITE, err));
+    PF_TRY(st_format_read(st_graph_volume(recovery->graph), &(unsigned){0}, err));
     if (state == CO_SLOT_INTENT)
         return co_resolve(&recovery->how, slot, intent, line, err);
     (void)snprintf(line->classification, sizeof line->classification, "%s", "quarantined");

@@ -13,6 +13,7 @@
 #include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/schemas.h"
+#include "store/graph/upgrade.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -28,7 +29,8 @@ static sluice_status make_intent(co_run *run, sluice_error *err)
                           .request = commit->request,
                           .delta = run->digest,
                           .plan_number = run->write.plan_number};
-    co_intent_store_kind(intent, run->adapter->kind, run->adapter->version);
+    intent->version = run->adapter->version;
+    (void)snprintf(intent->kind, sizeof intent->kind, "%s", run->adapter->kind);
     (void)snprintf(intent->branch, sizeof intent->branch, "%s", run->request.branch);
     co_scope *scope = &intent->scope;
     scope->incarnation = run->made ? run->made : run->incarnation;
@@ -101,6 +103,14 @@ static sluice_status write_frame_with_schema(co_run *run, sluice_error *err)
     return status;
 }
 
+/* An earlier release must not recover this intent. On an object store only this handle has it. */
+static sluice_status upgrade_graph(co_run *run, sluice_error *err)
+{
+    if (st_log_version(run->log) == ST_FORMAT || st_is_bucket(run->volume))
+        return SLUICE_OK;
+    return st_graph_upgrade(run->write.graph, co_run_deadline(run), err);
+}
+
 static sluice_status arm(co_run *run, sluice_error *err)
 {
     pf_buffer side = {0};
@@ -108,6 +118,7 @@ static sluice_status arm(co_run *run, sluice_error *err)
     PF_GOTO(status, done, make_intent(run, err));
     PF_GOTO(status, done, place_plan(run, &side, err));
     PF_GOTO(status, done, co_run_check(run, err));
+    PF_GOTO(status, done, upgrade_graph(run, err));
     PF_GOTO(status, done, co_slot_take(run->volume, &run->slot, err));
     PF_GOTO(status, done, PF_FAILPOINT(ARM_BEFORE_SIDE_FILE, err));
     if (!run->intent.plan_inline)

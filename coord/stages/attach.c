@@ -185,10 +185,9 @@ sluice_status co_write_attach_small(co_write *write, sluice_error *err)
         return SLUICE_OK;
     if (st_delta_changes_schema(delta))
         PF_TRY(st_graph_fetch_new_schema(write->graph, &delta->new_schema, &after, err));
-    const bool has_feature =
-        after ? st_schema_is_large(after) : st_graph_is_large(write->graph, st_snapshot_view(write->base)->schema);
+    const bool is_large = st_schema_is_large(after ? after : st_snapshot_view(write->base)->schema);
     st_schema_free(after);
-    for (uint32_t i = 0; has_feature && i < delta->edit_count && bytes < RECORD_BYTES; i++)
+    for (uint32_t i = 0; is_large && i < delta->edit_count && bytes < RECORD_BYTES; i++)
         if (is_candidate(write, &delta->edits[i].edit))
             PF_TRY(attach_edit(write, &delta->edits[i], &bytes, err));
     return SLUICE_OK;

@@ -16,7 +16,6 @@
 
 #include "coord/stages/run.h"
 
-/* After the plan's features are recorded. */
 sluice_status co_write_attach_small(co_write *write, sluice_error *err);
 
 #endif

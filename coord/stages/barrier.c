@@ -6,7 +6,6 @@
 #include "coord/stages/reserve.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "store/graph/features.h"
 
 sluice_status co_stage_open(co_run *run, sluice_error *err)
 {
@@ -24,7 +23,6 @@ sluice_status co_stage_barrier(co_run *run, sluice_error *err)
                                 .table_count = known ? run->request.table_count : 0,
                                 .tables_unknown = !known};
     PF_ASSERT(run->log && run->locks && run->committed == SLUICE_FALSE);
-    PF_TRY(st_features_check_log(run->write.graph, run->log, PF_WRITE, err)); /* early; the append decides */
     if (!run->graph_locks)
         PF_TRY(co_locks_open(run->write.graph, "locks/graph", &run->graph_locks, err));
     PF_TRY(co_run_call(run, run->target.admit, err));

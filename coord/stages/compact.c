@@ -278,8 +278,6 @@ sluice_status co_run_compact(co_run *run, sluice_error *err)
 {
     const st_delta *delta = &run->write.delta;
     PF_TRY(add_compaction(run, err));
-    if (st_log_version(run->log) < ST_FORMAT_FEATURES)
-        return SLUICE_OK;
     for (uint32_t i = 0; i < delta->edit_count && !delta->in_rows; i++) {
         bool has_files = delta->edits[i].staged;
         PF_TRY(st_edit_objects(&delta->edits[i].edit, note_file, &has_files, err));

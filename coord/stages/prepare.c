@@ -183,7 +183,7 @@ static sluice_status run_plan(co_run *run, sluice_error *err)
     run->reservation.plan_began_ns = pf_monotonic_ns();
     PF_TRY(co_run_check(run, err));
     PF_TRY(start_plan(run, err));
-    run->write.row_records = run->adapter->plan_text && !run->write.arms && st_log_version(run->log) >= 2;
+    run->write.row_records = run->adapter->plan_text && !run->write.arms;
     sluice_status status = co_write_validate(&run->write, run->adapter->plan(run->context, &run->write, err), err);
     if (status == SLUICE_NOT_FOUND && run->found.presumed && co_read_kind_ends(run->found.kind) &&
         !run->adapter->reruns) {

@@ -10,7 +10,7 @@
 /* One commit may change thousands of such tables, whose rows stay in the log (store/state/fold.c). */
 static bool is_packed(const co_write *write, const st_table_entry *entry)
 {
-    return st_entry_is_small(write->graph, st_snapshot_view(write->base), entry);
+    return st_entry_is_small(st_snapshot_view(write->base), entry);
 }
 
 /* ---- compression ---- */

@@ -15,7 +15,6 @@
  * branch gate, shared. A branch of the name that is there ends it, unless this very operation made it.
  */
 #include "coord/commit/append.h"
-#include "coord/commit/require.h"
 #include "coord/stages/outcome.h"
 #include "coord/targets/targets.h"
 #include "locks/held.h"
@@ -44,8 +43,6 @@ static sluice_status find_source(co_run *run, sluice_error *err)
     }
     if (run->incarnation)
         return SLUICE_OK;
-    if (!run->request.dry_run)
-        PF_TRY(co_adopt_deltas(graph, err));
     PF_TRY(co_source_find(graph, run->request.from, NULL, &run->source, err));
     run->base_branch = run->source.name;
     PF_TRY(st_graph_log(graph, run->source.incarnation, &run->log, err));

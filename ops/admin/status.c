@@ -7,7 +7,6 @@
 #include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "platform/volume/allowance.h"
-#include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/state/footprint.h"
 #include <stdio.h>
@@ -50,7 +49,6 @@ typedef struct graph_status {
     uint32_t intent_count;
     st_index_listing index_files;
     bool listed;
-    st_feature_set marked; /* in the schema of any branch */
 } graph_status;
 
 static void free_branch(branch_status *branch)
@@ -208,7 +206,6 @@ static sluice_status gather_branch(graph_status *status, uint32_t which, sluice_
     PF_TRY(st_view_load(status->graph, log, true, &view, err));
     branch->end = st_log_end(log);
     branch->head = view->head;
-    status->marked |= st_features_marked(view->schema);
     branch->time_us = view->head_time_us;
     branch->suspect = st_log_check_suspect(log, NULL) != SLUICE_OK;
     PF_GOTO(result, done, gather_types(status, branch, view, err));
@@ -352,25 +349,6 @@ static const char *mode_name(st_write_mode mode)
     return mode == ST_MODE_SINGLE ? "single" : mode == ST_MODE_QUEUED ? "queued" : "optimistic";
 }
 
-static sluice_status put_features(st_json *json, const graph_status *status, unsigned format, sluice_error *err)
-{
-    st_control control = {0};
-    if (format >= ST_FORMAT_FEATURES)
-        PF_TRY(st_control_read(status->graph, &control, err));
-    const sluice_status result = st_features_list(&control, status->marked, true, err);
-    st_json_name(json, "features");
-    st_json_array(json);
-    for (uint32_t i = 0; i < control.feature_count; i++) {
-        st_json_object(json);
-        op_put_text(json, "feature", control.features[i].name);
-        op_put_text(json, "needed_to", control.features[i].readers ? "read" : "write");
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
-    st_control_free(&control);
-    return result;
-}
-
 static sluice_status report_status(op_call *call, const graph_status *status, sluice_error *err)
 {
     const pf_filesystem *filesystem = st_graph_filesystem(status->graph);
@@ -385,7 +363,9 @@ static sluice_status report_status(op_call *call, const graph_status *status, sl
     if (call->hosting && call->hosting->lacks_retention)
         op_put_bool(json, "retention_missing", true);
     op_put_number(json, "format", format);
-    PF_TRY(put_features(json, status, format, err));
+    st_json_name(json, "features"); /* always empty: the format says it all */
+    st_json_array(json);
+    st_json_array_end(json);
     op_put_text(json, "mode", mode_name(st_graph_mode(status->graph)));
     op_put_text(json, "filesystem", filesystem->class_name);
     op_put_bool(json, "journal", filesystem->journal);

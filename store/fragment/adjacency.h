@@ -40,22 +40,20 @@ typedef struct st_far_ends {
 } st_far_ends;
 #define ST_CARRIED_POSITION_BITS 22u
 
-/* `near`: (hash of the near end's key, ordinal << 32 | position) of every edge, sorted. Writes the newest version that a
- * graph of this format may hold, exclusively, and syncs the file, not the folder. */
-sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
-                                 st_adjacency_direction direction, const st_adjacency_cover *covers,
-                                 uint32_t cover_count, const st_run_source *near, uint64_t count, st_far_ends far,
-                                 st_run_info *ret_info, sluice_error *err);
+/* `near`: (hash of the near end's key, ordinal << 32 | position) of every edge, sorted. Creates the file
+ * exclusively, and syncs the file, not the folder. */
+sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
+                                 const st_adjacency_cover *covers, uint32_t cover_count, const st_run_source *near,
+                                 uint64_t count, st_far_ends far, st_run_info *ret_info, sluice_error *err);
 
 /* The same file in two steps. A piece has the edges of one range of near hashes, so `near` has only those, but `far` has
  * all. It is appended to `output`, which is flushed. Pieces are temporary: they have no version and no checksums. */
 sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
                                        const st_run_source *near, uint64_t count, st_far_ends far, sluice_error *err);
 /* `pieces`: at least one, by ascending range, which together have all edges. CORRUPT if their sizes do not fit. */
-sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
-                                st_adjacency_direction direction, const st_adjacency_cover *covers,
-                                uint32_t cover_count, const pf_map *pieces, uint32_t piece_count, st_run_info *ret_info,
-                                sluice_error *err);
+sluice_status st_adjacency_join(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
+                                const st_adjacency_cover *covers, uint32_t cover_count, const pf_map *pieces,
+                                uint32_t piece_count, st_run_info *ret_info, sluice_error *err);
 
 typedef struct st_adjacency st_adjacency;
 /* CORRUPT when it is missing, or not what the list says. */

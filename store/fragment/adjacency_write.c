@@ -285,13 +285,13 @@ static sluice_status write_nodes(writing *w, node_list nodes, sluice_error *err)
 }
 
 /* The first entry of every `step`th node. */
-static sluice_status write_firsts(writing *w, uint64_t step, sluice_error *err)
+static sluice_status write_firsts(writing *w, sluice_error *err)
 {
     uint64_t at = 0, before = 0;
 
     for (uint32_t piece = 0; piece < w->piece_count; piece++) {
         const node_list nodes = nodes_of(w, piece);
-        for (; at < nodes.count; at += step) {
+        for (; at < nodes.count; at += ST_ADJACENCY_SAMPLE) {
             const uint32_t first = (uint32_t)before + nodes.firsts[at];
             PF_TRY(st_output_append(w->output, &first, sizeof first, err));
         }
@@ -325,8 +325,6 @@ static sluice_status write_blocks(writing *w, sluice_error *err)
 {
     uint8_t header[ST_ADJACENCY_HEADER] = {0};
     st_adjacency_footer *layout = &w->layout;
-    const uint32_t end = (uint32_t)layout->edges;
-    const bool marked = st_adjacency_is_marked(layout);
     memcpy(header, st_adjacency_magic, 8);
     pf_put_u32(header + 8, layout->version);
     pf_put_u32(header + 12, layout->direction);
@@ -336,15 +334,13 @@ static sluice_status write_blocks(writing *w, sluice_error *err)
     PF_TRY(st_output_append(w->output, header, sizeof header, err));
     PF_TRY(w->pieces ? join_entries(w, err) : write_entries(w, err));
     PF_TRY(end_bits(w, 64, err));
-    if (marked) {
-        choose_bits(w->near_words, &layout->packing.near_bits, &layout->packing.near_least);
-        st_adjacency_lay_out(layout);
-    }
+    choose_bits(w->near_words, &layout->packing.near_bits, &layout->packing.near_least);
+    st_adjacency_lay_out(layout);
     for (uint32_t piece = 0; piece < w->piece_count; piece++)
         PF_TRY(write_nodes(w, nodes_of(w, piece), err));
     PF_TRY(end_bits(w, 64, err));
-    PF_TRY(write_firsts(w, marked ? ST_ADJACENCY_SAMPLE : 1, err));
-    PF_TRY(marked ? write_marks(w, err) : st_output_append(w->output, &end, sizeof end, err));
+    PF_TRY(write_firsts(w, err));
+    PF_TRY(write_marks(w, err));
     PF_TRY(st_output_align(w->output, 64, err));
     return st_output_flush(w->output, err);
 }
@@ -355,10 +351,7 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
     pf_buffer bytes = {0};
     sluice_status status;
     uint8_t word[8];
-    st_adjacency_footer stored = w->layout;
-    if (!st_adjacency_is_marked(&stored))
-        stored.packing.near_bits = 0;
-    PF_GOTO(status, done, pf_buffer_append(&bytes, &stored, st_adjacency_footer_size(&stored), err));
+    PF_GOTO(status, done, pf_buffer_append(&bytes, &w->layout, sizeof w->layout, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, covers, w->layout.covers * sizeof *covers, err));
     uint64_t fence = 0;
@@ -379,8 +372,8 @@ done:
 }
 
 /* `w` has the source of the entries, and their packing and counts. */
-static sluice_status write_file(writing *w, pf_volume *volume, unsigned graph_format, const char *name,
-                                const st_adjacency_cover *covers, st_run_info *ret_info, sluice_error *err)
+static sluice_status write_file(writing *w, pf_volume *volume, const char *name, const st_adjacency_cover *covers,
+                                st_run_info *ret_info, sluice_error *err)
 {
     char path[ST_PATH_MAX];
     st_output output = {0};
@@ -392,7 +385,7 @@ static sluice_status write_file(writing *w, pf_volume *volume, unsigned graph_fo
     if (strlen(name) >= sizeof info.name)
         return pf_fail(err, SLUICE_INTERNAL, "the name of an adjacency file is too long");
     PF_TRY(st_sealed_path(w->layout.table, "indexes", name, path, err));
-    w->layout.version = graph_format > 1 ? ST_ADJACENCY_VERSION : ST_ADJACENCY_UNMARKED;
+    w->layout.version = ST_ADJACENCY_VERSION;
     st_adjacency_lay_out(&w->layout); /* at its largest, until the nodes are packed */
     w->output = &output;
     PF_GOTO(status, done, PF_NEW(w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
@@ -415,10 +408,9 @@ done:
     return status;
 }
 
-sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
-                                 st_adjacency_direction direction, const st_adjacency_cover *covers,
-                                 uint32_t cover_count, const st_run_source *near, uint64_t count, st_far_ends far,
-                                 st_run_info *ret_info, sluice_error *err)
+sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
+                                 const st_adjacency_cover *covers, uint32_t cover_count, const st_run_source *near,
+                                 uint64_t count, st_far_ends far, st_run_info *ret_info, sluice_error *err)
 {
     writing w = {.near = near,
                  .piece_count = 1,
@@ -429,7 +421,7 @@ sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint6
                             .edges = count,
                             .packing = choose_packing(covers, cover_count, far)}};
     PF_TRY(count_nodes(near, &w.layout.nodes, err));
-    return write_file(&w, volume, graph_format, name, covers, ret_info, err);
+    return write_file(&w, volume, name, covers, ret_info, err);
 }
 
 sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
@@ -465,10 +457,9 @@ static bool has_valid_firsts(node_list nodes)
     return !outside;
 }
 
-sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
-                                st_adjacency_direction direction, const st_adjacency_cover *covers,
-                                uint32_t cover_count, const pf_map *pieces, uint32_t piece_count, st_run_info *ret_info,
-                                sluice_error *err)
+sluice_status st_adjacency_join(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
+                                const st_adjacency_cover *covers, uint32_t cover_count, const pf_map *pieces,
+                                uint32_t piece_count, st_run_info *ret_info, sluice_error *err)
 {
     writing w = {.pieces = pieces,
                  .piece_count = piece_count,
@@ -492,5 +483,5 @@ sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64
     }
     if (!fit || w.layout.edges != rows)
         return pf_fail(err, SLUICE_CORRUPT, "a temporary piece of an adjacency file is damaged");
-    return write_file(&w, volume, graph_format, name, covers, ret_info, err);
+    return write_file(&w, volume, name, covers, ret_info, err);
 }

@@ -9,11 +9,14 @@
 #include "store/bucket/bucket.h"
 #include "store/format/json.h"
 #include "store/graph/parent_log.h"
+#include "store/graph/upgrade.h"
 #include "store/log/parked.h"
 #include "store/log/prefix.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+#define UPGRADE_WAIT_MS 30000
 
 void st_branch_folder(uint64_t incarnation, char *ret_path)
 {
@@ -39,9 +42,11 @@ sluice_status st_branch_make_on(pf_volume *volume, unsigned format, uint64_t inc
 sluice_status st_branch_make(st_graph *graph, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
                              const pf_buffer *opening_manifest, const pf_buffer *opening_attachments, sluice_error *err)
 {
-    st_log *control = NULL; /* has just issued the incarnation; its version is durable in FORMAT */
+    st_log *control = NULL;
     PF_TRY(st_control_log(graph, &control, err));
-    return st_branch_make_on(graph->volume, st_log_version(control), incarnation, number, digest, opening_manifest,
+    if (st_log_version(control) < ST_FORMAT)
+        PF_TRY(st_graph_upgrade(graph, pf_deadline_in_ms(UPGRADE_WAIT_MS), err));
+    return st_branch_make_on(graph->volume, ST_FORMAT, incarnation, number, digest, opening_manifest,
                              opening_attachments, err);
 }
 

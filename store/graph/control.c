@@ -5,7 +5,7 @@
  * (control_delta.c). The handle caches the state, and reads only the records that have followed it.
  *
  * Invariants:
- *   1. Counters and the list of features only grow.
+ *   1. Counters only grow.
  *   2. Each opening record is a complete state, so reading needs only the active segment.
  *   3. So is each generation at a multiple of ST_CONTROL_RECEIPTS_MAX, where ref_check.c finds old receipts.
  *
@@ -18,10 +18,10 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/format/json.h"
-#include "store/graph/features.h"
 #include "store/graph/fingerprints.h"
 #include "store/graph/term.h"
 #include "store/graph/transaction.h"
+#include "store/graph/upgrade.h"
 #include "store/log/horizon.h"
 #include <string.h>
 
@@ -30,15 +30,14 @@
 sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err)
 {
     static const pf_sha256 nothing;
-    pf_buffer manifest = {0}, notes = {0};
+    const pf_buffer notes = {0};
+    pf_buffer manifest = {0};
     st_log *log = NULL;
     st_append_outcome outcome;
     pf_sha256 digest;
     sluice_status status;
 
     PF_GOTO(status, done, st_control_encode(first, &manifest, err));
-    PF_GOTO(status, done,
-            st_control_notes_encode(&(st_control_notes){.permits_deltas = format >= ST_FORMAT}, &notes, err));
     PF_GOTO(status, done,
             st_log_make(volume, ST_CONTROL_FOLDER, format, CONTROL_INCARNATION, 0, &nothing, &manifest, &notes, err));
     PF_GOTO(status, done, st_log_open(volume, ST_CONTROL_FOLDER, CONTROL_INCARNATION, PF_WRITE, &log, err));
@@ -48,7 +47,6 @@ sluice_status st_control_make(pf_volume *volume, unsigned format, const st_contr
 done:
     st_log_close(log);
     pf_buffer_free(&manifest);
-    pf_buffer_free(&notes);
     return status;
 }
 
@@ -130,34 +128,6 @@ sluice_status st_control_read(st_graph *graph, st_control *ret_control, sluice_e
     return st_control_copy(&graph->now, ret_control, err);
 }
 
-sluice_status st_control_read_permission(st_log *log, bool *ret_permits, sluice_error *err)
-{
-    st_record opening = {0};
-    st_control_notes notes = {0};
-    PF_TRY(st_log_read_opening(log, &opening, err));
-    const sluice_status status = st_control_notes_decode(&opening, &notes, err);
-    *ret_permits = notes.permits_deltas;
-    free(notes.carried);
-    st_record_free(&opening);
-    return status;
-}
-
-static bool uses_deltas(const st_control *control)
-{
-    return st_features_enforced(control) & ST_FEATURE_BIT(ST_FEATURE_CONTROL_DELTAS);
-}
-
-sluice_status st_control_wants_deltas(st_graph *graph, bool repeats, bool *ret_wants, sluice_error *err)
-{
-    *ret_wants = false;
-    PF_TRY(st_control_refresh(graph, err));
-    const bool was_tried = st_features_listed(&graph->now) & ST_FEATURE_BIT(ST_FEATURE_CONTROL_DELTAS);
-    if (graph->now.receipt_count < ST_DELTAS_FROM || uses_deltas(&graph->now) ||
-        (was_tried && !repeats && graph->now_at % ST_DELTAS_FROM > 1)) /* every other record may be a deletion */
-        return SLUICE_OK;
-    return st_control_read_permission(graph->control, ret_wants, err);
-}
-
 static sluice_status check_record(void *context, const st_record *record, sluice_error *err)
 {
     st_control_check *check = context;
@@ -192,15 +162,13 @@ sluice_status st_control_verify(st_graph *graph, uint64_t *ret_records, sluice_e
 
 typedef struct next_opening {
     st_graph *graph;
-    st_control_notes notes; /* a permission is also inherited from the active segment */
+    st_control_notes notes;
 } next_opening;
 
 static sluice_status encode_opening(void *context, pf_buffer *manifest, pf_buffer *attachments, sluice_error *err)
 {
     next_opening *next = context;
     PF_TRY(load_state(next->graph, err));
-    if (!next->notes.permits_deltas)
-        PF_TRY(st_control_read_permission(next->graph->control, &next->notes.permits_deltas, err));
     manifest->length = 0;
     PF_TRY(st_control_encode(&next->graph->now, manifest, err));
     return st_control_notes_encode(&next->notes, attachments, err);
@@ -216,15 +184,38 @@ static sluice_status settle(st_graph *graph, sluice_error *err)
 static sluice_status prepare_change(st_graph *graph, sluice_error *err)
 {
     PF_TRY(settle(graph, err));
-    PF_TRY(load_state(graph, err));
-    return st_features_check(&graph->now, PF_WRITE, err);
+    return load_state(graph, err);
+}
+
+/* Under control's publish lock, after settling. */
+static sluice_status upgrade_locked(st_graph *graph, sluice_error *err)
+{
+    const st_opening_source opening = {&(next_opening){.graph = graph}, encode_opening};
+    return st_graph_upgrade_log(graph, graph->control, &opening, err);
+}
+
+/* Does the change only reserve ids or void epochs? The write that asks for it may still be refused, so it upgrades no
+ * graph. Every format holds it as a complete state. */
+static bool only_prepares_write(const st_control *before, const st_control *after)
+{
+    st_control rest = *after;
+    st_control_copy_counters(before, &rest);
+    rest.voided_epochs = before->voided_epochs;
+    rest.voided_count = before->voided_count;
+    return st_control_equal(before, &rest);
+}
+
+/* A reader replays every delta since the last complete state, so a small state is always stored complete. */
+static bool may_store_delta(const st_graph *graph)
+{
+    return st_log_version(graph->control) == ST_FORMAT && graph->now.receipt_count >= ST_DELTAS_FROM &&
+           (graph->now_at + 1) % ST_CONTROL_RECEIPTS_MAX != 0;
 }
 
 static void check_never_lowered(const st_control *before, const st_control *after)
 {
     PF_ALWAYS(after->next_table >= before->next_table && after->next_property >= before->next_property &&
               after->next_incarnation >= before->next_incarnation && after->next_row_block >= before->next_row_block);
-    PF_ALWAYS(after->feature_count >= before->feature_count);
 }
 
 /* Under control's publish lock. After success the handle has the new state. */
@@ -245,7 +236,9 @@ static sluice_status update_locked(st_graph *graph, st_log *log, st_control_chan
     check_never_lowered(&graph->now, &control);
     if (st_control_equal(&graph->now, &control))
         goto done;
-    if (uses_deltas(&graph->now) && (graph->now_at + 1) % ST_CONTROL_RECEIPTS_MAX != 0)
+    if (st_log_version(log) < ST_FORMAT && !only_prepares_write(&graph->now, &control))
+        PF_GOTO(status, done, upgrade_locked(graph, err));
+    if (may_store_delta(graph))
         PF_GOTO(status, done, st_control_encode_delta(&graph->now, &control, &manifest, &attachment, err));
     if (manifest.length == 0)
         PF_GOTO(status, done, st_control_encode(&control, &manifest, err));
@@ -271,27 +264,6 @@ static sluice_status lock_log(st_graph *graph, pf_deadline deadline, st_log **re
     if (!graph->control_locks)
         PF_TRY(lk_lockfile_open(graph->volume, ST_CONTROL_FOLDER "/locks", &graph->control_locks, err));
     return lk_take(graph->control_locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
-}
-
-sluice_status st_graph_upgrade(st_graph *graph, unsigned version, pf_deadline deadline, sluice_error *err)
-{
-    st_log *log = NULL;
-    sluice_status status;
-    if (version < graph->format)
-        version = graph->format;
-    PF_TRY(lock_log(graph, deadline, &log, err));
-    if (version < st_log_version(log)) /* FORMAT was repaired by hand */
-        version = st_log_version(log);
-    next_opening next = {.graph = graph, .notes.permits_deltas = version == ST_FORMAT}; /* only `upgrade` asks for it */
-    const st_opening_source opening = {&next, encode_opening};
-    PF_GOTO(status, done, st_format_raise(graph->volume, version, err));
-    graph->format = version;
-    PF_GOTO(status, done, PF_FAILPOINT(UPGRADE_AFTER_FORMAT, err));
-    PF_GOTO(status, done, settle(graph, err));
-    status = st_log_upgrade(log, version, &opening, err);
-done:
-    lk_release(graph->control_locks, LK_BYTE_PUBLISH);
-    return status;
 }
 
 typedef struct control_update {
@@ -334,29 +306,27 @@ sluice_status st_control_read_durable(st_graph *graph, pf_deadline deadline, st_
     return st_control_copy(&graph->now, ret_control, err);
 }
 
-static sluice_status lock_and_permit(void *context, sluice_error *err)
+static sluice_status lock_and_upgrade(void *context, sluice_error *err)
 {
     const control_update *update = context;
-    next_opening next = {.graph = update->graph, .notes.permits_deltas = true};
+    st_graph *graph = update->graph;
     st_log *log = NULL;
-    bool permits = false;
+    unsigned format = 0; /* lower than that of the log if FORMAT was repaired by hand */
     sluice_status status;
-    PF_TRY(lock_log(next.graph, update->deadline, &log, err));
-    PF_GOTO(status, done, prepare_change(next.graph, err));
-    PF_GOTO(status, done, st_control_read_permission(log, &permits, err));
-    if (!permits) {
-        PF_GOTO(status, done, st_fence_check(next.graph->volume, err));
-        status = st_log_rotate(log, &(st_opening_source){&next, encode_opening}, err);
-    }
+    PF_TRY(lock_log(graph, update->deadline, &log, err));
+    PF_GOTO(status, done, settle(graph, err));
+    PF_GOTO(status, done, st_format_read(graph->volume, &format, err));
+    if (format < ST_FORMAT || st_log_version(log) < ST_FORMAT)
+        status = upgrade_locked(graph, err);
 done:
-    lk_release(next.graph->control_locks, LK_BYTE_PUBLISH);
+    lk_release(graph->control_locks, LK_BYTE_PUBLISH);
     return status;
 }
 
-sluice_status st_control_permit_deltas(st_graph *graph, pf_deadline deadline, sluice_error *err)
+sluice_status st_graph_upgrade(st_graph *graph, pf_deadline deadline, sluice_error *err)
 {
     control_update update = {.graph = graph, .deadline = deadline};
-    return st_graph_transact(graph, lock_and_permit, &update, deadline, err);
+    return st_graph_transact(graph, lock_and_upgrade, &update, deadline, err);
 }
 
 sluice_status st_control_restart(st_graph *graph, const pf_buffer *writers, pf_deadline deadline, sluice_error *err)
@@ -367,6 +337,8 @@ sluice_status st_control_restart(st_graph *graph, const pf_buffer *writers, pf_d
     sluice_status status;
     PF_TRY(lock_log(graph, deadline, &log, err));
     PF_GOTO(status, done, prepare_change(graph, err));
+    if (st_log_version(log) < ST_FORMAT)
+        PF_GOTO(status, done, upgrade_locked(graph, err));
     PF_GOTO(status, done, st_receipts_to_carry(graph, &next.notes.carried, &next.notes.carried_count, err));
     PF_GOTO(status, done, st_fingerprints_extend(graph, writers, &prints, err));
     next.notes.digests = prints.digests.data;

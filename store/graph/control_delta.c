@@ -3,8 +3,7 @@
  * counters, in a few hundred bytes. Any other change is stored as a complete state.
  *
  * A delta's manifest has the form of a state, with all features and counters but only the added receipt and checkpoint.
- * The attachment marks the record as a delta, and holds the rest of the change. Its segment has ST_FORMAT_DELTAS, which
- * a release without the feature refuses.
+ * The attachment marks the record as a delta, and holds the rest of the change.
  *
  * Invariant: a delta is written only if applying it gives exactly the new state.
  */
@@ -13,7 +12,6 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/fields.h"
-#include "store/graph/features.h"
 #include <string.h>
 
 typedef struct edits {
@@ -31,7 +29,7 @@ static const st_field edit_fields[] = {
 
 /* ---- copying and comparing states ---- */
 
-static void copy_counters(const st_control *from, st_control *to)
+void st_control_copy_counters(const st_control *from, st_control *to)
 {
     to->next_table = from->next_table;
     to->next_property = from->next_property;
@@ -71,7 +69,7 @@ static sluice_status copy_lists(const st_control *from, st_control *to, sluice_e
 sluice_status st_control_copy(const st_control *control, st_control *ret_copy, sluice_error *err)
 {
     *ret_copy = (st_control){0};
-    copy_counters(control, ret_copy);
+    st_control_copy_counters(control, ret_copy);
     const sluice_status status = copy_lists(control, ret_copy, err);
     if (status != SLUICE_OK)
         st_control_free(ret_copy);
@@ -141,7 +139,7 @@ static sluice_status apply(const st_control *added, const edits *rest, st_contro
         added->voided_count > 0 || added->feature_count != control->feature_count ||
         (rest->dropped && !st_control_drop_checkpoint(control, rest->dropped)))
         return fail_mismatch(err);
-    copy_counters(added, control);
+    st_control_copy_counters(added, control);
     if (added->checkpoint_count > 0) {
         if (control->checkpoint_count == ST_CHECKPOINTS_MAX ||
             st_control_find_checkpoint(control, added->checkpoints->name))
@@ -196,7 +194,7 @@ sluice_status st_control_encode_delta(const st_control *before, const st_control
     st_control result, added = {.features = before->features, .feature_count = before->feature_count};
     sluice_status status;
 
-    copy_counters(after, &added);
+    st_control_copy_counters(after, &added);
     added.checkpoints = find_extra(after, before);
     added.checkpoint_count = added.checkpoints != NULL;
     if (after->receipt_count > 0) {

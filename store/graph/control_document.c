@@ -6,7 +6,6 @@
 
 #include "platform/array.h"
 #include "store/format/fields.h"
-#include "store/graph/features.h"
 #include "store/graph/fingerprints.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>

@@ -4,15 +4,27 @@
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
-#include "store/graph/features.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define SCHEMA_MAX (64u * 1024u * 1024u)
+
+/* A FORMAT that is missing or invalid is damage, and passes. */
+static sluice_status refuse_newer_format(pf_volume *volume, sluice_error *err)
+{
+    sluice_error cause = {0};
+    const sluice_status status = st_format_read(volume, &(unsigned){0}, &cause);
+    if (!pf_error_is(&cause, PF_REASON_NEWER_FORMAT))
+        return SLUICE_OK;
+    if (err)
+        *err = cause;
+    return status;
+}
 
 sluice_status st_graph_open_damaged(const char *path, st_graph **ret_graph, sluice_error *err)
 {
@@ -20,10 +32,11 @@ sluice_status st_graph_open_damaged(const char *path, st_graph **ret_graph, slui
     st_graph_info info = {0};
     PF_TRY(pf_is_s3_url(path) ? st_bucket_open(path, PF_READ, &volume, err)
                               : pf_volume_open(path, PF_READ, &volume, err));
-    st_graph *graph = calloc(1, sizeof(*graph));
+    const sluice_status status = refuse_newer_format(volume, err);
+    st_graph *graph = status == SLUICE_OK ? calloc(1, sizeof(*graph)) : NULL;
     if (!graph) {
         pf_volume_close(volume);
-        return pf_fail_memory(err);
+        return status == SLUICE_OK ? pf_fail_memory(err) : status;
     }
     st_bucket_distrust_cache(volume, true); /* a torn copy must not pass for lost rows */
     graph->volume = volume;
@@ -31,15 +44,8 @@ sluice_status st_graph_open_damaged(const char *path, st_graph **ret_graph, slui
     graph->damaged = true;
     if (st_info_read(volume, &info, NULL) == SLUICE_OK)
         graph->id = info.id;
-    if (st_format_read(volume, &graph->format, NULL) != SLUICE_OK)
-        graph->format = ST_FORMAT_FEATURES;
-    const sluice_status status = st_features_check_open(graph, err);
-    graph->seen = 0; /* damage of control/ loses no commit */
-    if (status == SLUICE_OK)
-        *ret_graph = graph;
-    else
-        st_graph_close(graph);
-    return status;
+    *ret_graph = graph;
+    return SLUICE_OK;
 }
 
 uint64_t st_graph_damage_seen(const st_graph *graph)

@@ -1,11 +1,13 @@
 /* The file FORMAT (store/graph/format.h). */
 #include "store/graph/format.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/format/document.h"
 #include "store/log/log.h"
 #include <string.h>
 
 #define READ_MAX      4096u
+#define DIGITS_MAX    4u
 #define PREFIX_LENGTH (sizeof ST_FORMAT_PREFIX - 1)
 
 void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES])
@@ -14,29 +16,46 @@ void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES])
     ret_text[PREFIX_LENGTH] = (char)('0' + version);
 }
 
-/* A later version fits any graph: raising FORMAT is the first step of an upgrade. */
+/* The newest version fits any graph: raising FORMAT is the first step of an upgrade. */
 void st_format_hint_at_repair(sluice_error *err)
 {
     pf_hint(err,
             "if this was a graph, its owner can make FORMAT again with the one line " ST_FORMAT_PREFIX
-            "%u, which upgrades an older graph (/3 or /4 if it had that); `sluice verify GRAPH` then reports any other "
-            "damage",
+            "%u, which earlier releases refuse; `sluice verify GRAPH` then reports any other damage",
             (unsigned)ST_FORMAT);
+}
+
+/* The number between the prefix and the ending; 0 if the text has another form. */
+static unsigned parse_version(const pf_buffer *bytes)
+{
+    static const char endings[] = {'\n', ST_FORMAT_GUARD, ST_FORMAT_SHARES};
+    unsigned version = 0;
+    if (bytes->length < ST_FORMAT_BYTES || bytes->length > PREFIX_LENGTH + DIGITS_MAX + 1)
+        return 0;
+    if (memcmp(bytes->data, ST_FORMAT_PREFIX, PREFIX_LENGTH) != 0 || bytes->data[PREFIX_LENGTH] == '0')
+        return 0;
+    if (!memchr(endings, bytes->data[bytes->length - 1], sizeof endings))
+        return 0;
+    for (size_t i = PREFIX_LENGTH; i + 1 < bytes->length; i++) {
+        if (bytes->data[i] < '0' || bytes->data[i] > '9')
+            return 0;
+        version = 10 * version + (unsigned)(bytes->data[i] - '0');
+    }
+    return version;
 }
 
 static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice_error *err)
 {
-    char text[ST_FORMAT_BYTES];
-    for (*ret_version = 1; *ret_version <= ST_FORMAT_DELTAS; ++*ret_version) {
-        st_format_text(*ret_version, text);
-        if (bytes->length == sizeof text && memcmp(bytes->data, text, sizeof text - 1) == 0 &&
-            (bytes->data[sizeof text - 1] == '\n' || bytes->data[sizeof text - 1] == ST_FORMAT_GUARD ||
-             bytes->data[sizeof text - 1] == ST_FORMAT_SHARES))
-            return SLUICE_OK;
+    *ret_version = parse_version(bytes);
+    if (*ret_version > ST_FORMAT) {
+        pf_fail_for(err, SLUICE_UNSUPPORTED_FORMAT, PF_REASON_NEWER_FORMAT,
+                    "the graph has format version %u, and this program knows versions up to %u", *ret_version,
+                    (unsigned)ST_FORMAT);
+        pf_hint(err, ST_NEWER_FORMAT_HINT);
+        return SLUICE_UNSUPPORTED_FORMAT;
     }
-    if (bytes->length >= PREFIX_LENGTH && memcmp(bytes->data, ST_FORMAT_PREFIX, PREFIX_LENGTH) == 0)
-        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT,
-                       "the graph has a format version that this program does not know");
+    if (*ret_version > 0)
+        return SLUICE_OK;
     pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the file FORMAT is invalid");
     st_format_hint_at_repair(err);
     return SLUICE_UNSUPPORTED_FORMAT;

@@ -56,10 +56,6 @@ void st_graph_close(st_graph *graph); /* NULL allowed */
 pf_volume *st_graph_volume(st_graph *graph);
 const pf_id *st_graph_id(const st_graph *graph);
 st_write_mode st_graph_mode(const st_graph *graph);
-/* The version in FORMAT when the handle was opened or upgraded. A writer uses no layout of a later version. */
-unsigned st_graph_format(const st_graph *graph);
-/* Raises FORMAT and the log of control/ to this version. Safe to repeat. Branch logs follow at their next append. */
-sluice_status st_graph_upgrade(st_graph *graph, unsigned version, pf_deadline deadline, sluice_error *err);
 /* Both, of a folder that nobody has opened as a graph: graph.json is read, and nothing else. */
 sluice_status st_graph_info_of(pf_volume *volume, pf_id *ret_id, st_write_mode *ret_mode, sluice_error *err);
 pf_access st_graph_access(const st_graph *graph);
@@ -188,6 +184,12 @@ typedef struct st_boundary {
 #define ST_VOIDED_MAX           64u  /* the newest are kept */
 #define ST_CONTROL_RECEIPTS_MAX 256u /* the newest are kept: bounds the control record */
 
+/* Formats 3 and 4 list the layouts that a graph uses. The list has no effect, but each stored delta repeats it. */
+typedef struct st_listed_feature {
+    char name[64];
+    bool readers, enforced;
+} st_listed_feature;
+
 typedef struct st_control {
     uint64_t next_table, next_property, next_incarnation;
     uint64_t next_row_block; /* the number of the next block; block k begins at k * ST_ROW_BLOCK */
@@ -199,7 +201,7 @@ typedef struct st_control {
     uint32_t checkpoint_count;
     st_control_receipt *receipts; /* oldest first */
     uint32_t receipt_count;
-    struct st_listed_feature *features; /* features.h; in the order of first use */
+    st_listed_feature *features;
     uint32_t feature_count;
 } st_control;
 /* The control state now. Free with st_control_free. */

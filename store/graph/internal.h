@@ -8,6 +8,7 @@
  *            shortcut for that check
  * control.c  the control state and its log; control_document.c its encoding; boundary.c what collection let go of
  * control_delta.c  records that hold only a change
+ * upgrade.c  a graph of an earlier format
  * reserve.c  the reserve file
  * cut.c      a graph as it stood; cut_files.c the files that a backup keeps of it
  */
@@ -42,7 +43,6 @@ struct st_graph {
     pf_volume *volume;
     pf_access access;
     pf_id id;
-    unsigned format;
     st_write_mode mode;
     pf_filesystem filesystem;
     pf_ledger ledger;
@@ -50,10 +50,7 @@ struct st_graph {
     lk_lockfile *control_locks;
     st_control now; /* control/ as of its generation `now_at`; 0: not read yet */
     uint64_t now_at;
-    pf_sha256 now_digest; /* of that generation */
-    struct st_segment_id {
-        uint64_t incarnation, segment;
-    } features_at;           /* `now` was read after this segment became active (features.h) */
+    pf_sha256 now_digest;    /* of that generation */
     struct st_old_receipts { /* of earlier generations of control/, newest first (ref_check.c) */
         st_control_receipt *items;
         size_t count, capacity;
@@ -161,9 +158,9 @@ sluice_status st_control_check_next(st_control_check *check, const char *text, s
 sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err);
 sluice_status st_control_refresh(st_graph *graph, sluice_error *err); /* graph->now */
 
-typedef struct st_control_notes { /* the attachment of an opening record, which releases up to 0.4.0 ignore */
-    bool permits_deltas;
-    st_control_receipt *carried; /* by a restart, oldest first; only `kind`, `ref`, `incarnation` and `generation` */
+typedef struct st_control_notes { /* the attachment of an opening record */
+    bool permits_deltas;          /* stored by 0.5.0 and 0.6.0; it has no effect */
+    st_control_receipt *carried;  /* by a restart, oldest first; only `kind`, `ref`, `incarnation` and `generation` */
     uint32_t carried_count;
     const uint8_t *digests, *writers; /* fingerprints.h; borrowed from the record or the caller */
     uint32_t digest_bytes, writer_bytes;
@@ -175,6 +172,7 @@ sluice_status st_control_notes_decode(const st_record *opening, st_control_notes
 /* ---- control_delta.c ---- */
 
 sluice_status st_control_copy(const st_control *control, st_control *ret_copy, sluice_error *err);
+void st_control_copy_counters(const st_control *from, st_control *to);
 bool st_control_equal(const st_control *a, const st_control *b);
 bool st_control_is_delta(const st_record *record);
 /* Without `control`, it only checks the record's form. After an error the state is undefined. */

@@ -12,7 +12,6 @@
 #include "store/format/json.h"
 #include "store/graph/calls.h"
 #include "store/graph/creation_hint.h"
-#include "store/graph/features.h"
 #include "store/graph/increment.h"
 #include "store/graph/term.h"
 #include <stdio.h>
@@ -161,7 +160,7 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
     }
     graph->volume = volume;
     graph->access = access;
-    status = st_format_read(volume, &graph->format, &local);
+    status = st_format_read(volume, &(unsigned){0}, &local);
     if (status != SLUICE_OK) {
         status = no_graph(volume, status, &local, err);
         goto failed;
@@ -169,7 +168,6 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
     PF_GOTO(status, failed, st_info_read(volume, &info, err));
     graph->id = info.id;
     PF_GOTO(status, failed, look_for_backup(graph, err));
-    PF_GOTO(status, failed, st_features_check_open(graph, err));
     /* Who made the graph may have died before its name was durable; nothing may be acknowledged in it before that. */
     if (access == PF_WRITE)
         PF_GOTO(status, failed, pf_sync_dir(volume, "", err));
@@ -295,11 +293,6 @@ const pf_id *st_graph_id(const st_graph *graph)
 st_write_mode st_graph_mode(const st_graph *graph)
 {
     return graph->mode;
-}
-
-unsigned st_graph_format(const st_graph *graph)
-{
-    return graph->format;
 }
 
 sluice_status st_graph_info_of(pf_volume *volume, pf_id *ret_id, st_write_mode *ret_mode, sluice_error *err)

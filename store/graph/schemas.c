@@ -1,6 +1,5 @@
 /* See schemas.h. */
 #include "store/graph/schemas.h"
-#include "store/graph/features.h"
 #include "store/graph/internal.h"
 #include "store/graph/transaction.h"
 #include "store/schema/large.h"
@@ -113,10 +112,4 @@ sluice_status st_graph_fetch_past_schema(st_graph *graph, uint64_t incarnation, 
         return status;
     pf_error_clear(err);
     return SLUICE_OK;
-}
-
-bool st_graph_is_large(st_graph *graph, const st_schema *schema)
-{
-    return graph->now_at != 0 && st_features_enforced(&graph->now) & ST_FEATURE_BIT(ST_FEATURE_LARGE_SCHEMAS) &&
-           st_schema_is_large(schema);
 }

@@ -18,7 +18,5 @@ sluice_status st_graph_restore_schema(st_graph *graph, const pf_sha256 *identity
 /* For a generation that may have expired. *ret_schema is NULL if it has, and gc has removed its schema. */
 sluice_status st_graph_fetch_past_schema(st_graph *graph, uint64_t incarnation, uint64_t generation,
                                          const pf_sha256 *identity, st_schema **ret_schema, sluice_error *err);
-/* Is the schema large (store/schema/large.h), and has the handle seen that the graph requires that feature? */
-bool st_graph_is_large(st_graph *graph, const st_schema *schema);
 
 #endif

@@ -10,7 +10,6 @@ typedef struct graph_transaction {
     st_graph *graph;
     st_transaction_fn *run;
     void *context;
-    unsigned format;
     uint32_t log_count; /* logs opened later may be of branches that the transaction created */
 } graph_transaction;
 
@@ -37,7 +36,6 @@ static sluice_status forget_changes(void *context, sluice_error *err)
     for (size_t i = 0; i < sizeof derived / sizeof *derived; i++)
         st_graph_forget(graph, derived[i]);
     graph->now_at = graph->old_receipts.newest = 0;
-    graph->format = transaction->format;
     st_graph_keep_logs(graph, transaction->log_count);
     for (uint32_t i = 0; i < graph->log_count; i++)
         PF_TRY(st_log_rewind(graph->logs[i].log, err));
@@ -47,7 +45,7 @@ static sluice_status forget_changes(void *context, sluice_error *err)
 sluice_status st_graph_transact(st_graph *graph, st_transaction_fn *run, void *context, pf_deadline deadline,
                                 sluice_error *err)
 {
-    graph_transaction state = {.graph = graph, .run = run, .context = context, .format = graph->format};
+    graph_transaction state = {.graph = graph, .run = run, .context = context};
     const st_transaction transaction = {
         .context = &state, .run = run_once, .undone = forget_changes, .deadline = deadline};
     return st_bucket_transact(graph->volume, &transaction, err);

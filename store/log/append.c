@@ -231,7 +231,7 @@ static sluice_status switch_with(st_log *log, unsigned version, const st_opening
      * But gc frees only whole segments, so they must stay small against a quota. */
     const bool has_small_quota = (pf_allowance_quota() > 0 && pf_allowance_quota() < 16 * ST_SEGMENT_STREAM) ||
                                  (plan.most > 0 && plan.most < ST_SEGMENT_STREAM);
-    if (version >= 2 && !has_small_quota && log->made == log->active.number &&
+    if (!has_small_quota && log->made == log->active.number &&
         st_segment_room(log->incarnation, line->earlier_count) == ST_SEGMENT_MAX && size < ST_SEGMENT_STREAM)
         plan.room = ST_SEGMENT_STREAM;
     if (log->incarnation == 0 && size < ST_SEGMENT_MAX) /* the opening record of control/ is as large as any other */
@@ -240,11 +240,13 @@ static sluice_status switch_with(st_log *log, unsigned version, const st_opening
     const uint64_t pages = attachments.length - attachments.length % ST_RECORD_ALIGN, wanted = size + 3 * pages;
     if (log->incarnation != 0 && pages > ST_SEGMENT_MAX / 2 && plan.room < wanted && wanted <= ST_RECORD_MAX)
         plan.room = wanted;
-    /* A switch that no record has caused says nothing about the rate of writes. A new feature even switches every branch
-     * at once, and most of them may never be written again. */
+    /* A switch that no record has caused says nothing about the rate of writes, and most branches are hardly written.
+     * An upgrade must also fit into the reserve of a full disk. */
     plan.is_exact = size == 0;
-    if (plan.is_exact)
-        plan.room = version >= ST_FORMAT_FEATURES && log->incarnation > 1 ? ST_IDLE_ROOM : (uint64_t)ST_SEGMENT_FIRST;
+    if (plan.is_exact && (log->incarnation > 1 || version > log->active.version))
+        plan.room = ST_IDLE_ROOM;
+    else if (plan.is_exact)
+        plan.room = (uint64_t)ST_SEGMENT_FIRST;
     PF_GOTO(status, done, st_log_switch_to(log, &plan, log->current.sequence + 1, err));
     log->made = plan.is_exact ? 0 : plan.number;
 done:
@@ -293,12 +295,12 @@ static sluice_status check_ready(st_log *log, sluice_error *err)
     return pf_file_check_identity(log->current_file, err);
 }
 
-sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_source *opening, sluice_error *err)
+sluice_status st_log_upgrade(st_log *log, const st_opening_source *opening, sluice_error *err)
 {
-    if (log->active.version >= version)
+    if (log->active.version == ST_FORMAT)
         return SLUICE_OK;
     PF_TRY(check_ready(log, err));
-    PF_TRY(switch_segment(log, version, opening, 0, err));
+    PF_TRY(switch_segment(log, ST_FORMAT, opening, 0, err));
     return PF_FAILPOINT(UPGRADE_AFTER_LOG, err);
 }
 

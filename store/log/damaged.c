@@ -122,7 +122,10 @@ sluice_status st_log_open_damaged(pf_volume *volume, const char *folder, uint64_
     status = SLUICE_CORRUPT;
     for (size_t i = 0; i < found.count && status != SLUICE_OK; i++) {
         uint64_t seen = 0;
-        status = st_segment_open_damaged(volume, folder, found.items[i], incarnation, &log->active, &seen, NULL);
+        status = st_segment_open_damaged(volume, folder, found.items[i], incarnation, &log->active, &seen, err);
+        if (status == SLUICE_UNSUPPORTED_FORMAT)
+            goto failed;
+        pf_error_clear(err); /* an earlier segment may be readable */
         *ret_seen = seen > *ret_seen ? seen : *ret_seen;
     }
     if (status != SLUICE_OK) {

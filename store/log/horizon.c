@@ -145,7 +145,7 @@ sluice_status st_log_drop(st_log *log, uint64_t horizon, const uint64_t *spared,
     size_t count = 0;
     sluice_status status;
 
-    PF_ALWAYS(log->incarnation != 0 && log->active.version >= ST_FORMAT_FEATURES);
+    PF_ALWAYS(log->incarnation != 0 && log->active.version == ST_FORMAT);
     PF_ALWAYS(horizon >= log->active.horizon.segment && horizon <= log->active.number);
     PF_TRY(st_log_stops(log, &stops, &count, err));
     PF_GOTO(status, done, st_log_next_line(log, &line, &earlier, err));

@@ -36,7 +36,7 @@ sluice_status st_log_select_dropped(st_log *log, uint64_t *segments, size_t *cou
 /* Appends the first `length` bytes of the digest of each generation of control/, oldest first. */
 sluice_status st_log_list_digests(st_log *log, size_t length, pf_buffer *digests, sluice_error *err);
 /* Moves a branch's horizon to the start of segment `horizon`. `spared` lists, ascending, the earlier segments that stay.
- * The graph must have the feature dropped-metadata. */
+ * The log must have ST_FORMAT. */
 sluice_status st_log_drop(st_log *log, uint64_t horizon, const uint64_t *spared, size_t spared_count,
                           const st_opening_source *opening, sluice_error *err);
 /* Drops every record of control/. Only the state in the new opening record remains. Every release reads the result. */

@@ -333,7 +333,7 @@ sluice_status st_segment_index_back(st_segment *segment, uint64_t number, sluice
 
 #define ST_LOG_FOLDER_MAX 64u
 #define ST_LOG_OLD_OPEN   8u
-#define ST_LOG_OLD_MAX    256u /* from version 3 on, where thousands of tables may have their rows in as many */
+#define ST_LOG_OLD_MAX    256u /* thousands of tables may have their rows in as many segments */
 
 struct st_log {
     pf_volume *volume;

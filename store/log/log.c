@@ -455,7 +455,7 @@ static sluice_status open_cached(st_log *log, st_stop stop, const st_segment **r
         return SLUICE_OK;
     }
     PF_TRY(st_log_open_stop(log, &stop.at, stop.last, &segment, err));
-    PF_TRY(keep_old(log, &segment, log->active.version >= 3 ? ST_LOG_OLD_MAX : ST_LOG_OLD_OPEN, err));
+    PF_TRY(keep_old(log, &segment, ST_LOG_OLD_MAX, err));
     *ret_segment = &log->old[0];
     return SLUICE_OK;
 }

@@ -41,14 +41,14 @@
 #include "platform/digest.h"
 #include "platform/volume/volume.h"
 
-#define ST_FORMAT          2u /* the version of a new graph, and of the segments of its logs */
-#define ST_FORMAT_FEATURES 3u /* of a graph that lists required features */
-#define ST_FORMAT_DELTAS   4u /* the newest version: that of a graph whose control/ may have deltas */
-#define ST_RECORD_ALIGN    4096u
-#define ST_RECORD_HEAD     256u
-#define ST_SEGMENT_FIRST   (256u * 1024u)
-#define ST_SEGMENT_MAX     (4u * 1024u * 1024u)
-#define ST_SEGMENT_STREAM  (UINT64_C(8) << 20) /* instead, for a handle that fills segments */
+#define ST_FORMAT         5u /* the version that is written: in FORMAT, and in the segments of logs */
+#define ST_RECORD_ALIGN   4096u
+#define ST_RECORD_HEAD    256u
+#define ST_SEGMENT_FIRST  (256u * 1024u)
+#define ST_SEGMENT_MAX    (4u * 1024u * 1024u)
+#define ST_SEGMENT_STREAM (UINT64_C(8) << 20) /* instead, for a handle that fills segments */
+
+#define ST_NEWER_FORMAT_HINT "use a newer release of Sluice"
 
 typedef enum st_record_kind { ST_RECORD_OPENING = 1, ST_RECORD_GENERATION = 2 } st_record_kind;
 
@@ -198,9 +198,9 @@ typedef struct st_overlap {
 sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
                                     const st_opening_source *opening, const st_overlap *overlap,
                                     st_append_outcome *ret_outcome, pf_sha256 *ret_digest, sluice_error *err);
-/* Switches to a segment of this version if the active one is older. Older programs then refuse the log, also on an open
+/* Switches to a segment of ST_FORMAT if the active one is older. Earlier releases then refuse the log, also on an open
  * handle. The log must be settled and not suspect. */
-sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_source *opening, sluice_error *err);
+sluice_status st_log_upgrade(st_log *log, const st_opening_source *opening, sluice_error *err);
 /* Switches to a new segment, so that no later record shares a file with an earlier one. The same conditions hold. */
 sluice_status st_log_rotate(st_log *log, const st_opening_source *opening, sluice_error *err);
 /* Syncs the watermark if this handle has written it since its last sync. st_log_close and a segment switch call it. */

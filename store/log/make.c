@@ -40,7 +40,7 @@ sluice_status st_log_make(pf_volume *volume, const char *folder, unsigned versio
                             .manifest = opening_manifest,
                             .attachments = opening_attachments};
 
-    if (version >= ST_FORMAT_DELTAS) { /* such a graph gets many branches, and most have few commits */
+    if (incarnation > 1) { /* a graph may get many branches besides main, and most have few commits */
         plan.room = ST_IDLE_ROOM;
         plan.is_exact = true;
     }

@@ -139,7 +139,7 @@ st_head_state st_head_decode(const uint8_t *bytes, st_head *ret_head)
                     .attachments_length = pf_get_u64(bytes + AT_ATTACHMENTS),
                     .incarnation = pf_get_u64(bytes + AT_INCARNATION)};
     uint16_t kind = pf_get_u16(bytes + AT_KIND);
-    if (head.version == 0 || head.version > ST_FORMAT_DELTAS)
+    if (head.version == 0 || head.version > ST_FORMAT)
         return ST_HEAD_NEWER;
     if ((kind != ST_RECORD_OPENING && kind != ST_RECORD_GENERATION) || head.manifest_length == 0 ||
         head.manifest_length > ST_RECORD_MAX / 2 || head.attachments_length > ST_RECORD_MAX / 2)

@@ -19,6 +19,7 @@
 
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/reason.h"
 #include "platform/sabotage.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -132,7 +133,9 @@ sluice_status st_segment_corrupt(const st_segment *segment, const char *what, sl
 
 static sluice_status newer(sluice_error *err)
 {
-    return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "a log record has a newer format version");
+    pf_fail_for(err, SLUICE_UNSUPPORTED_FORMAT, PF_REASON_NEWER_FORMAT, "a log record has a newer format version");
+    pf_hint(err, ST_NEWER_FORMAT_HINT);
+    return SLUICE_UNSUPPORTED_FORMAT;
 }
 
 static sluice_status read_at(const st_segment *segment, st_source source, uint64_t offset, uint8_t *bytes,
@@ -651,6 +654,20 @@ static sluice_status start_damaged(st_segment *segment, uint8_t *bytes, sluice_e
     return st_segment_corrupt(segment, "its opening record is damaged", err);
 }
 
+/* A record of a newer version has a valid header, so it is no damage that salvage may skip. */
+static sluice_status check_versions(const st_segment *segment, const uint8_t *bytes, sluice_error *err)
+{
+    st_head head;
+    for (uint64_t at = 0; at < segment->size; at += ST_RECORD_ALIGN) {
+        const st_head_state state = st_head_decode(bytes + at, &head);
+        if (state == ST_HEAD_NEWER)
+            return newer(err);
+        if (state == ST_HEAD_VALID) /* its body holds users' bytes, which may resemble a header */
+            at += st_head_record_size(&head) - ST_RECORD_ALIGN;
+    }
+    return SLUICE_OK;
+}
+
 sluice_status st_segment_open_damaged(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                       st_segment *ret_segment, uint64_t *ret_seen, sluice_error *err)
 {
@@ -673,6 +690,7 @@ sluice_status st_segment_open_damaged(pf_volume *volume, const char *folder, uin
     }
     PF_GOTO(status, done, st_segment_allocate(segment.size, &bytes, err));
     PF_GOTO(status, done, read_at(&segment, ST_FROM_CACHE, 0, bytes, segment.size, err));
+    PF_GOTO(status, done, check_versions(&segment, bytes, err));
     PF_GOTO(status, done, start_damaged(&segment, bytes, err));
     at = segment.end;
     while (find_head(&segment, bytes, at, &at, &head)) {

@@ -18,7 +18,7 @@
 
 #define SHARED        "shared"
 #define NAME_STEM_MAX 240u                      /* leaves room for a suffix that makes the name unique */
-#define UNDONE        (2 * ST_DERIVED_ID_FIRST) /* added to an id, it gives a mark above those of features */
+#define UNDONE        (2 * ST_DERIVED_ID_FIRST) /* added to an id, it gives a mark above that of points */
 
 /* ---- ids ---- */
 

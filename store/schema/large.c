@@ -5,7 +5,6 @@
 
 #define LARGE_FROM 256u /* types, or listed rules */
 
-/* Implied rules do not count, since the feature locks out release 0.3.0, which can read those. */
 bool st_schema_is_large(const st_schema *schema)
 {
     return schema->open && (schema->type_count >= LARGE_FROM ||

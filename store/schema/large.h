@@ -1,6 +1,6 @@
 /*
  * A *large* schema is an open one with hundreds of types or listed rules. It changes often, and most of its
- * tables are small. So it is stored differently, under the required feature "large-schemas":
+ * tables are small. So it is stored differently:
  *
  *   its file is a patch                                 store/schema/files.h
  *   state pages are compressed                          store/state/page.h

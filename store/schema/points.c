@@ -3,7 +3,7 @@
 #include "platform/array.h"
 #include "store/schema/grow.h"
 
-static const uint64_t mark = 2 * ST_DERIVED_ID_FIRST + 2; /* follows the marks of store/graph/features.c */
+static const uint64_t mark = 2 * ST_DERIVED_ID_FIRST + 2; /* formats 2 to 4 store the two ids before it */
 
 bool st_schema_has_points(const st_schema *schema)
 {

@@ -1,8 +1,8 @@
 /*
  * Points in a schema. A point has no column: it is always a member of `_extra` (extra.h), with the tag $point.
  *
- * Releases up to 0.4.0 read that tag as a map. So it is a point only under a schema that *has points*, which needs the
- * feature `points` (store/graph/features.h). A schema gets points with the first point or point index that is written. It
+ * Releases up to 0.4.0 stored maps with that tag. So it is a point only under a schema that *has points*.
+ * A schema gets points with the first point or point index that is written. It
  * records that among its retired ids, which every later schema inherits, also through a merge, a revert or an undo.
  *
  * The same rule holds for the tag in an input, unless the request declares its points in a way that those releases refused:

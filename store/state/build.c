@@ -11,6 +11,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/graph/schemas.h"
+#include "store/schema/large.h"
 #include "store/state/apply.h"
 #include "store/state/commit_edit.h"
 #include "store/state/fold.h"
@@ -506,7 +507,7 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
     generation_build build = {.head = head,
                               .space = st_workspace_of(graph),
                               .bytes = ret_attachments,
-                              .is_large = st_graph_is_large(graph, head->schema),
+                              .is_large = st_schema_is_large(head->schema),
                               .in_rows = count > 0 && deltas[0]->in_rows};
     st_edit_reader reader = {.graph = graph};
     st_log *log = NULL;

@@ -1,8 +1,8 @@
 /* Finds tables whose edits keep an expired log segment on disk (store/state/expired_edits.h). */
 #include "store/state/expired_edits.h"
 #include "store/graph/boundary.h"
-#include "store/graph/schemas.h"
 #include "store/log/horizon.h"
+#include "store/schema/large.h"
 #include "store/state/fold.h"
 
 #define TURN_GENERATIONS 7u /* from one table's turn to the next one's */
@@ -40,7 +40,7 @@ sluice_status st_find_expired_edits(st_graph *graph, const st_log *log, const st
     if (oldest > st_log_base(log) || !can_carry_fold(delta, entry->id) ||
         !st_schema_find_table(view->schema, entry->id))
         return SLUICE_OK;
-    if (st_graph_is_large(graph, view->schema) && (view->generation - oldest) / LARGE_SCHEMA_AGE < view->table_count)
+    if (st_schema_is_large(view->schema) && (view->generation - oldest) / LARGE_SCHEMA_AGE < view->table_count)
         return SLUICE_OK;
     st_control control = {0};
     PF_TRY(st_control_read_boundary(graph, st_log_incarnation(log), &control, err));

@@ -19,7 +19,7 @@
 #include "platform/test_switch.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/free_space.h"
-#include "store/graph/schemas.h"
+#include "store/schema/large.h"
 #include "store/state/commit_edit.h"
 #include "store/state/folding.h"
 #include "store/state/page.h"
@@ -256,9 +256,9 @@ sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table
     return stage_at_once(folding, ret_fold, err);
 }
 
-bool st_entry_is_small(st_graph *graph, const st_view *view, const st_table_entry *entry)
+bool st_entry_is_small(const st_view *view, const st_table_entry *entry)
 {
-    return entry && entry->page_count == 0 && entry->bytes <= ST_PACK_BYTES && st_graph_is_large(graph, view->schema);
+    return entry && entry->page_count == 0 && entry->bytes <= ST_PACK_BYTES && st_schema_is_large(view->schema);
 }
 
 sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st_delta *delta, uint64_t table,
@@ -269,7 +269,7 @@ sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st
     for (uint32_t i = 0; i < delta->fold_count; i++)
         bytes += delta->folds[i].page_count == 0 ? delta->folds[i].bytes_in : 0;
     PF_TRY(st_folding_new(graph, view, table, false, stem, &folding, err));
-    if (bytes < PACKS_BYTES && st_entry_is_small(graph, view, st_view_table(view, table)))
+    if (bytes < PACKS_BYTES && st_entry_is_small(view, st_view_table(view, table)))
         folding->limits.packs = true;
     return stage_at_once(folding, ret_fold, err);
 }
@@ -456,7 +456,7 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     fold_bounds bounds = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
     uint64_t writers = 0; /* of the table, in a group */
     fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
-    const bool small = tail.edits > 0 && st_entry_is_small(graph, view, entry);
+    const bool small = tail.edits > 0 && st_entry_is_small(view, entry);
     if (small && (edit->out_count > 0 || (entry->edit_count < PACK_PLACES && tail.generations < ST_FOLD_AT)))
         return ST_FOLD_NOT_DUE;
     for (uint32_t k = 0; k < delta->edit_count; k++) {
@@ -475,7 +475,7 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
     if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
          st_entry_needs_wide_record(graph, entry)) ||
-        (tail.row_bytes >= ST_ROW_RECORD_BYTES && st_graph_is_large(graph, view->schema)) ||
+        (tail.row_bytes >= ST_ROW_RECORD_BYTES && st_schema_is_large(view->schema)) ||
         (is_due_early && !st_entry_has_dropped_values(graph, view, entry))) {
         *ret_mine = may_merge && may_merge(context, edit->table);
         return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;

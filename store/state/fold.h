@@ -15,7 +15,7 @@ static inline bool st_fold_is_packed(const st_fold *fold)
 }
 
 /* Is it a small table without list pages, under a large schema? `entry` may be NULL. */
-bool st_entry_is_small(st_graph *graph, const st_view *view, const st_table_entry *entry);
+bool st_entry_is_small(const st_view *view, const st_table_entry *entry);
 /* st_fold_stage without merging, but the fold is a pack if the table allows it and the delta has room for one more. */
 sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st_delta *delta, uint64_t table,
                                   const char *stem, st_fold *ret_fold, sluice_error *err);

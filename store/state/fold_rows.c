@@ -497,16 +497,14 @@ static sluice_status write_adjacency(const st_row_mover *mover, bool is_out, con
 {
     const group_writer *out = &mover->out;
     const uint64_t *far = out->end_hashes[is_out];
-    const unsigned format = st_graph_format(mover->list->graph); /* the handle may be older than an upgrade */
     st_adjacency_cover cover = {.rows = out->rows};
     char name[sizeof ret_file->name], suffix[16];
     memcpy(cover.fragment, out->add->fragment.name, sizeof cover.fragment);
     /* A write's folds share their stem, but every release's `verify` identifies an adjacency file by its name alone. */
     (void)snprintf(suffix, sizeof suffix, "%x.%s", (unsigned)mover->list->table, is_out ? "out" : "in");
     name_file(out, suffix, name, sizeof name);
-    return st_adjacency_write(mover->volume, out->has_adjacency_runs && format < 2 ? 2 : format, mover->list->table,
-                              name, is_out ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN, &cover, 1, near, out->rows,
-                              (st_far_ends){&far, INT64_MAX, INT64_MIN}, ret_file, err);
+    return st_adjacency_write(mover->volume, mover->list->table, name, is_out ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN,
+                              &cover, 1, near, out->rows, (st_far_ends){&far, INT64_MAX, INT64_MIN}, ret_file, err);
 }
 
 static sluice_status write_run(void *context, const st_run_source *entries, uint64_t count, sluice_error *err)

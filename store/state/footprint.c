@@ -130,7 +130,7 @@ sluice_status st_table_stored_bytes(st_graph *graph, const st_view *view, const 
 {
     st_table_list list = {0};
     *ret_bytes = entry->bytes;
-    if (entry->edge || !entry->live || st_graph_format(graph) < ST_FORMAT_FEATURES)
+    if (entry->edge || !entry->live)
         return SLUICE_OK;
     PF_TRY(st_table_materialise(graph, view, entry->id, &list, err));
     const sluice_status status = st_list_stored_bytes(&list, ret_bytes, err);

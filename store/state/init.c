@@ -13,7 +13,6 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "store/graph/features.h"
 #include "store/schema/points.h"
 #include "store/state/state.h"
 #include <stdio.h>
@@ -168,12 +167,6 @@ done:
     return status;
 }
 
-static st_feature_set initial_features(const st_schema *schema)
-{
-    return (schema->merge_rules.count > 0 ? ST_FEATURE_BIT(ST_FEATURE_MERGE_RULES) : 0) |
-           (st_schema_has_points(schema) ? ST_FEATURE_BIT(ST_FEATURE_POINTS) : 0);
-}
-
 /* Everything but FORMAT, durable. */
 static sluice_status make_all(pf_volume *volume, unsigned format, st_schema *schema, const st_graph_info *info,
                               bool compact, sluice_error *err)
@@ -192,11 +185,7 @@ static sluice_status make_all(pf_volume *volume, unsigned format, st_schema *sch
         PF_TRY(st_table_make_folders(volume, schema->types[i].table, err));
     PF_TRY(st_schema_store(volume, schema, &identity, err));
     PF_TRY(st_info_write(volume, info, err));
-    /* A new graph has no open handle to lock out, so they are enforced at once. */
-    PF_TRY(st_features_list(&control, initial_features(schema), true, err));
-    const sluice_status status = st_control_make(volume, format, &control, err);
-    free(control.features);
-    PF_TRY(status);
+    PF_TRY(st_control_make(volume, format, &control, err));
     PF_TRY(make_main(volume, format, schema, &identity, err));
     return pf_sync_dir(volume, "", err);
 }
@@ -234,8 +223,6 @@ static sluice_status init_on(pf_volume *volume, unsigned format, st_schema *sche
     bool there = false;
     sluice_status status;
 
-    if (initial_features(schema) && format < ST_FORMAT_FEATURES)
-        format = ST_FORMAT_FEATURES;
     PF_TRY(check_place(volume, err));
     PF_TRY(begin(volume, format, err));
     PF_GOTO(status, done, take_init_lock(volume, &lock, err));

@@ -3,7 +3,7 @@
  *
  * A note has a subject and a key. The subject is a property, a type or the branch, by id, so a note survives a rename. The
  * notes are the name of a tombstoned table entry without files (docs/internals/format.md "Notes"). Every release copies such an
- * entry from state to state, so notes follow branches, backups and gc, and need no required feature.
+ * entry from state to state, so notes follow branches, backups and gc.
  *
  * A commit changes notes by a *patch*, which ends its trailer (trailer.h). A patch has the form of the notes themselves, and an
  * empty text removes a note. It is applied to the head under the publish lock, so patches never conflict: of two texts for one

@@ -7,7 +7,7 @@
  * number).
  */
 #include "platform/check.h"
-#include "store/graph/schemas.h"
+#include "store/schema/large.h"
 #include "store/state/manifest_parts.h"
 #include "store/state/page.h"
 #include <stdlib.h>
@@ -216,7 +216,7 @@ static sluice_status start(opening_build *build, const st_view *view, sluice_err
 sluice_status st_opening_build(st_graph *graph, st_log *log, const st_view *head, pf_buffer *ret_manifest,
                                pf_buffer *ret_attachments, sluice_error *err)
 {
-    opening_build build = {.bytes = ret_attachments, .compresses = st_graph_is_large(graph, head->schema)};
+    opening_build build = {.bytes = ret_attachments, .compresses = st_schema_is_large(head->schema)};
     st_opening before = {0};
     st_receipt_table receipts = {0};
     sluice_status status;

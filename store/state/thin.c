@@ -12,7 +12,6 @@
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/thin_footer.h"
-#include "store/graph/control_log.h"
 #include "store/schema/indexes.h"
 #include "store/state/codec.h"
 #include "store/state/layout.h"
@@ -50,15 +49,6 @@ struct st_thin_writer {
     uint64_t *ids;
     pf_id *nil_commits;
 };
-
-sluice_status st_thin_is_permitted(st_graph *graph, bool *ret_permitted, sluice_error *err)
-{
-    st_log *log = NULL;
-    *ret_permitted = false;
-    PF_TRY(st_control_log(graph, &log, err));
-    PF_TRY(st_log_refresh(log, err));
-    return st_control_read_permission(log, ret_permitted, err);
-}
 
 void st_thin_free(st_thin_writer *writer)
 {

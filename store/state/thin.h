@@ -5,7 +5,7 @@
  * may follow any of them; an unfinished file is then an orphan.
  *
  * The caller's edit must delete the row ids that are alive in the result. The source must belong to its pinned base, which
- * keeps the lenders until the edit names them. The write protocol records the feature (coord/stages/features.c).
+ * keeps the lenders until the edit names them.
  */
 #ifndef STORE_STATE_THIN_H
 #define STORE_STATE_THIN_H
@@ -13,8 +13,6 @@
 #include "platform/test_switch.h"
 #include "store/state/state.h"
 
-/* Has this release created or upgraded the graph? Otherwise no thin fragment may be written. Reads control/. */
-sluice_status st_thin_is_permitted(st_graph *graph, bool *ret_permitted, sluice_error *err);
 /* SLUICE_TEST_BORROW=1 makes writers borrow wherever they may, whether or not it pays. */
 static inline bool st_thin_is_forced(void)
 {

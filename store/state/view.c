@@ -8,7 +8,6 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
-#include "store/graph/features.h"
 #include "store/graph/parent_log.h"
 #include "store/state/apply.h"
 #include "store/state/commit_edit.h"
@@ -349,7 +348,6 @@ static sluice_status load_head(st_graph *graph, st_log *log, bool refresh, st_vi
     sluice_status status;
     if (refresh)
         PF_TRY(st_log_refresh(log, err));
-    PF_TRY(st_features_check_log(graph, log, PF_READ, err));
     *ret_view = st_head_kept(graph, log);
     if (*ret_view)
         return SLUICE_OK;
@@ -389,7 +387,6 @@ sluice_status st_view_load_ancestry(st_graph *graph, st_log *log, uint64_t gener
 {
     page_source source = {.graph = graph, .log = log, .skips_pages = true};
     st_view *view = NULL;
-    PF_TRY(st_features_check_log(graph, log, PF_READ, err));
     PF_TRY(new_view(&view, err));
     const sluice_status status = load_state(&source, view, generation, err);
     source_free(&source);
@@ -495,7 +492,6 @@ sluice_status st_view_load_at(st_graph *graph, st_log *log, uint64_t generation,
         pf_hint(err, "`sluice log GRAPH` lists the commits");
         return SLUICE_NOT_FOUND;
     }
-    PF_TRY(st_features_check_log(graph, log, PF_READ, err));
     for (unsigned forks = 0; forks < ST_FORKS_MAX; forks++) {
         st_view *view = NULL;
         st_opening opening = {0};

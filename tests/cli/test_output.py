@@ -81,7 +81,7 @@ class Output(ProgramTest):
         self.assertIn("--on-error fail", self.done("help", "load").out)
         version = self.done("version", "--json").document
         self.assertEqual(set(version), {"version", "format", "compiler", "build"})
-        self.assertEqual(version["format"], "sluice-graph/2")
+        self.assertEqual(version["format"], "sluice-graph/5")
         self.assertIn(version["version"], self.done("--version").out)
         if version["build"]["failpoints"]:
             self.assertIn("volume.sync", self.done("version", "--failpoints").out.split())

@@ -5,7 +5,6 @@
 #include "coord/backup/uncopied.h"
 #include "coord/branch/branch.h"
 #include "coord/commit/append.h"
-#include "coord/commit/require.h"
 #include "coord/control/checkpoint.h"
 #include "coord/gc/gc.h"
 #include "die.h"
@@ -149,7 +148,6 @@ static void operations_write_deltas_that_every_handle_replays(void **state)
     for (unsigned i = 0; i < 200; i++) {
         (void)snprintf(name, sizeof name, "c%u", i);
         ASSERT_OK(set_checkpoint(graph, name, true));
-        assert_int_equal(st_graph_format(graph), i < ST_DELTAS_FROM ? ST_FORMAT : ST_FORMAT_DELTAS);
     }
     add_receipts(graph, 80);
     create_branch(graph, "b", NULL);
@@ -157,7 +155,6 @@ static void operations_write_deltas_that_every_handle_replays(void **state)
     pf_stat segment;
     ASSERT_OK(pf_stat_path(graph->volume, "branches/2/log/1.seg", &segment, &err));
     assert_in_range(segment.size, 1, 5 * ST_RECORD_ALIGN);
-    assert_int_equal(st_log_version(graph->control), ST_FORMAT_DELTAS);
     ASSERT_OK(set_checkpoint(graph, "c7", false));
     expect_delta(graph, follower);
     delete_branch(graph, "b");
@@ -687,7 +684,6 @@ static void a_branch_that_a_load_is_creating_is_not_forgotten(void **state)
 {
     st_graph *graph = toy_open(*state);
     toy_writer toy = toy_of("A", 1, 2);
-    ASSERT_OK(co_features_require(graph, ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA), &err));
     create_branch(graph, "staging", NULL);
     pf_failpoints_watch(forget_later_branch, *state);
     ASSERT_OK(toy_write(graph, &toy, &(toy_options){.branch = "new", .creates = true}, NULL, &err));
@@ -814,7 +810,6 @@ static void merge_bases_stay_the_same(void **state)
         for (unsigned i = 0; i < 2; i++) {
             ASSERT_OK(pf_sim_disk_clone(*state, seed, &disks[i], &err));
             twins[i] = toy_open(disks[i]);
-            ASSERT_OK(co_features_require(twins[i], ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA), &err));
             ASSERT_OK(set_checkpoint(twins[i], "kept", true));
             for (unsigned k = 1; k < NAMES; k++)
                 create_branch(twins[i], names[k], NULL);

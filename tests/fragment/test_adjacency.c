@@ -16,8 +16,6 @@
 #define NAME   "0190-1.out"
 #define COVERS 3u
 
-static unsigned graph_format; /* every test runs for both */
-
 typedef struct graph { /* edges by ordinal and position */
     uint64_t count;
     uint64_t *near, *far;
@@ -68,8 +66,8 @@ static sluice_status graph_write(const graph *g, pf_volume *volume, const char *
     st_run_array array = {.entries = near, .count = g->count};
     st_run_source sorted = st_run_source_of(&array);
     assert_int_equal(st_run_sort(near, g->count, err), SLUICE_OK);
-    sluice_status status = st_adjacency_write(volume, graph_format, TABLE, name, ST_ADJACENCY_OUT, covers, COVERS,
-                                              &sorted, g->count, (st_far_ends){.hashes = far}, ret_info, err);
+    sluice_status status = st_adjacency_write(volume, TABLE, name, ST_ADJACENCY_OUT, covers, COVERS, &sorted, g->count,
+                                              (st_far_ends){.hashes = far}, ret_info, err);
     free(near);
     return status;
 }
@@ -148,8 +146,7 @@ static void far_ends_take_the_bits_that_their_keys_need(void **state)
         for (uint64_t i = 0; i < EDGES; i++) /* some are below zero */
             g.far[i] = st_mix((bits > 0 ? g.far[i] >> (64 - bits) : 0) - 5);
         ASSERT_OK(graph_write(&g, dir.volume, NAME, &info, &err));
-        assert_in_range(info.bytes, EDGES / 8 * (bits + PLACE_BITS),
-                        EDGES / 8 * (bits + PLACE_BITS + (graph_format > 1)) + 1024);
+        assert_in_range(info.bytes, EDGES / 8 * (bits + PLACE_BITS), EDGES / 8 * (bits + PLACE_BITS + 1) + 1024);
         ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &info, ST_ADJACENCY_OUT, &adjacency, &err));
         ASSERT_OK(st_adjacency_far_words(adjacency, 0, EDGES, words, &err));
         for (uint64_t i = 0; i < EDGES; i++)
@@ -167,7 +164,7 @@ static void nodes_take_the_bits_that_their_keys_need(void **state)
     (void)state;
     enum { EDGES = 3 * 4096, ENTRY_BITS = 64 + 2 + 12 };
     sluice_error err = {0};
-    for (unsigned bits = 0; bits <= 64 && graph_format > 1; bits++) {
+    for (unsigned bits = 0; bits <= 64; bits++) {
         table_dir dir = table_dir_simulate();
         graph g = graph_make(EDGES, 0);
         st_run_info info = {0};
@@ -255,7 +252,7 @@ static void the_entries_of_a_fragment_are_its_run(void **state)
         assert_false(st_run_is_adjacency(&file, NULL));
         for (uint32_t ordinal = 0; ordinal <= COVERS; ordinal++) {
             bool serves = st_adjacency_as_run(adjacency, &file, ordinal, &run);
-            assert_int_equal(serves, graph_format > 1 && ordinal < COVERS);
+            assert_int_equal(serves, ordinal < COVERS);
             if (!serves)
                 continue;
             assert_true(st_run_is_adjacency(&run, name));
@@ -361,7 +358,7 @@ static void wrong_content_is_told_by_verify(void **state)
     pf_buffer whole = table_dir_read(&dir, "indexes/" NAME);
     uint64_t length = pf_get_u64(whole.data + whole.length - 16), footer = whole.length - length;
     uint64_t nodes = pf_get_u64(whole.data + footer + 48), firsts = pf_get_u64(whole.data + footer + 56);
-    uint64_t digests = footer + (graph_format > 1 ? 112 : 104), marks = graph_format > 1 ? firsts + 64 : firsts;
+    uint64_t digests = footer + 112, marks = firsts + 64;
     const uint64_t places[] = {0,         12,         32,         40,          64 + 8,     64 + 9 * 50 + 8,
                                nodes,     firsts,     firsts + 4, firsts + 40, footer - 1, marks,
                                marks + 6, marks + 12, marks + 13};
@@ -393,8 +390,5 @@ int main(void)
         cmocka_unit_test(a_lookup_checks_its_blocks_and_no_others),
         cmocka_unit_test(wrong_content_is_told_by_verify),
     };
-    int failed = 0;
-    for (graph_format = 1; graph_format <= 2; graph_format++)
-        failed += cmocka_run_group_tests(tests, NULL, NULL);
-    return failed;
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -45,7 +45,7 @@ static st_run_info write_number_run(pf_volume *volume)
     return info;
 }
 
-static st_run_info write_adjacency(pf_volume *volume, unsigned graph_format)
+static st_run_info write_adjacency(pf_volume *volume)
 {
     sluice_error err = {0};
     st_adjacency_cover covers[2] = {{.fragment = "0190-1.arrow", .rows = ENTRIES / 3},
@@ -63,9 +63,8 @@ static st_run_info write_adjacency(pf_volume *volume, unsigned graph_format)
     st_run_array array = {.entries = near, .count = ENTRIES};
     st_run_source sorted = st_run_source_of(&array);
     ASSERT_OK(st_run_sort(near, ENTRIES, &err));
-    ASSERT_OK(st_adjacency_write(volume, graph_format, TABLE, graph_format > 1 ? "adjacency-3.out" : "adjacency-2.out",
-                                 ST_ADJACENCY_OUT, covers, 2, &sorted, ENTRIES, (st_far_ends){.hashes = far}, &info,
-                                 &err));
+    ASSERT_OK(st_adjacency_write(volume, TABLE, "adjacency-3.out", ST_ADJACENCY_OUT, covers, 2, &sorted, ENTRIES,
+                                 (st_far_ends){.hashes = far}, &info, &err));
     return info;
 }
 
@@ -111,11 +110,9 @@ static int write_golden(const char *root)
     st_run_info numbers = write_number_run(volume);
     pf_sha256_text(&numbers.footer, text);
     printf("%s %llu %s\n", numbers.name, (unsigned long long)numbers.bytes, text);
-    for (unsigned graph_format = 1; graph_format <= 2; graph_format++) {
-        st_run_info adjacency = write_adjacency(volume, graph_format);
-        pf_sha256_text(&adjacency.footer, text);
-        printf("%s %llu %s\n", adjacency.name, (unsigned long long)adjacency.bytes, text);
-    }
+    st_run_info adjacency = write_adjacency(volume);
+    pf_sha256_text(&adjacency.footer, text);
+    printf("%s %llu %s\n", adjacency.name, (unsigned long long)adjacency.bytes, text);
     st_dead_ref dead = write_deletions(volume);
     pf_sha256_text(&dead.digest, text);
     printf("%s %llu %s\n", dead.name, (unsigned long long)dead.rows, text);
@@ -318,7 +315,7 @@ static void read_golden_adjacency(const char *name, uint64_t size, const char *f
     table_dir_remove(&dir);
 }
 
-static void adjacency_is_that_of_versions_2_and_3_and_version_1_is_read(void **state)
+static void adjacency_is_that_of_version_3_and_versions_1_and_2_are_read(void **state)
 {
     (void)state;
     table_dir dir = table_dir_make();
@@ -329,10 +326,8 @@ static void adjacency_is_that_of_versions_2_and_3_and_version_1_is_read(void **s
                           st_mix(first % 1000 - 100));
     read_golden_adjacency("adjacency-3.out", 808, "d8fa398e658d4abb979e8bec64b58808e67da3a261241686be9e46e5c5e2d92c",
                           st_mix(first % 1000 - 100));
-    write_adjacency(dir.volume, 2);
+    write_adjacency(dir.volume);
     assert_same_file(&dir, "indexes/adjacency-3.out", "adjacency-3.out");
-    write_adjacency(dir.volume, 1);
-    assert_same_file(&dir, "indexes/adjacency-2.out", "adjacency-2.out");
     table_dir_remove(&dir);
 }
 
@@ -365,7 +360,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(runs_of_version_1_are_read),
         cmocka_unit_test(runs_of_version_2_are_read),
         cmocka_unit_test(runs_are_those_of_version_3),
-        cmocka_unit_test(adjacency_is_that_of_versions_2_and_3_and_version_1_is_read),
+        cmocka_unit_test(adjacency_is_that_of_version_3_and_versions_1_and_2_are_read),
         cmocka_unit_test(deletions_are_those_of_version_1),
     };
     if (argc == 3 && strcmp(argv[1], "--write") == 0)

@@ -278,7 +278,7 @@ static void put_format(pf_sim_disk *disk, const char *text)
 static void another_format_is_refused(void **state)
 {
     (void)state;
-    static const char *const texts[] = {"sluice-graph/5\n", "sluice-graph/1",   "sluice-graph/1\n\n", "",
+    static const char *const texts[] = {"sluice-graph/6\n", "sluice-graph/1",   "sluice-graph/1\n\n", "",
                                         "hello\n",          "sluice-graph/10\n"};
     sluice_error err = {0};
     pf_id id;

@@ -110,7 +110,7 @@ def check_package(top):
         assert re.search(r"^Depends: .*%s" % library, fields, re.M), fields
     whole = os.path.join(top, "package")
     run("dpkg-deb", "--raw-extract", packages[0], whole)
-    assert "sluice-graph/2" in run(os.path.join(whole, "usr/bin/sluice"), "version")
+    assert "sluice-graph/5" in run(os.path.join(whole, "usr/bin/sluice"), "version")
     for name in ("doc/sluice/docs/guides/loading.md", "doc/sluice/docs/internals/format.md", "zsh/vendor-completions/_sluice",
                  "bash-completion/completions/sluice", "fish/vendor_completions.d/sluice.fish", "man/man1/sluice.1",
                  "doc/sluice/NOTICES.duckdb", "doc/sluice/NOTICES.cytoscape"):
@@ -138,7 +138,7 @@ def check_own_folder(top):
     script = lines.group(2) + "set -e\nsluice version\n%s %s/examples/people.c $(pkg-config --cflags --libs sluice) -o people\n./people %s/g\n" % (
         compiler, SOURCE, home)
     said = run("bash", "-c", script, cwd=home, env=dict(os.environ, HOME=home))
-    assert "sluice-graph/2" in said and PEOPLE in said, said
+    assert "sluice-graph/5" in said and PEOPLE in said, said
     assert "cpack -G DEB" in run("make", "-n", "package", cwd=SOURCE)
 
 
@@ -148,7 +148,7 @@ def main():
         top = os.path.realpath(top)
         run("cmake", "--install", BUILD, "--prefix", "/usr", env=dict(os.environ, DESTDIR=top))
         prefix = os.path.join(top, "usr")
-        assert "sluice-graph/2" in run(os.path.join(prefix, "bin/sluice"), "version")
+        assert "sluice-graph/5" in run(os.path.join(prefix, "bin/sluice"), "version")
         shared, static = find(prefix, "libsluice.so"), find(prefix, "libsluice.a")
         check_names(shared, static)
         pc = find(prefix, "sluice.pc")

@@ -160,7 +160,7 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     st_run_array array = {.entries = near, .count = 4};
     st_run_source sorted = st_run_source_of(&array);
     PF_TRY(st_run_sort(near, 4, err));
-    PF_TRY(st_adjacency_write(in.volume, in.graph_format, type->table, name, ST_ADJACENCY_OUT, &cover, 1, &sorted, 4,
+    PF_TRY(st_adjacency_write(in.volume, type->table, name, ST_ADJACENCY_OUT, &cover, 1, &sorted, 4,
                               (st_far_ends){.hashes = fars}, &edit.adds[0].index.out, err));
     (void)snprintf(folder, sizeof folder, "tables/%llu/indexes", (unsigned long long)type->table);
     PF_TRY(pf_sync_dir(in.volume, folder, err));

@@ -253,7 +253,7 @@ WRITERS = [
            **loading("P=up.csv")),
     # Only a thin fragment makes it list a feature.
     Writer("upsert-borrowing", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
-           env=BORROWING, route={"feature.after_list": 1}, **loading("P=up.csv")),
+           env=BORROWING, **loading("P=up.csv")),
     Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            **loading(":P=up.csv")),
     Writer("upsert-if-same", ("load", "G", "P=same.csv", "--mode", "upsert", "--if-same", "note"), upsert_if_same, pool=True,

@@ -109,8 +109,6 @@ const char *sim_plan_why_not(pf_failpoint point)
         return "a call of the volume, counted as such, or the check of a real file system";
     if (point >= PF_FP_BUCKET_AFTER_CLAIM && point <= PF_FP_GC_AFTER_DELETE)
         return "an object store has its own simulation (tests/sim/test_bucket.c)";
-    if (point == PF_FP_FEATURE_AFTER_LIST)
-        return "required features have their own simulation (tests/coord/test_required_features.c)";
     if (point == PF_FP_SCHEMA_AFTER_BASE || point == PF_FP_TABLE_AFTER_DIRECTORIES || point == PF_FP_GC_AFTER_SCHEMAS)
         return "large schemas have their own simulation (tests/statements/test_large_schema_crash.c)";
     if (point >= PF_FP_DROP_AFTER_CONTROL && point <= PF_FP_NOTE_AFTER_WRITE)

@@ -119,7 +119,8 @@ sluice_status wk_may_borrow(st_snapshot *base, const st_type_def *type, uint64_t
         if (!wk_may_borrow_from(&reader->list.fragments[i], rows))
             continue;
         PF_TRY(wk_borrowing_is_paused(base, &paused, err));
-        return paused ? SLUICE_OK : st_thin_is_permitted(base->graph, ret_may, err);
+        *ret_may = !paused;
+        return SLUICE_OK;
     }
     return SLUICE_OK;
 }

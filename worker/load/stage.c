@@ -312,7 +312,6 @@ static sluice_status make_staging(staging *s, sluice_error *err)
                            .type = first->columns->type,
                            .number = stage->number,
                            .compression = stage->compression,
-                           .narrow = stage->narrow,
                            .no_ends = stage->no_ends,
                            .scratch = stage->scratch,
                            .spool = stage->spool,

@@ -17,7 +17,6 @@
 
 typedef struct wk_compaction {
     pf_volume *volume;
-    unsigned graph_format;
     st_snapshot *base;
     const st_type_def *type;
     const uint32_t *fragments; /* numbers in the base's list, ascending */

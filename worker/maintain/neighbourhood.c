@@ -138,21 +138,6 @@ done:
     return status;
 }
 
-/* A handle may be older than an upgrade; a run that is adjacency proves one, and needs a successor. */
-static unsigned format_of(const wk_neighbourhood *work)
-{
-    for (uint32_t i = 0; i < work->count && work->graph_format < 2; i++)
-        for (uint32_t r = 0; r < work->fragments[i]->run_count; r++)
-            if (st_run_is_adjacency(&work->fragments[i]->runs[r].info, NULL))
-                return 2;
-    return work->graph_format;
-}
-
-bool wk_neighbourhood_serves_as_runs(const wk_neighbourhood *work)
-{
-    return format_of(work) > 1;
-}
-
 /* Under the first name that no earlier try has taken. */
 static sluice_status write_file(void *context, const st_run_source *near, uint64_t edges, sluice_error *err)
 {
@@ -165,11 +150,11 @@ static sluice_status write_file(void *context, const st_run_source *near, uint64
         (void)snprintf(name, sizeof name, "%s%" PRIu64 ".%s", work->prefix, work->number + i,
                        work->direction == ST_ADJACENCY_OUT ? "out" : "in");
         if (b->pieces)
-            status = st_adjacency_join(work->volume, format_of(work), work->table, name, work->direction, b->covers,
-                                       work->count, b->pieces, b->piece_count, b->info, &error);
+            status = st_adjacency_join(work->volume, work->table, name, work->direction, b->covers, work->count,
+                                       b->pieces, b->piece_count, b->info, &error);
         else
-            status = st_adjacency_write(work->volume, format_of(work), work->table, name, work->direction, b->covers,
-                                        work->count, near, edges, b->far, b->info, &error);
+            status = st_adjacency_write(work->volume, work->table, name, work->direction, b->covers, work->count, near,
+                                        edges, b->far, b->info, &error);
     }
     if (status == SLUICE_ALREADY_EXISTS)
         return pf_fail(err, SLUICE_INTERNAL, "an adjacency file was tried %u times without success", work->tries);

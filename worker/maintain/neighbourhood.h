@@ -17,7 +17,6 @@
 
 typedef struct wk_neighbourhood {
     pf_volume *volume;
-    unsigned graph_format;
     const wk_spool *spool; /* where near ends go that do not fit into memory; NULL: a temporary file */
     uint64_t table;
     const st_edit_add **fragments; /* staged ones */
@@ -33,7 +32,7 @@ typedef struct wk_neighbourhood {
 
 typedef struct wk_cover { /* the two files that cover a fragment */
     st_index_ref index;
-    bool serves_as_runs;
+    bool serves_as_runs; /* false only for stored files of an earlier version */
 } wk_cover;
 
 /* How many edges this process's part of the memory allows at once, up to `most`; 65,536 in any case. */
@@ -46,8 +45,6 @@ sluice_status wk_neighbourhood_piece(const wk_neighbourhood *work, uint32_t inde
                                      sluice_error *err);
 sluice_status wk_neighbourhood_join(const wk_neighbourhood *work, const pf_map *pieces, uint32_t count,
                                     st_run_info *ret_info, sluice_error *err);
-/* Is the file of a version that can serve as runs? */
-bool wk_neighbourhood_serves_as_runs(const wk_neighbourhood *work);
 /* Is a fragment of so many rows large, in the sense of the next function? */
 bool wk_neighbourhood_is_runs(uint64_t rows);
 /* Of a fragment of edges: it was staged with wk_sink_setup.no_ends, and is not covered yet. */

@@ -430,7 +430,7 @@ static sluice_status make_buffers(wk_sink *s, sluice_error *err)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < setup->count; i++) {
         s->specs[i] = setup->specs[i];
-        if (i >= 2 || !setup->narrow || !setup->type->edge || s->specs[i].type != ST_INT64)
+        if (i >= 2 || setup->scratch || !setup->type->edge || s->specs[i].type != ST_INT64)
             continue;
         s->specs[i].type = ST_INT32;
         s->narrow[i] = malloc(WK_SINK_ROWS * sizeof *s->narrow[i]);
