@@ -280,6 +280,19 @@ static sluice_status check_first(co_backup_job *job, const place *found, sluice_
     return status;
 }
 
+/* Only a backup leaves a stamp, so a graph without one is an original. Its branches, checkpoints and history may be the
+ * only ones, even where the source continues all its logs. A standby removes the stamp of its own graph on purpose. */
+sluice_status co_backup_check_is_copy(pf_volume *to, const co_backup_hooks *hooks, sluice_error *err)
+{
+    bool has_stamp = false;
+    PF_TRY(pf_is_there(to, ST_BACKUP_FILE, &has_stamp, err));
+    if (has_stamp || hooks->fetches)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_ALREADY_EXISTS, "the destination is an original graph, not a backup");
+    pf_hint(err, "a backup never changes an original: check the order of the arguments, or choose a new destination");
+    return SLUICE_ALREADY_EXISTS;
+}
+
 static sluice_status admit(const co_backup_job *job, sluice_error *err)
 {
     const st_term term = co_backup_term(&job->hooks);
@@ -299,7 +312,9 @@ static sluice_status look_at_folder(co_backup_job *job, sluice_error *err)
     job->to = NULL; /* taken over, also on failure */
     PF_TRY(st_graph_open_on(volume, PF_WRITE, &job->there, err));
     job->to = volume;
-    return pf_id_equal(st_graph_id(job->there), st_graph_id(job->source)) ? SLUICE_OK : not_this_graph(err);
+    if (!pf_id_equal(st_graph_id(job->there), st_graph_id(job->source)))
+        return not_this_graph(err);
+    return co_backup_check_is_copy(job->to, &job->hooks, err);
 }
 
 /* ---- 3: beginning ---- */

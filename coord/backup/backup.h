@@ -59,8 +59,8 @@ typedef struct co_backup_hooks { /* either may be NULL */
 } co_backup_hooks;
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it
- * cannot be (a read-only mount), for reading. ALREADY_EXISTS: the folder holds something else, another graph, or a copy
- * that was written to since; WRITER_BUSY: somebody writes into it; CORRUPT, SUSPECT: the graph, of which then nothing
+ * cannot be (a read-only mount), for reading. ALREADY_EXISTS: the folder holds something else, another graph, an
+ * original, or a copy that was written to since; WRITER_BUSY: somebody writes into it; CORRUPT, SUSPECT: the graph, of which then nothing
  * counts as copied. After any error the folder is what it was before for every reader. */
 sluice_status co_backup(st_graph *graph, const char *graph_path, const char *destination, co_backup_hooks hooks,
                         co_backup_report *ret_report, sluice_error *err);

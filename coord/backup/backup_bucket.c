@@ -30,6 +30,7 @@ static sluice_status take_lease(void *context, sluice_error *err)
         pf_hint(err, "back up into a separate prefix");
         return SLUICE_ALREADY_EXISTS;
     }
+    PF_TRY(co_backup_check_is_copy(backup->to, &backup->hooks, err));
     PF_TRY(pf_is_there(backup->to, CO_BACKUP_LEASE, &backup->had_lease, err));
     if (!backup->had_lease)
         PF_TRY(pf_create(backup->to, CO_BACKUP_LEASE, &file, err));

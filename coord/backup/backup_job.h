@@ -56,6 +56,8 @@ sluice_status co_backup_is_lost(co_backup_job *job, const char *path, bool *ret_
 /* Marks the objects that a backup of this cut copies. */
 sluice_status co_backup_mark_named(st_graph *view, const st_cut *cut, co_objects *objects, sluice_error *err);
 sluice_status co_backup_copy_bytes(pf_file *from, pf_file *to, uint64_t size, sluice_error *err);
+/* ALREADY_EXISTS if the graph at `to` is an original, which no backup has made. */
+sluice_status co_backup_check_is_copy(pf_volume *to, const co_backup_hooks *hooks, sluice_error *err);
 /* co_backup_run for a volume on an object store. */
 sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_hooks hooks,
                                     co_backup_report *ret_report, sluice_error *err);
