@@ -11,8 +11,7 @@
  * The intent's frame holds the plan's SHA-256. It also holds the plan itself, if that fits and has no attached
  * fragments. Otherwise the plan is in a side file in the attempt's directory.
  *
- * The delta's patch of notes (store/state/notes.h) is in a second side file, because releases up to 0.4.0 would quarantine an
- * intent whose plan has it. They publish the write without the patch. The file holds the patch and its SHA-256.
+ * The delta's patch of notes (store/state/notes.h) is in a second side file, which holds the patch and its SHA-256.
  */
 #ifndef COORD_COMMIT_PLAN_H
 #define COORD_COMMIT_PLAN_H

@@ -316,7 +316,7 @@ static sluice_status seems_used(pf_file *intents, uint32_t number, bool *ret_use
 }
 
 /* The owner byte is not even tried on a slot with an intent, because recovery would take its dead owner for a live one. Under the taker byte,
- * no writer can arm and die between the check and the try. Release 0.4.0 and earlier ones do not know that byte, so they still have this race. */
+ * no writer can arm and die between the check and the try. */
 static sluice_status try_owner_byte(co_slot *slot, bool *ret_owned, sluice_error *err)
 {
     bool used = true, taken = false;

@@ -184,7 +184,6 @@ static sluice_status fail_timed_out(const co_run *run, sluice_error *err)
     holder found;
     if (find_holder(run, &found))
         return fail_behind(run, &found, SLUICE_LIVE_WRITER_CONTENTION, "timed out in the branch's queue, behind", err);
-    /* Transactions of earlier releases set no marks. */
     pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION,
             "timed out in the branch's queue, behind another write or an open transaction");
     pf_hint(err, "end any open transaction on this branch, or try again with a longer timeout or none");

@@ -816,7 +816,7 @@ class Graph:
         return self._run("recover", probe=probe).lines
 
     def upgrade(self) -> Document:
-        """Converts the graph to the newest format, which older versions of Sluice refuse."""
+        """Converts all branches to the newest format at once, as their next writes would."""
         return self._run("upgrade").document
 
     def backup(self, destination: Path, *, workers: int | None = None, memory: int | str | None = None,

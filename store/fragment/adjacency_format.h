@@ -11,7 +11,7 @@
  *       fragments (64 bytes of name, zero padded, u64 rows), then the first near hash of each stretch, then u64 footer
  *       length and the end magic
  *
- * Version 2, which graphs of format 1 get, has nodes of 64 bits, no marks, and at O the first entry of every node and
+ * Version 2, which graphs of format 1 stored, has nodes of 64 bits, no marks, and at O the first entry of every node and
  * the number of entries. Version 1 also says no packing: its entries are a hash of 64 bits and twice 32. The footer is
  * bound by its SHA-256, which the list holds, and binds everything else.
  */

@@ -8,7 +8,7 @@
 #include "store/format/fields.h"
 #include "store/fragment/borrows.h"
 
-#define ST_THIN_FORMAT     "fragment/2" /* so that no earlier release salvages it as rows that lack properties */
+#define ST_THIN_FORMAT     "fragment/2" /* so that it is never taken for rows that lack properties */
 #define ST_THIN_KEY        "sluice.thin"
 #define ST_THIN_KEY_BOUNDS "sluice.thin.bounds"
 

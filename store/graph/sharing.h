@@ -1,8 +1,8 @@
 /*
  * Marks a graph that shares immutable files with another one by hard links (platform/volume/donor.h).
  *
- * There are two marks. PF_LINKS_FILE lets the volume read such files. The last byte of FORMAT makes earlier releases refuse the
- * graph, which they would otherwise call corrupt. Both belong to the directory, so a backup has neither.
+ * There are two marks. PF_LINKS_FILE lets the volume read such files. The last byte of FORMAT is the other.
+ * Both belong to the directory, so a backup has neither.
  *
  * Crash rule: a graph has both marks durably before its first link, and until after its last. PF_LINKS_FILE comes first and
  * goes last. Both calls can be repeated, and must not overlap.

@@ -1,6 +1,6 @@
 /*
  * The term of a backup's copy. A guarded copy is written only by backups, and only by those whose term is at least its
- * own. Neither the guard nor the term is ever lowered or copied. Releases up to 0.3.0 refuse a guarded copy.
+ * own. Neither the guard nor the term is ever lowered or copied.
  *
  * On an object store the term is in ROOT, so each swap checks it. In a directory it is the highest name in backup.terms/,
  * and a backup checks it under LK_GRAPH_BACKUP. A new term therefore holds once that lock has been free.

@@ -500,7 +500,7 @@ static sluice_status write_adjacency(const st_row_mover *mover, bool is_out, con
     st_adjacency_cover cover = {.rows = out->rows};
     char name[sizeof ret_file->name], suffix[16];
     memcpy(cover.fragment, out->add->fragment.name, sizeof cover.fragment);
-    /* A write's folds share their stem, but every release's `verify` identifies an adjacency file by its name alone. */
+    /* A write's folds share their stem, but `verify` identifies an adjacency file by its name alone. */
     (void)snprintf(suffix, sizeof suffix, "%x.%s", (unsigned)mover->list->table, is_out ? "out" : "in");
     name_file(out, suffix, name, sizeof name);
     return st_adjacency_write(mover->volume, mover->list->table, name, is_out ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN,

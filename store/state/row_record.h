@@ -1,5 +1,5 @@
 /*
- * Row records (format 2, docs/internals/format.md "Row record"): the binary form of a generation whose commits carry
+ * Row records (docs/internals/format.md "Row record"): the binary form of a generation whose commits carry
  * their rows and name no file. It holds what the JSON form holds, and decodes to the same structures, so its readers
  * need not know the difference.
  *
