@@ -23,9 +23,9 @@ void st_branch_folder(uint64_t incarnation, char *ret_path)
     (void)PF_JOIN(ret_path, 64, "branches/", PF_DECIMAL(incarnation));
 }
 
-sluice_status st_branch_make_on(pf_volume *volume, unsigned format, uint64_t incarnation, uint64_t number,
-                                const pf_sha256 *digest, const pf_buffer *opening_manifest,
-                                const pf_buffer *opening_attachments, sluice_error *err)
+sluice_status st_branch_make_on(pf_volume *volume, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
+                                const pf_buffer *opening_manifest, const pf_buffer *opening_attachments,
+                                sluice_error *err)
 {
     char folder[64], path[80];
 
@@ -34,8 +34,9 @@ sluice_status st_branch_make_on(pf_volume *volume, unsigned format, uint64_t inc
     PF_TRY(pf_make_folder(volume, folder, err));
     (void)snprintf(path, sizeof(path), "%s/pins", folder);
     PF_TRY(st_make_file(volume, path, NULL, 0, err));
-    PF_TRY(
-        st_log_make(volume, folder, format, incarnation, number, digest, opening_manifest, opening_attachments, err));
+    /* A graph may get many branches besides main, and most have few commits. */
+    const uint64_t room = incarnation == ST_MAIN_INCARNATION ? (uint64_t)ST_SEGMENT_FIRST : ST_IDLE_ROOM;
+    PF_TRY(st_log_make(volume, folder, room, incarnation, number, digest, opening_manifest, opening_attachments, err));
     return pf_sync_dir(volume, "branches", err);
 }
 
@@ -46,8 +47,7 @@ sluice_status st_branch_make(st_graph *graph, uint64_t incarnation, uint64_t num
     PF_TRY(st_control_log(graph, &control, err));
     if (st_log_version(control) < ST_FORMAT)
         PF_TRY(st_graph_upgrade(graph, pf_deadline_in_ms(UPGRADE_WAIT_MS), err));
-    return st_branch_make_on(graph->volume, ST_FORMAT, incarnation, number, digest, opening_manifest,
-                             opening_attachments, err);
+    return st_branch_make_on(graph->volume, incarnation, number, digest, opening_manifest, opening_attachments, err);
 }
 
 sluice_status st_branch_hold(st_graph *graph, uint64_t incarnation, pf_file **ret_pins, sluice_error *err)

@@ -27,7 +27,7 @@
 
 #define CONTROL_INCARNATION UINT64_C(0)
 
-sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err)
+sluice_status st_control_make(pf_volume *volume, const st_control *first, sluice_error *err)
 {
     static const pf_sha256 nothing;
     const pf_buffer notes = {0};
@@ -39,7 +39,8 @@ sluice_status st_control_make(pf_volume *volume, unsigned format, const st_contr
 
     PF_GOTO(status, done, st_control_encode(first, &manifest, err));
     PF_GOTO(status, done,
-            st_log_make(volume, ST_CONTROL_FOLDER, format, CONTROL_INCARNATION, 0, &nothing, &manifest, &notes, err));
+            st_log_make(volume, ST_CONTROL_FOLDER, (uint64_t)ST_SEGMENT_FIRST, CONTROL_INCARNATION, 0, &nothing,
+                        &manifest, &notes, err));
     PF_GOTO(status, done, st_log_open(volume, ST_CONTROL_FOLDER, CONTROL_INCARNATION, PF_WRITE, &log, err));
     PF_GOTO(status, done, st_log_append(log, &manifest, NULL, NULL, &outcome, &digest, err));
     PF_GOTO(status, done, st_log_sync_mark(log, err));

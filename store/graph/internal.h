@@ -155,7 +155,7 @@ typedef struct st_control_check { /* of successive states; begin with zeros, and
 /* Fails as st_control_decode would, but does not decode again the receipts that the state before had. */
 sluice_status st_control_check_next(st_control_check *check, const char *text, size_t length, sluice_error *err);
 /* Makes control/'s log with generation 1, this state. */
-sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err);
+sluice_status st_control_make(pf_volume *volume, const st_control *first, sluice_error *err);
 sluice_status st_control_refresh(st_graph *graph, sluice_error *err); /* graph->now */
 
 typedef struct st_control_notes { /* the attachment of an opening record */
@@ -202,9 +202,9 @@ void st_graph_keep_logs(st_graph *graph, uint32_t count);
 sluice_status st_graph_open_log(st_graph *graph, const char *folder, uint64_t incarnation, st_log **ret_log,
                                 sluice_error *err);
 
-sluice_status st_branch_make_on(pf_volume *volume, unsigned format, uint64_t incarnation, uint64_t number,
-                                const pf_sha256 *digest, const pf_buffer *opening_manifest,
-                                const pf_buffer *opening_attachments, sluice_error *err);
+sluice_status st_branch_make_on(pf_volume *volume, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
+                                const pf_buffer *opening_manifest, const pf_buffer *opening_attachments,
+                                sluice_error *err);
 
 /* ---- refs.c ---- */
 

@@ -249,7 +249,6 @@ void st_segment_close(st_segment *segment); /* safe on a zeroed one */
 st_expected st_segment_next(const st_segment *segment);
 /* The default number of bytes after the opening record of the `number`-th segment since the horizon. */
 uint64_t st_segment_room(uint64_t incarnation, uint64_t number);
-#define ST_IDLE_ROOM (UINT64_C(4) * ST_RECORD_ALIGN) /* for a branch that may hardly be written */
 
 /* ---- sector.c ---- */
 

@@ -45,6 +45,7 @@
 #define ST_RECORD_ALIGN   4096u
 #define ST_RECORD_HEAD    256u
 #define ST_SEGMENT_FIRST  (256u * 1024u)
+#define ST_IDLE_ROOM      (UINT64_C(4) * ST_RECORD_ALIGN) /* instead, for a branch that may hardly be written */
 #define ST_SEGMENT_MAX    (4u * 1024u * 1024u)
 #define ST_SEGMENT_STREAM (UINT64_C(8) << 20) /* instead, for a handle that fills segments */
 
@@ -83,9 +84,9 @@ typedef struct st_opening_source {
 } st_opening_source;
 
 /* Creates a durable log in an existing, empty directory. Its opening record continues the generation with `number` and
- * `digest`, and its watermark starts at `number`. */
-sluice_status st_log_make(pf_volume *volume, const char *folder, unsigned version, uint64_t incarnation,
-                          uint64_t number, const pf_sha256 *digest, const pf_buffer *opening_manifest,
+ * `digest`, and is followed by `room` bytes for records. Its watermark starts at `number`. */
+sluice_status st_log_make(pf_volume *volume, const char *folder, uint64_t room, uint64_t incarnation, uint64_t number,
+                          const pf_sha256 *digest, const pf_buffer *opening_manifest,
                           const pf_buffer *opening_attachments, sluice_error *err);
 /* Reads CURRENT, checks the opening record, and follows the chain to its tail. Reads only the active segment. */
 sluice_status st_log_open(pf_volume *volume, const char *folder, uint64_t incarnation, pf_access access,

@@ -25,25 +25,23 @@ static sluice_status make_empty_file(pf_volume *volume, const char *folder, cons
     return pf_close(file, err);
 }
 
-sluice_status st_log_make(pf_volume *volume, const char *folder, unsigned version, uint64_t incarnation,
-                          uint64_t number, const pf_sha256 *digest, const pf_buffer *opening_manifest,
+sluice_status st_log_make(pf_volume *volume, const char *folder, uint64_t room, uint64_t incarnation, uint64_t number,
+                          const pf_sha256 *digest, const pf_buffer *opening_manifest,
                           const pf_buffer *opening_attachments, sluice_error *err)
 {
     char path[128];
     st_segment segment = {0};
-    st_segment_plan plan = {.version = version,
+    st_segment_plan plan = {.version = ST_FORMAT,
                             .number = 1,
                             .incarnation = incarnation,
                             .base = number,
                             .base_digest = *digest,
                             .line = {.oldest = number + 1},
                             .manifest = opening_manifest,
-                            .attachments = opening_attachments};
+                            .attachments = opening_attachments,
+                            .room = room,
+                            .is_exact = true};
 
-    if (incarnation > 1) { /* a graph may get many branches besides main, and most have few commits */
-        plan.room = ST_IDLE_ROOM;
-        plan.is_exact = true;
-    }
     join(folder, "log", path);
     PF_TRY(pf_make_folder(volume, path, err));
     PF_TRY(st_segment_make(volume, folder, &plan, &segment, err));

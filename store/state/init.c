@@ -79,14 +79,14 @@ static sluice_status open_or_create(pf_volume *volume, const char *path, pf_file
 }
 
 /* FORMAT.new with its content, durable under its name. */
-static sluice_status begin(pf_volume *volume, unsigned format, sluice_error *err)
+static sluice_status begin(pf_volume *volume, sluice_error *err)
 {
     char text[ST_FORMAT_BYTES];
     pf_file *file = NULL;
     pf_stat stat;
     sluice_status status;
 
-    st_format_text(format, text);
+    st_format_text(ST_FORMAT, text);
     PF_TRY(open_or_create(volume, ST_FORMAT_NEW, &file, err));
     PF_GOTO(status, done, pf_file_stat(file, &stat, err));
     if (stat.size > sizeof text) {
@@ -130,8 +130,7 @@ static sluice_status encode_first(void *context, pf_buffer *manifest, pf_buffer 
 }
 
 /* Branch main at generation 1. */
-static sluice_status make_main(pf_volume *volume, unsigned format, const st_schema *schema, const pf_sha256 *identity,
-                               sluice_error *err)
+static sluice_status make_main(pf_volume *volume, const st_schema *schema, const pf_sha256 *identity, sluice_error *err)
 {
     static const pf_sha256 nothing;
     pf_buffer opening = {0}, opened = {0}, manifest = {0}, attachments = {0}, ref = {0};
@@ -144,7 +143,7 @@ static sluice_status make_main(pf_volume *volume, unsigned format, const st_sche
     sluice_status status;
 
     PF_GOTO(status, done, st_opening_build_first(&opening, &opened, err));
-    PF_GOTO(status, done, st_branch_make_on(volume, format, ST_MAIN_INCARNATION, 0, &nothing, &opening, &opened, err));
+    PF_GOTO(status, done, st_branch_make_on(volume, ST_MAIN_INCARNATION, 0, &nothing, &opening, &opened, err));
     PF_GOTO(status, done,
             st_generation_build_first(schema, identity, ST_ROW_BLOCK, &commit, &manifest, &attachments, err));
     st_branch_folder(ST_MAIN_INCARNATION, folder);
@@ -168,8 +167,8 @@ done:
 }
 
 /* Everything but FORMAT, durable. */
-static sluice_status make_all(pf_volume *volume, unsigned format, st_schema *schema, const st_graph_info *info,
-                              bool compact, sluice_error *err)
+static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_graph_info *info, bool compact,
+                              sluice_error *err)
 {
     st_control control = {.next_table = ST_FIRST_TABLE,
                           .next_property = 1,
@@ -185,8 +184,8 @@ static sluice_status make_all(pf_volume *volume, unsigned format, st_schema *sch
         PF_TRY(st_table_make_folders(volume, schema->types[i].table, err));
     PF_TRY(st_schema_store(volume, schema, &identity, err));
     PF_TRY(st_info_write(volume, info, err));
-    PF_TRY(st_control_make(volume, format, &control, err));
-    PF_TRY(make_main(volume, format, schema, &identity, err));
+    PF_TRY(st_control_make(volume, &control, err));
+    PF_TRY(make_main(volume, schema, &identity, err));
     return pf_sync_dir(volume, "", err);
 }
 
@@ -215,8 +214,8 @@ static sluice_status commit(pf_volume *volume, sluice_error *err)
     return status;
 }
 
-static sluice_status init_on(pf_volume *volume, unsigned format, st_schema *schema, st_write_mode mode, bool compact,
-                             pf_id id, pf_id *ret_graph_id, sluice_error *err)
+static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, bool compact, pf_id id,
+                             pf_id *ret_graph_id, sluice_error *err)
 {
     st_graph_info info = {.id = id, .created_us = pf_wall_us(), .mode = mode};
     lk_lockfile *lock = NULL;
@@ -224,7 +223,7 @@ static sluice_status init_on(pf_volume *volume, unsigned format, st_schema *sche
     sluice_status status;
 
     PF_TRY(check_place(volume, err));
-    PF_TRY(begin(volume, format, err));
+    PF_TRY(begin(volume, err));
     PF_GOTO(status, done, take_init_lock(volume, &lock, err));
     PF_GOTO(status, done, pf_is_there(volume, ST_FORMAT_FILE, &there, err));
     if (there) { /* another init was faster */
@@ -233,8 +232,8 @@ static sluice_status init_on(pf_volume *volume, unsigned format, st_schema *sche
         goto done;
     }
     /* Again under the lock: the other one may have used it up and died, or we created it beside its own. */
-    PF_GOTO(status, done, begin(volume, format, err));
-    status = make_all(volume, format, schema, &info, compact, err);
+    PF_GOTO(status, done, begin(volume, err));
+    status = make_all(volume, schema, &info, compact, err);
     if (status != SLUICE_OK) {
         if (err) /* what a log inside says of its own records is not said of the graph */
             err->committed = err->acknowledged = SLUICE_FALSE;
@@ -250,14 +249,7 @@ done:
 sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                                sluice_error *err)
 {
-    return init_on(volume, ST_FORMAT, schema, mode, false, pf_id_new(), ret_graph_id, err);
-}
-
-sluice_status st_graph_init_as(pf_volume *volume, unsigned format, st_schema *schema, st_write_mode mode,
-                               sluice_error *err)
-{
-    pf_id id = pf_id_new();
-    return init_on(volume, format, schema, mode, false, id, &id, err);
+    return init_on(volume, schema, mode, false, pf_id_new(), ret_graph_id, err);
 }
 
 /* ---- at a path ---- */
@@ -341,7 +333,7 @@ typedef struct bucket_init {
 static sluice_status init_once(void *context, sluice_error *err)
 {
     bucket_init *init = context;
-    return init_on(init->volume, ST_FORMAT, init->schema, ST_MODE_OPTIMISTIC, true, init->id, &init->id, err);
+    return init_on(init->volume, init->schema, ST_MODE_OPTIMISTIC, true, init->id, &init->id, err);
 }
 
 sluice_status st_graph_init_in_bucket(pf_volume *volume, st_schema *schema, pf_id id, sluice_error *err)
@@ -379,7 +371,7 @@ static sluice_status init_at(const char *path, st_schema *schema, st_write_mode 
     }
     sluice_status status = prepare_folder(path, true, &volume, err);
     if (status == SLUICE_OK)
-        status = init_on(volume, ST_FORMAT, schema, mode, compact, id, ret_graph_id, err);
+        status = init_on(volume, schema, mode, compact, id, ret_graph_id, err);
     pf_volume_close(volume);
     return status;
 }

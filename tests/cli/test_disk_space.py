@@ -49,9 +49,6 @@ class DiskSpace(Session):  # type: ignore[misc]
     def sizes(self, directory: str) -> list[int]:
         return [path.stat().st_size for path in pathlib.Path(self.path(directory)).rglob("*") if path.is_file()]
 
-    def features(self, graph: str) -> list[str]:
-        return [entry["feature"] for entry in self.done("status", graph, "--json").document["features"]]
-
     def test_a_graph_and_its_backup_stop_growing(self) -> None:
         self.age()
         self.done("backup", "G", "copy")
@@ -82,7 +79,6 @@ class DiskSpace(Session):  # type: ignore[misc]
         self.done("gc", "G", "--keep", "1")
         planned = self.done("gc", "G", *DROP, "--dry-run", "--json").document["paths"]
         self.assertIn("branches/1/lineage/1", planned)
-        self.assertEqual(self.features("G"), [])
         log = self.done("log", "G", "--json").out
         self.assertIn(first, log)
         self.done("gc", "G", *DROP)
@@ -96,7 +92,6 @@ class DiskSpace(Session):  # type: ignore[misc]
             self.assertEqual(error["code"], "NOT_FOUND")
             self.assertIn("expired", error["message"])
         self.assertTrue(self.run_program("changes", "G", "--since", cursor, "--json").error["details"]["gap"])
-        self.done("upgrade", "G")
         self.done("salvage", "G", "P", "--into", "saved")
         self.assertEqual(self.rows("P", "saved"), self.rows("P"))
 
@@ -114,7 +109,7 @@ class DiskSpace(Session):  # type: ignore[misc]
             self.assertNotIn("1", os.listdir(self.path(point + "/branches/1/lineage")))
             self.assertEqual(self.rows("P", point), rows)
 
-    def test_an_older_graph_is_freed_at_once_and_gets_deltas_by_upgrade(self) -> None:
+    def test_an_older_graph_is_freed_at_once_and_gets_deltas_by_itself(self) -> None:
         self.unpack(RELEASES / "0.3.0", "open")
         self.done("backup", "open", "fork")
         self.done("checkpoint", "create", "fork", "own")
@@ -127,11 +122,11 @@ class DiskSpace(Session):  # type: ignore[misc]
         self.done("gc", "open")
         self.done("backup", "open", "copy")
         for graph in ("open", "copy"):
-            self.assertEqual((len(self.sizes(graph + "/control/log")), self.features(graph)), (1, []))
+            self.assertEqual(len(self.sizes(graph + "/control/log")), 1)
         self.assertEqual(self.run_program("backup", "open", "copy-of-fork", "--json").error["code"], "ALREADY_EXISTS")
-        self.done("upgrade", "open")
-        self.assertEqual(self.features("open"), ["control-deltas"])
-        self.assertEqual(self.read("open/FORMAT"), "sluice-graph/4\n")
+        self.done("checkpoint", "create", "open", "last")
+        (segment,) = pathlib.Path(self.path("open/control/log")).iterdir()
+        self.assertIn(b"sluice-control-delta/1", segment.read_bytes())
 
     def test_a_backup_tells_its_own_old_copy_from_that_of_a_fork(self) -> None:
         self.age()

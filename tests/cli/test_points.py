@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Points keep their kind on every route into and out of a graph, and the first one makes it require their feature."""
+"""Points keep their kind on every route into and out of a graph, and the first one gives its schema points."""
 
 import datetime
 import itertools
@@ -28,10 +28,11 @@ class Points(ProgramTest):
     def values(self, graph="G", text=READ, *words):
         return [row[0] for row in self.done("query", graph, text, "--format", "typed", *words).lines[1:-1]]
 
-    def requires_points(self, graph="G"):
-        return "points" in [each["feature"] for each in self.done("status", graph, "--json").document["features"]]
+    def has_points(self, graph="G"):
+        """Only then is an undeclared tag a point."""
+        return self.values(graph, "RETURN $p", "--params", json.dumps({"p": TAG})) == [TAG]
 
-    def test_each_writer_stores_points_and_requires_the_feature(self):
+    def test_each_writer_stores_points(self):
         row = {"id": 1, "at": TAG}
         self.write("change.jsonl", json.dumps({"op": "insert", "node": ":P", "set": row, "points": True}))
         self.write("p.jsonl", json.dumps(row))
@@ -56,7 +57,7 @@ class Points(ProgramTest):
             with self.subTest(command, words=words):
                 self.create(graph := f"g{number}")
                 self.done(command, graph, *words)
-                self.assertEqual((self.values(graph), self.requires_points(graph)), ([TAG], True))
+                self.assertEqual((self.values(graph), self.has_points(graph)), ([TAG], True))
                 self.clean(graph)
 
     def test_a_written_tag_is_a_map_until_the_graph_has_points(self):
@@ -71,14 +72,14 @@ class Points(ProgramTest):
                 self.create(graph := f"map{number}")
                 self.assertIn("--points", self.done(command, graph, *words).err)
                 self.done("query", graph, "MATCH (p:P) SET p.wait = duration('P2D')")
-                self.assertEqual((self.values(graph), self.requires_points(graph)), ([{"$map": TAG}], False))
+                self.assertEqual((self.values(graph), self.has_points(graph)), ([{"$map": TAG}], False))
                 self.assertIn(TAG, [each["at"] for each in self.done("scan", graph, ":P", "--json").lines])
                 self.done("schema", "open", graph, "--points")
                 self.assertEqual(self.values(graph), [TAG if (command, *words) in spilling else {"$map": TAG}])
                 self.create(graph := f"point{number}")
                 self.done("schema", "open", graph, "--points")
                 self.assertNotIn("$point", self.done(command, graph, *words).err)
-                self.assertEqual((self.values(graph), self.requires_points(graph)), ([TAG], True))
+                self.assertEqual((self.values(graph), self.has_points(graph)), ([TAG], True))
 
     def test_a_tag_in_a_parameter_is_a_map_until_the_graph_has_points(self):
         self.create()
@@ -150,7 +151,7 @@ class Points(ProgramTest):
         for mode in "upsert", "overwrite":
             self.create(mode)
             self.assertIn("p.csv:2", self.refused(4, "load", mode, ":P=p.csv", "--mode", mode).err)
-            self.assertFalse(self.requires_points(mode))
+            self.assertFalse(self.has_points(mode))
             self.load(":P=p.csv", "--mode", mode, "--on-error", "skip", graph=mode)
             rows = self.values(mode, "MATCH (p:P) RETURN [p.id, p.at] ORDER BY p.id")
             self.assertEqual(rows, [[0, [TAG, TAG]], [2, None]])
@@ -174,14 +175,14 @@ class Points(ProgramTest):
             given = {"$point": content}
             self.assertEqual(self.values("G", "RETURN $p", "--params", json.dumps({"p": given})), [given])
         self.load("P=" + self.write("p.jsonl", json.dumps({"id": 1, "_extra": {"at": TAG}})))
-        self.assertEqual((self.values(), self.requires_points()), ([{"$map": TAG}], False))
+        self.assertEqual((self.values(), self.has_points()), ([{"$map": TAG}], False))
         self.assertIn("P.at holds a map", self.refused(4, "query", "G", f"CREATE (:Q {{at: {POINT}}})").err)
         same = ":P=" + self.write("same.jsonl", json.dumps({"id": 1, "at": TAG}))
         self.assertIn("P.at holds a map", self.refused(4, "load", "G", same, "--mode", "upsert", "--points").err)
-        self.assertFalse(self.requires_points())
+        self.assertFalse(self.has_points())
         schema = {**json.loads(self.done("schema", "show", "G").out), "points": True}
         self.done("schema", "apply", "G", self.write("points.json", schema))
-        self.assertEqual((self.values(), self.requires_points()), ([TAG], True))
+        self.assertEqual((self.values(), self.has_points()), ([TAG], True))
 
     def store_map(self, *words):
         self.load("P=" + self.write("map.jsonl", json.dumps({"id": 1, "_extra": {"at": TAG}})), *words)
@@ -232,7 +233,7 @@ class Points(ProgramTest):
                 self.done("export", "G", target := "out.graphml" if kind == "graphml" else kind, "--format", kind)
                 self.done("import", graph := f"from-{kind}", target)
                 self.assertEqual(self.values(graph, "MATCH (p)-[r]->() RETURN [p.at, r.via]"), [[TAG, [TAG]]])
-                self.assertTrue(self.requires_points(graph))
+                self.assertTrue(self.has_points(graph))
 
     def test_points_outlast_a_merge_an_undo_and_an_older_schema_file(self):
         self.create()
@@ -292,7 +293,7 @@ class Points(ProgramTest):
         self.create()
         self.store_two_spellings("G", "mutate", "change.jsonl")
         refusal = self.run_program("schema", "open", "G", "--points", "--json")
-        self.assertEqual((refusal.error["code"], self.requires_points()), ("CONSTRAINT_UNIQUE", False))
+        self.assertEqual((refusal.error["code"], self.has_points()), ("CONSTRAINT_UNIQUE", False))
         self.done("query", "G", "MATCH (p:P {id: 1}) DELETE p")
         self.done("schema", "open", "G", "--points")
         self.assertEqual(self.values("G", f"MATCH (p:P {{at: {POINT}}}) RETURN p.id"), [2])

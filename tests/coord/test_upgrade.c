@@ -7,10 +7,8 @@
 #include "die.h"
 #include "store/graph/control_log.h"
 #include "store/graph/format.h"
-#include "store/state/init.h"
+#include "tests/support/earlier_format.h"
 #include "tests/support/test.h"
-
-#define OLD 4u
 
 typedef struct versions {
     unsigned file, control, main;
@@ -18,19 +16,10 @@ typedef struct versions {
 
 static int make_old_graph(void **state)
 {
-    static const char text[] = "{\"nodes\":{\"A\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}}}";
     sluice_error err = {0};
-    pf_sim_disk *disk = NULL;
-    pf_volume *volume = NULL;
-    st_schema *schema = NULL;
-    pf_sim_world_install(15);
-    ASSERT_OK(pf_sim_disk_new(15, &disk, &err));
-    ASSERT_OK(pf_sim_actor(disk, "graph", &volume, &err));
-    ASSERT_OK(st_schema_parse(text, sizeof text - 1, "schema.json", &schema, &err));
-    ASSERT_OK(st_graph_init_as(volume, OLD, schema, ST_MODE_OPTIMISTIC, &err));
-    st_schema_free(schema);
-    pf_volume_close(volume);
-    *state = disk;
+    st_graph *graph = toy_open(*state = toy_disk(15));
+    ASSERT_OK(graph_set_earlier_format(graph, &err));
+    st_graph_close(graph);
     return 0;
 }
 
@@ -135,7 +124,7 @@ static void a_refused_write_and_an_idle_gc_upgrade_nothing(void **state)
     ASSERT_OK(co_gc(graph, false, &(co_gc_report){0}, &err));
     st_graph_close(graph);
     die_recover(*state);
-    assert_int_equal(read_versions(*state).file, OLD);
+    assert_int_equal(read_versions(*state).file, EARLIER_FORMAT);
 }
 
 static void an_upgrade_on_a_full_disk_takes_the_reserve(void **state)

@@ -62,7 +62,8 @@ static pf_sim_disk *make_log(void)
     fuzz_demand(pf_sim_actor(disk, "graph", &volume, NULL) == SLUICE_OK);
     fuzz_demand(pf_make_folder(volume, "branches", NULL) == SLUICE_OK);
     fuzz_demand(pf_make_folder(volume, FOLDER, NULL) == SLUICE_OK);
-    fuzz_demand(st_log_make(volume, FOLDER, ST_FORMAT, INCARNATION, 0, &nothing, &first, &none, NULL) == SLUICE_OK);
+    fuzz_demand(st_log_make(volume, FOLDER, (uint64_t)ST_SEGMENT_FIRST, INCARNATION, 0, &nothing, &first, &none,
+                            NULL) == SLUICE_OK);
     fuzz_demand(st_log_open(volume, FOLDER, INCARNATION, PF_WRITE, &log, NULL) == SLUICE_OK);
     append(log, 0);
     append(log, 5000);

@@ -125,7 +125,7 @@ class Space(Session):
         self.expect([pair for pair in left if pair[0] == 10], "E", "--where", "from=10")
         self.load(self.edges([(10, 11)]), graph="N")
 
-    def test_a_graph_of_format_1_gets_neither_until_it_is_upgraded(self):
+    def test_a_graph_of_format_1_gets_both_with_its_next_load(self):
         self.need_failpoints()
         os.rename(self.path("p.csv"), self.path("points.csv"))  # the release has a file of that name
         self.unpack(RELEASES / "0.1.0")
@@ -135,16 +135,14 @@ class Space(Session):
         self.write("both.json", schema)
         self.done("schema", "apply", "G", "both.json")
         self.load("Point=points.csv")
-        for width, version, runs in ((64, 2, 2), (32, 3, 0)):
-            before = set(self.files("*/*/*", "G"))
-            self.done("load", "G", self.edges(self.pairs[:100], "Line"), "--index", env=SHARED)
-            new = {path.rpartition(".")[2]: path for path in set(self.files("*/*/*", "G")) - before}
-            self.assertEqual(pyarrow.ipc.open_file(new["arrow"]).schema.field("to").type.bit_width, width)
-            with open(new["out"], "rb") as file:
-                self.assertEqual(file.read(12)[8], version)
-            self.assertEqual(len(set(self.files("*/keys/*", "G")) - before), runs)
-            self.done("upgrade", "G")
-        self.assertEqual([(row["from"], row["to"]) for row in self.rows("Line")], self.pairs[:100] * 2)
+        before = set(self.files("*/*/*", "G"))
+        self.done("load", "G", self.edges(self.pairs[:100], "Line"), "--index", env=SHARED)
+        new = {path.rpartition(".")[2]: path for path in set(self.files("*/*/*", "G")) - before}
+        self.assertEqual(pyarrow.ipc.open_file(new["arrow"]).schema.field("to").type.bit_width, 32)
+        with open(new["out"], "rb") as file:
+            self.assertEqual(file.read(12)[8], 3)
+        self.assertEqual(set(self.files("*/keys/*", "G")) - before, set())
+        self.assertEqual([(row["from"], row["to"]) for row in self.rows("Line")], self.pairs[:100])
         self.clean()
 
 

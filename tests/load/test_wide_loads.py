@@ -107,13 +107,6 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.resume(writer).code, 0)
         self.assertTrue(SANITIZED or int(held) < 40_000, held)
 
-    def test_a_graph_without_the_feature_gets_no_row_blocks(self) -> None:
-        small = {"SLUICE_TEST_LARGE_SCHEMAS": "0"}
-        self.done("init", "H", "--open", env=small)
-        self.done("load", "H", self.source("A", [{"k": 1}]), env=small)
-        self.done("load", "H", self.source("A", [{"k": 2}]), "--branch", "new", "--create-branch", env=WIDE)
-        self.assertEqual(len(glob.glob(self.path("H/tables/*/fragments/*"))), 2)
-
     def test_a_sync_guards_nodes_and_edges(self) -> None:
         self.load(*self.dense())
         nodes = self.source("L0", [{"k": k} for k in range(0, NODES, LABELS) if k != 120])

@@ -15,7 +15,8 @@ sluice_status log_fixture_make(pf_volume *volume, sluice_error *err)
     PF_GOTO(status, done, pf_make_folder(volume, LOG_FOLDER, err));
     PF_GOTO(status, done, pf_buffer_append_text(&opening, "{\"opens\":\"0\"}\n", err));
     PF_GOTO(status, done,
-            st_log_make(volume, LOG_FOLDER, ST_FORMAT, LOG_INCARNATION, 0, &nothing, &opening, &none, err));
+            st_log_make(volume, LOG_FOLDER, (uint64_t)ST_SEGMENT_FIRST, LOG_INCARNATION, 0, &nothing, &opening, &none,
+                        err));
     PF_GOTO(status, done, pf_sync_dir(volume, "branches", err));
     PF_GOTO(status, done, pf_sync_dir(volume, "", err));
 done:

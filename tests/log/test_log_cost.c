@@ -122,7 +122,7 @@ static void a_log_that_continues_a_long_one_opens_as_quickly(void **state)
     memset(&digest, 7, sizeof(digest));
     ASSERT_OK(pf_make_folder(volume, "branches/8", &err));
     ASSERT_OK(pf_buffer_append_text(&opening, "{}\n", &err));
-    ASSERT_OK(st_log_make(volume, "branches/8", ST_FORMAT, 8, fork, &digest, &opening, &none, &err));
+    ASSERT_OK(st_log_make(volume, "branches/8", (uint64_t)ST_SEGMENT_FIRST, 8, fork, &digest, &opening, &none, &err));
     ASSERT_OK(st_log_open(volume, "branches/8", 8, PF_WRITE, &log, &err));
     assert_int_equal(st_log_end(log).number, fork);
     assert_int_equal(st_log_end(log).acknowledged, fork);

@@ -251,7 +251,6 @@ WRITERS = [
     Writer("upsert-compacting", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert"), upsert, pool=True,
            prepare=(("load", "G", "P=new.csv"),), env={"SLUICE_TEST_EAGER_COMPACTION": "1"}, route={"compact.after_merge": 1},
            **loading("P=up.csv")),
-    # Only a thin fragment makes it list a feature.
     Writer("upsert-borrowing", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            env=BORROWING, **loading("P=up.csv")),
     Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,

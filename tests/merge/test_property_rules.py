@@ -450,9 +450,6 @@ class Stored(RuleTest):
     def stored(self, branch=None):
         return self.graph.schema(branch=branch).get("merge_rules")
 
-    def features(self):
-        return str(self.graph.status().get("features"))
-
     def rename(self, type, old, new, branch=None):
         schema = self.graph.schema(branch=branch)
         properties = schema["nodes"][type]["properties"]
@@ -461,7 +458,6 @@ class Stored(RuleTest):
 
     def test_a_schema_file(self):
         self.create({**declared(), "merge_rules": {"P.n": "sum", "s": "max"}})
-        self.assertIn("merge-rules", self.features())
         self.assertIsNone(self.graph.apply_schema(self.graph.schema()).commit)
         self.graph.query("CREATE (:P {k: 1})")
         self.done("export", self.name, "exported")
@@ -482,11 +478,9 @@ class Stored(RuleTest):
 
     def test_rules_are_set_dropped_and_reverted_one_by_one(self):
         self.create(None, "CREATE (:P {`a.b`: 1})")
-        self.assertNotIn("merge-rules", self.features())
         words = "schema", "apply", self.name, "--merge-rule", "n=sum", "--merge-rule", "a.b=max"
         self.assertIn("the merge rule for n becomes sum", self.done(*words, "--dry-run").out)
         self.assertIn("does not list n yet", self.done(*words).err)
-        self.assertIn("merge-rules", self.features())
         before = self.graph.query("CREATE (:Q {n: 1})").receipt.commit
         self.load("k,m\n1,2\n", mode="insert", type=":R")
         self.assertEqual(self.stored(), {"`a.b`": "max", "n": "sum"})

@@ -430,7 +430,7 @@ class Following(GraphTest):
             self.same(copy, local)
             self.done("query", copy, "MATCH (p:P) RETURN count(*)")
         self.assertEqual(self.server.get(self.bucket, "c/ROOT")[:8], b"SLUICEO2")
-        self.assertEqual((self.read("D/FORMAT"), self.read("T/FORMAT")), ("sluice-graph/5+", "sluice-graph/2\n"))
+        self.assertEqual((self.read("D/FORMAT"), self.read("T/FORMAT")), ("sluice-graph/5+", "sluice-graph/5\n"))
 
     def test_stored_terms_still_fence(self):
         with tarfile.open(Path(os.environ["SLUICE_SOURCE_DIR"], "tests/golden/terms-1.tar.xz")) as fixture:

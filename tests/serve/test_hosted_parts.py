@@ -333,7 +333,8 @@ class InDirectory(Anywhere, PartsTest):
         for request in json.loads(self.read("commits.json")).values():
             self.ok("POST", "parts_commit", json.dumps(request))
             self.ok("POST", "parts_end", load=request["load"])
-        self.assertEqual((self.stored(), self.holds(), self.admin.gc().files), ({0: None, 1: None}, [], 0))
+        freed = self.admin.gc().files  # only the two segments of control/, which the commit has upgraded
+        self.assertEqual((self.stored(), self.holds(), freed), ({0: None, 1: None}, [], 2))
         self.admin.verify()
 
     def test_rights_of_tenants_roles_and_branches(self):

@@ -106,7 +106,7 @@ class InDirectory(MachinesTest):
             self.act("gc G --drop-metadata")
             self.host.run_host("backup")
             moments.append(clock.now())
-        self.assertIn("dropped-metadata", self.act("status G").out)
+        self.assertNotIn(" init ", self.act("log G").out)
         self.assertEqual([self.state_at(moment) for moment in moments[:2]], [{"main": [2]}] * 2)
 
     def test_states_outlive_what_the_graph_destroys_until_they_expire(self):

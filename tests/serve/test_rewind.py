@@ -166,7 +166,7 @@ class Rewind(MachinesTest):  # type: ignore[misc]
             self.assertEqual(len(glob.glob(self.a.path("tenants/.*.rewind"))), 1, point)
         self.assertEqual(self.a.run_host("restore", "--take-over").document["copied"]["bytes"], 0)
         kept = self.check_both()
-        self.assertEqual(Path(self.old, "FORMAT").read_text(), (FIXTURE / "FORMAT").read_text())
+        self.assertEqual(Path(self.old, "FORMAT").read_text(), "sluice-graph/5=")
 
         self.assertEqual(self.a.run_host("uncopied", "--remove", self.old, code=8).error["code"], "NOT_FOUND")
         killing = {"SLUICE_FAILPOINT": "host_uncopied.before_delete=kill"}

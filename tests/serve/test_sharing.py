@@ -134,7 +134,7 @@ class Sharing(ServeTest):
         made = 0
         while self.submit("G", "branch_create", name="b%d" % made) == "OK":
             made += 1
-            self.assertLess(made, 20)
+            self.assertLess(made, 8 * MIB // 16384)  # the room of a new branch's log
         self.assertEqual((self.jobs()[-1]["code"], self.submit("G", "mutate", text=insert(1))), ("QUOTA", "QUOTA"))
         self.until("the use is measured", lambda: self.graph_status("G").get("disk_bytes", 0) >= 8 * MIB)
         graph = self.graph_status("G")

@@ -17,6 +17,7 @@
 #include "oracle.h"
 #include "platform/check.h"
 #include "store/state/init.h"
+#include "tests/support/earlier_format.h"
 #include "tests/support/folder.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -501,8 +502,7 @@ pf_sim_disk *sim_base(const sim_plan *plan, const char **ret_folder)
     must(pf_sim_disk_new(1, &base, &err), &err);
     must(pf_sim_actor(base, "g", &volume, &err), &err);
     must(st_schema_parse(schemas[0], strlen(schemas[0]), "schema", &schema, &err), &err);
-    must(st_graph_init_as(volume, old ? 1 : ST_FORMAT, schema, single ? ST_MODE_SINGLE : ST_MODE_OPTIMISTIC, &err),
-         &err);
+    must(st_graph_init_on(volume, schema, single ? ST_MODE_SINGLE : ST_MODE_OPTIMISTIC, &(pf_id){0}, &err), &err);
     pf_volume_close(volume);
     st_schema_free(schema);
     must(pf_sim_actor(base, "g", &volume, &err), &err);
@@ -519,6 +519,8 @@ pf_sim_disk *sim_base(const sim_plan *plan, const char **ret_folder)
          &err);
     say(graph, "b", "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":2,\"name\":\"n3\"}}\n");
     say(graph, NULL, "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":3,\"v\":3}}\n");
+    if (old)
+        must(graph_set_earlier_format(graph, &err), &err);
     st_graph_close(graph);
     pf_sim_world_remove();
     return bases[single + 2 * old] = base;

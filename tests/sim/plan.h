@@ -40,7 +40,7 @@
     X(READ_AT, "read-at") /* an older commit, held while others go on */                                               \
     X(READ, "read")                                                                                                    \
     X(RECOVER, "recover")                                                                                              \
-    X(UPGRADE, "upgrade") /* a history with one starts from format 1 */
+    X(UPGRADE, "upgrade") /* a history with one starts from an earlier format */
 
 typedef enum sim_kind {
 #define SIM_KIND_ENUM(id, name) SIM_OP_##id,

@@ -48,7 +48,6 @@ class Large(ProgramTest):  # type: ignore[misc]
         graph.gc(keep=1)
         self.assertEqual((len(self.files("schema/*")), self.files("tables/*")), (2, []))
         self.assertEqual(self.value("MATCH ()-[r]->() RETURN sum(coalesce(r.w, 2))"), 2 * 47 * 47 + 1)
-        self.assertEqual([entry["feature"] for entry in graph.status()["features"]], ["large-schemas"])
 
     def test_packs_keep_rows_and_history(self) -> None:
         graph, dice = self.create(), random.Random(1)
@@ -123,23 +122,11 @@ class Large(ProgramTest):  # type: ignore[misc]
         graph.gc(keep=1)
         self.assertEqual((len(self.files("schema/*")), len(self.files("branches/1/log/*"))), (1, 1))
         self.assertEqual([entry["type"] for entry in self.done("show", "G", "2", "--json").document["types"]], ["L0"])
-        self.assertEqual(graph.status()["features"], [])
         self.clean()
-
-    def test_gc_spares_a_schema_that_an_older_release_may_be_about_to_publish(self) -> None:
-        graph = self.create(forced=False)
-        for i in (0, 0, 0, 0, 1, 2, 2, 3):
-            graph.query(f"CREATE (:L{i})")
-        self.run_program(*GROW, env={"SLUICE_FAILPOINT": "gates.after=kill"})
-        with graph.snapshot():
-            graph.gc(keep=1)
-        self.assertEqual(len(self.files("schema/*")), 2)
-        graph.gc()
-        self.assertEqual(len(self.files("schema/*")), 1)
 
     def test_a_writer_stores_its_schema_again_after_gc(self) -> None:
         self.create(forced=False).close()
-        self.done("query", "G", "CREATE (:First)", env=LARGE)  # which locks out 0.3.0
+        self.done("query", "G", "CREATE (:First)", env=LARGE)
         graph = self.enterContext(sluice.Graph.open(self.path("G"), write=True))
         graph.query("MATCH (n:First) SET n.x = 1")
         graph.query("MATCH (n) DELETE n")

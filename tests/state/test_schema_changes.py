@@ -16,13 +16,6 @@ import sluice
 
 
 class Changes(ProgramTest):  # type: ignore[misc]
-    def test_rules_that_release_0_3_0_can_read_require_no_feature(self) -> None:
-        names = [f"p{i}" for i in range(32)]
-        node = {"properties": dict.fromkeys(names, "int64?"), "unique": [[name] for name in names]}
-        with sluice.Graph.create(self.path("G"), {"open": True, "nodes": {f"T{i}": node for i in range(9)}}) as graph:
-            graph.query("CREATE (:New)")
-            self.assertEqual(graph.status()["features"], [])
-
     def test_optimize_locks_many_tables_as_one_range(self) -> None:
         with sluice.Graph.create(self.path("G")) as graph:
             graph.query("UNWIND range(1, 256) AS i CREATE (n:$('L' + i)) WITH n WHERE i > 1 DELETE n")

@@ -1,4 +1,4 @@
-"""gc's removal of table directories with older writers and across its pause, and kills of a wide commit."""
+"""gc's removal of table directories across its pause, and kills of a wide commit."""
 
 import os
 import signal
@@ -17,12 +17,10 @@ class Tables(ProgramTest):  # type: ignore[misc]
     def tables(self) -> int:
         return len(os.listdir(self.path("G/tables")))
 
-    def test_gc_waits_for_the_format_and_checks_for_writers_after_its_pause(self) -> None:
+    def test_gc_checks_for_writers_after_its_pause(self) -> None:
         self.run_program("query", "G", "UNWIND range(1, 40) AS i CREATE (:$('L' + i))",
                          env={"SLUICE_FAILPOINT": "gates.after=kill"})
-        self.done("gc", "G")
-        self.assertEqual(self.tables(), 40)  # 0.3.0 can still write
-        self.done("query", "G", "CREATE (:Large)", env=LARGE)
+        self.assertEqual(self.tables(), 40)
         gc = self.start("gc", "G", env={"SLUICE_FAILPOINT": "volume.remove_folder=stop@3"})
         stopped = self.stopped_process(gc)
         try:
