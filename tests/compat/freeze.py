@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""Records a release, or a new format version, in releases/NAME (see recording.py). Needs strace.
+"""Records a release in releases/NAME (see recording.py). Needs strace.
 
     SLUICE=BUILD/sluice SLUICE_BUILD_DIR=BUILD SLUICE_SOURCE_DIR=SOURCE PYTHONPATH=tests \\
         SLUICE_TEST_DIR=/tmp/recording build/venv/bin/python tests/compat/freeze.py NAME
 
 Hosts store the paths of their copies, so give SLUICE_TEST_DIR a neutral name.
-A NAME that starts with "format-" records only the graphs and their results, not the interfaces.
-A release also gets a subdirectory for each of TOPICS. Record its manual afterwards, with freeze_manual.py.
+Each of TOPICS gets a subdirectory. Record its manual afterwards, with freeze_manual.py.
 Recordings contain their own commands, so this script may grow with the product without affecting older ones.
 """
 
@@ -24,8 +23,8 @@ from compat import clients, freeze_copies, freeze_receipts, interfaces, services
 from compat.recording import RELEASES, pack, shape
 
 # Each has a script freeze_TOPIC.py.
-TOPICS = ("blocks borrowed dropped failover id_ranges imports increments intents joined merge_rules notes parts "
-          "pattern_ids points rdf readings replay tenants undo").split()
+TOPICS = ("blocks borrowed converted dropped failover id_ranges imports increments intents joined merge_rules notes "
+          "parts pattern_ids points rdf readings replay tenants undo").split()
 VALUES = {
     "bool": True,
     "int32": -(2**31),
@@ -401,12 +400,11 @@ class Freezer(clients.Clients):
         self.done("query", "twins", rename, "--branch", "second")
 
     def store_large(self):
-        """A graph of format 3 whose schemas have version 5, the later ones as patches."""
+        """A graph whose schemas have version 5, the later ones as patches."""
         freeze_receipts.create_large(self.path("large"))
         self.done("branch", "create", "large", "side")
         self.done("query", "large", "MATCH (a:L1), (b:L2) CREATE (a)-[:S {w: 1}]->(b)")
         self.done("query", "large", "MATCH (a:L3) SET a.late = 'x' CREATE (a)-[:T {w: 5}]->(a)", "--branch", "side")
-        self.assertEqual(self.read("large/FORMAT"), "sluice-graph/3\n")
         stored = b"".join(path.read_bytes() for path in pathlib.Path(self.path("large/schema")).iterdir())
         for version in (b"sluice-schema/5", b"sluice-schema-patch/1"):
             self.assertTrue(b'{"format":"%s"' % version in stored, version)
@@ -543,16 +541,14 @@ class Freezer(clients.Clients):
         splits = self.store_splits()
         self.store_host_backup()
         self.store_catalog()
-        self.store_parts()
         self.store_bucket()
         self.kill_host()
         release.mkdir(parents=True)
         pack(self.folder, release / "graphs.tar.xz")
-        if not release.name.startswith("format-"):
-            self.record_interfaces(release)
-            self.record_services(release, "services.json", services.OBSERVERS)
-            self.record_services(release, "clients.json", clients.OBSERVERS)
-            (release / "splits.json").write_text(dump(splits, 1) + "\n")
+        self.record_interfaces(release)
+        self.record_services(release, "services.json", services.OBSERVERS)
+        self.record_services(release, "clients.json", clients.OBSERVERS)
+        (release / "splits.json").write_text(dump(splits, 1) + "\n")
         with open(release / "commands.jsonl", "w") as file:
             for group, script in groups.items():
                 self.setUp()
@@ -577,8 +573,7 @@ if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     freeze(Freezer, RELEASES / sys.argv[1])
-    if not sys.argv[1].startswith("format-"):
-        freeze(freeze_receipts.Freezer, RELEASES / sys.argv[1])
-        freeze(freeze_copies.Freezer, RELEASES / sys.argv[1])
-        for topic in TOPICS:
-            subprocess.run([sys.executable, "-m", f"compat.freeze_{topic}", f"{sys.argv[1]}/{topic}"], check=True)
+    freeze(freeze_receipts.Freezer, RELEASES / sys.argv[1])
+    freeze(freeze_copies.Freezer, RELEASES / sys.argv[1])
+    for topic in TOPICS:
+        subprocess.run([sys.executable, "-m", f"compat.freeze_{topic}", f"{sys.argv[1]}/{topic}"], check=True)

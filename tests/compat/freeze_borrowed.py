@@ -36,7 +36,8 @@ class Freezer(Session):  # type: ignore[misc]
             self.done(
                 "load", "G", "Plain=rows.csv", "Packed=rows.csv", "--mode", "upsert", env={"SLUICE_TEST_BORROW": "1"}
             )
-        self.assertIn("borrowed-columns", self.done("status", "G").out)
+        fragments = pathlib.Path(self.folder).glob("G/tables/*/fragments/*")
+        self.assertTrue(any(b"fragment/2" in fragment.read_bytes() for fragment in fragments))
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")
         with open(release / "commands.jsonl", "w") as file:

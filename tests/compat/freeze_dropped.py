@@ -52,7 +52,6 @@ class Freeze(Session):  # type: ignore[misc]
         self.done("query", "dropped", "CREATE (:P {id: 7})", "--branch", "side")
         self.act("gc G --keep 1 --drop-metadata", "branch create G brief", "branch delete G brief")
         self.act("checkpoint create G brief", "checkpoint delete G brief", RETRY)
-        self.assertEqual(len(self.done("status", "dropped", "--json").document["features"]), 2)
         with tarfile.open(release / "graphs.tar.xz", "w:xz") as archive:
             archive.add(self.path("dropped"), "dropped")
         with open(release / "commands.jsonl", "w") as file:

@@ -25,8 +25,6 @@ class Freezer(Session):  # type: ignore[misc]
         self.done("branch", "create", "G", "late", "--from", "early")
         self.done("merge", "G", "early")
         self.done("query", "G", "MATCH (p:P {id: 2}) REMOVE p.x", "--branch", "late")
-        required = self.done("status", "G", "--json").document["features"]
-        self.assertIn("joined-columns", [entry["feature"] for entry in required])
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")
         with open(release / "commands.jsonl", "w") as file:

@@ -218,7 +218,7 @@ CALLS = (
 
 
 def create_large(path: str) -> None:
-    """An open graph with enough types for the feature large-schemas. Most nodes have the label N and a unique k."""
+    """An open graph with enough types for a large schema. Most nodes have the label N and a unique k."""
     with sluice.Graph.create(path) as graph:
         graph.query("CREATE " + ", ".join(f"(:L{k}:N {{k: {k}}})" for k in range(WIDE_LABELS)))
         graph.query("CREATE CONSTRAINT FOR (m:Mixed) REQUIRE m.id IS UNIQUE")

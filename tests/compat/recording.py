@@ -1,12 +1,12 @@
 """What the compatibility tests and freeze.py share: observing a build, and comparing it with a recording.
 
-Each directory in releases/ was written by freeze.py with one build and never changes. That of a format version
-has only the first two files, or only receipts.*:
+Each directory in releases/ was written by freeze.py with one build, and its files never change. That of a format
+version has only the first two files, or only receipts.*:
     graphs.tar.xz    graphs, a backup and input files
     commands.jsonl   commands run on them, with exit status and output
     host.json        socket replies, HTTP routes and metrics
-    interface.json   C declarations, symbols, flags and Python signatures
-    manual.tar.xz    the examples of its manual, from freeze_manual.py
+    interface.json   from 0.6.0 on: C declarations, symbols, flags and Python signatures
+    manual.tar.xz    from 0.6.0 on: the examples of its manual, from freeze_manual.py
     services.json    from 0.2.0 on: see services.py
     clients.json     from 0.3.0 on: see clients.py
     splits.json      from 0.4.0 on: splits of a graph in graphs.tar.xz, with their rows
@@ -14,10 +14,12 @@ has only the first two files, or only receipts.*:
     receipts.*       from 0.4.0 on: graphs, inputs, and the answers to retried writes; see freeze_receipts.py
     TOPIC/           from 0.5.0 on: what freeze_TOPIC.py recorded with the same build
 
-A recording is a lower bound: an object may gain keys, but may not lose or change one.
+A recording is a lower bound: an object may gain keys, but may not lose or change one. A release with an
+interface.json promises all that it has recorded. The other recordings promise only what is stored; see expected().
 """
 
 import http.client
+import itertools
 import json
 import pathlib
 import re
@@ -28,6 +30,7 @@ from serve.serving import ServeTest
 from support.trees import extract
 
 RELEASES = pathlib.Path(__file__).resolve().parent / "releases"
+FORMAT = 5  # the version of a graph that this build writes
 TYPES = {"<string>": (str,), "<number>": (int, float), "<boolean>": (bool,), "<array>": (list,)}
 # Values that stay the same from run to run, even in output that also has new ids, times and sizes.
 STABLE = {
@@ -51,11 +54,25 @@ LOCAL = {"journal", "sanitizers", "jemalloc", "disk_bytes"}  # even their types 
 TRANSIENT = {"next_in_seconds"}  # present only at times, so no shape has them
 
 
-def releases(part="interface.json"):
+def releases(part):
     """The directories of the releases, topics and format versions that have this file."""
     found = sorted(path.parent for path in RELEASES.rglob(part))
     assert found, "no recorded release"
     return found
+
+
+def newest_release():
+    return max(releases("interface.json"), key=lambda release: [int(part) for part in release.name.split(".")])
+
+
+def promises_interfaces(release):
+    return (RELEASES / release.relative_to(RELEASES).parts[0] / "interface.json").exists()
+
+
+def read_steps(release):
+    """The steps of commands.jsonl, by group. Each group starts from the stored graphs."""
+    steps = map(json.loads, (release / "commands.jsonl").read_text().splitlines())
+    return {name: list(group) for name, group in itertools.groupby(steps, lambda step: step["group"])}
 
 
 def name_of(release):
@@ -80,6 +97,42 @@ def shape(value):
         shapes = {json.dumps(shape(item)) for item in value if isinstance(item, dict)}
         return {"<contains>": [json.loads(text) for text in sorted(shapes)]} if shapes else "<array>"
     return next((name for name, types in TYPES.items() if type(value) in types), "<any>")
+
+
+def without_format(recorded):
+    """A graph's format number and its list of features may differ from the recorded ones."""
+    if isinstance(recorded, list):
+        return [without_format(item) for item in recorded]
+    if not isinstance(recorded, dict):
+        return recorded
+    if recorded.keys() == {"from", "to", "upgraded"}:
+        return shape(recorded)
+    if recorded.keys() >= {"format", "features"}:
+        recorded = {**recorded, "format": "<number>", "features": "<array>"}
+    return {key: without_format(item) for key, item in recorded.items()}
+
+
+def stored_facts(recorded):
+    """Keeps values such as rows, commits and counts. Drops mere types, and all of an error but its code."""
+    if isinstance(recorded, list):
+        return [stored_facts(item) for item in recorded]
+    if not isinstance(recorded, dict):
+        return recorded
+    if isinstance(recorded.get("error"), dict):
+        recorded = {**recorded, "error": {"code": recorded["error"]["code"]}}
+    if "<contains>" in recorded:
+        wanted = [facts for facts in stored_facts(recorded["<contains>"]) if facts]
+        return {"<contains>": wanted} if wanted else {}
+    facts = {key: stored_facts(item) for key, item in recorded.items() if item not in ("<any>", *TYPES)}
+    return {key: item for key, item in facts.items() if item != {} or recorded[key] == {}}
+
+
+def expected(release, recorded, stored=None):
+    """What this build must still give of a recorded result. `stored` names its members that describe stored data."""
+    recorded = without_format(recorded)
+    if promises_interfaces(release):
+        return recorded
+    return stored_facts({key: item for key, item in recorded.items() if stored is None or key in stored})
 
 
 def differences(recorded, actual, path=""):
@@ -121,6 +174,12 @@ class Session(ServeTest):
         if command.startswith(("scan", "neighbors", "diff")):  # their order is unspecified
             output.sort(key=json.dumps)
         return {"exit": result.code, "output": output}
+
+    def replay(self, release, steps):
+        for step in steps:
+            with self.subTest(release=name_of(release), command=step["command"]):
+                found = differences(expected(release, step["result"]), self.observe(step["command"]))
+                self.assertEqual(list(found), [])
 
     def get(self, route):
         connection = http.client.HTTPConnection("localhost")

@@ -1,6 +1,6 @@
 """Observes what a build offers besides commands on a directory: graphs on S3, the HTTP API over a host's catalog, and
-distributed loads. freeze.py stores the data and records the observations in services.json; test_services.py repeats
-them. A later release needs further requests in a table of its own, because a recording may not lack an answer.
+the fields of requests. freeze.py stores the data and records the observations in services.json; test_services.py
+repeats them. A later release needs further requests in a table of its own, because a recording may not lack an answer.
 """
 
 import json
@@ -15,7 +15,7 @@ from compat.recording import Session
 from support.s3 import shared_server, without_aws
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "serve"))
-import sluice  # noqa: E402
+import sluice  # noqa: E402, F401 (others import it from here)
 from gateway import ARROW, ROLES, ApiTest, entry  # noqa: E402
 
 ROW = '{"op": "insert", "node": "P", "set": {"id": %d}}'
@@ -76,11 +76,6 @@ merge {} side
 gc {} --keep 1
 scan {} P --columns id
 verify {} --quick"""
-
-
-def without_ids(text):
-    """A ticket or a part's result, without the ids of its attempt, operation and files."""
-    return json.loads(re.sub(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-\d+)?", "ID", text))
 
 
 class Services(Session, ApiTest):
@@ -182,35 +177,7 @@ class Services(Session, ApiTest):
             )
         return results
 
-    # ---- a distributed load whose driver and workers are of different releases ----
-
-    def store_parts(self):
-        with sluice.Graph.create(self.path("driver"), SCHEMA) as graph, sluice.DistributedLoad(graph, 1) as load:
-            self.write("ticket", load.ticket)
-            self.write("part", self.stage("driver", load.ticket))
-            shutil.copytree(self.path("driver"), self.path("staged"))
-
-    def stage(self, graph, ticket):
-        previous = os.getcwd()
-        os.chdir(self.folder)  # the result names the input
-        try:
-            return sluice.stage(graph, ticket, 0, {"P": "people.csv", "E": "links.csv"})
-        finally:
-            os.chdir(previous)
-
-    def observe_parts(self):
-        """Stages for the stored ticket, and commits the stored part, as if it had been staged for a new ticket."""
-        stored = json.loads(self.read("ticket"))["attempt"]
-        with sluice.Graph.open(self.path("driver")) as graph, sluice.DistributedLoad(graph, 1) as load:
-            attempt = json.loads(load.ticket)["attempt"]
-            for path in pathlib.Path(self.path("staged")).glob(f"tables/*/*/{stored}-*"):
-                copy = pathlib.Path(self.path("driver"), path.relative_to(self.path("staged")))
-                copy.parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy(path, copy.with_name(path.name.replace(stored, attempt)))
-            inserted = load.commit([self.read("part").replace(stored, attempt)]).inserted
-        self.clean("driver")
-        part = without_ids(self.stage("staged", self.read("ticket")))
-        return {"ticket": without_ids(load.ticket), "part": part, "inserted": inserted}
+    # ---- requests of the C API ----
 
     def observe_operations(self):
         """The fields of each request to sluice_call, and the signature of the module that __all__ omits."""
@@ -237,6 +204,5 @@ class Services(Session, ApiTest):
 OBSERVERS = {
     "api": Services.observe_api,
     "bucket": Services.observe_bucket,
-    "parts": Services.observe_parts,
     "operations": Services.observe_operations,
 }

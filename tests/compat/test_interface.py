@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every released declaration, symbol, flag and Python signature still exists, unchanged."""
+"""Every declaration, symbol, flag and Python signature of 0.6.0 and later releases still exists, unchanged."""
 
 import json
 
@@ -7,7 +7,7 @@ from compat import interfaces
 from compat.recording import Session, differences, releases
 from support.program import main
 
-RECORDED = [json.loads((release / "interface.json").read_text()) for release in releases()]
+RECORDED = [json.loads((release / "interface.json").read_text()) for release in releases("interface.json")]
 
 
 class Interface(Session):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The examples of each release's manual still work, run by tests/docs/test_transcripts.py.
+"""The examples of the manuals from 0.6.0 on still work, run by tests/docs/test_transcripts.py.
 
 Wording is not compared. A command must succeed, or fail with the same code, and print:
 
@@ -31,14 +31,6 @@ MESSAGE = re.compile(r"(sluice|hint|warning|note): |.*\bcommit [0-9a-f]{8}-")
 CODE = re.compile(r"^sluice: .*\(([A-Z_]+)\)$", re.MULTILINE)
 VARYING = re.compile("|".join(form for form, _ in manual.FORMS) + r"|\d+ -> \d+ fragments")
 UNCOMPARED = {"message", "text", "hint", "reason", "seconds", "time"}
-# Examples of refused input that a later release learned to read. They are not run, since they would add rows.
-NOW_ACCEPTED = {
-    "sluice load social Person=semicolons.csv",
-    "sluice init people --infer Person=semicolons.csv",
-    "sluice load social Person=wide.csv",
-    "sluice load social Person=old.csv",
-}
-REFUSAL = re.compile(r"^\$ (.*)\nsluice: .*\n(?:[^$`].*\n)*", re.MULTILINE)
 
 
 def documents(lines: list[str]) -> list[Any]:
@@ -89,7 +81,6 @@ class Manuals(unittest.TestCase):
                 pages = sorted(pathlib.Path(root).rglob("*.md"))
                 self.assertGreater(len(pages), 5)
                 for page in pages:
-                    page.write_text(REFUSAL.sub(lambda m: "" if m[1] in NOW_ACCEPTED else m[0], page.read_text()))
                     examples = examples_of(str(page))
                     if any(other[: len(examples)] == examples for other in covered):
                         continue

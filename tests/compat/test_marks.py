@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Stored marks, fingerprints and forgotten branches keep their meaning (freeze_marks.py)."""
+"""Stored marks, fingerprints and forgotten branches keep their meaning.
+
+objects.tar.xz has a graph on S3 with a merged fragment, and the lease of a load that was killed.
+graphs.tar.xz has a copy of that, and a graph with fingerprints and forgotten branches beside two old backups.
+"""
 
 from __future__ import annotations
 

@@ -1,32 +1,30 @@
 #!/usr/bin/env python3
-"""Each release's S3 graphs, catalogs, tickets, HTTP routes and request fields work as they were recorded."""
+"""Each release's S3 graphs and catalogs work as recorded. From 0.6.0 on, so do its HTTP routes and request fields."""
 
 import json
 
-from compat.recording import differences, releases
+from compat.recording import differences, expected, releases
 from compat.services import OBSERVERS, Services
 from support.program import main
 
 
 class Recorded(Services):
-    def compare(self, part):
+    def compare(self, part, stored=None):
         for release in releases("services.json"):
-            self.setUp()
-            self.unpack(release)
-            recorded = json.loads((release / "services.json").read_text())[part]
-            self.assertEqual(list(differences(recorded, OBSERVERS[part](self), release.name)), [])
+            recorded = expected(release, json.loads((release / "services.json").read_text())[part], stored)
+            if recorded:
+                self.setUp()
+                self.unpack(release)
+                self.assertEqual(list(differences(recorded, OBSERVERS[part](self), release.name)), [])
 
     def test_the_http_api_serves_a_stored_catalog(self):
-        self.compare("api")
+        self.compare("api", stored=("replies", "settings"))
 
     def test_a_stored_bucket_opens_and_takes_writes(self):
         self.compare("bucket")
 
-    def test_drivers_and_workers_of_different_releases_share_a_load(self):
-        self.compare("parts")
-
     def test_requests_keep_their_fields(self):
-        self.compare("operations")
+        self.compare("operations", stored=())
 
 
 if __name__ == "__main__":

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Graphs written by each release open, verify, read the same and take writes, with the released output."""
+"""Graphs written by each release open, verify, read the same and take writes, with the recorded results."""
 
-import itertools
 import json
 import re
 
-from compat.recording import Session, differences, name_of, releases, shape
+from compat.recording import RELEASES, Session, differences, expected, read_steps, releases, shape
 from support.program import SANITIZED, main
 from support.trees import loose_files
 
@@ -13,21 +12,17 @@ from support.trees import loose_files
 class Stored(Session):
     def test_commands_give_the_recorded_results(self):
         for release in releases("commands.jsonl"):
-            steps = map(json.loads, (release / "commands.jsonl").read_text().splitlines())
-            for _, group in itertools.groupby(steps, lambda step: step["group"]):
-                script = list(group)
+            for script in read_steps(release).values():
                 named = re.findall(r"[\w.-]+", " ".join(step["command"] for step in script))
                 self.setUp()
                 self.unpack(release, *named, *loose_files(release / "graphs.tar.xz"))
-                for step in script:
-                    with self.subTest(release=name_of(release), command=step["command"]):
-                        self.assertEqual(list(differences(step["result"], self.observe(step["command"]))), [])
+                self.replay(release, script)
 
     def test_the_host_reads_the_ledger_and_gives_the_recorded_replies(self):
-        for release in releases():
+        for release in releases("host.json"):
             self.setUp()
             self.unpack(release)
-            recorded = json.loads((release / "host.json").read_text())
+            recorded = expected(release, json.loads((release / "host.json").read_text()), stored=("ledger", "keys"))
             found = differences(recorded, self.observe_host(), release.name)
             # The heap's metrics come from jemalloc, which the sanitizers replace.
             self.assertEqual([line for line in found if not (SANITIZED and "_heap_bytes" in line)], [])
@@ -46,6 +41,13 @@ class Stored(Session):
                 self.assertTrue(list(differences(recorded, {**old, **change})), change)
         for rows in ([{"n": 2}], [{"n": 1}, {"n": 1}]):
             self.assertTrue(list(differences(old, {**old, "rows": rows})))
+
+    def test_an_older_recording_promises_only_stored_facts(self):
+        error = {"code": "IO", "retryable": True}
+        recorded = {"rows": [{"n": 1, "map": {}}], **shape({"error": error, "jobs": [{"id": "a"}], "inserted": 2})}
+        facts = {"rows": [{"n": 1, "map": {}}], "error": {"code": "IO"}, "inserted": 2}
+        self.assertEqual(expected(RELEASES / "0.5.0/notes", recorded), facts)
+        self.assertEqual(expected(RELEASES / "0.6.0/notes", recorded), recorded)
 
 
 if __name__ == "__main__":
