@@ -21,7 +21,7 @@ NO_COMMIT = {
     "backup": "tests/matrix/acts.c",
     "parts expire": "tests/serve/test_hosted_parts.py",
     "salvage": "tests/cli/test_salvage.py",
-    "upgrade": "tests/compat/test_upgrade.py",
+    "upgrade": "tests/compat/test_conversion.py",
 }
 # Functions of a graph's handle that make no commit. Those that change something only pass a request to an operation.
 NO_COMMIT_FUNCTIONS = """backup branch_create branch_delete branches checkpoint_create checkpoint_delete checkpoints
