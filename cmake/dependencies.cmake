@@ -10,10 +10,10 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
+pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
 pkg_check_modules(MICROHTTPD REQUIRED libmicrohttpd)
 pkg_check_modules(CURL REQUIRED libcurl)
-# Only their headers are needed here: store/index/analyzer.c loads them, because linking them slows every start.
-pkg_check_modules(UTF8PROC REQUIRED libutf8proc)
+# Only its header is needed here: store/index/analyzer.c loads it, because linking it slows every start.
 find_path(STEMMER_INCLUDE_DIR libstemmer.h REQUIRED)
 
 # Loading shared libraries is most of the time of a small command, and tests run hundreds of thousands of those. So with
@@ -34,9 +34,9 @@ function(link_dependencies target) # PKG-CONFIG-PREFIX...
 endfunction()
 
 add_library(sluice_external INTERFACE)
-link_dependencies(sluice_external CJSON UUID XXHASH CRYPTO ZLIB ZSTD LZ4 PCRE2 EXPAT)
+link_dependencies(sluice_external CJSON UUID XXHASH CRYPTO ZLIB ZSTD LZ4 PCRE2 EXPAT UTF8PROC)
 target_include_directories(sluice_external SYSTEM INTERFACE ${MICROHTTPD_INCLUDE_DIRS} ${CURL_INCLUDE_DIRS}
-  ${UTF8PROC_INCLUDE_DIRS} ${STEMMER_INCLUDE_DIR}) # loaded when needed
+  ${STEMMER_INCLUDE_DIR}) # loaded when needed
 # The allocator is the program's: a library never chooses one for the process that it is in.
 add_library(sluice_allocator INTERFACE)
 if(SLUICE_JEMALLOC AND NOT SLUICE_SANITIZE)

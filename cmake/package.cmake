@@ -16,7 +16,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "libmicrohttpd12, libcurl4, libedit2, libstemmer0d, libutf8proc2 | libutf8proc3, tzdata") # loaded at run time, so not found by that
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "libmicrohttpd12, libcurl4, libedit2, libstemmer0d, tzdata") # loaded at run time, so not found by that
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR})
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "systemd, python3-pyarrow")

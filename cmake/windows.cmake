@@ -27,7 +27,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 target_compile_options(sluice_options INTERFACE -Wno-float-conversion) # MinGW's isnan and isinf cause it
 
 add_library(sluice_external INTERFACE)
-target_compile_definitions(sluice_external INTERFACE SLUICE_JEMALLOC=0 CJSON_HIDE_SYMBOLS PCRE2_STATIC XML_STATIC)
+target_compile_definitions(sluice_external INTERFACE SLUICE_JEMALLOC=0 CJSON_HIDE_SYMBOLS PCRE2_STATIC UTF8PROC_STATIC XML_STATIC)
 target_include_directories(sluice_external SYSTEM INTERFACE ${generated})
 
 set(SLUICE_THIRD_PARTY_FLAGS -O2 CACHE STRING "Compiler options for the libraries in the Windows build")
@@ -55,7 +55,7 @@ third_party(zstd STATIC libzstd/lib SOURCES libzstd/lib/common/*.c libzstd/lib/*
 third_party(pcre2 STATIC pcre2/src SOURCES pcre2/src/pcre2_*.c
   DEFINE HAVE_CONFIG_H HAVE_MEMMOVE PCRE2_CODE_UNIT_WIDTH=8 PCRE2_STATIC SUPPORT_UNICODE SUPPORT_JIT)
 target_sources(pcre2 PRIVATE ${generated}/pcre2/chartables.c)
-third_party(utf8proc SHARED utf8proc SOURCES utf8proc/utf8proc.c DEFINE UTF8PROC_EXPORTS)
+third_party(utf8proc STATIC utf8proc SOURCES utf8proc/utf8proc.c DEFINE UTF8PROC_STATIC)
 third_party(stemmer SHARED snowball/include SOURCES snowball/src_c/*.c snowball/runtime/*.c snowball/libstemmer/libstemmer.c)
 
 # MinGW computes these on the x87, whose precision in a library's thread is the program's choice. Windows has better ones.

@@ -8,7 +8,7 @@ target_link_options(sluice_shared PRIVATE -Wl,--export-all-symbols,--version-scr
 set_target_properties(sluice_shared PROPERTIES OUTPUT_NAME sluice LINKER_LANGUAGE C)
 
 install(TARGETS sluice_shared RUNTIME DESTINATION bin ARCHIVE DESTINATION lib)
-install(TARGETS stemmer utf8proc RUNTIME DESTINATION bin ARCHIVE DESTINATION lib EXCLUDE_FROM_ALL)
+install(TARGETS stemmer RUNTIME DESTINATION bin ARCHIVE DESTINATION lib EXCLUDE_FROM_ALL)
 install(DIRECTORY include/sluice DESTINATION include)
 install(FILES ${tools}/duckdb/duckdb.dll DESTINATION bin)
 

@@ -93,12 +93,9 @@ static void fit(op_table *table)
     }
 }
 
-/* Without Unicode's tables, only the alignment suffers. */
 static uint32_t width_of(uint32_t point)
 {
-    return point < FIRST_MARK || st_unicode_load(NULL) != SLUICE_OK
-               ? 1u
-               : st_unicode.utf8proc_get_property((int32_t)point)->charwidth;
+    return point < FIRST_MARK ? 1u : utf8proc_get_property((int32_t)point)->charwidth;
 }
 
 /* The longest beginning of a cell that is at most `room` wide. */

@@ -52,8 +52,7 @@ static sluice_status load_stemmer(const char *file)
 /* Distributions differ in the names, but not in these functions. */
 static void load(void)
 {
-    lib.loaded = st_unicode_load(NULL) == SLUICE_OK &&
-                 (load_stemmer("libstemmer.so.0d") == SLUICE_OK || load_stemmer("libstemmer.so.0") == SLUICE_OK);
+    lib.loaded = load_stemmer("libstemmer.so.0d") == SLUICE_OK || load_stemmer("libstemmer.so.0") == SLUICE_OK;
 }
 
 sluice_status st_analyzer_load(sluice_error *err)
@@ -61,8 +60,8 @@ sluice_status st_analyzer_load(sluice_error *err)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     if (pthread_once(&once, load) == 0 && lib.loaded)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_IO, "text search cannot load libstemmer and utf8proc");
-    pf_hint(err, "install both libraries; in Debian 12 they are libstemmer0d and libutf8proc2");
+    pf_fail(err, SLUICE_IO, "text search cannot load libstemmer");
+    pf_hint(err, "install the library; in Debian 12 it is libstemmer0d");
     return SLUICE_IO;
 }
 
@@ -127,7 +126,7 @@ typedef enum point_class { SEPARATOR, SPACED, UNSPACED } point_class;
 
 static point_class class_of(int32_t point)
 {
-    int category = st_unicode.utf8proc_get_property(point)->category;
+    int category = utf8proc_get_property(point)->category;
     if (category < UTF8PROC_CATEGORY_LU || category > UTF8PROC_CATEGORY_NO)
         return SEPARATOR;
     return is_unspaced(point) ? UNSPACED : SPACED;
@@ -137,7 +136,7 @@ static point_class class_of(int32_t point)
 static bool is_accent(int32_t point, int32_t base)
 {
     return point >= 0x300 && point < 0x700 && !(point == 0x306 && base == u'и') &&
-           st_unicode.utf8proc_get_property(point)->category == UTF8PROC_CATEGORY_MN;
+           utf8proc_get_property(point)->category == UTF8PROC_CATEGORY_MN;
 }
 
 /* Of one character, whose decomposition starts at `first`. */
@@ -183,8 +182,8 @@ static sluice_status normalize(st_analyzer *analyzer, const uint8_t *at, const u
         PF_TRY(st_unicode_decompose(&analyzer->points, point, FOLDING, MARKS_MAX, &(bool){false}, err));
         PF_TRY(analyzer->folding ? remove_accents(&analyzer->points, first, err) : SLUICE_OK);
     }
-    analyzer->points.count = (size_t)st_unicode.utf8proc_normalize_utf32(
-        analyzer->points.items, (utf8proc_ssize_t)analyzer->points.count, FOLDING);
+    analyzer->points.count =
+        (size_t)utf8proc_normalize_utf32(analyzer->points.items, (utf8proc_ssize_t)analyzer->points.count, FOLDING);
     return SLUICE_OK;
 }
 
@@ -245,7 +244,7 @@ static int category_at(st_datum text, size_t at, size_t *ret_bytes)
     *ret_bytes = 1;
     if (at < text.length && st_utf8_sequence((const uint8_t *)text.bytes + at, text.length - at))
         *ret_bytes = st_utf8_get((const uint8_t *)text.bytes + at, text.length - at, &point);
-    return st_unicode.utf8proc_get_property(point >= '\t' && point <= '\r' ? ' ' : (int32_t)point)->category;
+    return utf8proc_get_property(point >= '\t' && point <= '\r' ? ' ' : (int32_t)point)->category;
 }
 
 /* The bytes of a name such as C++ or F# at `at`, or 0. */
@@ -437,7 +436,7 @@ uint64_t st_analyzer_fingerprint(const char *language)
         return last.hash;
     if (st_analyzer_open(language, &print.analyzer, NULL) != SLUICE_OK)
         return 0;
-    mix(&print, st_unicode.utf8proc_unicode_version(), strlen(st_unicode.utf8proc_unicode_version()));
+    mix(&print, utf8proc_unicode_version(), strlen(utf8proc_unicode_version()));
     if (print.analyzer->turkish) /* 0.3 folded I to i */
         mix(&print, "ı", strlen("ı"));
     for (const char **name = lib.sb_stemmer_list(); print.analyzer->stemmer && *name; name++)

@@ -5,7 +5,7 @@
  * Scripts that are written without spaces give overlapping pairs of characters instead. A term is a word's stem.
  * That is the analysis of prose; docs/guides/search.md describes the other analyzers.
  *
- * libstemmer and utf8proc are loaded on first use. One thread uses an analyzer at a time.
+ * libstemmer is loaded on first use. One thread uses an analyzer at a time.
  */
 #ifndef STORE_INDEX_ANALYZER_H
 #define STORE_INDEX_ANALYZER_H

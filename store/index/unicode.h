@@ -1,5 +1,5 @@
 /*
- * Unicode's normal forms and case mappings, from utf8proc, which is loaded on first use. Any thread may call these.
+ * Unicode's normal forms and case mappings, from utf8proc. Any thread may call these.
  */
 #ifndef STORE_INDEX_UNICODE_H
 #define STORE_INDEX_UNICODE_H
@@ -8,20 +8,9 @@
 #include "store/arrow/column.h"
 #include <utf8proc.h>
 
-#define ST_UTF8PROC_FUNCTIONS(X)                                                                                       \
-    X(decompose_char) X(normalize_utf32) X(get_property) X(unicode_version) X(toupper) X(tolower)
-
-extern struct st_utf8proc { /* valid after st_unicode_load */
-#define DECLARE(name) __typeof__(utf8proc_##name) *utf8proc_##name;
-    ST_UTF8PROC_FUNCTIONS(DECLARE)
-#undef DECLARE
-} st_unicode;
-
-sluice_status st_unicode_load(sluice_error *err); /* IO if the library is missing */
-
 typedef PF_ARRAY(int32_t) st_points;
 /* Appends a code point's decomposition. To bound the time, a combining mark moves at most `reach` places towards its
- * canonical one; *unordered is set if that is not enough. The library must be loaded. */
+ * canonical one; *unordered is set if that is not enough. */
 sluice_status st_unicode_decompose(st_points *points, uint32_t point, utf8proc_option_t options, size_t reach,
                                    bool *unordered, sluice_error *err);
 sluice_status st_unicode_encode(const int32_t *points, size_t count, pf_buffer *out, sluice_error *err);

@@ -41,11 +41,6 @@ static bool is_ascii(wk_name text)
     return bits < 0x80;
 }
 
-static bool needs_unicode(wk_name text)
-{
-    return !is_ascii(text) && st_unicode_load(NULL) == SLUICE_OK;
-}
-
 /* The byte that Windows-1252 or Latin-1 reads as this character, or -1. */
 static int find_legacy_byte(uint32_t point)
 {
@@ -160,8 +155,7 @@ static sluice_status normalize(wk_speller *speller, wk_name text, utf8proc_optio
     if (options & UTF8PROC_CASEFOLD)
         drop_accents(points);
     if (options & UTF8PROC_COMPOSE)
-        points->count =
-            (size_t)st_unicode.utf8proc_normalize_utf32(points->items, (utf8proc_ssize_t)points->count, options);
+        points->count = (size_t)utf8proc_normalize_utf32(points->items, (utf8proc_ssize_t)points->count, options);
     return st_unicode_encode(points->items, points->count, &speller->text, err);
 }
 
@@ -171,7 +165,7 @@ static sluice_status append_form(wk_speller *speller, wk_name member, wk_key_for
     const size_t start = speller->text.length;
 
     if (form == WK_CANONICAL_FORM) {
-        if (needs_unicode(member))
+        if (!is_ascii(member))
             PF_TRY(normalize(speller, member, UTF8PROC_DECOMPOSE, err));
         else
             PF_TRY(pf_buffer_append(&speller->text, member.text, member.length, err));
@@ -179,11 +173,11 @@ static sluice_status append_form(wk_speller *speller, wk_name member, wk_key_for
     }
     PF_TRY(restore_encoding(speller, &member, err));
     const wk_name bare = wk_bare_form(member);
-    if (needs_unicode(bare))
+    if (!is_ascii(bare))
         PF_TRY(normalize(speller, bare, form == WK_FOLDED_FORM ? normal | UTF8PROC_CASEFOLD : normal, err));
     else if (form == WK_FOLDED_FORM)
         PF_TRY(append_decimal(bare, "", &speller->text, err));
-    if (speller->text.length == start && !needs_unicode(bare))
+    if (speller->text.length == start && is_ascii(bare))
         PF_TRY(pf_buffer_append(&speller->text, bare.text, bare.length, err));
     return pf_buffer_append(&speller->text, "", 1, err);
 }
@@ -219,7 +213,7 @@ sluice_status wk_spell_as_usual(wk_speller *speller, wk_name text, wk_usual usua
     if (usual != WK_BARE)
         PF_TRY(restore_encoding(speller, &text, err));
     const wk_name bare = wk_bare_form(text);
-    const bool is_unicode = usual != WK_BARE && needs_unicode(bare), changes_case = usual >= WK_LOWER;
+    const bool is_unicode = usual != WK_BARE && !is_ascii(bare), changes_case = usual >= WK_LOWER;
     st_datum spelled = {bare.text, bare.length};
     if (is_unicode) {
         PF_TRY(normalize(speller, bare, usual == WK_DECOMPOSED ? UTF8PROC_DECOMPOSE : UTF8PROC_COMPOSE, err));

@@ -8,8 +8,7 @@
  *                Latin-1 is restored first
  *   folded form  that with its case folded and without accents; of a plain decimal number, its shortest spelling
  *
- * The forms only serve warnings, and no key is ever stored or matched by them. So a missing utf8proc is no error: the
- * characters beyond ASCII then stay as they are.
+ * The forms only serve warnings, and no key is ever stored or matched by them.
  */
 #ifndef WORKER_LOAD_SPELLING_H
 #define WORKER_LOAD_SPELLING_H
