@@ -99,17 +99,19 @@ def shape(value):
     return next((name for name, types in TYPES.items() if type(value) in types), "<any>")
 
 
-def without_format(recorded):
-    """A graph's format number and its list of features may differ from the recorded ones."""
+def without_unpromised(recorded):
+    """A graph's format number and its list of features may differ from the recording, and a probe is gone."""
     if isinstance(recorded, list):
-        return [without_format(item) for item in recorded]
+        return [without_unpromised(item) for item in recorded]
     if not isinstance(recorded, dict):
         return recorded
     if recorded.keys() == {"from", "to", "upgraded"}:
         return shape(recorded)
     if recorded.keys() >= {"format", "features"}:
         recorded = {**recorded, "format": "<number>", "features": "<array>"}
-    return {key: without_format(item) for key, item in recorded.items()}
+    if recorded.get("if_same") == "<boolean>":  # of a snapshot: no manual showed it; clients detected older hosts by it
+        recorded = {key: item for key, item in recorded.items() if key != "if_same"}
+    return {key: without_unpromised(item) for key, item in recorded.items()}
 
 
 def stored_facts(recorded):
@@ -129,7 +131,7 @@ def stored_facts(recorded):
 
 def expected(release, recorded, stored=None):
     """What this build must still give of a recorded result. `stored` names its members that describe stored data."""
-    recorded = without_format(recorded)
+    recorded = without_unpromised(recorded)
     if promises_interfaces(release):
         return recorded
     return stored_facts({key: item for key, item in recorded.items() if stored is None or key in stored})

@@ -79,7 +79,7 @@ def find_graphs(archive: pathlib.Path) -> list[Stored]:
 
 
 def choose_sample() -> list[Stored]:
-    """Of the graphs in older formats, one on S3 and one for each content of FORMAT; all with SLUICE_LONG=1."""
+    """Of the graphs in older formats, one of each version, one on S3 and an armed one; all with SLUICE_LONG=1."""
     graphs = []
     for found in map(find_graphs, ARCHIVES):
         if not any(stored.format_text.startswith(b"sluice-graph/%d" % FORMAT) for stored in found):
@@ -87,7 +87,8 @@ def choose_sample() -> list[Stored]:
     if os.environ.get("SLUICE_LONG"):
         return graphs
     random.Random(seed_of_run()).shuffle(graphs)
-    return list({stored.format_text: stored for stored in graphs}.values())
+    armed = find_graphs(RELEASES / "0.6.0/intents/graphs.tar.xz")
+    return [*{stored.format_text: stored for stored in graphs}.values(), *armed]
 
 
 class Stages(Copies):  # type: ignore[misc]
@@ -326,8 +327,7 @@ class Graphs(Stages):
 
     def test_a_killed_upgrade_changes_nothing_and_is_completed(self) -> None:
         (first,) = (stored for stored in find_graphs(RELEASES / "0.1.0/graphs.tar.xz") if stored.name == "G")
-        for stored in self.cases([first]):
-            self.assertEqual(self.kill_at_each_step(stored, is_upgrade=True), STEPS)
+        self.assertEqual(self.kill_at_each_step(first, is_upgrade=True), STEPS)
 
 
 class Hosts(Stages):

@@ -2,7 +2,7 @@
 """The newest release's recording has each layout that only a particular history produces.
 
 Other tests use these files: test_stored.py those in graphs.tar.xz, test_receipts.py those in receipts.tar.xz,
-test_parts.py those in parts.tar.xz, and test_copies.py those in failover.tar.xz and tenants.tar.xz.
+and test_copies.py those in failover.tar.xz and tenants.tar.xz.
 """
 
 import fnmatch
@@ -28,7 +28,6 @@ FORMATS = (
     (b"sluice-notes/1", "intents/graphs.tar.xz", "G/attempts/*/notes-*"),
     (b"sluice-replay/1", "replay/receipts.tar.xz", "labels/branches/*/log/*"),
     (UNDO_REQUEST.hexdigest().encode(), "undo/graphs.tar.xz", "G/branches/*/log/*"),
-    (b"sluice-load-part/3", "parts/parts.tar.xz", "part"),
     (b"sluice-hosted-graph/4", "tenants/tenants.tar.xz", "directory/primary/*.json"),
     (b"sluice-host-term/2", "failover/failover.tar.xz", "directory/primary/term.json"),
     (b"sluice-host-heartbeat/1", "failover/failover.tar.xz", "directory/copy/hosts/term-*.json"),
