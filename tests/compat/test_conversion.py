@@ -35,6 +35,7 @@ ARCHIVES = sorted(path for path in RELEASES.rglob("*.tar.xz") if path.name != "m
 COPIES = [path for path in ARCHIVES if path.name == "copies.tar.xz"]
 DESTINATIONS = {"G": "backup", "staged": "lagging"}  # graphs, and their backups in the same archive
 ELEMENTS = "MATCH (n) OPTIONAL MATCH (n)-[r]->() RETURN n, r"
+SCRATCH = ("cache/", "claims", ".sluice-probe-")  # a writer may change these without committing
 STEPS = {
     "upgrade.after_format",
     "upgrade.after_log",
@@ -285,7 +286,7 @@ class Graphs(Stages):
                 self.refused(8, "branch", "delete", graph, "absent")
                 self.assertEqual(self.format_of(graph), version)
                 if not stored.is_on_s3:  # there, a dry run leaves its uploads to gc
-                    self.check_bytes(graph, files, may_change=("cache/", "claims"))
+                    self.check_bytes(graph, files, may_change=SCRATCH)
 
     def trace(self, words: tuple[str, ...]) -> list[tuple[str, str]]:
         """Runs a command, and returns each passage of a step of the conversion, with its number."""
