@@ -9,6 +9,7 @@
 #include "host/base/config.h"
 #include "host/explorer/explorer.h"
 #include "ops/remote/remote.h"
+#include "platform/files/decode.h"
 #include "platform/files/secret_file.h"
 #include "platform/net/local_socket.h"
 #include "platform/s3/s3.h"
@@ -190,7 +191,10 @@ static sluice_status read_token_file(single *served, const char *path, sluice_er
         pf_hint(err, "name a file in a writable directory on a local disk, or set SLUICE_TOKEN");
         return err->code;
     }
-    PF_TRY(pf_input_read_all(path, TOKEN_FILE_MAX, text, err));
+    PF_TRY(pf_input_read_text(path, TOKEN_FILE_MAX, text, err));
+    const size_t mark = pf_utf8_mark_length(text->data, text->length);
+    text->length -= mark;
+    memmove(text->data, text->data + mark, text->length);
     while (text->length > 0 && (text->data[text->length - 1] == '\n' || text->data[text->length - 1] == '\r'))
         text->length--;
     if (!fits_http_header((const char *)text->data, text->length)) {

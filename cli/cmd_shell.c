@@ -77,8 +77,8 @@ static const char *skip_blanks(const char *text)
             text += strcspn(text, "\r\n");
         else if (strncmp(text, "/*", 2) == 0 && (end = strstr(text + 2, "*/")))
             text = end + 2;
-        else if (strncmp(text, "\xEF\xBB\xBF", 3) == 0)
-            text += 3;
+        else if (pf_utf8_mark_length(text, strnlen(text, 3)) > 0)
+            text += strlen(PF_UTF8_MARK);
         else
             return text;
     }
@@ -450,8 +450,12 @@ static sluice_status step(cli_shell_state *shell, pf_buffer *pending, sluice_err
                    shell->held.graph ? '#' : '>');
     if (before == 0)
         shell->splitter = (qy_splitter){0};
-    PF_TRY(shell->restore ? cli_restore_read(shell, pending, err)
-                          : pf_editor_read(shell->editor, before ? "...> " : prompt, OP_QUERY_MAX, pending, err));
+    if (shell->restore)
+        PF_TRY(cli_restore_read(shell, pending, err));
+    else if (shell->terminal)
+        PF_TRY(pf_editor_read(shell->editor, before ? "...> " : prompt, OP_QUERY_MAX, pending, err));
+    else
+        PF_TRY(cli_script_read_line(&shell->script, pending, err));
     shell->ended = pending->length == before;
     if (shell->ended && shell->terminal) /* Ctrl-D abandons an unfinished statement; a script's last one may run */
         return cli_write(shell->run, "\n", 1, err);
@@ -540,10 +544,13 @@ static sluice_status run_input(cli_shell_state *shell, const char *history, slui
 {
     shell->timing = shell->terminal = pf_is_terminal(0);
     shell->rows = shell->terminal && pf_is_terminal(1) ? TERMINAL_ROWS : 0;
+    if (!shell->terminal) {
+        PF_TRY(cli_script_open("-", &shell->script, err));
+        return loop(shell, err);
+    }
     PF_TRY(pf_editor_open(history, complete, shell, &shell->editor, err));
-    if (shell->terminal)
-        cli_say("End each statement with a semicolon. :help lists the commands; Ctrl-D exits.");
-    if (shell->terminal && pf_is_terminal(1) && !pf_editor_can_edit(shell->editor))
+    cli_say("End each statement with a semicolon. :help lists the commands; Ctrl-D exits.");
+    if (pf_is_terminal(1) && !pf_editor_can_edit(shell->editor))
         cli_note("there is no line editing or history: install libedit");
     return loop(shell, err);
 }
@@ -562,6 +569,7 @@ static sluice_status run_shell(cli_run *run, sluice_error *err)
 done:
     op_held_close(&shell.held);
     pf_editor_close(shell.editor);
+    cli_script_close(&shell.script);
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)
         free(shell.settings[i]);
     for (size_t i = 0; i < shell.parameters.count; i++)

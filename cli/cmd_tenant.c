@@ -7,6 +7,7 @@
 #include "host/access/access.h"
 #include "host/manage/manage.h"
 #include "ops/remote/remote.h"
+#include "platform/files/decode.h"
 #include "platform/net/http_client.h"
 #include "platform/percent.h"
 #include "platform/reason.h"
@@ -80,7 +81,7 @@ static sluice_status read_schema(tenant_call *own, sluice_error *err)
 {
     const char *file = cli_text_or(own->run, TENANT_SCHEMA, NULL);
     pf_buffer *text = &own->run->text;
-    PF_TRY(file ? pf_input_read_all(file, SCHEMA_MAX, text, err) : pf_buffer_append_text(text, "{\"nodes\":{}}", err));
+    PF_TRY(file ? pf_input_read_text(file, SCHEMA_MAX, text, err) : pf_buffer_append_text(text, "{\"nodes\":{}}", err));
     return parse_object("schema", text->data ? (const char *)text->data : "", text->length, &own->schema, err);
 }
 

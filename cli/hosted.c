@@ -9,6 +9,7 @@
 #include "ops/remote/remote.h"
 #include "ops/remote/upload.h"
 #include "ops/table.h"
+#include "platform/files/decode.h"
 #include "platform/files/path.h"
 #include "platform/files/spill.h"
 #include "platform/net/local_socket.h"
@@ -146,7 +147,7 @@ static sluice_status add_mutation(cli_run *run, cli_handover *handover, sluice_e
     const char *path = op_text(&run->call, "file");
     pf_spill_allow(true); /* a client only passes the text on, so it need not be in memory */
     pf_spill_above(HELD_MUTATION);
-    sluice_status status = pf_input_read_all(path, OP_CONTENT_MAX, &run->text, err);
+    sluice_status status = pf_input_read_text(path, OP_CONTENT_MAX, &run->text, err);
     pf_spill_allow(false);
     PF_TRY(status);
     op_set_content(&run->call, (const char *)run->text.data, run->text.length);

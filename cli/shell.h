@@ -5,6 +5,7 @@
 #define CLI_SHELL_H
 
 #include "cli/command.h"
+#include "cli/shell_script.h"
 #include "ops/cypher/statement.h"
 #include "platform/array.h"
 #include "platform/process/line_editor.h"
@@ -17,7 +18,8 @@ enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_
 
 typedef struct cli_shell_state {
     cli_run *run;
-    pf_editor *editor;
+    pf_editor *editor;              /* of a terminal */
+    cli_script script;              /* any other standard input */
     char *settings[SHELL_SETTINGS]; /* NULL: the default */
     PF_ARRAY(char *) parameters;    /* as --param takes them */
     op_held held;                   /* between :begin and its end */

@@ -13,7 +13,6 @@
 #define MARK         "restore: step " /* stored in messages, so it is permanent, like the checksum's definition */
 #define MARK_MIDDLE  ", checksum "
 #define MARK_ORIGIN  ", begun at "
-#define PIECE_BYTES  ((size_t)64 << 10)
 #define REPORT_BYTES ((uint64_t)1 << 20) /* at least, between two reports */
 #define REPORTS_MAX  100u
 
@@ -172,16 +171,15 @@ sluice_status cli_restore_open(const cli_shell_state *shell, const char *path, c
     if (shell->settings[SHELL_AT] || shell->settings[SHELL_FORMAT])
         return pf_fail(err, SLUICE_USAGE,
                        "--restore writes at the head and prints no rows, so it takes no --at or --format");
-    PF_TRY(pf_input_open(path, &restore->input, err));
-    PF_TRY(pf_input_identify(restore->input, &identity, err));
+    PF_TRY(cli_script_open(path, &restore->script, err));
+    PF_TRY(pf_input_identify(restore->script.input, &identity, err));
     restore->size = identity.size;
     return find_start(shell, &restore->done, err);
 }
 
 void cli_restore_close(cli_restore *restore)
 {
-    pf_input_close(restore->input);
-    pf_buffer_free(&restore->piece);
+    cli_script_close(&restore->script);
 }
 
 /* ---- the dump ---- */
@@ -209,7 +207,8 @@ static void report_progress(const cli_shell_state *shell)
 
 static bool has_prefix(const pf_buffer *line, const char *prefix)
 {
-    return line->length >= strlen(prefix) && memcmp(line->data, prefix, strlen(prefix)) == 0;
+    const size_t mark = pf_utf8_mark_length(line->data, line->length);
+    return line->length - mark >= strlen(prefix) && memcmp(line->data + mark, prefix, strlen(prefix)) == 0;
 }
 
 static sluice_status check_not_compressed(const pf_buffer *first_line, sluice_error *err)
@@ -227,10 +226,10 @@ static sluice_status check_not_compressed(const pf_buffer *first_line, sluice_er
     return SLUICE_OK;
 }
 
-/* For a line outside statements. An editor may have put a byte order mark before the header. */
+/* For a line outside statements. */
 static void note_header_or_end(cli_restore *restore, const pf_buffer *line)
 {
-    if (has_prefix(line, OP_CYPHER_HEADER) || has_prefix(line, "\xEF\xBB\xBF" OP_CYPHER_HEADER))
+    if (has_prefix(line, OP_CYPHER_HEADER))
         restore->awaits_end = true;
     else if (has_prefix(line, OP_CYPHER_END))
         restore->awaits_end = false;
@@ -239,26 +238,10 @@ static void note_header_or_end(cli_restore *restore, const pf_buffer *line)
 sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sluice_error *err)
 {
     cli_restore *restore = shell->restore;
-    pf_buffer *piece = &restore->piece;
     const size_t before = text->length;
     report_progress(shell);
-    for (const uint8_t *newline = NULL; !newline;) {
-        if (restore->taken == piece->length) {
-            restore->taken = piece->length = 0;
-            PF_TRY(pf_buffer_reserve(piece, PIECE_BYTES, err));
-            PF_TRY(pf_input_read(restore->input, piece->data, PIECE_BYTES, &piece->length, err));
-        }
-        if (piece->length == 0)
-            break;
-        const uint8_t *start = piece->data + restore->taken;
-        newline = memchr(start, '\n', piece->length - restore->taken);
-        const size_t length = newline ? (size_t)(newline + 1 - start) : piece->length - restore->taken;
-        if (text->length + length > OP_QUERY_MAX)
-            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a statement has at most %zu bytes", (size_t)OP_QUERY_MAX);
-        PF_TRY(pf_buffer_append(text, start, length, err));
-        restore->taken += length;
-        restore->bytes += length;
-    }
+    PF_TRY(cli_script_read_line(&restore->script, text, err));
+    restore->bytes += text->length - before;
     if (restore->lines == 0)
         PF_TRY(check_not_compressed(text, err));
     if (before == 0)

@@ -25,9 +25,7 @@ typedef struct cli_restore_mark {
 } cli_restore_mark;
 
 typedef struct cli_restore {
-    pf_input *input;
-    pf_buffer piece;        /* of the input */
-    size_t taken;           /* of that piece */
+    cli_script script;
     uint64_t size;          /* of the input; 0: unknown */
     uint64_t bytes;         /* that the shell has taken */
     size_t lines;           /* the same */

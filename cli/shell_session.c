@@ -5,6 +5,7 @@
 #include "cli/output.h"
 #include "cli/shell.h"
 #include "platform/files/confined.h"
+#include "platform/files/decode.h"
 #include <strings.h>
 
 #define HISTORY_BYTES ((size_t)64 << 10)
@@ -16,7 +17,8 @@ sluice_status cli_shell_remember(cli_shell_state *shell, const char *entry, slui
     pf_buffer *history = &shell->history;
     if (shell->sources > 0 || shell->restore)
         return SLUICE_OK;
-    pf_editor_remember(shell->editor, entry);
+    if (shell->editor)
+        pf_editor_remember(shell->editor, entry);
     if (strlen(entry) >= HISTORY_BYTES)
         return SLUICE_OK;
     PF_TRY(pf_buffer_append_format(history, err, "%s\n", entry));
@@ -54,6 +56,7 @@ sluice_status cli_shell_read_source(const cli_shell_state *shell, const char *na
         status = read_rest(input, text, err);
     pf_input_close(input);
     PF_TRY(status);
+    PF_TRY(pf_decode_buffer(name, text, err));
     if (text->length > 0 && memchr(text->data, '\0', text->length))
         return pf_fail(err, SLUICE_USAGE, "the file contains a zero byte: save it as UTF-8");
     return pf_buffer_append(text, "", 1, err);

@@ -25,7 +25,8 @@ sluice_status op_limit_memory(const op_call *call, sluice_error *err);
 sluice_status op_limit_memory_if_given(const op_call *call, sluice_error *err);
 /* Returns `status`; if that is a lack of memory without a hint, adds this one. */
 sluice_status op_hint_at_memory(sluice_status status, const char *hint, sluice_error *err);
-/* Makes the field "text" hold the content of `file`, read into `storage`, unless it was given. */
+/* Makes the field "text" hold UTF-8: the given text, or else the content of `file`. It may point into `storage`, an empty
+ * buffer that the caller frees. Fails like pf_input_read_text. */
 sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_buffer *storage, sluice_error *err);
 /* Hints at the branch whose name is nearest; false if none is near. */
 bool op_hint_at_near_branch(st_graph *graph, const char *name, sluice_error *err);

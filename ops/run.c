@@ -11,6 +11,7 @@
 #include "ops/waiting.h"
 #include "ops/warning.h"
 #include "platform/check.h"
+#include "platform/files/decode.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include "platform/reason.h"
@@ -94,11 +95,17 @@ sluice_status op_limit_memory_if_given(const op_call *call, sluice_error *err)
 
 sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_buffer *storage, sluice_error *err)
 {
-    if (op_given(call, "text"))
+    const op_value *text = op_arg(call, "text");
+
+    if (text->given && !pf_choose_encoding(text->text, text->number, NULL))
         return SLUICE_OK;
-    if (!file)
+    if (text->given)
+        PF_TRY(pf_buffer_append(storage, text->text, text->number, err));
+    else if (file)
+        PF_TRY(pf_input_read_all(file, limit, storage, err));
+    else
         return pf_fail(err, SLUICE_USAGE, "%s needs \"file\" or \"text\"", call->op->name);
-    PF_TRY(pf_input_read_all(file, limit, storage, err));
+    PF_TRY(pf_decode_buffer(file ? file : "text", storage, err));
     op_set_content(call, (const char *)storage->data, storage->length);
     return SLUICE_OK;
 }

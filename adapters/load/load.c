@@ -89,7 +89,7 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
 {
     const co_load_input *given = &spec->options->inputs[number];
     load_input *input = &spec->inputs[number];
-    wk_dialect dialect = *co_load_dialect(spec->options, given);
+    wk_dialect dialect = co_load_dialect(spec->options, given);
 
     input->type = given->type;
     input->path = given->path;

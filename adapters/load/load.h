@@ -29,6 +29,7 @@ typedef struct co_load_input {
     const char *path;           /* as named in the command; for messages on the terminal only */
     const pf_scratch *scratch;  /* its bytes lie here; NULL: in the file of that path */
     const char *format;         /* NULL: as the dialect says */
+    const char *encoding;       /* likewise */
     const wk_dialect *defaults; /* instead of the load's dialect; unlike with a plan, the rest is detected */
     /* From a plan: */
     const wk_dialect *dialect; /* instead of the load's */
@@ -140,9 +141,14 @@ typedef struct co_load_options {
     void (*reject)(void *context, const char *file, uint64_t line, const char *code, const char *text);
 } co_load_options;
 
-static inline const wk_dialect *co_load_dialect(const co_load_options *options, const co_load_input *input)
+static inline wk_dialect co_load_dialect(const co_load_options *options, const co_load_input *input)
 {
-    return input->dialect ? input->dialect : input->defaults ? input->defaults : &options->dialect;
+    wk_dialect dialect = *(input->dialect ? input->dialect : input->defaults ? input->defaults : &options->dialect);
+
+    if (input->encoding)
+        dialect.encoding = input->encoding;
+    dialect.is_retry = options->dialect.is_retry;
+    return dialect;
 }
 
 #define CO_LOAD_RESPELLED_BYTES 2048u

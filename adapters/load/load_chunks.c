@@ -83,7 +83,7 @@ static void open_source(load_job *job, uint32_t input)
         file->input.source = *job->spec->options->inputs[input].source;
     else if (!from->spooled)
         file->input.source = load_file_source(from);
-    /* A mark that is none of ours is the header's fault to report; the boundary pass reads bytes. */
+    /* The boundary pass reads the same bytes, and reports a failure. */
     if (wk_source_skip_mark(&file->input.source, &file->input.mark, NULL) != SLUICE_OK)
         file->input.mark = 0;
 }

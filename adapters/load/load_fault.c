@@ -575,5 +575,8 @@ sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error
                        fault->hint[0] ? "; if it is CSV: " : "", fault->hint);
     else if (hint)
         (void)snprintf(hinted.hint, sizeof hinted.hint, "%s", hint);
-    return wk_fault_fail(&hinted, load_locate(job->spec, fault->argument, &hinted.line), err);
+    const char *path = load_locate(job->spec, fault->argument, &hinted.line);
+    if (path && job->spec->input_count > 1)
+        wk_hint_name_input(&hinted, path);
+    return wk_fault_fail(&hinted, path, err);
 }

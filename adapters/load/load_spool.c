@@ -87,7 +87,7 @@ static sluice_status begin_stream(load_job *job, uint32_t task, const load_input
 static sluice_status spool(spooling *s, sluice_error *err)
 {
     const load_input *input = s->input;
-    wk_flow flow = {.context = s, .name = pf_input_name(input->file), .take = take, .give = give};
+    wk_flow flow = {.context = s, .name = pf_input_name(input->file), .take = take, .give = give, .path = input->path};
     sluice_error error;
 
     pf_error_clear(&error);

@@ -8,6 +8,7 @@
 #include "worker/ingest/csv.h"
 #include "adapters/query/statement.h"
 #include "platform/files/confined.h"
+#include "platform/files/decode.h"
 #include "platform/percent.h"
 #include "store/format/utf8.h"
 #include "worker/ingest/tidy.h"
@@ -86,7 +87,7 @@ static sluice_status convert(qy_csv *file, wk_packing packing, const wk_dialect 
         return SLUICE_OK;
     PF_TRY(pf_scratch_open(&c.result, err));
     const sluice_status status =
-        wk_tidy(packing, WK_FORMAT_CSV, dialect, &(wk_flow){&c, file->name, take_bytes, give_bytes}, err);
+        wk_tidy(packing, WK_FORMAT_CSV, dialect, &(wk_flow){&c, file->name, take_bytes, .give = give_bytes}, err);
     pf_scratch_close(file->converted);
     file->converted = c.result;
     file->source.size = pf_scratch_bytes(c.result);
@@ -100,8 +101,8 @@ static sluice_status make_plain(qy_csv *file, wk_packing packing, wk_dialect dia
     size_t length = 0;
     PF_TRY(convert(file, packing, &dialect, err));
     PF_TRY(read_piece(file, 0, head, sizeof head, &length, err));
-    if (length >= 4 && (memcmp(head, "\xFF\xFE", 2) == 0 || memcmp(head, "\xFE\xFF", 2) == 0) && (head[2] || head[3])) {
-        dialect.encoding = "UTF-16";
+    dialect.encoding = pf_choose_encoding(head, length, NULL);
+    if (dialect.encoding) {
         PF_TRY(convert(file, WK_PACKING_NONE, &dialect, err));
         PF_TRY(read_piece(file, 0, head, sizeof head, &length, err));
     }

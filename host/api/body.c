@@ -48,9 +48,9 @@ static sluice_status take_charset(api_request *request, const char *content_type
         return api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE,
                           "all text parts must have the same charset; one without a charset is UTF-8");
     memcpy(request->charset, charset, sizeof charset);
-    if (strcasecmp(charset, "utf-8") != 0)
-        op_set_text(&request->call, "encoding", request->charset);
-    return SLUICE_OK;
+    if (strcasecmp(charset, "utf-8") == 0 || op_given(&request->call, "encoding"))
+        return SLUICE_OK;
+    return op_append(op_set(&request->call, "encoding"), request->charset, &request->error);
 }
 
 static bool is_taken(const api_request *request, const char *name)

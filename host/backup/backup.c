@@ -10,6 +10,7 @@
 #include "host/disk/pending.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/files/decode.h"
 #include "platform/s3/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -374,7 +375,7 @@ sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err)
     pf_id fresh = pf_id_new();
     if (transfer->catalog && pf_id_is_nil(&transfer->directory))
         PF_TRY(host_transfer_set_id(transfer, &fresh, err));
-    sluice_status status = pf_input_read_all(transfer->call->config_file, CONFIG_MAX, &text, err);
+    sluice_status status = pf_input_read_text(transfer->call->config_file, CONFIG_MAX, &text, err);
     if (status == SLUICE_OK)
         status = pf_buffer_append(&text, "", 1, err);
     free(archive->configuration);

@@ -3,6 +3,7 @@
  */
 #include "host/base/config.h"
 #include "host/base/config_parser.h"
+#include "platform/files/decode.h"
 #include "platform/files/user_file.h"
 #include "platform/net/local_socket.h"
 #include "platform/process/process.h"
@@ -416,7 +417,7 @@ sluice_status host_config_read(const char *file, host_config *ret_config, sluice
     sluice_status status;
     *ret_config = (host_config){0};
     PF_GOTO(status, done, pf_path_folder(file, &folder, err));
-    PF_GOTO(status, done, pf_input_read_all(file, CONFIG_BYTES_MAX, &text, err));
+    PF_GOTO(status, done, pf_input_read_text(file, CONFIG_BYTES_MAX, &text, err));
     status = host_config_parse(file, folder, text.data ? (const char *)text.data : "", text.length, ret_config, err);
 done:
     free(folder);

@@ -109,7 +109,8 @@ sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error 
         return opened;
     }
     if (opened != SLUICE_OK)
-        return load_as_given(job, result, err);             /* it reports the cause, after any fault of the request */
+        return load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
+    imp_note_retry(job);
     st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
     const sluice_status status = imp_load_by_name(job, load_as_given, result, err);
     st_bucket_set_fresh(st_graph_volume(job->graph), false);

@@ -58,6 +58,21 @@ static sluice_status list_inputs(const op_call *call, bool untyped, co_load_opti
     return SLUICE_OK;
 }
 
+/* The --encoding that names no input. imp_assign_encodings takes the others. */
+static sluice_status read_common_encoding(const op_call *call, wk_dialect *dialect, sluice_error *err)
+{
+    const op_value *words = op_arg(call, "encoding");
+
+    for (uint64_t i = 0; i < words->number; i++) {
+        if (strchr(words->items[i], '='))
+            continue;
+        if (dialect->encoding)
+            return pf_fail(err, SLUICE_USAGE, "--encoding is given twice for all inputs");
+        dialect->encoding = words->items[i];
+    }
+    return SLUICE_OK;
+}
+
 sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *options, pf_buffer *storage,
                              sluice_error *err)
 {
@@ -75,7 +90,6 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
         .quote = (char)op_number(call, "quote"),
         .escape = (char)op_number(call, "escape"),
         .no_quote = op_given(call, "quote") && !op_number(call, "quote"),
-        .encoding = op_text(call, "encoding"),
         .skip_lines = (uint32_t)op_number(call, "skip-lines"),
         .comment = (char)op_number(call, "comment"),
         .short_rows = op_given(call, "short-rows"),
@@ -87,6 +101,7 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
         .header_first_only = op_number(call, "header") == 1,
         .columns = op_text(call, "columns"),
         .format = op_text(call, "format")};
+    PF_TRY(read_common_encoding(call, &options->dialect, err));
     options->progress_context = options->reject_context = call;
     options->progress = op_on_progress;
     options->reject = op_on_reject;

@@ -20,7 +20,9 @@
     {"escape", 0, OP_BYTE, "C", "escape character for quotes inside quotes (default: none, a quote is doubled)", 0}, \
     {"null", 0, OP_TEXT, "TOKEN", "also treat an unquoted field with this text as null", 0}, \
     {"quoted-nulls", 0, OP_FLAG, NULL, "in CSV, \"\" and a quoted --null token are null too", 0}, \
-    {"encoding", 0, OP_TEXT, "NAME", "the encoding of text files, such as windows-1252 (default: UTF-8, or by byte order mark)", 0}, \
+    {"encoding", 0, OP_LIST, "[INPUT=]NAME", \
+     "the encoding of all text files, or of one type or file, such as windows-1252 (repeatable; default: UTF-8)", \
+     OP_ONE_OR_MORE}, \
     {"skip-lines", 0, OP_NUMBER, "N", "lines above the table (default: detected)", 0}, \
     {"comment", 0, OP_BYTE, "C", "skip lines that start with this character", 0}, \
     {"short-rows", 0, OP_FLAG, NULL, "missing fields at the end of a row are empty", 0}, \

@@ -304,6 +304,7 @@ static sluice_status read_and_load(imp_job *job, co_load_result *result, sluice_
         return op_load_planned(job, result, err);
     }
     PF_TRY(imp_list_inputs(job, !job->call->hosted, false, err));
+    PF_TRY(imp_assign_encodings(job, true, err));
     return op_load_listed(job, result, err);
 }
 

@@ -96,6 +96,7 @@ sluice_status op_part_open(imp_job *job, const char *ticket, op_part *part, slui
     PF_TRY(co_parts_read_ticket(job->call->graph, ticket, &part->branch, err));
     job->options.branch = (const char *)part->branch.data;
     PF_TRY(imp_list_inputs(job, !job->call->hosted, false, err));
+    PF_TRY(imp_assign_encodings(job, false, err));
     PF_TRY(choose_kind(job, &part->kind, err));
     if (part->kind == CO_PART_STAGED)
         return SLUICE_OK;

@@ -2,6 +2,7 @@
  * The variables and profile files that Amazon's tools use, read as botocore reads them. Syntax that botocore
  * rejects or garbles is accepted: the first of a repeated key counts, and a key may be indented too far.
  */
+#include "platform/files/decode.h"
 #include "platform/files/user_file.h"
 #include "platform/s3/s3_credentials.h"
 #include "platform/test_clock.h"
@@ -168,7 +169,7 @@ static sluice_status parse_section(char *text, section *wanted, pf_buffer *pairs
     const char *spelling = "";
     bool selected = false;
 
-    text += strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+    text += pf_utf8_mark_length(text, strlen(text));
     for (char *rest = NULL, *raw = strtok_r(text, "\r\n", &rest); raw; raw = strtok_r(NULL, "\r\n", &rest)) {
         char *line = trim(raw);
         if (line[0] == '[') {
@@ -192,7 +193,7 @@ static sluice_status parse_section(char *text, section *wanted, pf_buffer *pairs
 static sluice_status parse_file(const char *path, section *wanted, pf_buffer *pairs, sluice_error *err)
 {
     pf_buffer text = {0};
-    sluice_status status = pf_input_read_all(path, PF_S3_FILE_MAX, &text, err);
+    sluice_status status = pf_input_read_text(path, PF_S3_FILE_MAX, &text, err);
     if (status != SLUICE_OK)
         status = pf_fail_private(err, SLUICE_PERMISSION, "a file of credentials or AWS settings cannot be read", "%s",
                                  err ? err->text : "");

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import functools
 import json
@@ -66,14 +67,22 @@ def _chosen_types(types: str | Iterable[str] | None) -> list[str] | None:
 
 
 def _decoded(content: bytes, name: str) -> str:
+    """Decodes by the byte order mark, as pf_decode does. A client of a host may lack the library."""
+    encoding = "UTF-8"
+    if content.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
+        encoding = "UTF-32"
+    elif content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        encoding = "UTF-16"
     try:
-        return content.decode()
+        return content.decode(encoding)
     except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise refusal("INPUT_SYNTAX", f"{name}:{line}: invalid UTF-8") from None
+        line = content[:error.start].decode(encoding).count("\n") + 1
+        raise refusal("INPUT_SYNTAX", f"{name}:{line}: invalid {encoding}") from None
 
 
 def _dialect(columns: str | Sequence[str] | None = None, **fields: Any) -> Document:
+    if isinstance(fields.get("encoding"), Mapping):
+        fields["encoding"] = _choices(fields["encoding"])
     for name in ("delimiter", "quote", "escape"):
         character = fields.get(name)
         if character is not None and (len(character) != 1 or not character.isascii()):
@@ -515,7 +524,8 @@ class Graph:
         if max_errors is not None and max_errors < 1:
             raise ValueError("max_errors is at least 1")
         dialect = _dialect(columns, format=format, delimiter=delimiter, quote=quote, escape=escape, null=null,
-                           no_header=bool(no_header), ignore_unknown=bool(ignore_unknown))
+                           no_header=bool(no_header), ignore_unknown=bool(ignore_unknown),
+                           encoding=flags.pop("encoding", None))
         choice(mode, get_args(LoadMode))
         done = self._run("load", mode=mode, detach=bool(detach), where=where, max_deleted=max_deleted, data=data,
                          branch=branch, message=message, actor=actor, op_id=operation, if_head=if_head,

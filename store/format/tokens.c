@@ -3,6 +3,7 @@
  */
 #include "store/format/tokens.h"
 #include "platform/check.h"
+#include "platform/files/decode.h"
 #include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include <string.h>
@@ -28,8 +29,7 @@ static bool fault(st_tokens *tokens, const char *problem)
 void st_tokens_begin(st_tokens *tokens, const char *text, size_t length)
 {
     *tokens = (st_tokens){.at = text, .end = text + length, .line = 1, .expect = EXPECT_VALUE};
-    if (length >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0)
-        tokens->at += 3;
+    tokens->at += pf_utf8_mark_length(text, length);
 }
 
 void st_tokens_begin_data(st_tokens *tokens, const char *text, size_t length)
@@ -147,18 +147,12 @@ static size_t digits(const char *p, const char *end)
     return count;
 }
 
-static bool at_wide_mark(const st_tokens *tokens)
-{
-    return tokens->end - tokens->at >= 2 &&
-           (memcmp(tokens->at, "\xFF\xFE", 2) == 0 || memcmp(tokens->at, "\xFE\xFF", 2) == 0);
-}
-
 static bool read_nonfinite(st_tokens *tokens, st_token *ret_token)
 {
     const char *word = *tokens->at == 'N' ? "NaN" : *tokens->at == '-' ? "-Infinity" : "Infinity";
     size_t length = strlen(word);
     if ((size_t)(tokens->end - tokens->at) < length || memcmp(tokens->at, word, length) != 0)
-        return fault(tokens, at_wide_mark(tokens) ? "UTF-16 or UTF-32 text: save it as UTF-8" : "not a value");
+        return fault(tokens, "not a value");
     if (!tokens->nonfinite)
         return fault(tokens, "NaN and Infinity need quotes");
     ret_token->kind = ST_TOKEN_NUMBER;

@@ -48,7 +48,7 @@ STATES_A_FAULT = ("pf_fail", "pf_fail_private", "wk_fault_set")
 FLAG = re.compile(r"(?<![\w-])--(?!ltr|rtl)[a-z][a-z-]+")  # those two are directions of text in RDF
 COMMAND = re.compile(r"`(?:sluice )?(import|load|schema apply|scan|export|count|describe)\b")
 VARIABLE = re.compile(r"\{([^{}=]*)=([^{}]*)\}")
-REPEATABLE = ("--key", "--link", "--endpoints")
+REPEATABLE = ("--key", "--link", "--endpoints", "--encoding")
 
 # The start of each text that has no case, and why.
 WITHOUT_CASE = {

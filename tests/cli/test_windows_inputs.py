@@ -15,13 +15,6 @@ class WindowsInputs(ProgramTest):
         self.assertIn("Thumbs.db: skipped", self.done("import", "G", "in").err)
         self.assertEqual(self.content(), {"City": ['{"id": 1}']})
 
-    def test_json_in_utf16_is_named(self):
-        self.done("init", "G", "--open")
-        for codec in ("utf-16-le", "utf-16-be"):
-            self.write("wide.json", '\ufeff{"nodes": {}}\r\n'.encode(codec))
-            for words in (("schema", "plan"), ("mutate",)):
-                self.assertIn("save it as UTF-8", self.run_program(*words, "G", "wide.json").err)
-
     def test_an_early_year_needs_its_four_digits(self):
         self.write("T.csv", "id,early,short\n1,01.01.0001,01.01.26\n2,31.12.0999,02.01.26\n")
         self.done("import", "G", "T.csv", "--date-format", "%d.%m.%Y")

@@ -151,17 +151,6 @@ static void a_near_name_is_offered(void **state)
     st_schema_free(parsed);
 }
 
-static void utf16_is_named_as_what_it_is(void **state)
-{
-    (void)state;
-    sluice_error err;
-    uint64_t mark;
-    wk_memory_source memory = {"\xff\xfei\0d\0", 6};
-    wk_source source = wk_source_of_memory(&memory);
-    ASSERT_FAILS(SLUICE_INPUT_SYNTAX, wk_source_skip_mark(&source, &mark, &err));
-    assert_non_null(strstr(err.hint, "iconv"));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,7 +158,6 @@ int main(void)
         cmocka_unit_test(unknown_columns_are_left_out_when_asked),
         cmocka_unit_test(columns_are_given_or_in_the_types_own_order),
         cmocka_unit_test(a_near_name_is_offered),
-        cmocka_unit_test(utf16_is_named_as_what_it_is),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

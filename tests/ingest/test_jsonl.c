@@ -35,8 +35,6 @@ static const row_case cases[] = {
     {"P", "\xef\xbb\xbf{\"id\":1}\n", "[1][-][-]\n"},
     {"P", "{\"id\":1}\n\xef\xbb\xbf{\"id\":2}\n",
      "[1][-][-]\n2.1 INPUT_SYNTAX not one JSON object: not a value (byte 1 of the record)\n"},
-    {"P", "\xff\xfe{\"id\":1}\n",
-     "1.1 INPUT_SYNTAX an input is not UTF-8: it starts with a UTF-16 or UTF-32 byte order mark\n"},
     {"P", "{\"id\":1}{\"id\":2}\n", NOT_ONE("unexpected data after the value", "9")},
     {"P", "[{\"id\":1}]\n", "1.1 INPUT_SYNTAX not one JSON object: another value\n"},
     {"P", "7\n", "1.1 INPUT_SYNTAX not one JSON object: another value\n"},

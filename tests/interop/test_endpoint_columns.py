@@ -235,7 +235,7 @@ class Imports(ProgramTest):
     def test_the_encoding_hint_keeps_the_text_of_every_file(self) -> None:
         text = "5 € “café”"
         files = {"n-1.csv": f"id,name\n1,{text}\n".encode("cp1252"), "n-2.csv": f"id,name\n2,{text}\n".encode()}
-        rows = self.imported("n", files, *self.hinted(r"--encoding [\w-]+", files)[0])
+        rows = self.imported("n", files, *self.hinted(r"--encoding [\w.=/-]+", files)[0])
         self.assertEqual([row["name"] for row in rows], [text, text])
 
 

@@ -92,7 +92,7 @@ class LoadCsv(Case):
             self.ask("LOAD CSV FROM 'a.csv' AS r ESCAPE '/' RETURN r")
 
     def test_other_encodings_and_line_ends(self) -> None:
-        for encoding, end in ("utf-8", "\r"), ("utf-16-le", "\r\n"), ("utf-16-be", "\r"):
+        for encoding, end in ("utf-8", "\r"), ("utf-16-le", "\r\n"), ("utf-16-be", "\r"), ("utf-32-le", "\n"):
             content = f'\ufeffa,é{end}"x\ry",{end}'.encode(encoding)
             self.write("in/a.csv", content)
             self.write("in/a.csv.gz", gzip.compress(content))

@@ -16,7 +16,8 @@ class Charset(ApiTest):
         self.host("G")
         latin = "text/csv; charset=ISO-8859-1"
         form = {"Content-Type": "multipart/form-data; boundary=cut"}
-        self.ok("POST", "load", b"id,v\n1,\xc3\xa9\n", {"Content-Type": latin}, type="P")
+        self.assertEqual(self.ask("POST", "load", b"id,v\n1,\xc3\xa9\n", {"Content-Type": latin}, type="P").status, 400)
+        self.ok("POST", "load", b"id,v\n1,\xc3\xa9\n", {"Content-Type": latin}, type="P", encoding="P=utf-8")
         self.ok("POST", "load", b"id,v\n2,\x80\n", {"Content-Type": 'text/csv;CHARSET="cp1252"'}, type="P")
         self.ok("POST", "load", b"id,v\n3,\x80\n", {"Content-Type": latin}, type="P", encoding="cp1252")
         self.ok("POST", "load", multipart((latin, b"id,v\n4,\xe9\n")), form)
@@ -25,7 +26,22 @@ class Charset(ApiTest):
         unknown = {"Content-Type": "text/csv; charset=none"}
         self.assertEqual(self.ask("POST", "load", b"id,v\n7,a\n", unknown, type="P").status, 400)
         found = self.ok("GET", "scan", headers={"Accept": "application/x-ndjson"}, type="P", order_by="key").lines
-        self.assertEqual([row["v"] for row in found], ["\u00c3\u00a9", "\u20ac", "\u20ac", "\u00e9"])
+        self.assertEqual([row["v"] for row in found], ["\u00e9", "\u20ac", "\u20ac", "\u00e9"])
+
+    def test_a_mutation_is_decoded_by_its_byte_order_mark(self) -> None:
+        self.host("G")
+        change = '{"op": "insert", "node": "P", "set": {"id": 1, "v": "\u00e9"}}\n'
+        self.ok("POST", "mutate", change.encode("utf-16"), {"Content-Type": "application/x-ndjson"})
+        found = self.ok("GET", "scan", headers={"Accept": "application/x-ndjson"}, type="P").lines
+        self.assertEqual([row["v"] for row in found], ["\u00e9"])
+
+    def test_the_parameter_names_one_of_several_parts(self) -> None:
+        self.host("G")
+        form = {"Content-Type": "multipart/form-data; boundary=cut"}
+        parts = multipart(("text/csv", b"id,v\n1,\xe9\n"), ("text/csv", b"id,v\n2,\xc3\xa9\n"))
+        self.ok("POST", "load", parts, form, encoding="data/0.csv=latin1")  # the client's path of that part
+        found = self.ok("GET", "scan", headers={"Accept": "application/x-ndjson"}, type="P").lines
+        self.assertEqual([row["v"] for row in found], ["\u00e9", "\u00e9"])
 
 
 if __name__ == "__main__":

@@ -110,6 +110,7 @@ class Command(ApiTest):
         with open(self.path("sjis.csv"), "wb") as file:
             file.write("name,size\n\u6771\u4eac,1\n".encode("shift_jis"))
         both("load @ City=sjis.csv --encoding shift_jis")
+        both("load @ City=sjis.csv --mode upsert --encoding ascii --encoding sjis.csv=shift_jis")
         both("get @ City \u6771\u4eac")
         both("load @ --plan plan.json --mode overwrite")
         both("load @ --plan plan.json data/roads.csv")

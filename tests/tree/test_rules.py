@@ -239,6 +239,7 @@ READERS_OF_WORDING = {
     "platform/reason.c:pf_detail",  # these two read and edit the JSON of the details
     "query/error.c:qy_mark_compile_time",
     "ops/spell.c:op_hint_branch",  # inserts a branch into a suggested command
+    "worker/ingest/fault.c:wk_hint_name_input",  # and this an input into a suggested flag
     "cli/error.c:fill_hint",  # the next four insert or remove a path or an address
     "host/request/files.c:host_hide_path",
     "host/runner/task.c:hide_store",

@@ -3,7 +3,7 @@
  * from its first 64 KiB.
  */
 #include "platform/bytes.h"
-#include "store/format/utf8.h"
+#include "platform/files/decode.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
 #include <stdlib.h>
@@ -17,6 +17,7 @@ typedef struct sample {
     const wk_source *source;
     uint64_t taken;
     size_t length;
+    char *start; /* in `text`, after a byte order mark */
     char text[HEAD + 1];
 } sample;
 
@@ -41,14 +42,19 @@ static sluice_status give(void *context, const void *bytes, size_t length, sluic
 /* Damage is reported later, in order, by the pass that reads the whole file. */
 static sluice_status read_head(sample *s, const char *name, wk_packing packing, const char *encoding, sluice_error *err)
 {
+    const wk_flow flow = {.context = s, .name = name, .take = take, .give = give, .is_sample = true};
     sluice_error error = {0};
+    sluice_status status;
 
     s->taken = s->length = 0;
-    sluice_status status = packing == WK_PACKING_NONE && !encoding
-                               ? take(s, s->text, HEAD, &s->length, &error)
-                               : wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding},
-                                         &(wk_flow){.context = s, .name = name, .take = take, .give = give}, &error);
+    if (encoding)
+        status = wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding}, &flow, &error);
+    else if (packing != WK_PACKING_NONE)
+        status = wk_unpack(packing, &flow, &error);
+    else
+        status = take(s, s->text, HEAD, &s->length, &error);
     s->text[s->length] = '\0';
+    s->start = s->text + pf_utf8_mark_length(s->text, s->length);
     if (status == SLUICE_OK || status == SLUICE_CANCELLED || status == SLUICE_INPUT_SYNTAX ||
         status == SLUICE_UNSUPPORTED_FORMAT)
         return SLUICE_OK;
@@ -346,7 +352,7 @@ static bool has_single_quotes(const char *text, const wk_dialect *d)
 
 static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_dialect *d, sluice_error *err)
 {
-    char *text = s->text + (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
+    char *text = s->start;
     const char *top = text, *cr = strchr(text, '\r');
     reading best;
 
@@ -408,35 +414,6 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
     return SLUICE_OK;
 }
 
-/* Is it UTF-8 beyond chance? Two bytes of Windows-1252, such as a capital and a closing quote, may be valid UTF-8. */
-static bool is_clearly_utf8(const sample *s)
-{
-    size_t length = s->length, high = 0;
-
-    while (s->length == HEAD && length > 0 && (uint8_t)s->text[length - 1] > 0x7F) /* a truncated character */
-        length--;
-    for (size_t i = 0; i < length; i++)
-        high += (uint8_t)s->text[i] > 0x7F;
-    return (high > 2 || memchr(s->text, 0xC3, length)) && st_utf8_is_valid(s->text, length);
-}
-
-/* The sample holds the undecoded head. */
-static sluice_status detect_text(sample *s, const char *name, wk_packing packing, wk_format format, wk_dialect *d,
-                                 sluice_error *err)
-{
-    if (s->length >= 4 && (memcmp(s->text, "\xFF\xFE\0\0", 4) == 0 || memcmp(s->text, "\0\0\xFE\xFF", 4) == 0))
-        d->encoding = "UTF-32";
-    else if (strncmp(s->text, "\xFF\xFE", 2) == 0 || strncmp(s->text, "\xFE\xFF", 2) == 0)
-        d->encoding = "UTF-16";
-    else if (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0 ||
-             (d->encoding && strcmp(d->encoding, "windows-1252") == 0 && is_clearly_utf8(s)))
-        d->encoding = NULL; /* the flag is for another input, whose hint suggested it */
-    if (d->encoding)
-        PF_TRY(read_head(s, name, packing, d->encoding, err));
-    return format == WK_FORMAT_CSV ? detect_rows(s, name, packing == WK_PACKING_NONE && !d->encoding, d, err)
-                                   : SLUICE_OK;
-}
-
 /* ---- content that is not what its name suggests ---- */
 
 #define HAS_MAGIC(s, offset, magic)                                                                                    \
@@ -445,7 +422,6 @@ static sluice_status detect_text(sample *s, const char *name, wk_packing packing
 /* An object with a member, or an array of objects. No CSV header starts like that. */
 static bool starts_like_json(const char *text)
 {
-    text += strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
     text += strspn(text, "[ \t\r\n");
     if (*text != '{')
         return false;
@@ -465,7 +441,7 @@ static sluice_status refuse_archive(const char *name, const char *kind, const ch
 static sluice_status detect_foreign(const sample *s, const char *name, wk_packing packing, wk_dialect *d,
                                     sluice_error *err)
 {
-    const sluice_status status = wk_detect_foreign(name, s->text, d, err);
+    const sluice_status status = wk_detect_foreign(name, s->start, d, err);
 
     if (status == SLUICE_UNSUPPORTED_FORMAT && packing != WK_PACKING_NONE && err) {
         char hint[sizeof err->hint];
@@ -498,12 +474,44 @@ static sluice_status identify(sample *s, const char *name, wk_packing *packing, 
     if (HAS_MAGIC(s, 0, "PAR1\x15") || HAS_MAGIC(s, 0, "ARROW1\0") || HAS_MAGIC(s, 0, "\xFF\xFF\xFF\xFF")) {
         *format = WK_FORMAT_ARROW;
         d->format = s->text[0] == 'P' ? "parquet" : "arrow";
-    } else if (!d->no_header && !d->delimiter_given && starts_like_json(s->text)) {
+    } else if (!d->no_header && !d->delimiter_given && starts_like_json(s->start)) {
         *format = WK_FORMAT_JSONL;
         d->format = "json";
     }
     wk_dialect_limit(d, *format);
     return SLUICE_OK;
+}
+
+static sluice_status discard(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    (void)context, (void)bytes, (void)length, (void)err;
+    return SLUICE_OK;
+}
+
+/* Does the decoder refuse the whole file in this encoding? Leaves the sample's text as it is. */
+static bool is_undecodable(sample *s, const char *name, wk_packing packing, const char *encoding)
+{
+    const wk_flow flow = {.context = s, .name = name, .take = take, .give = discard};
+
+    s->taken = 0;
+    return wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding}, &flow, NULL) == SLUICE_INPUT_SYNTAX;
+}
+
+/* The sample holds the undecoded head. A plan's encoding stays, since the decoder heeds a byte order mark too. */
+static sluice_status detect_text(sample *s, const char *name, bool planned, wk_packing packing, wk_format format,
+                                 wk_dialect *d, sluice_error *err)
+{
+    if (!planned || !d->encoding)
+        d->encoding = pf_choose_encoding(s->text, s->length, d->encoding);
+    if (d->is_retry && d->encoding && is_undecodable(s, name, packing, d->encoding))
+        d->encoding = NULL; /* release 0.6.0 committed such a file as UTF-8, and stored the digest of that */
+    if (planned)
+        return SLUICE_OK;
+    if (d->encoding)
+        PF_TRY(read_head(s, name, packing, d->encoding, err));
+    if (format != WK_FORMAT_CSV)
+        return SLUICE_OK;
+    return detect_rows(s, name, packing == WK_PACKING_NONE && !d->encoding, d, err);
 }
 
 sluice_status wk_detect(const wk_source *packed, const char *name, bool planned, wk_packing *packing, wk_format *format,
@@ -514,8 +522,8 @@ sluice_status wk_detect(const wk_source *packed, const char *name, bool planned,
         return pf_fail_memory(err);
     s->source = packed;
     sluice_status status = identify(s, name, packing, format, dialect, err);
-    if (status == SLUICE_OK && !planned && *format != WK_FORMAT_ARROW)
-        status = detect_text(s, name, *packing, *format, dialect, err);
+    if (status == SLUICE_OK && *format != WK_FORMAT_ARROW)
+        status = detect_text(s, name, planned, *packing, *format, dialect, err);
     free(s);
     return status;
 }

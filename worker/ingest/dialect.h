@@ -23,7 +23,7 @@ typedef struct wk_dialect {
     bool annotated; /* Arrow that Sluice wrote, with the columns of wk_annotation. No option sets it */
     wk_spelling spelling;
     /* See tidy.h: */
-    const char *encoding; /* NULL: UTF-8 */
+    const char *encoding; /* NULL: UTF-8; a byte order mark overrides it */
     uint32_t skip_lines;
     char comment;
     bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows, skip_initial_space;
@@ -32,8 +32,9 @@ typedef struct wk_dialect {
     uint64_t stated_rows;    /* by the file itself; 0: not stated */
     uint32_t matrix_size[2]; /* of Matrix Market: rows and columns, at most UINT32_MAX; else 0 */
     /* For detection: */
-    bool infers; /* there is no schema to go by */
-    char rival;  /* with `infers`: another delimiter fits as well, so the caller must ask */
+    bool infers;   /* there is no schema to go by */
+    bool is_retry; /* the operation has committed, so the input is read only to compare its digest */
+    char rival;    /* with `infers`: another delimiter fits as well, so the caller must ask */
     bool delimiter_given, quote_given, any_extension; /* set by wk_dialect_resolve */
     bool format_assumed;                              /* likewise: CSV only because nothing names a format */
 } wk_dialect;

@@ -1,5 +1,6 @@
 #include "worker/ingest/fault.h"
 
+#include "platform/files/decode.h"
 #include "platform/reason.h"
 #include "store/format/utf8.h"
 #include <stdarg.h>
@@ -114,6 +115,23 @@ static const char *safe_text(sluice_status code)
     default:
         return "the input cannot be loaded";
     }
+}
+
+void wk_hint_name_input(wk_fault *fault, const char *path)
+{
+    static const char flag[] = "--encoding ";
+    char *value = strstr(fault->hint, flag);
+    char hint[sizeof fault->hint], encoding[sizeof fault->hint], word[PF_WORD_BYTES];
+
+    if (!value)
+        return;
+    value += strlen(flag);
+    const size_t length = strcspn(value, " ,;");
+    (void)snprintf(encoding, sizeof encoding, "%.*s", (int)length, value);
+    (void)pf_encoding_argument(word, path, encoding);
+    if (snprintf(hint, sizeof hint, "%.*s%s%s", (int)(value - fault->hint), fault->hint, word, value + length) <
+        (int)sizeof hint)
+        memcpy(fault->hint, hint, sizeof hint);
 }
 
 sluice_status wk_fault_fail(const wk_fault *fault, const char *file, sluice_error *err)

@@ -38,6 +38,8 @@ void wk_fault_set(wk_fault *fault, sluice_status code, const char *fmt, ...) PF_
 void wk_fault_from_error(wk_fault *fault, const sluice_error *error);
 /* The error that a load ends with: "FILE:LINE: text", "FILE: text", or without a file "text". The message names the rule only. */
 sluice_status wk_fault_fail(const wk_fault *fault, const char *file, sluice_error *err);
+/* For one of several inputs: limits a hint's `--encoding NAME` to that input, so that the others keep their encoding. */
+void wk_hint_name_input(wk_fault *fault, const char *path);
 
 /* A value for a message: in quotes, cut after WK_SHOWN_MAX bytes, control characters and what is not UTF-8 as \xNN. */
 #define WK_SHOWN_ROOM (WK_SHOWN_MAX * 4u + 8u)

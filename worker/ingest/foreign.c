@@ -203,7 +203,6 @@ sluice_status wk_require_table(const char *name, const wk_dialect *dialect, slui
 
 sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *dialect, sluice_error *err)
 {
-    head += strncmp(head, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
     for (const struct foreign *f = formats; f->title && !dialect->delimiter_given; f++) {
         if (!(dialect->format_assumed || (f->format && dialect->infers && !wk_is_rdf_format(f->format))))
             continue;

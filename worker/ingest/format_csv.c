@@ -25,9 +25,7 @@ static sluice_status read_header(const wk_input *owner, pf_buffer *storage, wk_n
 {
     uint64_t begin = 0;
 
-    PF_TRY(wk_text_begin(&owner->source, &begin, fault, err));
-    if (fault->present)
-        return SLUICE_OK;
+    PF_TRY(wk_source_skip_mark(&owner->source, &begin, err));
     return wk_header_read(&owner->lexer, &owner->source, begin, storage, ret_names, ret_count, &fault->line, fault,
                           err);
 }

@@ -44,11 +44,8 @@ static void prepare(wk_input *input)
 static sluice_status map(const wk_input *input, const wk_input *owner, wk_columns *columns, wk_fault *ret_fault,
                          sluice_error *err)
 {
-    uint64_t begin;
-
-    (void)owner;
-    (void)columns;
-    return wk_text_begin(&input->source, &begin, ret_fault, err);
+    (void)input, (void)owner, (void)columns, (void)ret_fault, (void)err; /* each record has its own mapping */
+    return SLUICE_OK;
 }
 
 /* ---- shapes ---- */

@@ -3,6 +3,7 @@
  * be reported as it was written.
  */
 #include "worker/ingest/ntriples.h"
+#include "platform/files/decode.h"
 #include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include "worker/ingest/foreign.h"
@@ -317,7 +318,7 @@ static void normalize(char *line, bool has_escapes, wk_triple *triple)
 
 char *wk_triple_parse(char *line, bool quads, wk_triple *ret_triple)
 {
-    parser p = {.at = line + (memcmp(line, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0)};
+    parser p = {.at = line + pf_utf8_mark_length(line, 3)};
 
     ret_triple->subject = ret_triple->language = ret_triple->datatype = (wk_name){0};
     ret_triple->is_literal = ret_triple->has_graph = false;

@@ -1,4 +1,5 @@
 #include "worker/ingest/source.h"
+#include "platform/files/decode.h"
 
 #include <string.h>
 
@@ -37,13 +38,6 @@ sluice_status wk_source_skip_mark(const wk_source *source, uint64_t *ret_offset,
 
     *ret_offset = 0;
     PF_TRY(source->read(source->context, 0, head, sizeof head, &got, err));
-    if (got >= 3 && head[0] == 0xef && head[1] == 0xbb && head[2] == 0xbf)
-        *ret_offset = 3;
-    else if (got >= 2 && ((head[0] == 0xff && head[1] == 0xfe) || (head[0] == 0xfe && head[1] == 0xff))) {
-        (void)pf_fail(err, SLUICE_INPUT_SYNTAX,
-                      "an input is not UTF-8: it starts with a UTF-16 or UTF-32 byte order mark");
-        pf_hint(err, "convert it first, for example: iconv -f UTF-16 -t UTF-8");
-        return SLUICE_INPUT_SYNTAX;
-    }
+    *ret_offset = pf_utf8_mark_length(head, got);
     return SLUICE_OK;
 }

@@ -31,7 +31,7 @@ typedef struct wk_memory_source {
 } wk_memory_source;
 wk_source wk_source_of_memory(wk_memory_source *memory);
 
-/* Length of the byte-order mark at the file's start (3 or 0); UTF-16 and UTF-32 marks are INPUT_SYNTAX. */
+/* Where the UTF-8 text begins: after its byte order mark, if it has one. */
 sluice_status wk_source_skip_mark(const wk_source *source, uint64_t *ret_offset, sluice_error *err);
 
 #endif

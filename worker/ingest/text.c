@@ -41,18 +41,3 @@ sluice_status wk_text_open(const wk_chunk_view *view, uint32_t fields, wk_csv **
     PF_TRY(wk_count_lines(&view->input->source, view->start, view->place->first, &start.line, err));
     return wk_csv_open(&view->input->lexer, &view->input->source, &start, ret_csv, err);
 }
-
-sluice_status wk_text_begin(const wk_source *source, uint64_t *ret_offset, wk_fault *ret_fault, sluice_error *err)
-{
-    sluice_error error = {0};
-    sluice_status status = wk_source_skip_mark(source, ret_offset, &error);
-
-    if (status == SLUICE_INPUT_SYNTAX) {
-        wk_fault_from_error(ret_fault, &error);
-        ret_fault->line = 1;
-        return SLUICE_OK;
-    }
-    if (status != SLUICE_OK && err)
-        *err = error;
-    return status;
-}

@@ -17,7 +17,5 @@ sluice_status wk_text_join(const wk_input *input, const wk_boundaries *boundarie
 sluice_status wk_text_open(const wk_chunk_view *view, uint32_t fields, wk_csv **ret_csv, sluice_error *err);
 /* The line of source[to], when that of source[from] is *line. */
 sluice_status wk_count_lines(const wk_source *source, uint64_t from, uint64_t to, uint64_t *line, sluice_error *err);
-/* Where the text begins. The mark of another encoding is a fault, on line 1. */
-sluice_status wk_text_begin(const wk_source *source, uint64_t *ret_offset, wk_fault *ret_fault, sluice_error *err);
 
 #endif

@@ -1,10 +1,9 @@
 #include "worker/ingest/tidy.h"
 
 #include "platform/buffer.h"
+#include "platform/files/decode.h"
 #include "worker/ingest/lexer.h"
 #include "worker/ingest/padding.h"
-#include <errno.h>
-#include <iconv.h>
 #include <string.h>
 
 #define PIECE      16384u /* also the longest row that can count as blank */
@@ -14,18 +13,17 @@
 typedef struct tidier {
     const wk_flow *flow;
     const wk_dialect *dialect;
-    bool rewrites;
-    iconv_t decoder;
-    pf_buffer undecoded, out;
+    pf_decoder decoder;
+    pf_buffer out;
     pf_buffer blanks; /* when trimming: those after a field's text, which are dropped unless more text follows */
     uint8_t character[WK_PADDING_MAX]; /* likewise: the first bytes of one that may be padding */
     size_t character_length;
     wk_lexer lexer;
     wk_lex_state state;
-    uint64_t offset, lines, decoded_lines, rows, delimiters, wanted; /* wanted: fields per row; 0 before the first */
-    size_t row;                                                      /* where the current one starts in `out` */
+    uint64_t lines, rows, delimiters, wanted; /* wanted: fields per row; 0 before the first */
+    size_t row;                               /* where the current one starts in `out` */
     size_t field; /* likewise; NO_FIELD: it is too long to be null, and its start was flushed */
-    bool started, filled, dropping, gap, after_cr;
+    bool has_text, started, filled, dropping, gap, after_cr;
     uint32_t braces; /* open in a value among spaces, which is being quoted */
 } tidier;
 
@@ -38,8 +36,7 @@ static bool rewrites_rows(wk_format format, const wk_dialect *d)
 
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect)
 {
-    return rewrites_rows(format, dialect) ||
-           (dialect->encoding && (format == WK_FORMAT_CSV || format == WK_FORMAT_JSONL));
+    return rewrites_rows(format, dialect) || (dialect->encoding && format != WK_FORMAT_ARROW);
 }
 
 static sluice_status flush(tidier *t, sluice_error *err)
@@ -178,17 +175,6 @@ static sluice_status rewrite(tidier *t, uint8_t byte, bool is_padding, sluice_er
     return put(t, byte, err);
 }
 
-static sluice_status take_byte(tidier *t, uint8_t byte, bool is_padding, sluice_error *err)
-{
-    PF_TRY(rewrite(t, byte, is_padding, err));
-    if (++t->offset == 3 && t->out.length == 3 && memcmp(t->out.data, "\xEF\xBB\xBF", 3) == 0) {
-        t->state = WK_LEX_RECORD_START;
-        t->started = t->filled = false;
-        t->out.length = 0;
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status release_character(tidier *t, sluice_error *err)
 {
     const size_t length = t->character_length;
@@ -196,7 +182,7 @@ static sluice_status release_character(tidier *t, sluice_error *err)
 
     t->character_length = 0;
     for (size_t i = 0; i < length; i++)
-        PF_TRY(take_byte(t, t->character[i], is_padding, err));
+        PF_TRY(rewrite(t, t->character[i], is_padding, err));
     return SLUICE_OK;
 }
 
@@ -208,55 +194,26 @@ static sluice_status take_trimmed_byte(tidier *t, uint8_t byte, sluice_error *er
     if (t->character_length > 0 && (!continues || t->character_length == sizeof t->character))
         PF_TRY(release_character(t, err));
     if (byte < 0x80)
-        return take_byte(t, byte, false, err);
+        return rewrite(t, byte, false, err);
     t->character[t->character_length++] = byte;
     return SLUICE_OK;
 }
 
-static sluice_status give_decoded(tidier *t, const uint8_t *bytes, size_t length, sluice_error *err)
+static sluice_status rewrite_decoded(void *context, const void *decoded, size_t length, sluice_error *err)
 {
-    if (!t->rewrites)
-        return length ? t->flow->give(t->flow->context, bytes, length, err) : SLUICE_OK;
-    for (size_t i = 0; i < length; i++)
-        PF_TRY(t->dialect->trim ? take_trimmed_byte(t, bytes[i], err) : take_byte(t, bytes[i], false, err));
-    return SLUICE_OK;
-}
+    tidier *t = context;
+    const uint8_t *bytes = decoded;
+    const size_t start = t->has_text ? 0 : pf_utf8_mark_length(bytes, length);
 
-static sluice_status refuse_encoding(const tidier *t, sluice_error *err)
-{
-    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input is not in its encoding",
-                          "%s:%llu: the text is not valid %s", t->flow->name, (unsigned long long)t->decoded_lines + 1,
-                          t->dialect->encoding);
-    pf_hint(err, "name the file's encoding with --encoding");
-    return SLUICE_INPUT_SYNTAX;
-}
-
-/* `from` NULL: what the decoder still holds. Leaves an incomplete character unread. */
-static sluice_status decode(tidier *t, char **from, size_t *left, sluice_error *err)
-{
-    for (int cause = E2BIG; cause == E2BIG;) {
-        char piece[PIECE], *to = piece;
-        size_t room = sizeof piece;
-        cause = iconv(t->decoder, from, left, &to, &room) == (size_t)-1 ? errno : 0;
-        t->decoded_lines += wk_lex_count_lines((uint8_t *)piece, sizeof piece - room);
-        PF_TRY(give_decoded(t, (uint8_t *)piece, sizeof piece - room, err));
-        if (cause == EILSEQ)
-            return refuse_encoding(t, err);
-    }
+    t->has_text = true;
+    for (size_t i = start; i < length; i++)
+        PF_TRY(t->dialect->trim ? take_trimmed_byte(t, bytes[i], err) : rewrite(t, bytes[i], false, err));
     return SLUICE_OK;
 }
 
 static sluice_status give(void *context, const void *bytes, size_t length, sluice_error *err)
 {
-    tidier *t = context;
-
-    if (!t->dialect->encoding)
-        return give_decoded(t, bytes, length, err);
-    PF_TRY(pf_buffer_append(&t->undecoded, bytes, length, err));
-    char *from = (char *)t->undecoded.data;
-    PF_TRY(decode(t, &from, &t->undecoded.length, err));
-    memmove(t->undecoded.data, from, t->undecoded.length);
-    return SLUICE_OK;
+    return pf_decode(&((tidier *)context)->decoder, bytes, length, err);
 }
 
 static sluice_status take(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
@@ -265,15 +222,21 @@ static sluice_status take(void *context, void *bytes, size_t length, size_t *ret
     return flow->take(flow->context, bytes, length, ret_got, err);
 }
 
-static sluice_status run(tidier *t, wk_packing packing, sluice_error *err)
+static sluice_status unpack_and_decode(tidier *t, wk_packing packing, sluice_error *err)
+{
+    PF_TRY(wk_unpack(packing, &(wk_flow){.context = t, .name = t->flow->name, .take = take, .give = give}, err));
+    return pf_decode(&t->decoder, NULL, 0, err);
+}
+
+static sluice_status rewrite_rows(tidier *t, wk_packing packing, sluice_error *err)
 {
     for (const char *at = t->dialect->columns; at; at = strchr(at + (*at != '\0'), ','))
         t->wanted++;
     wk_lexer_make(&t->lexer, t->dialect);
+    t->decoder.context = t;
+    t->decoder.give = rewrite_decoded;
     PF_TRY(pf_buffer_reserve(&t->out, 2 * PIECE, err));
-    PF_TRY(wk_unpack(packing, &(wk_flow){.context = t, .name = t->flow->name, .take = take, .give = give}, err));
-    if (t->dialect->encoding)
-        PF_TRY(t->undecoded.length ? refuse_encoding(t, err) : decode(t, NULL, NULL, err));
+    PF_TRY(unpack_and_decode(t, packing, err));
     PF_TRY(release_character(t, err));
     if (t->braces || (t->started && !wk_lex_is_open(t->state) && t->state != WK_LEX_ESCAPE_PLAIN))
         PF_TRY(end_row(t, err));
@@ -290,20 +253,19 @@ static sluice_status run(tidier *t, wk_packing packing, sluice_error *err)
 sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *dialect, const wk_flow *flow,
                       sluice_error *err)
 {
-    tidier t = {.flow = flow, .dialect = dialect, .rewrites = rewrites_rows(format, dialect)};
-    const char *encoding = dialect->encoding;
+    tidier t = {.flow = flow,
+                .dialect = dialect,
+                .decoder = {.path = flow->path ? flow->path : flow->name,
+                            .encoding = dialect->encoding,
+                            .is_sample = flow->is_sample,
+                            .context = flow->context,
+                            .give = flow->give}};
 
-    if (!wk_needs_tidying(format, dialect))
+    if (format == WK_FORMAT_ARROW)
         return wk_unpack(packing, flow, err);
-    if (encoding &&
-        (!encoding[0] || strchr(encoding, '/') || (intptr_t)(t.decoder = iconv_open("UTF-8", encoding)) == -1))
-        return pf_fail_private(err, SLUICE_USAGE, "unknown encoding",
-                               "--encoding: \"%s\" is not known here; names look like latin1, windows-1252 or UTF-16",
-                               encoding);
-    sluice_status status = run(&t, packing, err);
-    if (encoding)
-        (void)iconv_close(t.decoder);
-    pf_buffer_free(&t.undecoded);
+    const sluice_status status =
+        rewrites_rows(format, dialect) ? rewrite_rows(&t, packing, err) : unpack_and_decode(&t, packing, err);
+    pf_decoder_close(&t.decoder);
     pf_buffer_free(&t.out);
     pf_buffer_free(&t.blanks);
     return status;

@@ -8,12 +8,12 @@
 #include "worker/ingest/source.h"
 #include "worker/ingest/unpack.h"
 
-/* Corrects the packing, and a format that was only assumed, by the content. Unless the dialect is `planned`, completes it:
- * what the user gave stays, and so does any reading under which the first row fits. */
+/* Corrects the packing, the encoding, and a format that was only assumed, by the content. Unless the dialect is `planned`,
+ * completes it: what the user gave stays, and so does any reading under which the first row fits. */
 sluice_status wk_detect(const wk_source *packed, const char *name, bool planned, wk_packing *packing, wk_format *format,
                         wk_dialect *dialect, sluice_error *err);
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect);
-/* wk_unpack, followed by whatever the dialect asks for. */
+/* wk_unpack, followed for text by pf_decode and whatever else the dialect asks for. */
 sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *dialect, const wk_flow *flow,
                       sluice_error *err);
 

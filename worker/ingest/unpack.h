@@ -21,6 +21,9 @@ typedef struct wk_flow {
     sluice_status (*take)(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err);
     /* The next unpacked bytes, at least one. */
     sluice_status (*give)(void *context, const void *bytes, size_t length, sluice_error *err);
+    /* For wk_tidy: */
+    const char *path; /* by which a flag names the input; NULL: `name` */
+    bool is_sample;   /* as in pf_decoder */
 } wk_flow;
 
 /* INPUT_SYNTAX: damaged. UNSUPPORTED_FORMAT: it does not even begin as such a file, or needs a dictionary.

@@ -20,6 +20,13 @@ const char *imp_format(imp_job *job, const char *fmt, ...)
     return text ? text : "";
 }
 
+sluice_status imp_fail_with(const imp_table *table, wk_fault *fault, sluice_error *err)
+{
+    if (table->is_one_of_several)
+        wk_hint_name_input(fault, table->given.path);
+    return wk_fault_fail(fault, table->given.path, err);
+}
+
 sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code, const char *hint, sluice_error *err,
                        const char *fmt, ...)
 {
@@ -29,7 +36,7 @@ sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code
     (void)vsnprintf(fault.text, sizeof fault.text, fmt, args);
     va_end(args);
     (void)snprintf(fault.hint, sizeof fault.hint, "%s", hint ? hint : "");
-    return wk_fault_fail(&fault, table->given.path, err);
+    return imp_fail_with(table, &fault, err);
 }
 
 const op_value *imp_request(const imp_job *job)

@@ -57,7 +57,8 @@ typedef struct imp_column {
 typedef struct imp_table {
     co_load_input given; /* its type is "" unless the user named one */
     uint32_t number;
-    const char *stem; /* of its file name */
+    bool is_one_of_several; /* inputs of the request */
+    const char *stem;       /* of its file name */
     wk_dialect dialect;
     wk_format format;
     wk_input input;
@@ -266,6 +267,7 @@ const char *imp_format(imp_job *job, const char *fmt, ...) PF_PRINTF(2, 3); /* "
 /* "FILE:LINE: text". `line` may be 0 and `hint` NULL. */
 sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code, const char *hint, sluice_error *err,
                        const char *fmt, ...) PF_PRINTF(6, 7);
+sluice_status imp_fail_with(const imp_table *table, wk_fault *fault, sluice_error *err); /* may change its hint */
 
 /* ---- streams.c ---- */
 

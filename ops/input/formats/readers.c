@@ -4,6 +4,7 @@
 #include "ops/input/formats/readers.h"
 #include "ops/table.h"
 #include "platform/check.h"
+#include "platform/files/decode.h"
 #include "platform/files/user_tree.h"
 #include "store/format/tokens.h"
 #include "store/format/unicode_escape.h"
@@ -245,7 +246,7 @@ static sluice_status read_text(imp_sink *sink, char *text, size_t size)
     uint64_t line = 1;
 
     PF_TRY(wk_source_read(&sink->table->input.source, 0, text, size, sink->err));
-    sink->text = text + (strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
+    sink->text = text + pf_utf8_mark_length(text, size);
     sink->length = size - (size_t)(sink->text - text);
     if (strlen(text) == size && st_utf8_is_valid(text, size))
         return SLUICE_OK;
@@ -255,7 +256,7 @@ static sluice_status read_text(imp_sink *sink, char *text, size_t size)
     while (text > sink->text && (uint8_t)text[-1] < 0x80)
         text--;
     return IMP_REFUSE(sink, line, SLUICE_INPUT_SYNTAX,
-                      zero                ? "remove its zero byte; UTF-16 without a byte order mark needs --encoding"
+                      zero ? "remove its zero byte; UTF-16 without a byte order mark needs --encoding utf-16le"
                       : text > sink->text ? "correct this line; earlier ones are UTF-8"
                                           : "name the file's encoding, for example: --encoding windows-1252",
                       "this line is not UTF-8 text");

@@ -113,6 +113,7 @@ static sluice_status give(void *context, const void *bytes, size_t length, sluic
 sluice_status imp_table_begin(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
 {
     table->stem = imp_file_stem(job, file->path);
+    table->is_one_of_several = job->options.input_count > 1;
     table->format = file->format;
     table->dialect = file->dialect;
     table->dialect.header_first_only = false; /* headers.c gives later files their columns */
@@ -125,7 +126,7 @@ sluice_status imp_table_unpack(imp_job *job, imp_table *table, const load_input 
 {
     unpacking u = {.from = file->file, .source = table->input.source};
     wk_packing packing = file->packing;
-    wk_flow flow = {.context = &u, .name = pf_input_name(file->file), .take = take, .give = give};
+    wk_flow flow = {.context = &u, .name = pf_input_name(file->file), .take = take, .give = give, .path = file->path};
 
     if (!pf_input_is_regular(file->file) && table->format != WK_FORMAT_ARROW) { /* detection needs a copy */
         PF_TRY(imp_stream_new(job, &u.to, err));
@@ -152,7 +153,7 @@ static sluice_status convert(imp_job *job, imp_table *table, const load_input *f
     PF_TRY(imp_stream_new(job, &u.to, err));
     status = wk_tidy(WK_PACKING_NONE, WK_FORMAT_JSONL, &(wk_dialect){.encoding = table->dialect.encoding}, &flow, err);
     if (status == SLUICE_USAGE)
-        return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "name the file's encoding with --encoding", err,
+        return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "name the file's encoding: --encoding NAME", err,
                         "unknown encoding \"%s\"", table->dialect.encoding);
     PF_TRY(status);
     PF_TRY(imp_streams_flush(job, err));
@@ -164,8 +165,6 @@ static sluice_status convert(imp_job *job, imp_table *table, const load_input *f
 
 sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
 {
-    wk_fault fault = {0};
-
     if (table->unpacked) {
         PF_TRY(imp_scratch_open(job, err));
         PF_TRY(imp_streams_flush(job, err));
@@ -176,8 +175,7 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
     table->json = table->format == WK_FORMAT_JSONL;
     PF_TRY(convert(job, table, file, err));
     wk_input_prepare(&table->input, table->format);
-    PF_TRY(wk_text_begin(&table->input.source, &table->input.mark, &fault, err));
-    PF_TRY(report_fault(table, 1, &fault, err));
+    PF_TRY(wk_source_skip_mark(&table->input.source, &table->input.mark, err));
     return table->json ? SLUICE_OK : imp_table_describe(job, table, err);
 }
 

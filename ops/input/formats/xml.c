@@ -770,9 +770,9 @@ static sluice_status refuse_xml(const reader *r, bool at_end)
     if (code == XML_ERROR_NO_MEMORY)
         return pf_fail_memory(r->err);
     if (code == XML_ERROR_INVALID_TOKEN)
-        hint = "write & as &amp; and < as &lt; in text; if the file is not UTF-8, name its encoding with --encoding";
+        hint = "write & as &amp; and < as &lt; in text; if the file is not UTF-8, name its encoding: --encoding NAME";
     if (code == XML_ERROR_UNKNOWN_ENCODING || code == XML_ERROR_INCORRECT_ENCODING)
-        hint = "name the file's encoding with --encoding";
+        hint = "name the file's encoding: --encoding NAME";
     return REFUSE(r, SLUICE_INPUT_SYNTAX, hint, "invalid XML at column %lu: %s",
                   (unsigned long)XML_GetCurrentColumnNumber(r->parser) + 1, XML_ErrorString(code));
 }

@@ -16,7 +16,7 @@ static sluice_status check_row(void *context, wk_record *record, sluice_error *e
     wk_rows_reset(check->rows);
     PF_TRY(wk_rows_add(check->rows, record, &check->fault, err));
     check->fault.line = record->line;
-    return check->fault.present ? wk_fault_fail(&check->fault, check->table->given.path, err) : SLUICE_OK;
+    return check->fault.present ? imp_fail_with(check->table, &check->fault, err) : SLUICE_OK;
 }
 
 static uint64_t want_all_rows(void *context, const imp_table *table)
@@ -38,8 +38,8 @@ static sluice_status check_piece(void *context, imp_piece *piece, sluice_error *
     for (int end = 0; type->edge && end < 2; end++)
         columns.named[end] = job->schema->types[end ? type->to : type->from].key_count == 0;
     PF_TRY(input->format->map(input, input, &columns, &check.fault, err));
-    sluice_status status = check.fault.present ? wk_fault_fail(&check.fault, table->given.path, err)
-                                               : wk_rows_make(input, &columns, &check.rows, err);
+    sluice_status status =
+        check.fault.present ? imp_fail_with(table, &check.fault, err) : wk_rows_make(input, &columns, &check.rows, err);
     if (status == SLUICE_OK)
         status = imp_each_record(&piece->scan, &columns, check_row, &check, err);
     wk_rows_free(check.rows);

@@ -4,6 +4,7 @@
  */
 #include "ops/input/import/recall.h"
 #include "ops/read/export.h"
+#include "platform/files/decode.h"
 #include "platform/files/path.h"
 
 #define PIECE 65536u
@@ -65,6 +66,7 @@ static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice
         PF_GOTO(status, done, pf_buffer_reserve(text, PIECE, err));
         PF_GOTO(status, done, pf_input_read(input, text->data + text->length, PIECE, &got, err));
     }
+    PF_GOTO(status, done, pf_decode_buffer(file->path, text, err));
     status = st_schema_parse((const char *)text->data, text->length, file->path, &job->exported, err);
 done:
     pf_input_close(input);

@@ -1,6 +1,5 @@
 /* See ops/input/import/head.h. */
 #include "ops/input/import/head.h"
-#include "worker/ingest/text.h"
 #include "worker/ingest/tidy.h"
 
 #define HEAD_BYTES 65536u /* as many as detection sees */
@@ -25,7 +24,7 @@ static sluice_status keep_bytes(void *context, const void *bytes, size_t length,
 static sluice_status read_text(wk_packing packing, imp_head *h, sluice_error *err)
 {
     imp_table *table = &h->table;
-    const wk_flow flow = {h, table->given.path, take_bytes, keep_bytes};
+    const wk_flow flow = {h, table->given.path, take_bytes, keep_bytes, .is_sample = true};
 
     h->packing = packing;
     const sluice_status status = wk_tidy(packing, table->format, &table->dialect, &flow, err);
@@ -40,15 +39,14 @@ static sluice_status read_text(wk_packing packing, imp_head *h, sluice_error *er
 static sluice_status read_head(imp_job *job, wk_packing packing, imp_head *h, sluice_error *err)
 {
     imp_table *table = &h->table;
-    wk_fault fault = {0};
 
     PF_TRY(read_text(packing, h, err));
     h->memory = (wk_memory_source){h->text.data, h->text.length};
     table->input =
         (wk_input){.dialect = &table->dialect, .state = &table->state, .source = wk_source_of_memory(&h->memory)};
     wk_input_prepare(&table->input, table->format);
-    PF_TRY(wk_text_begin(&table->input.source, &table->input.mark, &fault, err));
-    return fault.present ? pf_fail(err, fault.code, "the file is no text") : imp_table_describe(job, table, err);
+    PF_TRY(wk_source_skip_mark(&table->input.source, &table->input.mark, err));
+    return imp_table_describe(job, table, err);
 }
 
 sluice_status imp_head_open(imp_job *job, const load_input *file, const wk_dialect *dialect, imp_head *h,

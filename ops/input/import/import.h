@@ -22,6 +22,11 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err);
 sluice_status imp_open_tables(imp_job *job, sluice_error *err);
 /* Only sets job->options.inputs. `expand`: directories and globs; `untyped`: as for op_read_inputs. */
 sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err);
+/* Gives the listed inputs the encodings that are stated for them by name. With `has_all_inputs`, a name that fits none is
+ * USAGE; one part of a load has only some of them. */
+sluice_status imp_assign_encodings(imp_job *job, bool has_all_inputs, sluice_error *err);
+void imp_note_retry(imp_job *job); /* sets wk_dialect.is_retry, once the graph is open */
+wk_dialect imp_stated_dialect(const imp_job *job, const co_load_input *input); /* the request's flags for this input */
 bool imp_is_label_name(const char *name); /* :A or [:R], which no type can be called */
 
 /* ---- directories.c ---- */

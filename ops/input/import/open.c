@@ -9,7 +9,7 @@
 /* The loader knows JSON only as lines; json.c finds the actual layout. */
 static void accept_json(imp_job *job, co_load_input *input)
 {
-    const char *format = co_load_dialect(&job->options, input)->format;
+    const char *format = co_load_dialect(&job->options, input).format;
     const char *json = strcasestr(format ? imp_format(job, ".%s", format) : pf_path_name(input->path), ".json");
 
     if (!input->format && json && (!json[5] || imp_is_one_of(json + 5, strlen(json + 5), ".gz .zst")))
@@ -22,7 +22,9 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
     job->options.dialect.infers = !job->schema_only || (!job->options.dialect.no_header && !job->as_loaded);
     if (imp_option(job, "plan")->given)
         PF_TRY(imp_plan_inputs(job, err));
+    PF_TRY(imp_assign_encodings(job, true, err));
     PF_TRY(imp_read_base(job, err));
+    imp_note_retry(job);
     PF_TRY(imp_open_export(job, err));
     PF_TRY(imp_recall_inputs(job, err));
     co_load_input *inputs = (void *)job->inputs.data;

@@ -3,6 +3,7 @@
  */
 #include "ops/input/import/links.h"
 #include "ops/input/import/survey.h"
+#include "platform/files/decode.h"
 #include "platform/files/path.h"
 #include "store/schema/extra.h"
 #include "store/schema/placement.h"
@@ -293,7 +294,7 @@ sluice_status imp_plan_inputs(imp_job *job, sluice_error *err)
     /* A host checks the files of a request against its client's rights; it does not see those inside a plan. */
     if (own_files && job->call->hosted)
         return pf_fail(err, SLUICE_USAGE, "a host does not open the files that a plan names: give them as TYPE=FILE");
-    PF_TRY(pf_input_read_all(plan_name(job), ST_SCHEMA_FILE_MAX, &job->plan, err));
+    PF_TRY(pf_input_read_text(plan_name(job), ST_SCHEMA_FILE_MAX, &job->plan, err));
     PF_TRY(parse(job, err));
     const st_node *entry = own_files ? op_member_first(st_tree_root(job->tree), "inputs") : NULL;
     IMP_EACH (const st_node, listed, entry)

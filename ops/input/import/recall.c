@@ -218,7 +218,8 @@ static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_
     if (stated ? strncmp(stated, reading->dialect.format ? reading->dialect.format : reading->format, 3) != 0
                : strcmp(format, reading->format) != 0)
         forget_syntax(reading, stated ? stated : format);
-    imp_reading_override(reading, job, &job->options.dialect, true);
+    const wk_dialect flags = imp_stated_dialect(job, input);
+    imp_reading_override(reading, job, &flags, true);
     IMP_NEW(job, defaults, 1);
     *defaults = reading->dialect;
     defaults->infers = job->options.dialect.infers;

@@ -424,9 +424,10 @@ static sluice_status observe_dialect(const recording *r, const imp_table *table,
                                      sluice_error *err)
 {
     imp_job *job = r->job;
-    const wk_dialect used = limit_to_format(job, table, *co_load_dialect(&job->options, &table->given));
-    const wk_dialect stated =
-        table->given.defaults && !job->entries ? limit_to_format(job, table, job->options.dialect) : used;
+    const wk_dialect used = limit_to_format(job, table, co_load_dialect(&job->options, &table->given));
+    const wk_dialect stated = table->given.defaults && !job->entries
+                                  ? limit_to_format(job, table, imp_stated_dialect(job, &table->given))
+                                  : used;
     const bool is_delimited = table->format == WK_FORMAT_CSV, is_exception = has_part_detected_again(r, table);
 
     if (!is_exception)
@@ -457,7 +458,7 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
     reading->format = imp_implied_format(given);
     if (earlier && is_csv(earlier->format) && !earlier->dialect.format && !is_csv(reading->format) &&
         !job->options.dialect.format &&
-        !job->options.dialect.encoding) /* one dump in another format must not erase the flags */
+        !imp_stated_dialect(job, given).encoding) /* one dump in another format must not erase the flags */
         reading->format = earlier->format;
     if (earlier)
         PF_TRY(inherit(r, earlier, reading, err));

@@ -168,7 +168,7 @@ static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
 
 static uint32_t count_lines_to_skip(const imp_job *job, const co_load_input *input)
 {
-    return input->format || input->source ? 0 : co_load_dialect(&job->options, input)->skip_lines;
+    return input->format || input->source ? 0 : co_load_dialect(&job->options, input).skip_lines;
 }
 
 typedef struct line_reader {

@@ -14,6 +14,7 @@ typedef struct syntax_choice {
     imp_job *job;
     const load_input *file;
     const imp_reading *reading;
+    wk_dialect stated;   /* by the request */
     bool may_lack_quote; /* the remembered one was only detected */
 } syntax_choice;
 
@@ -128,9 +129,9 @@ static void trim_fields(wk_dialect *dialect)
 /* From the smallest change to the largest, since the first of the best wins. */
 static void (*const changes[])(wk_dialect *dialect) = {forget_delimiter, forget_layout, forget_encoding, trim_fields};
 
-static wk_dialect with_request(const imp_job *job, wk_dialect dialect)
+static wk_dialect with_request(const syntax_choice *c, wk_dialect dialect)
 {
-    imp_dialect_overlay(&dialect, &job->options.dialect);
+    imp_dialect_overlay(&dialect, &c->stated);
     return dialect;
 }
 
@@ -143,7 +144,7 @@ static sluice_status find_best(const syntax_choice *c, wk_dialect *dialect, dial
         wk_dialect other = remembered;
         dialect_fit found;
         changes[i](&other);
-        other = with_request(c->job, other);
+        other = with_request(c, other);
         /* A space in the header row says nothing about the values, and earlier values may have kept theirs. */
         if (other.trim && !remembered.trim && (!best->has_padding || c->reading->padding != IMP_UNPADDED))
             continue;
@@ -206,7 +207,7 @@ static sluice_status find_later_header(const syntax_choice *c, wk_dialect *diale
         return SLUICE_OK;
     if (!c->reading->has_stated_delimiter)
         forget_delimiter(&below);
-    below = with_request(c->job, below);
+    below = with_request(c, below);
     for (below.skip_lines = 1; below.skip_lines <= TITLE_LINES_MAX; below.skip_lines++) {
         PF_TRY(rate(c, &below, &found, err));
         if (found.score >= TWO_NAMES)
@@ -323,7 +324,7 @@ static wk_dialect dialect_of_first_import(const syntax_choice *c, wk_dialect dia
     if (!c->reading->has_stated_quote)
         dialect.quote = 0;
     dialect.encoding = NULL;
-    return with_request(c->job, dialect);
+    return with_request(c, dialect);
 }
 
 static sluice_status warn_of_other_values(const syntax_choice *c, const wk_dialect *dialect, sluice_error *err)
@@ -395,8 +396,9 @@ sluice_status imp_choose_syntax(imp_job *job, co_load_input *input, const imp_re
     *ret_is_detected = false;
     sluice_status status = imp_open_for_head(job, input, &file, err);
     if (status == SLUICE_OK && file.file)
-        status = choose(&(syntax_choice){job, &file, reading, dialect->quote && !reading->has_stated_quote}, dialect,
-                        ret_is_detected, err);
+        status = choose(&(syntax_choice){job, &file, reading, imp_stated_dialect(job, input),
+                                         dialect->quote && !reading->has_stated_quote},
+                        dialect, ret_is_detected, err);
     pf_input_close(file.file);
     return status;
 }
