@@ -242,6 +242,10 @@ sluice_status st_salvage_open(st_graph *graph, const char *branch, const char *t
     salvage.snapshot->graph = graph;
     PF_GOTO(status, done, find_incarnation(&salvage, branch ? branch : ST_MAIN_BRANCH, &incarnation, err));
     status = find_view(&salvage, incarnation, &why);
+    if (pf_error_is(&why, PF_REASON_NEWER_FORMAT)) {
+        status = hand_on(&why, err);
+        goto done;
+    }
     if (st_salvage_is_damage(status)) { /* is it the schema that is not there? */
         PF_GOTO(status, done, st_files_schema(&salvage, &described, err));
         if (described)

@@ -43,21 +43,23 @@ class Newer(Services):  # type: ignore[misc]
         self.done("query", "G", CREATE)
 
     def check_refused(self, *words: str) -> None:
-        error = self.run_program(*words, "--json").error
-        self.assertEqual((error["code"], error["reason"]), ("UNSUPPORTED_FORMAT", "newer_format"), words)
+        result = self.run_program(*words, "--json")
+        self.assertEqual(result.error["code"], "UNSUPPORTED_FORMAT", words)
+        self.assertIn("use a newer release", result.err)
 
     def test_every_command_refuses_it_and_changes_nothing(self) -> None:
         self.done("backup", "G", "older")
         for version in (FORMAT + 1, 10, 1234):
             self.write("G/FORMAT", f"sluice-graph/{version}\n")
-            before = read_files(self.folder)
+            before = read_files(self.path("G"))
             for command in ("count", "verify", "gc", "recover", "upgrade", "optimize"):
                 self.check_refused(command, "G")
             self.check_refused("query", "G", CREATE)
             self.check_refused("backup", "G", "copy")
             self.check_refused("backup", "older", "G")
             self.check_refused("salvage", "G", "Probe", "--into", "saved")
-            self.assertTrue(read_files(self.folder) == before)
+            self.assertTrue(read_files(self.path("G")) == before)
+            self.assertFalse(os.path.exists(self.path("saved")))
 
     def test_an_open_handle_and_salvage_refuse_its_log_record(self) -> None:
         with sluice.Graph.open(self.path("G")) as graph:
@@ -67,7 +69,7 @@ class Newer(Services):  # type: ignore[misc]
             for text in (CREATE, "MATCH (n) RETURN n"):
                 with self.assertRaises(sluice.SluiceError) as raised:
                     list(graph.query(text))
-                self.assertEqual(raised.exception.code, "UNSUPPORTED_FORMAT")
+                self.assertEqual(raised.exception.reason, "newer_format")
         os.remove(self.path("G/FORMAT"))
         self.check_refused("salvage", "G", "Probe", "--into", "saved")
         self.assertFalse(os.path.exists(self.path("saved")))
@@ -125,6 +127,8 @@ class Older(Services):  # type: ignore[misc]
             self.assertEqual(self.read("open/FORMAT"), self.older, words)
 
     def test_gc_converts_every_log_before_it_removes_directories_but_not_in_a_copy(self) -> None:
+        self.done("gc", "open")
+        self.assertEqual(self.read("open/FORMAT"), self.older)  # it had nothing to do
         self.done("backup", "open", "copy")
         for graph in ("open", "copy"):
             os.makedirs(self.path(f"{graph}/tables/{2**40 + 7}/fragments"))

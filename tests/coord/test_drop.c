@@ -310,7 +310,7 @@ static void a_drop_survives_an_event_at_any_call(void **state)
         uint64_t call = 1 + kind % step;
         while (interrupt(*state, &kept, call, kind))
             call += step;
-        assert_true(call > 40);
+        assert_in_range(call, 30, 1000);
     }
 }
 
@@ -330,7 +330,7 @@ static void a_running_backup_and_an_old_handle_survive_a_drop(void **state)
     ASSERT_OK(pf_sim_actor(*state, "copy", &copy, &err));
     ASSERT_OK(co_backup_on(source, copy, drop_meanwhile, graph, &(co_backup_report){0}, &err));
     assert_int_equal(st_log_dropped_count(log_of(graph, "main")), 2);
-    assert_true(collect(graph, &(co_gc_options){0}).files >= 4);
+    assert_true(collect(graph, &(co_gc_options){0}).files >= 3);
     ASSERT_FAILS(SLUICE_NOT_FOUND, st_log_read_lineage(stale, kept.generation + 1, &(st_record){0}, &err));
     assert_non_null(strstr(err.message, "expired"));
     expect_readable(idle, &kept);

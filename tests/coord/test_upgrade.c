@@ -113,7 +113,7 @@ static void the_first_write_upgrades_before_it_arms_or_appends(void **state)
     }
 }
 
-static void a_refused_write_and_an_idle_gc_upgrade_nothing(void **state)
+static void a_refused_write_and_its_ids_upgrade_nothing(void **state)
 {
     sluice_error err = {0};
     st_graph *graph = toy_open(*state);
@@ -121,7 +121,6 @@ static void a_refused_write_and_an_idle_gc_upgrade_nothing(void **state)
     uint64_t table = 0, property = 0;
     assert_int_not_equal(toy_write(graph, &toy, &(toy_options){.if_head = pf_id_new()}, NULL, NULL), SLUICE_OK);
     ASSERT_OK(st_control_take_ids(graph, 1, 1, PF_AT_ONCE, &table, &property, &err));
-    ASSERT_OK(co_gc(graph, false, &(co_gc_report){0}, &err));
     st_graph_close(graph);
     die_recover(*state);
     assert_int_equal(read_versions(*state).file, EARLIER_FORMAT);
@@ -148,7 +147,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_first_write_upgrades_before_it_arms_or_appends, make_old_graph, free_disk),
-        cmocka_unit_test_setup_teardown(a_refused_write_and_an_idle_gc_upgrade_nothing, make_old_graph, free_disk),
+        cmocka_unit_test_setup_teardown(a_refused_write_and_its_ids_upgrade_nothing, make_old_graph, free_disk),
         cmocka_unit_test_setup_teardown(an_upgrade_on_a_full_disk_takes_the_reserve, make_old_graph, free_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -123,7 +123,7 @@ static void heads_that_contradict_themselves_are_none(void **state)
         size_t at;
         uint8_t value;
         st_head_state expected;
-    } cases[] = {{8, 5, ST_HEAD_NEWER},    {9, 1, ST_HEAD_NEWER},    {10, 0, ST_HEAD_NONE},    {10, 3, ST_HEAD_NONE},
+    } cases[] = {{8, 6, ST_HEAD_NEWER},    {9, 1, ST_HEAD_NEWER},    {10, 0, ST_HEAD_NONE},    {10, 3, ST_HEAD_NONE},
                  {12, 0, ST_HEAD_NONE},    {15, 0xFF, ST_HEAD_NONE}, {24, 0x4f, ST_HEAD_NONE}, {31, 0xFF, ST_HEAD_NONE},
                  {32, 0x0f, ST_HEAD_NONE}, {39, 0xFF, ST_HEAD_NONE}, {136, 1, ST_HEAD_NONE},   {255, 1, ST_HEAD_NONE}};
     pf_sha256 own;

@@ -34,7 +34,7 @@ class Dropped(GraphTest):  # type: ignore[misc]
         laggard()
         self.done("backup", graph, "old")
         counts = []
-        for _ in range(4):
+        for _ in range(5):
             clock.skip(31 * 86400)
             self.done("load", graph, self.people(1, 3), "--mode", "overwrite")
             self.done("optimize", graph, "--purge")  # which starts a segment
@@ -42,7 +42,7 @@ class Dropped(GraphTest):  # type: ignore[misc]
             for follower in followers:
                 follower(), follower("tidy")
             counts.append(sum(len(files) for _, _, files in os.walk(self.path("standby"))))
-        self.assertLessEqual(counts[3], counts[1], counts)
+        self.assertLessEqual(counts[4], counts[2], counts)
         self.assertEqual(len(os.listdir(self.path("standby/control/log"))), 1)
         log = self.done("log", graph, "--json").out
         self.assertNotIn('"init"', log)
