@@ -51,6 +51,7 @@
     X(LOAD_BEFORE_FRAGMENT, "load.before_fragment")                                                                    \
     X(LOAD_AFTER_SPILL, "load.after_spill")                                                                            \
     X(LOAD_AFTER_FRAGMENT_WRITE, "load.after_fragment_write")                                                          \
+    X(LOAD_AFTER_THIN_FRAGMENT, "load.after_thin_fragment")                                                            \
     X(LOAD_AFTER_FRAGMENT_SYNC, "load.after_fragment_sync")                                                            \
     X(LOAD_AFTER_TASK_RESULT, "load.after_task_result")                                                                \
     X(LOAD_BEFORE_KEY_CHECK, "load.before_key_check")                                                                  \

@@ -6,7 +6,6 @@
 #   tests/<area>/test_*.sh   a script, run with bash.
 #   tests/fuzz/              fuzz targets; their kept corpus is replayed as tests of the area fuzz
 #   tests/windows/           not built here: scripts/test --windows runs it
-#   tests/releases/          no area: scripts/test --long releases runs it
 #   tests/golden/            small files of every format; C tests find them through TEST_GOLDEN_DIR
 # Scripts get SLUICE (the program), SLUICE_SOURCE_DIR and SLUICE_BUILD_DIR in their environment. Exit status 77: skipped.
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)

@@ -39,7 +39,6 @@ starved_tests() { # ten runs in a row, every second one with starved processes
 
 ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev all s3; }
 
-release_tests() { configure dev && compile dev sluice sluice_shared && JOBS=$jobs scripts/test-releases; }
 
 newest_tests() { build_for dev all python interop && scripts/test-newest; }
 

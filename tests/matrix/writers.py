@@ -252,7 +252,7 @@ WRITERS = [
            prepare=(("load", "G", "P=new.csv"),), env={"SLUICE_TEST_EAGER_COMPACTION": "1"}, route={"compact.after_merge": 1},
            **loading("P=up.csv")),
     Writer("upsert-borrowing", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
-           env=BORROWING, **loading("P=up.csv")),
+           env=BORROWING, route={"load.after_thin_fragment": 1}, **loading("P=up.csv")),
     Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            **loading(":P=up.csv")),
     Writer("upsert-if-same", ("load", "G", "P=same.csv", "--mode", "upsert", "--if-same", "note"), upsert_if_same, pool=True,

@@ -621,6 +621,7 @@ static sluice_status write_thin(borrowing *b, wk_staged *thin, sluice_error *err
         PF_TRY(write_batch(b, batch, err));
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_FRAGMENT_WRITE, err));
     PF_TRY(st_thin_finish(b->writer, &thin->add, err));
+    PF_TRY(PF_FAILPOINT(LOAD_AFTER_THIN_FRAGMENT, err));
     PF_TRY(finish_runs(b, &thin->add, err));
     for (uint32_t i = 0; i < b->type->property_count; i++)
         b->gone->changed[i / 64] |= (uint64_t)b->column_changes[i] << i % 64;
