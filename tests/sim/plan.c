@@ -101,6 +101,7 @@ static const struct {
     {PF_FP_HOST_REWIND_AFTER_DRAFT, promoted},
     {PF_FP_HOST_UNCOPIED_BEFORE_DELETE, promoted},
     {PF_FP_SECRET_BEFORE_LINK, "only serve passes it; tests/bolt/test_single_options.py strikes there"},
+    {PF_FP_LOAD_AFTER_THIN_FRAGMENT, "its tables are too small to borrow; tests/sim/test_thin_sim.c forces that"},
 };
 
 const char *sim_plan_why_not(pf_failpoint point)
