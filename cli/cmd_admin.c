@@ -114,7 +114,8 @@ const cli_command cli_upgrade = {
     .summary = "Convert all branches to the newest format at once, as their next writes would.",
     .least = 1,
     .most = 1,
-    .forms = {{&op_upgrade_def, .text = "{upgraded?upgraded from format {from} to {to}|the graph has format {to}}\n"}}};
+    .forms = {
+        {&op_upgrade_def, .text = "{upgraded?upgraded all branches to format {to}|the graph has format {to}}\n"}}};
 
 #define EXPIRED      "{dry_run?would expire|expired} {generations} generations and {segments} log segments\n"
 #define STILL_STORED ", which use space and can hold deleted rows: allow "

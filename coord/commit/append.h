@@ -50,8 +50,8 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err);
 
 /* Refreshes the log, repairs it if it is suspect, and makes its tail durable. The caller holds the publish lock. */
 sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err);
-/* After co_make_reliable: upgrades the graph and this log, if it has an earlier format (store/graph/upgrade.h). Every
- * function here that writes a state does it first, so no new layout is in a log that an earlier release accepts. */
+/* After co_make_reliable: upgrades the graph and this log, if it has an earlier format (store/graph/upgrade.h). An append,
+ * a rotation and a drop do it first. A repair does not, since it adds no state. */
 sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err);
 /* After co_make_reliable: continues the log in a new segment. */
 sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err);

@@ -106,8 +106,7 @@ static bool same_branches(const st_cut *a, const st_cut *b)
 
 static bool same_retention(const st_control *a, const st_control *b)
 {
-    bool same = a->boundary_count == b->boundary_count && a->checkpoint_count == b->checkpoint_count &&
-                a->feature_count == b->feature_count;
+    bool same = a->boundary_count == b->boundary_count && a->checkpoint_count == b->checkpoint_count;
     for (uint32_t i = 0; same && i < a->checkpoint_count; i++) {
         const st_checkpoint *x = &a->checkpoints[i], *y = &b->checkpoints[i];
         same = strcmp(x->name, y->name) == 0 && x->incarnation == y->incarnation && pf_id_equal(&x->commit, &y->commit);

@@ -1,7 +1,7 @@
 /*
  * The earlier states that a backup keeps (docs/internals/format.md).
  *
- * The shape of a cut is its refs, its set of logs, and the checkpoints, features and boundaries in control/. A period is
+ * The shape of a cut is its refs, its set of logs, and the checkpoints and boundaries in control/. A period is
  * a series of backups with one shape. Within it logs only grow and nothing expires, so its last cut leads to all of its
  * states, and the times of commits tell them apart. Only a backup that begins a period stores anything here.
  *

@@ -116,7 +116,8 @@ sluice_status gc_delete_dropped(gc_job *gc, uint64_t incarnation, sluice_error *
 
 /* ---- control/ ---- */
 
-sluice_status gc_is_unchanged_copy(gc_job *gc, bool *ret_unchanged, sluice_error *err)
+/* A backup that has switched a segment by itself no longer accepts later backups. */
+static sluice_status is_unchanged_copy(gc_job *gc, bool *ret_unchanged, sluice_error *err)
 {
     st_cut stamp = {0};
     PF_TRY(pf_is_there(gc->volume, ST_BACKUP_FILE, ret_unchanged, err));
@@ -136,7 +137,7 @@ static sluice_status drop_records(gc_job *gc, st_log *log, const st_log_segment 
                                   sluice_error *err)
 {
     bool is_copy = false;
-    PF_TRY(gc_is_unchanged_copy(gc, &is_copy, err));
+    PF_TRY(is_unchanged_copy(gc, &is_copy, err));
     if (is_copy)
         return SLUICE_OK;
     if (!gc->options->dry_run) {

@@ -100,8 +100,6 @@ sluice_status gc_drop_metadata(gc_job *gc, sluice_error *err);
 /* gc_dropped.c; incarnation 0 is control/. */
 sluice_status gc_delete_dropped(gc_job *gc, uint64_t incarnation, sluice_error *err);
 sluice_status gc_control(gc_job *gc, sluice_error *err);
-/* Is the graph a backup that has not been written? If it switched a segment by itself, it would refuse later backups. */
-sluice_status gc_is_unchanged_copy(gc_job *gc, bool *ret_unchanged, sluice_error *err);
 
 /* gc_history.c */
 

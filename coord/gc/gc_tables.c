@@ -7,7 +7,7 @@
  * Lock rule: writers make directories without a lock, but under a pin or an attempt, and cannot name a file or a new schema
  * without the reclaim lock. So gc holds that lock, and starts only if there is neither. If a pin appears, it makes the
  * directories of its last batch again, and leaves the rest to the next run. An open handle of an earlier release may
- * not make them durable again, so every branch's log is upgraded first.
+ * not make them durable again, so nothing is removed until every branch's log has been upgraded.
  *
  * Crash rule: nothing is synced. Any subset of a table's directories is one that a dead writer could have left.
  */
@@ -129,25 +129,6 @@ static sluice_status remove_unused(sweep *all, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* The logs of a copy must stay as they are. Empty directories can also wait for space, for a lock or for a repair. */
-static sluice_status upgrade_logs(gc_job *gc, bool *ret_upgraded, sluice_error *err)
-{
-    bool is_copy = false;
-    PF_TRY(co_is_upgraded(gc->graph, ret_upgraded, err));
-    if (*ret_upgraded || gc->options->files_only)
-        return SLUICE_OK;
-    PF_TRY(gc_is_unchanged_copy(gc, &is_copy, err));
-    if (is_copy)
-        return SLUICE_OK;
-    const sluice_status status = co_upgrade(gc->graph, err);
-    *ret_upgraded = status == SLUICE_OK;
-    const bool is_full = status == SLUICE_NO_SPACE || status == SLUICE_QUOTA;
-    if (!is_full && status != SLUICE_LIVE_WRITER_CONTENTION && status != SLUICE_CORRUPT)
-        return status;
-    pf_error_clear(err);
-    return SLUICE_OK;
-}
-
 static sluice_status collect(sweep *all, sluice_error *err)
 {
     gc_job *gc = all->gc;
@@ -160,7 +141,7 @@ static sluice_status collect(sweep *all, sluice_error *err)
     PF_TRY(spare_used(all, err)); /* most runs are left with none, and need not stop the writers */
     bool is_upgraded = false;
     if (all->tables.count > 0)
-        PF_TRY(upgrade_logs(gc, &is_upgraded, err));
+        PF_TRY(co_is_upgraded(gc->graph, &is_upgraded, err));
     while (is_upgraded && all->tables.count > 0 && !all->is_busy) {
         PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
         const sluice_status status = remove_unused(all, err);

@@ -18,7 +18,6 @@
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
-#include "store/graph/format.h"
 #include "store/schema/grow.h"
 #include "store/state/expired_edits.h"
 #include "store/state/folding.h"

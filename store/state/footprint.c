@@ -2,7 +2,6 @@
 #include "store/state/footprint.h"
 #include "platform/array.h"
 #include "platform/check.h"
-#include "store/graph/format.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -126,19 +126,18 @@ class Older(Services):  # type: ignore[misc]
             self.assertNotEqual(self.run_program(*words).code, 0, words)
             self.assertEqual(self.read("open/FORMAT"), self.older, words)
 
-    def test_gc_converts_every_log_before_it_removes_directories_but_not_in_a_copy(self) -> None:
+    def test_gc_removes_directories_only_once_every_log_is_upgraded(self) -> None:
+        directory = self.path(f"open/tables/{2**40 + 7}")
+        os.makedirs(directory + "/fragments")
         self.done("gc", "open")
-        self.assertEqual(self.read("open/FORMAT"), self.older)  # it had nothing to do
-        self.done("backup", "open", "copy")
-        for graph in ("open", "copy"):
-            os.makedirs(self.path(f"{graph}/tables/{2**40 + 7}/fragments"))
-            self.done("gc", graph)
-        self.assertEqual([self.read(graph + "/FORMAT") for graph in ("open", "copy")], [CURRENT, self.older])
-        self.assertFalse(os.path.exists(self.path(f"open/tables/{2**40 + 7}")))
-        segments = pathlib.Path(self.path("open/branches/2/log")).iterdir()
-        self.assertEqual(max(path.read_bytes()[8] for path in segments), FORMAT)
-        self.done("backup", "open", "copy")
-        self.assertEqual(self.read("copy/FORMAT"), CURRENT)
+        self.assertEqual(self.read("open/FORMAT"), self.older)
+        self.done("query", "open", CREATE)
+        self.done("gc", "open")
+        self.assertTrue(os.path.exists(directory))  # an open handle of the release can still write the other branch
+        for is_upgraded in (True, False):
+            self.assertIs(self.done("upgrade", "open", "--json").document["upgraded"], is_upgraded)
+        self.done("gc", "open")
+        self.assertFalse(os.path.exists(directory))
 
     def test_upgrade_corrects_a_format_file_that_was_repaired_too_low(self) -> None:
         self.done("upgrade", "open")

@@ -428,9 +428,10 @@ static sluice_status make_buffers(wk_sink *s, sluice_error *err)
     s->stored = calloc((size_t)setup->count + 1, sizeof *s->stored);
     if (!s->hashes || !s->specs || !s->stored)
         return pf_fail_memory(err);
+    const bool has_endpoints = setup->type->edge && !setup->scratch && !setup->only_run; /* that may be narrow */
     for (uint32_t i = 0; i < setup->count; i++) {
         s->specs[i] = setup->specs[i];
-        if (i >= 2 || setup->scratch || !setup->type->edge || s->specs[i].type != ST_INT64)
+        if (i >= 2 || !has_endpoints || s->specs[i].type != ST_INT64)
             continue;
         s->specs[i].type = ST_INT32;
         s->narrow[i] = malloc(WK_SINK_ROWS * sizeof *s->narrow[i]);
