@@ -26,6 +26,7 @@
 #include "host/request/statement.h"
 #include "ops/document.h"
 #include "ops/remote/protocol.h"
+#include "platform/files/decode.h"
 
 #define API_GRAPHS     "/v1/graphs/"
 #define API_OPENAPI    "/v1/openapi.json"
@@ -121,6 +122,7 @@ typedef struct api_request {
     st_tree *tree; /* of `text` */
     api_multipart *multipart;
     api_array array;      /* of the input in progress */
+    pf_decoder decoder;   /* likewise; without a `give`, the bytes are stored as they are */
     pf_scratch *bundle;   /* all inputs, in a row */
     pf_buffer block;      /* the end of `bundle`, not written yet */
     pf_input_part *parts; /* of `bundle`; their names are labels, which are never opened */

@@ -125,16 +125,6 @@ static sluice_status convert_tail(api_request *request, const pf_buffer *buffer,
                              &request->error);
 }
 
-/* Ends the previous input. Only a load needs lines: `import` and `infer` read JSON documents themselves. */
-static sluice_status expect_array(api_request *request, const char *type, const char *content_type)
-{
-    const bool is_json = api_takes_rows(request->call.op) && api_type_is(content_type, API_JSON) &&
-                         strcmp(type, OP_PART_PLAN) != 0 && strcmp(type, OP_PART_UNTYPED) != 0;
-    PF_TRY(api_array_end(&request->array, &request->error));
-    request->array = (api_array){.state = is_json ? API_ARRAY_POSSIBLE : API_ARRAY_NONE};
-    return SLUICE_OK;
-}
-
 static sluice_status append_to_part(api_request *request, const void *bytes, size_t length)
 {
     request->parts[request->part_count - 1].size += length;
@@ -145,6 +135,76 @@ static sluice_status append_to_part(api_request *request, const void *bytes, siz
         if (request->block.length == BLOCK_BYTES)
             PF_TRY(write_block(request));
     }
+    return SLUICE_OK;
+}
+
+static sluice_status spill_content(api_request *request)
+{
+    const api_array array = request->array;
+    request->array.state = API_ARRAY_NONE; /* the text is converted already */
+    PF_TRY(add_part(request, "content", "body"));
+    PF_TRY(append_to_part(request, request->text.data, request->text.length));
+    request->array = array;
+    pf_buffer_free(&request->text);
+    return SLUICE_OK;
+}
+
+static sluice_status refuse_fields(api_request *request)
+{
+    pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "the parameters of this route have at most %u bytes", API_JSON_MAX);
+    pf_hint(&request->error, "split the request; only an openCypher statement and its \"params\" may be larger");
+    return SLUICE_RESOURCE_LIMIT;
+}
+
+static sluice_status store_content(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    api_request *request = context;
+    if (request->part_count > 0)
+        return append_to_part(request, bytes, length);
+    if (request->route.body == API_BODY_REQUEST && request->text.length + length > API_JSON_MAX)
+        return refuse_fields(request);
+    PF_TRY(pf_buffer_append(&request->text, bytes, length, err));
+    PF_TRY(convert_tail(request, &request->text, length));
+    bool spills = host_is_statement(request->route.op)
+                      ? request->text.length > HOST_FIELD_MAX
+                      : request->route.body == API_BODY_CONTENT && request->text.length > API_INLINE_MAX;
+    return spills ? spill_content(request) : SLUICE_OK;
+}
+
+/* A text that is parsed here is decoded here. The operation decodes any other input. */
+static void begin_decoding(api_request *request)
+{
+    request->decoder = (pf_decoder){.path = "body", .context = request, .give = store_content};
+}
+
+/* Takes the next bytes of the body, or of its current part. `err` is the request's. */
+static sluice_status take_content(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    api_request *request = context;
+    if (request->decoder.give && length > 0)
+        return pf_decode(&request->decoder, bytes, length, err);
+    return store_content(request, bytes, length, err);
+}
+
+/* Ends the body, or its current part. */
+static sluice_status end_text(api_request *request)
+{
+    if (request->decoder.give)
+        PF_TRY(pf_decode(&request->decoder, NULL, 0, &request->error));
+    pf_decoder_close(&request->decoder);
+    request->decoder = (pf_decoder){0};
+    return api_array_end(&request->array, &request->error);
+}
+
+/* Ends the previous input. Only a load needs lines: `import` and `infer` read JSON documents themselves. */
+static sluice_status expect_array(api_request *request, const char *type, const char *content_type)
+{
+    const bool is_json = api_takes_rows(request->call.op) && api_type_is(content_type, API_JSON) &&
+                         strcmp(type, OP_PART_PLAN) != 0 && strcmp(type, OP_PART_UNTYPED) != 0;
+    PF_TRY(end_text(request));
+    request->array = (api_array){.state = is_json ? API_ARRAY_POSSIBLE : API_ARRAY_NONE};
+    if (is_json && !op_given(&request->call, "encoding")) /* the load would apply that to the decoded text */
+        begin_decoding(request);
     return SLUICE_OK;
 }
 
@@ -182,12 +242,6 @@ static sluice_status begin_part(void *context, const api_part *part, sluice_erro
     return add_part(request, restore_quotes(type_name), restore_quotes(name));
 }
 
-static sluice_status take_content(void *context, const void *bytes, size_t length, sluice_error *err)
-{
-    (void)err; /* it is the request's */
-    return append_to_part(context, bytes, length);
-}
-
 /* ---- the whole ---- */
 
 static sluice_status begin_input(api_request *request, const char *content_type, const char *packing)
@@ -223,6 +277,8 @@ sluice_status api_body_begin(api_request *request)
                           "only a single input may have a Content-Encoding, gzip or zstd");
     if (request->call.op == &op_mutate_def)
         request->array.state = API_ARRAY_POSSIBLE;
+    if (!inputs)
+        begin_decoding(request);
     if (!multipart)
         return inputs ? begin_input(request, content_type, packing) : SLUICE_OK;
     if (!inputs)
@@ -234,38 +290,11 @@ sluice_status api_body_begin(api_request *request)
                               &request->error);
 }
 
-static sluice_status spill_content(api_request *request)
-{
-    const api_array array = request->array;
-    request->array.state = API_ARRAY_NONE; /* the text is converted already */
-    PF_TRY(add_part(request, "content", "body"));
-    PF_TRY(append_to_part(request, request->text.data, request->text.length));
-    request->array = array;
-    pf_buffer_free(&request->text);
-    return SLUICE_OK;
-}
-
-static sluice_status refuse_fields(api_request *request)
-{
-    pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "the parameters of this route have at most %u bytes", API_JSON_MAX);
-    pf_hint(&request->error, "split the request; only an openCypher statement and its \"params\" may be larger");
-    return SLUICE_RESOURCE_LIMIT;
-}
-
 sluice_status api_body_add(api_request *request, const char *bytes, size_t length)
 {
     if (request->multipart)
         return api_multipart_add(request->multipart, bytes, length, &request->error);
-    if (request->part_count > 0)
-        return append_to_part(request, bytes, length);
-    if (request->route.body == API_BODY_REQUEST && request->text.length + length > API_JSON_MAX)
-        return refuse_fields(request);
-    PF_TRY(pf_buffer_append(&request->text, bytes, length, &request->error));
-    PF_TRY(convert_tail(request, &request->text, length));
-    bool spills = host_is_statement(request->route.op)
-                      ? request->text.length > HOST_FIELD_MAX
-                      : request->route.body == API_BODY_CONTENT && request->text.length > API_INLINE_MAX;
-    return spills ? spill_content(request) : SLUICE_OK;
+    return take_content(request, bytes, length, &request->error);
 }
 
 static sluice_status end_inputs(api_request *request)
@@ -300,7 +329,8 @@ static sluice_status end_request(api_request *request)
         return SLUICE_OK;
     PF_TRY(pf_buffer_append(&request->text, "", 1, &request->error));
     const char *text = (const char *)request->text.data;
-    bool object = text[strspn(text, " \t\r\n")] == '{';
+    const char *start = text + pf_utf8_mark_length(text, length);
+    bool object = start[strspn(start, " \t\r\n")] == '{';
     if (!object && op_field_index(request->call.op, "query") >= 0 && !op_given(&request->call, "query")) {
         op_set_text(&request->call, "query", text);
         bool valid = strlen(text) == length && st_utf8_is_valid(text, length);
@@ -362,11 +392,11 @@ void api_body_shrink(api_request *request)
 
 sluice_status api_body_end(api_request *request)
 {
+    PF_TRY(end_text(request));
     if (request->route.body == API_BODY_REQUEST && request->bundle)
         PF_TRY(read_statement(request));
     if (request->route.body == API_BODY_REQUEST)
         return end_request(request);
-    PF_TRY(api_array_end(&request->array, &request->error));
     PF_TRY(request->route.body == API_BODY_INPUTS ? end_inputs(request) : end_content(request));
     return request->bundle ? write_block(request) : SLUICE_OK;
 }
@@ -375,6 +405,7 @@ void api_body_free(api_request *request)
 {
     host_statement_inputs_free(&request->statement);
     api_multipart_free(request->multipart);
+    pf_decoder_close(&request->decoder);
     for (uint32_t i = 0; i < request->part_count; i++)
         free(request->words[i]);
     pf_buffer_free(&request->block);

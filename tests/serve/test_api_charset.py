@@ -35,6 +35,29 @@ class Charset(ApiTest):
         found = self.ok("GET", "scan", headers={"Accept": "application/x-ndjson"}, type="P").lines
         self.assertEqual([row["v"] for row in found], ["\u00e9"])
 
+    def test_arrays_and_statements_are_decoded_by_their_byte_order_mark(self) -> None:
+        self.host("G")
+        json = {"Content-Type": "application/json"}
+        form = {"Content-Type": "multipart/form-data; boundary=cut"}
+        for codec in "utf-8", "utf-16-le", "utf-16-be", "utf-32-be":
+            def marked(text: str, codec: str = codec) -> bytes:
+                return ("\ufeff" + text).encode(codec)
+
+            create = "CREATE (:P {id: 5, v: '\u00e9'})"
+            rows = [marked(f'[{{"id": {key},\n"v": "\u00e9"}}]') for key in (1, 2, 3)]
+            parts = multipart(("application/json", rows[1]), ("application/json", rows[2])).replace(b".csv", b".jsonl")
+            self.ok("POST", "load", rows[0], json, type="P")
+            self.ok("POST", "load", parts, form)
+            self.ok("POST", "mutate", marked('[{"op": "insert", "node": "P", "set": {"id": 4, "v": "\u00e9"}}]'), json)
+            self.ok("POST", "query", marked(create), {"Content-Type": "text/plain"})
+            for key, spaces in (6, 0), (7, 300_000):
+                statement = create.replace("5", "$id") + " " * spaces
+                self.ok("POST", "query", marked(f'{{"query": "{statement}", "params": {{"id": {key}}}}}'), json)
+            found = self.ok("GET", "scan", headers={"Accept": "application/x-ndjson"}, type="P").lines
+            self.assertEqual([row["v"] for row in found], ["\u00e9"] * 7, codec)
+            self.ok("POST", "query", b"MATCH (p:P) DELETE p", {"Content-Type": "text/plain"})
+        self.assertEqual(self.ask("POST", "query", "RETURN 1".encode("utf-16")[:-1], json).status, 400)
+
     def test_the_parameter_names_one_of_several_parts(self) -> None:
         self.host("G")
         form = {"Content-Type": "multipart/form-data; boundary=cut"}
