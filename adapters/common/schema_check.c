@@ -358,8 +358,8 @@ static sluice_status check_step(const schema_check *check)
         return check_rows(check, NULL);
     if (kind == ST_STEP_TIGHTEN_CHECKS)
         return check_values(check);
-    if (kind ==
-        ST_STEP_ADD_PROPERTY) { /* in a merge, its constraints may have changed since its initial value was set */
+    if (kind == ST_STEP_ADD_PROPERTY) {
+        /* In a merge, its constraints may have changed since its initial value was set. */
         const st_property *added = &check->type->properties[check->step->property_after];
         if (!added->nullable && st_initial_is_null(added))
             PF_TRY(check_rows(check, NULL));
