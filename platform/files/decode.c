@@ -84,7 +84,7 @@ static sluice_status begin(pf_decoder *decoder, sluice_error *err)
                                "--encoding: \"%s\" is not known here; names look like latin1, windows-1252 or UTF-16",
                                encoding);
     decoder->converter = converter;
-    decoder->may_be_utf8 = !decoder->is_sample && is_single_byte(converter);
+    decoder->may_be_utf8 = !decoder->accepts_utf8 && is_single_byte(converter);
     return SLUICE_OK;
 }
 

@@ -30,7 +30,7 @@ const char *pf_choose_encoding(const void *head, size_t length, const char *stat
 typedef struct pf_decoder {
     const char *path;     /* of the text, for errors; "-" is standard input */
     const char *encoding; /* the stated one, or NULL; later the chosen one */
-    bool is_sample;       /* a later pass reads all of the text, and refuses it if it is UTF-8 */
+    bool accepts_utf8;    /* also in a single-byte encoding: for a sample or a retry, which commit nothing */
     void *context;
     /* Receives the next UTF-8, at least one byte. The first piece does not end inside a byte order mark. */
     sluice_status (*give)(void *context, const void *bytes, size_t length, sluice_error *err);

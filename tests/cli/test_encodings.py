@@ -135,9 +135,22 @@ class Encodings(ProgramTest):
 
     def test_a_retry_finds_the_commit_of_a_file_that_was_read_as_utf8(self):
         self.init(SCHEMA)
-        words = ("load", "G", "P=" + self.write("towns.csv", UTF8), "--op-id", "first")
+        words = ("load", "G", "P=" + self.write("towns.csv", "id,name\n1,Zürich\n".encode()), "--op-id", "first")
         self.done(*words)
         self.assertIn("done before", self.done(*words, "--encoding", "windows-1252").out)
+
+    def test_a_retry_finds_the_commit_of_a_file_that_was_garbled(self):
+        """Release 0.6.0 committed these. A file that is garbled already leaves the same receipt."""
+        self.init(SCHEMA)
+        late = "".join(f"{key},a\n" for key in range(10, 20000)) + "3,ü\n"
+        for rows, encoding in ("1,Zürich\n", "latin1"), ("2,Š\n", "windows-1252"), (late, "windows-1252"):
+            with self.subTest(rows[:10]):
+                content = ("id,name\n" + rows).encode()
+                garbled = self.write("garbled.csv", content.decode(encoding).encode())
+                self.done("load", "G", "P=" + garbled, "--op-id", rows[:2])
+                flags = ("--op-id", rows[:2], "--encoding", encoding)
+                self.assertIn("done before", self.done("load", "G", "P=" + self.write("a.csv", content), *flags).out)
+                self.assertIn("done before", self.piped(content, "load", "G", "P=-", *flags).out)
 
     def test_python(self):
         schema = self.path(self.write("schema.json", marked(json.dumps(SCHEMA), "utf-16-le")))

@@ -488,11 +488,22 @@ static sluice_status discard(void *context, const void *bytes, size_t length, sl
     return SLUICE_OK;
 }
 
-/* Does the decoder refuse the whole file in this encoding? Leaves the sample's text as it is. */
-static bool is_undecodable(sample *s, const char *name, wk_packing packing, const char *encoding)
+/* Did the first attempt of this retry read the file as UTF-8, in spite of its encoding? Release 0.6.0 did so under one name
+ * of one encoding, if the head had three bytes beyond ASCII or the byte 0xC3. Later releases commit no file that the decoder
+ * refuses. Leaves the sample's text as it is. */
+static bool was_read_as_utf8(sample *s, const char *name, wk_packing packing, const char *encoding)
 {
     const wk_flow flow = {.context = s, .name = name, .take = take, .give = discard};
+    size_t length = s->length, beyond_ascii = 0;
 
+    if (!encoding || strcmp(encoding, "windows-1252") != 0)
+        return false;
+    while (s->length == HEAD && length > 0 && (uint8_t)s->text[length - 1] > 0x7F) /* perhaps a truncated character */
+        length--;
+    for (size_t i = 0; i < length; i++)
+        beyond_ascii += (uint8_t)s->text[i] > 0x7F;
+    if (beyond_ascii < 3 && !memchr(s->text, 0xC3, length))
+        return false;
     s->taken = 0;
     return wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding}, &flow, NULL) == SLUICE_INPUT_SYNTAX;
 }
@@ -503,10 +514,10 @@ static sluice_status detect_text(sample *s, const char *name, bool planned, wk_p
 {
     if (!planned || !d->encoding)
         d->encoding = pf_choose_encoding(s->text, s->length, d->encoding);
-    if (d->is_retry && d->encoding && is_undecodable(s, name, packing, d->encoding))
-        d->encoding = NULL; /* release 0.6.0 committed such a file as UTF-8, and stored the digest of that */
     if (planned)
         return SLUICE_OK;
+    if (d->is_retry && was_read_as_utf8(s, name, packing, d->encoding))
+        d->encoding = NULL; /* the stored digest is that of the bytes that were parsed */
     if (d->encoding)
         PF_TRY(read_head(s, name, packing, d->encoding, err));
     if (format != WK_FORMAT_CSV)

@@ -257,7 +257,7 @@ sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *di
                 .dialect = dialect,
                 .decoder = {.path = flow->path ? flow->path : flow->name,
                             .encoding = dialect->encoding,
-                            .is_sample = flow->is_sample,
+                            .accepts_utf8 = flow->is_sample || dialect->is_retry,
                             .context = flow->context,
                             .give = flow->give}};
 

@@ -23,7 +23,7 @@ typedef struct wk_flow {
     sluice_status (*give)(void *context, const void *bytes, size_t length, sluice_error *err);
     /* For wk_tidy: */
     const char *path; /* by which a flag names the input; NULL: `name` */
-    bool is_sample;   /* as in pf_decoder */
+    bool is_sample;   /* a later pass reads all of the text, and refuses it if it would be garbled */
 } wk_flow;
 
 /* INPUT_SYNTAX: damaged. UNSUPPORTED_FORMAT: it does not even begin as such a file, or needs a dictionary.

@@ -151,7 +151,8 @@ static sluice_status convert(imp_job *job, imp_table *table, const load_input *f
     if (decoded || !table->dialect.encoding)
         return status;
     PF_TRY(imp_stream_new(job, &u.to, err));
-    status = wk_tidy(WK_PACKING_NONE, WK_FORMAT_JSONL, &(wk_dialect){.encoding = table->dialect.encoding}, &flow, err);
+    const wk_dialect declared = {.encoding = table->dialect.encoding, .is_retry = table->dialect.is_retry};
+    status = wk_tidy(WK_PACKING_NONE, WK_FORMAT_JSONL, &declared, &flow, err);
     if (status == SLUICE_USAGE)
         return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "name the file's encoding: --encoding NAME", err,
                         "unknown encoding \"%s\"", table->dialect.encoding);
