@@ -68,6 +68,15 @@ class Encodings(ProgramTest):
         self.done("shell", "H", "--restore", "dump.cypher")
         self.assertIn("é", self.done("query", "H", "MATCH (p:P) RETURN p.name").out)
 
+    def test_a_format_is_recognized_after_a_byte_order_mark(self):
+        for codec in MARKED:
+            with self.subTest(codec):
+                self.piped(marked('[{"id": 1, "name": "é"}]', codec), "import", codec, "P=-")
+                self.done("load", codec, "P=" + self.write("rows", marked('{"id": 2, "name": "é"}\n', codec)))
+                self.assertEqual(self.names(graph=codec), ["é"] * 2)
+                self.write("net.txt", marked('*Vertices 2\n1 "é"\n2 "b"\n*Edges\n1 2\n', codec))
+                self.assertIn("Node: 2 rows", self.done("import", codec + "-net", "net.txt").out)
+
     def test_a_truncated_text_is_refused(self):
         self.init(SCHEMA)
         self.write("changes", marked(insert(1), "utf-16-le")[:-1])

@@ -451,16 +451,28 @@ static sluice_status detect_foreign(const sample *s, const char *name, wk_packin
     return status;
 }
 
-/* Each signature has a byte that text lacks. */
-static sluice_status identify(sample *s, const char *name, wk_packing *packing, wk_format *format, wk_dialect *d,
-                              sluice_error *err)
+/* Reads the head, and corrects the packing and the encoding by its first bytes. The head is decoded if it has a byte order
+ * mark. A plan's encoding stays, since the decoder heeds the mark too. */
+static sluice_status take_sample(sample *s, const char *name, bool planned, wk_packing *packing, wk_dialect *d,
+                                 sluice_error *err)
 {
     PF_TRY(read_head(s, name, *packing, NULL, err));
     if (*packing == WK_PACKING_NONE && (HAS_MAGIC(s, 0, "\x1F\x8B\x08") || HAS_MAGIC(s, 0, "\x28\xB5\x2F\xFD"))) {
         *packing = s->text[0] == 0x1F ? WK_PACKING_GZIP : WK_PACKING_ZSTD;
         PF_TRY(read_head(s, name, *packing, NULL, err));
     }
-    PF_TRY(detect_foreign(s, name, *packing, d, err));
+    if (!planned || !d->encoding)
+        d->encoding = pf_choose_encoding(s->text, s->length, d->encoding);
+    if (pf_choose_encoding(s->text, s->length, NULL))
+        PF_TRY(read_head(s, name, *packing, d->encoding, err));
+    return SLUICE_OK;
+}
+
+/* Each signature has a byte that text lacks. */
+static sluice_status identify(const sample *s, const char *name, wk_packing packing, wk_format *format, wk_dialect *d,
+                              sluice_error *err)
+{
+    PF_TRY(detect_foreign(s, name, packing, d, err));
     if (HAS_MAGIC(s, 0, "PK\3\4"))
         return refuse_archive(name, "a zip archive or a spreadsheet", ", or save the sheet as CSV", err);
     if (HAS_MAGIC(s, 257, "ustar") && !s->text[99])
@@ -508,14 +520,10 @@ static bool was_read_as_utf8(sample *s, const char *name, wk_packing packing, co
     return wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding}, &flow, NULL) == SLUICE_INPUT_SYNTAX;
 }
 
-/* The sample holds the undecoded head. A plan's encoding stays, since the decoder heeds a byte order mark too. */
-static sluice_status detect_text(sample *s, const char *name, bool planned, wk_packing packing, wk_format format,
-                                 wk_dialect *d, sluice_error *err)
+/* Completes the dialect of a text. A stated encoding has not been applied to the sample yet. */
+static sluice_status detect_text(sample *s, const char *name, wk_packing packing, wk_format format, wk_dialect *d,
+                                 sluice_error *err)
 {
-    if (!planned || !d->encoding)
-        d->encoding = pf_choose_encoding(s->text, s->length, d->encoding);
-    if (planned)
-        return SLUICE_OK;
     if (d->is_retry && was_read_as_utf8(s, name, packing, d->encoding))
         d->encoding = NULL; /* the stored digest is that of the bytes that were parsed */
     if (d->encoding)
@@ -532,9 +540,11 @@ sluice_status wk_detect(const wk_source *packed, const char *name, bool planned,
     if (!s)
         return pf_fail_memory(err);
     s->source = packed;
-    sluice_status status = identify(s, name, packing, format, dialect, err);
-    if (status == SLUICE_OK && *format != WK_FORMAT_ARROW)
-        status = detect_text(s, name, planned, *packing, *format, dialect, err);
+    sluice_status status = take_sample(s, name, planned, packing, dialect, err);
+    if (status == SLUICE_OK)
+        status = identify(s, name, *packing, format, dialect, err);
+    if (status == SLUICE_OK && !planned && *format != WK_FORMAT_ARROW)
+        status = detect_text(s, name, *packing, *format, dialect, err);
     free(s);
     return status;
 }
