@@ -323,7 +323,8 @@ void mrg_forget_lost(mrg_job *job);
 sluice_status mrg_reuse_decisions(mrg_job *job, mrg_table *table, sluice_error *err);
 
 /* merge_rows.c */
-/* st_semi_join, which looks up the values of `build` instead if they are few. */
+/* st_semi_join, which looks up the values of `build` instead if they are few. On either route, a place of `build` matches
+ * nothing if its reader hides the row, as a merged table does with the target's deleted and replaced rows. */
 sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side build, st_row_set *matches,
                             sluice_error *err);
 uint64_t mrg_many_rows(void); /* MRG_MANY_ROWS, but for tests */

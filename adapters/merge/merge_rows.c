@@ -138,7 +138,8 @@ sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side
     if (!build.rows || st_join_rows(&probe) <= st_join_rows(&build) || !st_join_looks_up(st_join_rows(&build), &probe))
         return st_semi_join(probe, build, job->options->watch, matches, err);
     for (uint64_t place, done = 0; st_row_next(&rows, &place); done++) {
-        PF_TRY(st_join_row(&build, place, &probe, add_match, matches, err));
+        if (!st_table_reader_row_is_dead(build.reader, (uint32_t)(place >> 32), (uint32_t)place))
+            PF_TRY(st_join_row(&build, place, &probe, add_match, matches, err));
         PF_TRY(mrg_step(job, done, err));
     }
     return SLUICE_OK;
