@@ -103,11 +103,6 @@ const char *pf_encoding_argument(char word[PF_WORD_BYTES], const char *path, con
     return pf_word(word, argument);
 }
 
-static const char *shown_name(const pf_decoder *decoder)
-{
-    return strcmp(decoder->path, "-") == 0 ? "standard input" : decoder->path;
-}
-
 static bool has_been_utf8(const pf_decoder *decoder)
 {
     return decoder->may_be_utf8 && decoder->has_utf8_character;
@@ -118,8 +113,8 @@ static sluice_status refuse_invalid(const pf_decoder *decoder, sluice_error *err
     char word[PF_WORD_BYTES];
 
     (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input is not in its encoding",
-                          "%s:%" PRIu64 ": the text is not valid %s", shown_name(decoder), decoder->lines + 1,
-                          decoder->encoding);
+                          "%s:%" PRIu64 ": the text is not valid %s", pf_input_name_of(decoder->path),
+                          decoder->lines + 1, decoder->encoding);
     if (decoder->has_mark)
         pf_hint(err, "the file is damaged or truncated: its byte order mark states this encoding");
     else
@@ -133,8 +128,8 @@ static sluice_status refuse_utf8(const pf_decoder *decoder, sluice_error *err)
     char word[PF_WORD_BYTES];
 
     (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input is UTF-8, but another encoding is stated for it",
-                          "%s: the text is valid UTF-8, and reading it as %s would garble it", shown_name(decoder),
-                          decoder->encoding);
+                          "%s: the text is valid UTF-8, and reading it as %s would garble it",
+                          pf_input_name_of(decoder->path), decoder->encoding);
     pf_hint(err, "add --encoding %s", pf_encoding_argument(word, decoder->path, "utf-8"));
     return SLUICE_INPUT_SYNTAX;
 }

@@ -215,7 +215,7 @@ sluice_status pf_input_open(const char *path, pf_input **ret_input, sluice_error
     input->fd = -1;
     input->nameless = has >= 0;
     input->record = find_record(path);
-    input->name = strdup(strcmp(path, "-") == 0 ? "standard input" : path);
+    input->name = strdup(pf_input_name_of(path));
     if (input->name == NULL) {
         status = pf_fail_memory(err);
         goto done;
@@ -375,6 +375,11 @@ bool pf_input_is_regular(const pf_input *input)
 bool pf_input_is_same_stream(const pf_input *a, const pf_input *b)
 {
     return !a->regular && !b->regular && a->device == b->device && a->inode == b->inode;
+}
+
+const char *pf_input_name_of(const char *path)
+{
+    return strcmp(path, "-") == 0 ? "standard input" : path;
 }
 
 const char *pf_input_name(const pf_input *input)

@@ -63,7 +63,9 @@ bool pf_input_is_same_stream(const pf_input *a, const pf_input *b);
 bool pf_input_is_file(const pf_input *input, const char *path);
 /* The same of an input by its name, which is not opened for it: the writer of a named pipe would notice. */
 bool pf_path_is_input(const char *path, const char *input);
-/* The path as it was given, for the terminal ("standard input" for "-"). */
+/* The path itself, or "standard input" for "-". */
+const char *pf_input_name_of(const char *path);
+/* The path as it was given, for the terminal, as pf_input_name_of returns it. */
 const char *pf_input_name(const pf_input *input);
 /* The descriptor behind it, for the list of those that workers inherit (wk_job). */
 int pf_input_descriptor(const pf_input *input);

@@ -111,6 +111,8 @@ class Command(ApiTest):
             file.write("name,size\n\u6771\u4eac,1\n".encode("shift_jis"))
         both("load @ City=sjis.csv --encoding shift_jis")
         both("load @ City=sjis.csv --mode upsert --encoding ascii --encoding sjis.csv=shift_jis")
+        with open(self.path("sjis.csv"), "rb") as file:
+            self.sluice("load", self.url(), "City=-", "--mode", "upsert", "--encoding", "-=shift_jis", stdin=file)
         both("get @ City \u6771\u4eac")
         both("load @ --plan plan.json --mode overwrite")
         both("load @ --plan plan.json data/roads.csv")

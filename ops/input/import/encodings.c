@@ -17,7 +17,7 @@ static bool ends_with_path(const char *path, const char *tail)
 
 static closeness compare_name(imp_job *job, const co_load_input *input, const char *name)
 {
-    if (strcmp(input->path, name) == 0)
+    if (strcmp(pf_input_name_of(input->path), pf_input_name_of(name)) == 0) /* a host gets the shown name */
         return SAME_PATH;
     /* A client may have sent the host only the file's name. */
     if (ends_with_path(input->path, name) || (job->call->hosted && ends_with_path(name, input->path)))
