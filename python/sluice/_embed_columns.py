@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Iterable, Iterator
 from ._dicts import _properties
 from ._values import Document
 from ._vectors import items_of, needs_float64
-from .errors import SluiceError, batches
+from .errors import SluiceError, batches, refusal
 
 if TYPE_CHECKING:
     from ._embed_writes import Columns, Row, Target
@@ -139,14 +139,16 @@ def find_lengths(target: Target, schema: Document) -> dict[str, int]:
 
 
 def check_lengths(target: Target, lengths: dict[str, int], all_rows: Iterable[list[Row]]) -> Iterator[list[Row]]:
-    """Passes the batches on. It warns once if no index has the length of a vector, before more of the model's work."""
+    """Passes the batches on, and refuses one with a vector whose length no index of the property has."""
     for rows in all_rows:
         others = {len(items_of(row.vector)) for row in rows if row.text} - set(lengths.values()) if lengths else None
         if others:
-            (name, dimensions), lengths = next(iter(lengths.items())), {}
-            _log.warning(
-                "vectors-unindexed: `using` returns vectors of %d dimensions for %s.%s, but the index %s has %d, so "
-                "its searches skip them; use the index's model, or drop the index and create it with %d dimensions",
-                *(min(others), target.name, target.property, name, dimensions, min(others)),
+            name, dimensions = next(iter(lengths.items()))
+            raise refusal(
+                "CONSTRAINT_TYPE",
+                "the vectors of embed have other dimensions than their index",
+                f"use the index's model, or drop the index {name} first, and create it with {min(others)} dimensions",
+                text=f"`using` returns vectors of {min(others)} dimensions for {target.name}.{target.property}, "
+                f"but the index {name} has {dimensions}",
             )
         yield rows

@@ -306,16 +306,16 @@ class MovedVectors(ProgramTest):
         self.graph.load(rows, strict=True)
         self.assertEqual(self.column(name=name), [None, WIDE])
 
-    def test_embed_warns_of_another_length_than_the_index_has(self) -> None:
+    def test_embed_refuses_another_length_than_the_index_has(self) -> None:
         self.create(rows=2)
         self.graph.query(index(3))
-        with self.assertLogs("sluice.embed") as logs:
-            self.embed(WIDE, batch_size=1)
-        (warning,) = logs.output
-        self.assertRegex(warning, "2 dimensions .* the index v has 3")
-        with self.assertRaisesRegex(sluice.SluiceError, "if those have 2 dimensions too, drop the index v"):
-            self.graph.query(NEAR, {"vector": WIDE}).all()
+        before = self.graph.log()
+        for single_commit in False, True:
+            with self.assertRaisesRegex(sluice.SluiceError, "2 dimensions .* the index v has 3"):
+                self.embed(WIDE, batch_size=1, single_commit=single_commit)
+        self.assertEqual(self.graph.log(), before)
         self.graph.query("DROP INDEX v")
+        self.embed(WIDE)
         self.graph.query(index(2))
         self.assertEqual((self.column(), len(self.graph.query(NEAR, {"vector": WIDE}).all())), ([WIDE] * 2, 2))
 
