@@ -102,17 +102,17 @@ mx_value mx_any_row(const sql_session *session)
 void mx_hint(mx_rewriter *r, mx_value value)
 {
     const char *name = mx_origin(value);
-    if (name && !r->result->warns)
+    if (name && !r->result->is_refused)
         (void)snprintf(r->result->advice, SQL_ADVICE_BYTES,
-                       "%.255s has values of several kinds, which this query may compare or sort as JSON text; use "
+                       "%.255s has values of several kinds, which this query would use as JSON text; write "
                        "TRY_CAST(\"%.255s\" AS DOUBLE) for numbers, or (\"%.255s\"->>'$') for strings",
                        name, name, name);
 }
 
-void mx_warn(mx_rewriter *r, mx_value value)
+void mx_refuse(mx_rewriter *r, mx_value value)
 {
     mx_hint(r, value);
-    r->result->warns |= mx_origin(value) != NULL;
+    r->result->is_refused |= mx_origin(value) != NULL;
 }
 
 /* ---- queries that need no tree; if in doubt, they do ---- */
@@ -206,9 +206,8 @@ static sluice_status rewrite_tree(mx_rewriter *r, const char *text, sluice_error
     if (!r->tree.query) /* preparing it reports a mistake, and other statements have no use of a column */
         return SLUICE_OK;
     (void)mx_visit_query(r, NULL, r->tree.query);
-    const bool for_groups = r->equates_texts || (r->has_groups && r->result->warns);
     for (const sql_table *table = r->session->tables; table; table = table->next)
-        table->source->state->for_groups = for_groups && !table->source->type;
+        table->source->state->for_groups = r->equates_texts && !table->source->type;
     if (r->tree.query->is_edited)
         PF_TRY(pf_buffer_append(out, text, (size_t)(r->text - text), err));
     PF_TRY(sql_tree_print(&r->tree, out, err));
@@ -223,7 +222,7 @@ sluice_status sql_mixed_rewrite(sql_session *session, const char *text, const op
 {
     mixed->text.length = 0;
     mixed->advice[0] = '\0';
-    mixed->warns = false;
+    mixed->is_refused = false;
     if (!may_use_mixed_column(session, text))
         return SLUICE_OK;
     mx_rewriter r = {.session = session, .text = skip_explain(text), .parameters = parameters, .result = mixed};

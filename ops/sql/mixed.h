@@ -15,7 +15,7 @@
  * | v AS x, max(v), coalesce(v, 0), lag(v) | a mixed column too                                                    |
  * | casts and functions of JSON            | unchanged                                                             |
  *
- * Any other use is left to DuckDB, with a warning. mixed_impl.h describes the rewriter's parts.
+ * Any other use is refused, since DuckDB would see JSON text. mixed_impl.h describes the rewriter's parts.
  */
 #ifndef OPS_SQL_MIXED_H
 #define OPS_SQL_MIXED_H
@@ -27,7 +27,7 @@
 typedef struct sql_mixed {         /* zeroed at first; the caller frees `text` */
     pf_buffer text;                /* terminated; empty if the query stays as it is */
     char advice[SQL_ADVICE_BYTES]; /* a hint for a query that fails; empty: none */
-    bool warns;                    /* the advice is also a warning for one that succeeds */
+    bool is_refused;               /* it has a use without a meaning, and must not run */
 } sql_mixed;
 
 /* Call it after an attempt to prepare the query has opened its tables. No statement may be running. It enters the

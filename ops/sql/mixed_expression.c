@@ -65,10 +65,10 @@ static operands visit_operands(mx_rewriter *r, mx_scope *scope, sql_node *first,
     return all;
 }
 
-static void warn_from(mx_rewriter *r, const operands *all, size_t first)
+static void refuse_from(mx_rewriter *r, const operands *all, size_t first)
 {
     for (size_t i = first; i < all->count; i++)
-        mx_warn(r, all->items[i].value);
+        mx_refuse(r, all->items[i].value);
 }
 
 /* For an operand of a use that has a meaning for mixed values, but none for containers. */
@@ -76,7 +76,7 @@ static operand visit_scalar(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
     const operand x = visit_operand(r, scope, node);
     if (x.value.contained)
-        mx_warn(r, x.value);
+        mx_refuse(r, x.value);
     return x;
 }
 
@@ -116,12 +116,12 @@ static const char *convert_json(mx_rewriter *r, const char *mixed, mx_kind kind,
     return SQL_CALL(tree, "as_kind_of", mixed, flag(r, is_equality), other, SQL_CALL(tree, "typeof", other));
 }
 
-/* Warns, and returns false, if the conversion could round the value's numbers. */
+/* Refuses the query, and returns false, if the conversion could round the value's numbers. */
 static bool check_conversion(mx_rewriter *r, mx_value value, mx_kind kind)
 {
     const bool is_exact = value.kind != MX_WIDE || kind == MX_STRING || kind == MX_BOOL || kind == MX_NULL;
     if (!is_exact)
-        mx_warn(r, value);
+        mx_refuse(r, value);
     else if (kind == MX_UNKNOWN) /* DuckDB converts it for other types, such as dates */
         mx_hint(r, value);
     return is_exact;
@@ -251,7 +251,7 @@ static void rewrite_any(mx_rewriter *r, sql_node *node, operand x, mx_value item
     if (are_json(x.value, item)) {
         r->equates_texts = true;
         if (!is_equality) {
-            mx_warn(r, x.value.property ? x.value : item);
+            mx_refuse(r, x.value.property ? x.value : item);
         } else {
             sql_replace(x.node, key_of(r, x, item));
             converted = SQL_CALL(tree, mx_key_macro(x.value, item), column);
@@ -273,7 +273,7 @@ static mx_value visit_subquery(mx_rewriter *r, mx_scope *scope, sql_node *node)
     if (sql_member_in(node, "subquery_type", "EXISTS NOT_EXISTS"))
         return (mx_value){.kind = MX_BOOL};
     if (columns.count != 1 || columns.items[0].is_gap || (x.node && item.contained)) { /* rows may be compared */
-        mx_warn(r, mx_first_mixed(&columns));
+        mx_refuse(r, mx_first_mixed(&columns));
         r->equates_texts |= mx_first_mixed(&columns).property != NULL;
     }
     if (!x.node)
@@ -295,7 +295,7 @@ static void visit_orders(mx_rewriter *r, mx_scope *scope, const sql_node *call, 
     for (size_t i = 0; i < keys.count; i++) {
         const operand key = keys.items[i];
         if (is_fixed || key.value.contained)
-            mx_warn(r, key.value);
+            mx_refuse(r, key.value);
         else if (needs_numbers)
             convert_if_mixed(r, key, MX_NUMBER, false);
         else if (key.value.property)
@@ -370,7 +370,7 @@ static mx_value unite_branches(mx_rewriter *r, operand *branches, size_t count)
     for (size_t i = 0; i < count; i++) {
         operand *x = &branches[i];
         if (is_mixed && x->value.kind == MX_STRING && sql_member_in(x->node, "class", "CONSTANT PARAMETER")) {
-            if (sql_member_in(x->node, "class", "CONSTANT")) /* a parameter keeps the warning */
+            if (sql_member_in(x->node, "class", "CONSTANT")) /* a parameter is refused */
                 x->value.kind = MX_JSON;
             sql_replace(x->node, SQL_CALL(&r->tree, "as_json_or_string", sql_json(&r->tree, x->node)));
         }
@@ -391,7 +391,7 @@ static mx_value rewrite_call(mx_rewriter *r, sql_node *call, const operands *all
         rewrite_list_test(r, x, all->items[1]);
     } else if (calls(call, OF_TEXT) && x.value.property) {
         sql_replace(x.node, call_macro(r, "as_text", x.node, NULL));
-        warn_from(r, all, 1);
+        refuse_from(r, all, 1);
     } else if (calls(call, "count") && sql_member_in(call, "distinct", "true") && x.value.property) {
         sql_replace(x.node, key_of(r, x, x.value));
     } else if (calls(call, "min max") && all->count == 1) {
@@ -407,16 +407,16 @@ static mx_value rewrite_call(mx_rewriter *r, sql_node *call, const operands *all
         sql_replace(call, SQL_CALL(tree, "if", test, sql_literal(tree, "NULL_LITERAL", ""), sql_json(tree, x.node)));
         return x.value;
     } else if (calls(call, "if")) {
-        mx_warn(r, x.value);
+        mx_refuse(r, x.value);
         return unite_branches(r, all->items + 1, all->count - 1);
     } else if (calls(call, "lag lead") && all->count == 3 && x.value.property) {
-        mx_warn(r, all->items[1].value);
+        mx_refuse(r, all->items[1].value);
         return unite_branches(r, (operand[]){x, all->items[2]}, 2);
     } else if (calls(call, SELECTING)) {
-        warn_from(r, all, 1);
+        refuse_from(r, all, 1);
         return x.value;
     } else if (!calls(call, OF_JSON)) {
-        warn_from(r, all, 0);
+        refuse_from(r, all, 0);
         if (calls(call, "map row json_object json_group_object union_value"))
             return mx_any_row(r->session);
     }
@@ -461,7 +461,7 @@ static mx_value extend_struct(mx_rewriter *r, const operands *all)
 {
     mx_columns fields = {0};
     mx_add_column(r, &fields, (mx_column){.is_gap = true, .value = all->items[0].value});
-    warn_from(r, all, 0);
+    refuse_from(r, all, 0);
     return pack_struct(r, fields, all);
 }
 
@@ -473,8 +473,8 @@ static mx_value extract(mx_rewriter *r, mx_value container, operand key)
         return (mx_value){0};
     if (container.fields && sql_member_in(literal, "kind", "STRING"))
         return mx_field(r, container, sql_string(&r->tree, sql_member(literal, "text")));
-    mx_warn(r, container);
-    mx_warn(r, key.value);
+    mx_refuse(r, container);
+    mx_refuse(r, key.value);
     return mx_element(container);
 }
 
@@ -495,11 +495,11 @@ static mx_value follow_call(mx_rewriter *r, sql_node *call, const operands *all)
     if (calls(call, "json_extract") && first.contained)
         return container;
     if (calls(call, SELECTING_BY) && all->count == 2 && all->items[1].value.contained)
-        mx_warn(r, container);
+        mx_refuse(r, container);
     if (container.contained ? calls(call, "if " SELECTING " " OF_JSON) || (calls(call, SELECTING_BY) && all->count == 2)
                             : !calls(call, MAKING_LISTS " " SELECTING_BY_TEXT))
         return rewrite_call(r, call, all);
-    warn_from(r, all, 0);
+    refuse_from(r, all, 0);
     if (calls(call, MAKING_LISTS))
         return mx_list_of(r, either_of(r, all));
     if (calls(call, SELECTING_BY_TEXT))
@@ -515,7 +515,7 @@ static mx_value visit_receiver(mx_rewriter *r, const mx_scope *scope, const sql_
         last = last->next;
     const mx_value receiver = mx_resolve(r, scope, first, last);
     if (!calls(call, OF_JSON))
-        mx_warn(r, receiver);
+        mx_refuse(r, receiver);
     return (mx_value){.contained = receiver.contained};
 }
 
@@ -549,7 +549,7 @@ static mx_value visit_operator(mx_rewriter *r, mx_scope *scope, sql_node *node)
         rewrite_in(r, node, &all);
     else if (!sql_member_in(node, "type",
                             "OPERATOR_IS_NULL OPERATOR_IS_NOT_NULL ARRAY_EXTRACT STRUCT_EXTRACT GROUPING_FUNCTION"))
-        warn_from(r, &all, 0);
+        refuse_from(r, &all, 0);
     if (sql_member_in(node, "type", "ARRAY_CONSTRUCTOR"))
         return mx_list_of(r, either_of(r, &all));
     return sql_member_in(node, "type", "ARRAY_SLICE OPERATOR_UNPACK") ? container : (mx_value){0};
@@ -582,7 +582,7 @@ static mx_value visit_lambda(mx_rewriter *r, mx_scope *outer, sql_node *node)
                       (mx_column){.name = mx_last_name(r, sql_member(each, "expression")),
                                   .value = each == each->parent->first ? item : (mx_value){0}});
     const mx_value body = mx_visit(r, &scope, sql_member(node, "expr"));
-    mx_warn(r, body);
+    mx_refuse(r, body);
     return (mx_value){.kind = may_extract ? MX_JSON : MX_UNKNOWN, .contained = body.contained};
 }
 
@@ -619,7 +619,7 @@ static mx_value visit_column(mx_rewriter *r, const mx_scope *scope, const sql_no
         if (column)
             value = column->value;
         else
-            mx_warn(r, mx_first_mixed(&scope->inputs));
+            mx_refuse(r, mx_first_mixed(&scope->inputs));
     }
     r->mixed_reads += mx_origin(value) != NULL;
     return value;
@@ -641,7 +641,7 @@ static mx_value visit_cast(mx_rewriter *r, mx_scope *scope, const sql_node *cast
         return (mx_value){
             .kind = MX_JSON, .nested_count = value.nested_count, .contained = value.contained, .fields = value.fields};
     if (value.contained && has_json_part(type)) {
-        mx_warn(r, value);
+        mx_refuse(r, value);
         return (mx_value){.contained = value.contained};
     }
     return (mx_value){0};
@@ -682,7 +682,7 @@ mx_value mx_visit(mx_rewriter *r, mx_scope *scope, sql_node *expression)
     } else if (sql_member_in(expression, "class", "STAR")) {
         scope->has_star = true;
         if (sql_member_in(expression, "columns", "true")) /* else it only selects, as in `* LIKE 'a%'` */
-            mx_warn(r, mx_first_mixed(&scope->inputs));
+            mx_refuse(r, mx_first_mixed(&scope->inputs));
         visit_members(r, scope, expression);
         if (sql_member_in(expression->parent->parent, "type", "OPERATOR_UNPACK"))
             return mx_struct_of(r, scope->inputs);
@@ -695,7 +695,7 @@ mx_value mx_visit(mx_rewriter *r, mx_scope *scope, sql_node *expression)
 void mx_visit_other(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
     if (sql_member(node, "class"))
-        mx_warn(r, mx_visit(r, scope, node));
+        mx_refuse(r, mx_visit(r, scope, node));
     else if (node)
         visit_members(r, scope, node);
 }

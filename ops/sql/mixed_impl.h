@@ -9,7 +9,7 @@
  *
  * Each node is visited once, after its operands. A visit edits the node, and returns what is known of its value.
  * A *container* is a value with a mixed value inside, such as a whole row. A visit passes a mixed value or a container on,
- * or gives its use a meaning, or warns. It never drops one silently.
+ * or gives its use a meaning, or refuses it. It never drops one silently.
  * A query that DuckDB will refuse is visited like any other, so nothing here may assume that it is valid.
  */
 #ifndef OPS_SQL_MIXED_IMPL_H
@@ -67,7 +67,6 @@ typedef struct mx_rewriter {
     sql_tree tree;
     sql_mixed *result;
     uint64_t mixed_reads; /* names that were resolved to mixed columns so far */
-    bool has_groups;      /* of any values */
     bool equates_texts;   /* DuckDB may test mixed values for equality as they are */
 } mx_rewriter;
 
@@ -77,9 +76,9 @@ typedef struct mx_rewriter {
 mx_value mx_property(const st_source *source, const char *name);
 /* A container for a row of any table that the query has opened. */
 mx_value mx_any_row(const sql_session *session);
-/* For a use that is left to DuckDB. It does nothing unless the value is mixed or a container. */
-void mx_warn(mx_rewriter *r, mx_value value);
-/* The same for a use that is right unless it fails. */
+/* Marks the query as refused, for a use that has no meaning. It does nothing unless the value is mixed or a container. */
+void mx_refuse(mx_rewriter *r, mx_value value);
+/* Only sets the hint, for a use that is right unless it fails. */
 void mx_hint(mx_rewriter *r, mx_value value);
 
 /* ---- mixed_scope.c ---- */

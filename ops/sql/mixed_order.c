@@ -192,7 +192,7 @@ static const char *rewrite_key(mx_rewriter *r, mx_scope *scope, const sql_node *
     const mx_value value =
         key->reference ? value_of(key, scope) : mx_visit(r, scope, sql_member(key->order, "expression"));
     if (!value.property || (key->reference && !has_expression(column))) {
-        mx_warn(r, value);
+        mx_refuse(r, value);
         return NULL;
     }
     const char *input = column ? column->input : NULL;
@@ -232,7 +232,7 @@ void mx_visit_order(mx_rewriter *r, mx_scope *scope, sql_node *query, sql_node *
         return;
     for (size_t i = 0; i < keys.count; i++)
         if (keys.items[i].column && keys.items[i].column->value.contained)
-            mx_warn(r, keys.items[i].column->value);
+            mx_refuse(r, keys.items[i].column->value);
     if (should_sort_around(scope, query, &keys)) {
         sort_around(r, scope, query, order, &keys);
     } else if (sql_member_in(query, "type", "SELECT_NODE")) {
@@ -240,6 +240,6 @@ void mx_visit_order(mx_rewriter *r, mx_scope *scope, sql_node *query, sql_node *
     } else {
         for (size_t i = 0; i < keys.count; i++)
             if (!keys.items[i].reference)
-                mx_warn(r, mx_first_mixed(&scope->results));
+                mx_refuse(r, mx_first_mixed(&scope->results));
     }
 }

@@ -25,7 +25,7 @@ static void rename_columns(mx_rewriter *r, mx_columns *columns, const sql_node *
     if (!name)
         return;
     const mx_value mixed = mx_first_mixed(columns);
-    mx_warn(r, mixed);
+    mx_refuse(r, mixed);
     columns->count = i; /* any of the others may have lost its name */
     add_gap(r, columns, (mx_value){.contained = mixed.property});
     for (; name; name = name->next) /* each may be a container */
@@ -120,7 +120,7 @@ static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node
         row = mx_any_row(r->session);
     add_gap(r, &columns, row);
     if (sql_member_in(call, "function_name", "query")) { /* its text is not rewritten */
-        mx_warn(r, row);
+        mx_refuse(r, row);
         add_aliases(r, &columns, row, text_of(r, name, "text"));
     }
     return columns;
@@ -155,7 +155,7 @@ static mx_columns visit_other_table(mx_rewriter *r, const mx_scope *outer, sql_n
     if (query)
         scope.inputs = mx_visit_query(r, outer, query);
     if (sql_elements(table, "unpivot_names") || sql_member_in(table, "show_type", "SUMMARY"))
-        mx_warn(r, mx_first_mixed(&scope.inputs));
+        mx_refuse(r, mx_first_mixed(&scope.inputs));
     for (sql_node *member = table->first; member; member = member->next)
         if (member != source && member != query)
             mx_visit_other(r, &scope, member);
@@ -179,7 +179,7 @@ static void merge_columns(mx_rewriter *r, const sql_node *join, const mx_column 
     right->is_merged = true;
     r->equates_texts |= mx_origin(mixed) != NULL;
     if (sql_member_in(join, "ref_type", "ASOF") || !mx_origin(left->value) || !mx_origin(right->value))
-        mx_warn(r, mixed);
+        mx_refuse(r, mixed);
 }
 
 /* The inputs from index `left` on are those of the join's left side, and from `right` on those of its right side. */
@@ -199,7 +199,7 @@ static void merge_by_name(mx_rewriter *r, const sql_node *join, const mx_columns
                                : name                   ? mx_field(r, gap->value, name)
                                                         : mx_first_mixed(inputs);
         r->equates_texts |= mx_origin(value) != NULL;
-        mx_warn(r, value);
+        mx_refuse(r, value);
     }
 }
 
@@ -326,16 +326,16 @@ static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
             if (names_column(r, sql_member(entry, "key"), input))
                 column.name = text_of(r, entry, "value");
         if (input->is_gap) { /* its columns cannot be renamed or replaced here */
-            mx_warn(r, mx_first_mixed(&replaced));
+            mx_refuse(r, mx_first_mixed(&replaced));
             if (sql_elements(star, "rename_list"))
-                mx_warn(r, input->value);
+                mx_refuse(r, input->value);
         }
         if (!replacement && column.value.property && input->name)
             column.input = sql_column(&r->tree, expanded.fields ? table : input->table, input->name);
         mx_add_column(r, &scope->results, column);
     }
     if (scope->results.count == first) { /* the fields of another struct */
-        mx_warn(r, mx_first_mixed(&replaced));
+        mx_refuse(r, mx_first_mixed(&replaced));
         add_gap(r, &scope->results, expanded);
     }
     if (mx_column_at(&scope->results, scope->results.count)) /* there is no gap */
@@ -406,7 +406,6 @@ void mx_visit_groups(mx_rewriter *r, mx_scope *scope, sql_node *first_key)
     for (sql_node *key = first_key; key; key = key->next) {
         const uint64_t reads = r->mixed_reads;
         (void)mx_visit(r, scope, key);
-        r->has_groups = true;
         r->equates_texts |= r->mixed_reads > reads || mx_key_position(key) > 0;
     }
 }
@@ -440,13 +439,13 @@ static void unite_columns(mx_rewriter *r, mx_columns *all, const mx_columns *ope
             all->items[same - all->items].value = mx_either(r, same->value, column->value);
         } else if (by_name) {
             if (column->is_gap || !mx_column_at(all, all->count)) { /* a gap may have the same name */
-                mx_warn(r, column->value);
-                mx_warn(r, mx_first_mixed(all));
+                mx_refuse(r, column->value);
+                mx_refuse(r, mx_first_mixed(all));
             }
             mx_add_column(r, all, *column);
         } else { /* the other columns cannot be paired */
-            mx_warn(r, mx_first_mixed(all));
-            mx_warn(r, mx_first_mixed(operand));
+            mx_refuse(r, mx_first_mixed(all));
+            mx_refuse(r, mx_first_mixed(operand));
             const mx_value row = mx_struct_of(r, *operand);
             for (; i < all->count; i++) { /* so their names are the best guess */
                 mx_column *each = &all->items[i];
@@ -481,7 +480,7 @@ static void visit_recursion(mx_rewriter *r, mx_scope *scope, sql_node *query)
     for (size_t i = 0; i < step.count; i++) {
         const mx_column *start = mx_column_at(&self.results, i + 1);
         if (!start || !mx_origin(start->value))
-            mx_warn(r, step.items[i].value);
+            mx_refuse(r, step.items[i].value);
     }
     r->equates_texts |= !sql_member_in(query, "union_all", "true");
     scope->results = self.results;

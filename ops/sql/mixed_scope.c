@@ -59,7 +59,7 @@ static mx_value limit_shape(mx_rewriter *r, mx_value container)
 {
     if (container.nested_count <= MAX_NESTED)
         return container;
-    mx_warn(r, container);
+    mx_refuse(r, container);
     return (mx_value){.contained = container.contained};
 }
 
@@ -129,7 +129,7 @@ static mx_value either_container(mx_rewriter *r, mx_value a, mx_value b)
         return mx_list_of(r, mx_either(r, *a.element, *b.element));
     if (!a.fields || !b.fields || a.fields == b.fields) {
         if (b.kind != MX_NULL && !(a.fields && b.fields))
-            mx_warn(r, a);
+            mx_refuse(r, a);
         return b.property ? b : a;
     }
     mx_columns fields = {0};
@@ -154,7 +154,7 @@ mx_value mx_either(mx_rewriter *r, mx_value a, mx_value b)
     if (!a.property)
         return a.kind == b.kind || b.kind == MX_NULL ? a : (mx_value){0};
     if (b.kind == MX_UNKNOWN || b.kind == MX_STRING) /* a text would be read as JSON */
-        mx_warn(r, a);
+        mx_refuse(r, a);
     return a;
 }
 
@@ -234,7 +234,7 @@ static bool resolve_in(mx_rewriter *r, const mx_scope *scope, const sql_node *fi
         find_row(r, scope, name, ret_value))
         return true;
     if (result && !mx_origin(result->value)) /* a column in a gap would hide the alias */
-        mx_warn(r, value);
+        mx_refuse(r, value);
     if (input || result)
         value = (result && (!input || (scope->prefers_results && !input->is_grouped)) ? result : input)->value;
     *ret_value = follow_fields(r, value, first->next, end);
@@ -248,7 +248,7 @@ mx_value mx_resolve(mx_rewriter *r, const mx_scope *scope, const sql_node *first
         for (const mx_scope *each = scope; each; each = each->outer) {
             if (resolve_in(r, each, first, end, &value)) {
                 if (!mx_origin(value))
-                    mx_warn(r, guess);
+                    mx_refuse(r, guess);
                 return value;
             }
             guess = mx_origin(guess) ? guess : value;

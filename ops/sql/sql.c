@@ -381,6 +381,11 @@ static sluice_status prepare_query(query *q, sluice_error *err)
     }
     if (status != SLUICE_OK && err)
         *err = failure;
+    if (status == SLUICE_OK && q->mixed.is_refused) {
+        (void)pf_fail(err, SLUICE_USAGE, "the query needs a cast for a property with values of several kinds");
+        pf_hint(err, "%s", q->mixed.advice);
+        return SLUICE_USAGE;
+    }
     return status;
 }
 
@@ -670,10 +675,8 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
     }
 }
 
-static sluice_status warn_of_scanned(sql_session *session, const sql_mixed *mixed, sluice_error *err)
+static sluice_status warn_of_scanned(sql_session *session, sluice_error *err)
 {
-    if (mixed->warns)
-        op_note(session->call, "warning: %s", mixed->advice);
     for (const sql_table *table = session->tables; table; table = table->next) {
         if (!table->scanned)
             continue;
@@ -722,7 +725,7 @@ static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *
 done:
     if (status == SLUICE_OK) {
         (void)close_statement(q, NULL);
-        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, &q->mixed, err);
+        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, err);
         q->succeeded = status == SLUICE_OK;
     } else if (!end.abandoned && q->statement) { /* another thread may be in a function call */
         q->session->stopped = true;

@@ -9,7 +9,7 @@ It runs cases/mixed_values.txt, and generated queries whose answers a model comp
     => 1, "a"             one of its rows, in order and as JSON; without such a line, it has no rows
     shows WORDS           instead of rows: its result has these words
     error WORDS           it fails, with the words in its text or hint
-    warns                 it warns of values of several kinds; otherwise it must not
+    refused               it is refused, because it would use a mixed value as JSON text
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ import json
 import os
 import random
 import subprocess
-import warnings
 from pathlib import Path
 from typing import Any
 
@@ -40,7 +39,7 @@ def read_cases() -> tuple[list[str], list[tuple[str, dict[str, list[str]]]]]:
         word, _, rest = line.partition(" ")
         if word == "graph":
             statements.append(rest)
-        elif word in ("given", "columns", "=>", "shows", "error", "warns"):
+        elif word in ("given", "columns", "=>", "shows", "error", "refused"):
             queries[-1][1].setdefault(word, []).append(rest)
         elif line and word != "#":
             assert line[0].isupper() or line[0] == "(", line
@@ -65,34 +64,33 @@ class MixedSql(ProgramTest):
         for statement in statements:
             self.graph.query(statement)
 
-    def answer(self, text: str, parameters: Any) -> tuple[list[str], list[Any], bool]:
-        """The names of the columns, the rows, and whether it warns."""
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter("always")
-            table = self.graph.sql(text, parameters=parameters)
+    def answer(self, text: str, parameters: Any) -> tuple[list[str], list[Any]]:
+        """The names of the columns, and the rows."""
+        table = self.graph.sql(text, parameters=parameters)
         columns = [
             [value and json.loads(value) for value in column.to_pylist()]
             if "json" in str(column.type)
             else column.to_pylist()
             for column in table.columns
         ]
-        return table.column_names, list(zip(*columns)), any("several kinds" in str(each.message) for each in caught)
+        return table.column_names, list(zip(*columns))
 
     def check(self, text: str, lines: dict[str, list[str]]) -> None:
         parameters = json.loads(lines.get("given", ["{}"])[0])
+        if "refused" in lines:
+            lines = {"error": ["needs a cast"]}
         if "error" in lines:
             with self.assertRaises(sluice.SluiceError) as caught:
                 self.answer(text, parameters)
             self.assertIn(lines["error"][0], str(caught.exception))
             return
-        names, rows, warns = self.answer(text, parameters)
+        names, rows = self.answer(text, parameters)
         if "shows" in lines:
             self.assertIn(lines["shows"][0], str(rows))
         else:
             self.assertEqual(comparable(rows), comparable([json.loads(f"[{row}]") for row in lines.get("=>", [])]))
         if "columns" in lines:
             self.assertEqual(names, json.loads(f"[{lines['columns'][0]}]"))
-        self.assertEqual(warns, "warns" in lines)
 
     def test_the_cases(self) -> None:
         for text, lines in self.cases:
@@ -104,8 +102,8 @@ class MixedSql(ProgramTest):
         for _ in range(GENERATED):
             text, parameters, wanted = queries.next()
             with self.subTest(text):
-                _, rows, warns = self.answer(text, parameters)
-                self.assertEqual((comparable(rows), warns), (comparable(wanted), False))
+                _, rows = self.answer(text, parameters)
+                self.assertEqual(comparable(rows), comparable(wanted))
 
     def test_a_deep_expression(self) -> None:
         self.assertEqual(self.answer('SELECT n FROM ":P" WHERE v' + " + 1" * 400 + " = 500", {})[1], [(2,)])
@@ -115,7 +113,7 @@ class MixedSql(ProgramTest):
             f", t{i + 1} AS (SELECT {{'x': a, 'y': a}} a, {{'x': b, 'y': b}} b FROM t{i})" for i in range(40)
         )
         unused = f'WITH t0 AS (SELECT v a, w b FROM ":P"){steps}, u AS (SELECT coalesce(a, b) FROM t40)'
-        self.assertEqual(self.answer(unused + ' SELECT n FROM ":P" WHERE v > 50', {})[1], [(2,)])
+        self.check(unused + ' SELECT n FROM ":P" WHERE v > 50', {"refused": []})
 
     def test_an_error_quotes_the_line_as_it_was_written(self) -> None:
         self.check('SELECT k\nFROM ":P"\nWHERE v>9 AND  nope', {"error": ["LINE 3: WHERE v>9 AND  nope"]})

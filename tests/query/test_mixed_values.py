@@ -119,7 +119,7 @@ class MixedValues(ProgramTest):
         texts = ["SELECT max(COLUMNS('v')) FROM @", "SELECT v FROM @ UNION ALL SELECT '1' FROM @"]
         texts += ["SELECT k FROM @ ORDER BY (v, k)", "SELECT list_sort(list(v))[1] FROM @", "SUMMARIZE FROM @"]
         for text in texts:
-            with self.assertWarnsRegex(RuntimeWarning, "several kinds", msg=text):
+            with self.assertRaisesRegex(sluice.SluiceError, "several kinds", msg=text):
                 self.graph.sql(text.replace("@", '":P"'))
         with warnings.catch_warnings():
             warnings.simplefilter("error")

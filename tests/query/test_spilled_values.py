@@ -50,7 +50,7 @@ class SpilledValues(ProgramTest):
     def test_sql_names_the_casts_for_a_mixed_column(self) -> None:
         graph = self.graph_of("G", 10, [9.99, 100, "n/a"])
         number, string = 'TRY_CAST("v" AS DOUBLE)', "(\"v\"->>'$')"
-        with self.assertWarnsRegex(RuntimeWarning, re.escape(number)):
+        with self.assertRaisesRegex(sluice.SluiceError, re.escape(number)):
             graph.sql('SELECT p.V FROM ":P" p ORDER BY greatest(v)')
         for cast, test, count in ((number, "> 9", 3), (string, "= 'n/a'", 1)):
             with self.assertRaises(sluice.SluiceError) as caught:
