@@ -103,7 +103,8 @@ static qy_value extreme_of(const qy_predicate *predicate, const qy_interval *int
     if (predicate->kind == QY_PREDICATE_TEST) {
         const qy_operator op = predicate->op;
         const qy_value value = predicate->value;
-        if (!is_range_test(predicate, interval) || qy_has_kind(value, QY_CONTAINERS) ||
+        const qy_kinds unsorted = QY_CONTAINERS | QY_IS(QY_LOCAL_DATETIME); /* ORDER BY differs from < for these */
+        if (!is_range_test(predicate, interval) || qy_has_kind(value, unsorted) ||
             (value.kind == QY_FLOAT && isnan(value.real)) ||
             (greatest ? op == QY_GREATER || op == QY_GREATER_EQUAL : op == QY_LESS || op == QY_LESS_EQUAL))
             return extreme;

@@ -289,7 +289,7 @@ static sluice_status fail_type(qy_graph *graph, const st_type_def *type, const s
                 index->name, type->name);
     else if (is_fixed)
         pf_hint(err, "to allow other values, remove the property's min_length with `sluice schema apply GRAPH FILE`");
-    if (property->type == ST_TIMESTAMP && value.kind == QY_DATETIME)
+    if (property->type == ST_TIMESTAMP && qy_has_kind(value, QY_DATETIMES))
         pf_hint(err, "a timestamp has 64 bits of microseconds; datetime.truncate('microsecond', x) drops nanoseconds");
     if (holds_point(value))
         pf_hint(

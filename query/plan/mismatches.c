@@ -129,7 +129,7 @@ static const char *element_text(study *s, const qy_element *element, char separa
 static const char *remedy_text(qy_kinds stored, qy_kinds given)
 {
     if (stored == QY_IS(QY_DATETIME))
-        return "; use datetime(), or a parameter with a time zone";
+        return "; use datetime()";
     if (stored == QY_IS(QY_DATE))
         return "; use date()";
     if (stored == STRING && !(given & ~QY_NUMBERS))
@@ -323,7 +323,11 @@ static bool takes_strings(qy_operator op)
 static void check_kinds(study *s, qy_operator op, const bound *stored, const bound *given)
 {
     pf_arena *arena = &s->found->arena;
-    qy_kinds accepted = stored->kinds & QY_NUMBERS ? stored->kinds | QY_NUMBERS : stored->kinds;
+    qy_kinds accepted = stored->kinds;
+    if (accepted & QY_NUMBERS)
+        accepted |= QY_NUMBERS;
+    if (accepted & QY_DATETIMES)
+        accepted |= QY_DATETIMES;
     if (takes_strings(op))
         accepted &= STRING;
     const bool is_proven = given->kinds && !(given->kinds & accepted);

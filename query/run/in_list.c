@@ -13,7 +13,7 @@
 #define LEAST_ITEMS 6
 #define LEAST_USES  4 /* building costs about so many walks */
 #define MAX_INDEXES 16
-#define UNINDEXED   (QY_CONTAINERS | QY_IS(QY_DATETIME))
+#define UNINDEXED   (QY_CONTAINERS | QY_DATETIMES)
 
 typedef struct qy_list_index {
     struct qy_list_index *next;

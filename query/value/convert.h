@@ -49,7 +49,7 @@ sluice_status qy_to_datum(qy_context *cx, st_type type, qy_value value, st_datum
 bool qy_column_type(qy_value value, st_type *ret_type);
 /* TypeError unless a property may have this value: null, a scalar, or a list of scalars. */
 sluice_status qy_check_property(qy_context *cx, qy_value value);
-bool qy_holds_datetime(qy_value value); /* at any depth */
+bool qy_holds_datetime(qy_value value); /* local or not, at any depth */
 /* Gives the zone UTC to the zoneless datetimes in a value, or to `all` of them. They keep their instants. */
 sluice_status qy_move_to_utc(qy_context *cx, qy_value value, bool all, qy_value *ret);
 

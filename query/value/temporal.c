@@ -161,11 +161,18 @@ int qy_temporal_order(qy_value a, qy_value b)
                                 : strcmp(qy_has_region(&x) ? x.zone : "", qy_has_region(&y) ? y.zone : "");
 }
 
-int qy_datetime_compare(qy_value a, qy_value b)
+static bool is_zoneless(qy_value value)
 {
-    PF_ASSERT(a.kind == QY_DATETIME && b.kind == QY_DATETIME);
-    if (a.offset != ZONELESS && b.offset != ZONELESS)
-        return qy_temporal_order(a, b);
+    return value.kind == QY_DATETIME && value.offset == ZONELESS;
+}
+
+bool qy_compares_by_instant(qy_value a, qy_value b)
+{
+    return (is_zoneless(a) && qy_has_kind(b, QY_DATETIMES)) || (is_zoneless(b) && qy_has_kind(a, QY_DATETIMES));
+}
+
+int qy_instant_order(qy_value a, qy_value b)
+{
     const qy_nanos left = qy_temporal_nanos(a), right = qy_temporal_nanos(b);
     return SIGN(left, right);
 }
@@ -175,7 +182,7 @@ bool qy_holds_datetime(qy_value value)
     for (size_t i = 0; qy_has_kind(value, QY_CONTAINERS) && i < qy_part_count(value); i++)
         if (qy_holds_datetime(value.items[i]))
             return true;
-    return value.kind == QY_DATETIME;
+    return qy_has_kind(value, QY_DATETIMES);
 }
 
 sluice_status qy_move_to_utc(qy_context *cx, qy_value value, bool all, qy_value *ret)

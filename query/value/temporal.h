@@ -6,6 +6,7 @@
  *
  * The language tells datetimes of one instant apart by their zones, but a timestamp column stores no zone. So a datetime
  * from such a column is "zoneless": it reads, sorts and groups as UTC, and comparisons with it use only the instant.
+ * A local datetime is in UTC when it is compared with such a value or stored in such a column, as it is in a load.
  */
 #ifndef QUERY_VALUE_TEMPORAL_H
 #define QUERY_VALUE_TEMPORAL_H
@@ -74,7 +75,9 @@ sluice_status qy_duration_spread(qy_context *cx, qy_duration totals, qy_value *r
 size_t qy_boxed_size(qy_value value);       /* of the memory that a temporal value points to; may be 0 */
 qy_nanos qy_temporal_nanos(qy_value value); /* since 1970 in UTC, or the average length of a duration */
 int qy_temporal_order(qy_value a, qy_value b);
-int qy_datetime_compare(qy_value a, qy_value b); /* for = and <: the order, or by instant if either is zoneless */
+/* Is one a zoneless datetime, and the other any datetime or local datetime? Then = and < use qy_instant_order. */
+bool qy_compares_by_instant(qy_value a, qy_value b);
+int qy_instant_order(qy_value a, qy_value b);
 sluice_status qy_temporal_add(qy_context *cx, qy_value value, qy_value duration, int sign, qy_value *ret);
 sluice_status qy_duration_scale(qy_context *cx, qy_value duration, qy_value factor, bool divide, qy_value *ret);
 /* Adds months and days on the calendar, and then nanoseconds on the time line. */

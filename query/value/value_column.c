@@ -178,7 +178,8 @@ static qy_fit fit_instant(qy_value value, number *n)
     qy_moment moment = qy_moment_of(value);
     if ((n->i64 = (int64_t)count) != count || count * unit != nanos)
         return QY_FIT_NONE;
-    return moment.offset || qy_has_region(&moment) ? QY_FIT_EQUAL : QY_FIT_EXACT;
+    const bool is_utc = value.kind == QY_DATETIME && !moment.offset && !qy_has_region(&moment);
+    return is_utc ? QY_FIT_EXACT : QY_FIT_EQUAL;
 }
 
 static qy_fit fit_scalar(st_type type, qy_value value, uint8_t fixed[16], st_datum *ret_datum)
@@ -192,7 +193,7 @@ static qy_fit fit_scalar(st_type type, qy_value value, uint8_t fixed[16], st_dat
         fit = QY_FIT_EXACT, *ret_datum = (st_datum){value.boolean ? "\1" : "", 1};
     else if ((type == ST_STRING && value.kind == QY_STRING) || (type == ST_BYTES && value.kind == QY_BYTES))
         fit = QY_FIT_EXACT, *ret_datum = (st_datum){value.text, value.length};
-    else if ((type == ST_DATE && value.kind == QY_DATE) || (type == ST_TIMESTAMP && value.kind == QY_DATETIME))
+    else if ((type == ST_DATE && value.kind == QY_DATE) || (type == ST_TIMESTAMP && qy_has_kind(value, QY_DATETIMES)))
         fit = fit_instant(value, &n);
     else if (qy_has_kind(value, QY_NUMBERS) &&
              (st_type_is_number(type) || type == ST_ROW_ID || st_type_kind(type) == ST_DECIMAL))

@@ -97,7 +97,7 @@ int qy_order(qy_value a, qy_value b)
 
 static int compare_simple(qy_value a, qy_value b)
 {
-    return a.kind == QY_DATETIME && b.kind == QY_DATETIME ? qy_datetime_compare(a, b) : qy_order(a, b);
+    return qy_has_kind(a, QY_DATETIMES) && qy_compares_by_instant(a, b) ? qy_instant_order(a, b) : qy_order(a, b);
 }
 
 sluice_status qy_equals(qy_context *cx, qy_value a, qy_value b, qy_value *ret)
@@ -126,7 +126,7 @@ sluice_status qy_equals(qy_context *cx, qy_value a, qy_value b, qy_value *ret)
 
 static qy_comparison compare_unnested(qy_value a, qy_value b)
 {
-    if (a.kind == QY_NULL || rank(a) != rank(b))
+    if (a.kind == QY_NULL || (rank(a) != rank(b) && !qy_compares_by_instant(a, b)))
         return QY_INCOMPARABLE;
     if (is_nan(a) || is_nan(b))
         return QY_UNORDERED;

@@ -31,6 +31,16 @@ MESSAGE = re.compile(r"(sluice|hint|warning|note): |.*\bcommit [0-9a-f]{8}-")
 CODE = re.compile(r"^sluice: .*\(([A-Z_]+)\)$", re.MULTILINE)
 VARYING = re.compile("|".join(form for form, _ in manual.FORMS) + r"|\d+ -> \d+ fragments")
 UNCOMPARED = {"message", "text", "hint", "reason", "seconds", "time"}
+# Examples that answer differently on purpose, each with a step in the changelog.
+# (release, page, a line that it shows): the line that takes its place.
+CHANGED = {
+    (
+        "0.6.0",
+        "errors.md",
+        "...warning: `Game.start` is a DateTime, so its comparison with a String never holds; use datetime(), "
+        "or a parameter with a time zone",
+    ): "...warning: `Game.start` is a DateTime, so its comparison with a String never holds; use datetime()",
+}
 
 
 def documents(lines: list[str]) -> list[Any]:
@@ -86,6 +96,7 @@ class Manuals(unittest.TestCase):
                         continue
                     covered.append(examples)
                     for _, command, shown, output, status in manual.run(str(page), root):
+                        shown = [CHANGED.get((release.name, page.name, line), line) for line in shown]
                         with self.subTest(release=release.name, page=page.name):
                             report = "\n".join([f"\n$ {command}", *shown, f"now, with status {status}:", output])
                             self.assertTrue(agrees(command, shown, output, status), report)

@@ -19,13 +19,17 @@ class Warnings(ProgramTest):
     def test_each_text_is_logged_once(self) -> None:
         with self.assertLogs("sluice.query") as logged, self.graph.transaction() as transaction:
             for _ in range(2):
-                self.graph.query("MATCH (g:Game) WHERE g.start > $t RETURN g", {"t": datetime.datetime(2026, 1, 1)})
+                self.graph.query("MATCH (g:Game) WHERE g.start > $t RETURN g", {"t": datetime.date(2026, 1, 1)})
                 transaction.query("MATCH (g:Gaem) RETURN g")
                 streamed = self.graph.query("UNWIND range(1, 99999) AS i OPTIONAL MATCH (n:Nil) RETURN i")
                 self.assertEqual(sum(1 for _ in streamed), 99999)
         self.assertEqual(len(logged.output), 3)
-        for line, words in zip(logged.output, ("a LocalDateTime from $t", "`Gaem`", "`Nil`")):
+        for line, words in zip(logged.output, ("a Date from $t", "`Gaem`", "`Nil`")):
             self.assertIn(words, line)
+
+    def test_a_datetime_without_a_zone_finds_its_row(self) -> None:
+        result = self.graph.query("MATCH (g:Game {start: $t}) RETURN g.id", {"t": datetime.datetime(2026, 3, 1, 15)})
+        self.assertEqual((result.single()[0], len(result.warnings)), (1, 0))
 
     def test_one_text_on_several_schemas(self) -> None:
         self.graph.create_branch("b")
