@@ -22,6 +22,7 @@
     X(NEWER_FORMAT, "newer_format")                                                                                    \
     X(NO_BRANCH, "no_branch")                                                                                          \
     X(NO_COMMIT, "no_commit")                                                                                          \
+    X(UNQUOTED_VALUE, "unquoted_value")                                                                                \
     X(NO_KEYS, "no_keys")                                                                                              \
     X(NO_PATH, "no_path")                                                                                              \
     X(NO_ATTEMPT_FILE, "no_attempt_file")                                                                              \

@@ -105,8 +105,14 @@ static sluice_status parse_filter(listing *list, const st_type_def *type, sluice
         return SLUICE_OK;
     PF_TRY(st_source_open(list->call->snapshot, type->name, ST_WANT_NODES, &reader->source, err));
     PF_TRY(st_source_describe(reader->source, err));
-    const sluice_status status = st_source_where(reader->source, list->where, list->parameters, &reader->where, reason);
-    return status == SLUICE_RESOURCE_LIMIT ? pf_fail_memory(err) : SLUICE_OK;
+    PF_ERROR(failure);
+    const sluice_status status =
+        st_source_where(reader->source, list->where, list->parameters, &reader->where, &failure);
+    const bool is_fatal = status == SLUICE_RESOURCE_LIMIT || pf_error_is(&failure, PF_REASON_UNQUOTED_VALUE);
+    sluice_error *report = is_fatal ? err : reason;
+    if (status != SLUICE_OK && report)
+        *report = failure;
+    return is_fatal ? status : SLUICE_OK;
 }
 
 /* It must apply to some type. If not, the start's type gives the reason. */

@@ -108,8 +108,8 @@ static sluice_status open_filter(table *bound, const char *where, const char *pa
 {
     pf_buffer storage = {0};
     sluice_status status = parameters ? SLUICE_OK : sql_filter_parameters(bound->session, where, &storage, err);
-    if (!parameters) /* an unbound $name is an error */
-        parameters = storage.data ? (const char *)storage.data : "{}";
+    if (!parameters)
+        parameters = (const char *)storage.data;
     if (status == SLUICE_OK)
         status = st_source_where(bound->use->source, where, parameters, &bound->own, err);
     pf_buffer_free(&storage);

@@ -337,6 +337,21 @@ static sluice_status find_endpoint(void *context, uint32_t column, st_datum name
     return column < 2 ? rows->find_endpoint(rows->context, column, name, named, key, err) : SLUICE_OK;
 }
 
+/* Does a synced name have the property, in any of its types? */
+static sluice_status has_property(void *context, const char *name, bool *ret_has, sluice_error *err)
+{
+    const st_synced_rows *rows = ((const parsing *)context)->rows;
+
+    *ret_has = false;
+    for (size_t i = 0; i < rows->source_count && !*ret_has; i++) {
+        st_source *source = rows->sources[i];
+        PF_TRY(st_source_describe(source, err));
+        for (uint32_t k = 0; k < source->count && !*ret_has; k++)
+            *ret_has = strcmp(source->specs[k].name, name) == 0;
+    }
+    return SLUICE_OK;
+}
+
 static void mark_column(st_filter *filter, int column)
 {
     if (column >= 0)
@@ -386,7 +401,7 @@ sluice_status st_row_filter_parse(const char *text, const st_synced_rows *rows, 
     st_filter *filter = NULL;
     parsing p = {rows, .premises = premises};
     const st_filter_names names = {rows->type->edge ? find_endpoint : NULL, &p,
-                                   .compare = rows->schema->open ? read_comparison : NULL};
+                                   .compare = rows->schema->open ? read_comparison : NULL, .has_property = has_property};
     sluice_status status;
 
     PF_TRY(st_type_columns(rows->schema, rows->type, &stored, &count, err));

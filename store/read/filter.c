@@ -5,6 +5,7 @@
  * columns with the same name. The first has all values as json. Each of the others, at least one, has those of one family.
  */
 #include "platform/array.h"
+#include "platform/reason.h"
 #include "store/format/utf8.h"
 #include "store/read/filter_impl.h"
 #include "store/schema/nearest.h"
@@ -26,6 +27,7 @@ typedef struct st_filter_parser {
     filter_kind kind;       /* of the last comparison */
     st_datum_room room;
     st_filter_names names;
+    const struct st_filter_parser *outer; /* of the whole filter, if this one reads a single comparison */
 } parser;
 
 /* ---- words ---- */
@@ -146,9 +148,83 @@ static size_t literal_length(const char *from, bool closed, bool listed)
 
 /* ---- values ---- */
 
-/* A bare literal that means something in other languages is more likely that than a text. */
-static sluice_status check_bare(const char *text, st_type type, sluice_error *err)
+/* The length of the identifier at the start of the text; 0 if there is none. */
+static size_t identifier_length(const char *text)
 {
+    size_t length = 0;
+    for (;; length++) {
+        const unsigned char c = (unsigned char)text[length];
+        const bool is_letter = c >= 0x80 || c == '_' || ((c | 32) >= 'a' && (c | 32) <= 'z');
+        const bool is_digit = c >= '0' && c <= '9';
+        if (!is_letter && !(is_digit && length > 0))
+            return length;
+    }
+}
+
+/* Is the text one identifier between `before` and `after`? */
+static bool encloses_identifier(const char *text, const char *before, const char *after)
+{
+    if (strncmp(text, before, strlen(before)) != 0)
+        return false;
+    const char *name = text + strlen(before);
+    const size_t length = identifier_length(name);
+    return length > 0 && strcmp(name + length, after) == 0;
+}
+
+/* Is it a placeholder of SQL, pandas or Python's formats? */
+static bool looks_like_parameter(const char *text)
+{
+    static const char *const forms[][2] = {{":", ""}, {"@", ""}, {"{", "}"}, {"%(", ")s"}};
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++)
+        if (encloses_identifier(text, forms[i][0], forms[i][1]))
+            return true;
+    return strcmp(text, "?") == 0 || strcmp(text, "%s") == 0;
+}
+
+static bool looks_like_call(const char *text)
+{
+    const size_t length = identifier_length(text);
+    return length > 0 && text[length] == '(' && text[strlen(text) - 1] == ')';
+}
+
+/* Does the text name a column, alone or as in `p.name`? A number or a bool is a value, even if a column has that name. */
+static sluice_status looks_like_column(const parser *p, const char *text, bool *ret_does, sluice_error *err)
+{
+    const parser *whole = p->outer ? p->outer : p;
+    const size_t length = identifier_length(text);
+    const char *property = text[length] == '.' ? text + length + 1 : text;
+
+    *ret_does = text[0] == '`';
+    if (length == 0 || strcasecmp(text, "true") == 0 || strcasecmp(text, "false") == 0)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < whole->spec_count && !*ret_does; i++)
+        *ret_does = strcmp(whole->specs[i].name, text) == 0 || strcmp(whole->specs[i].name, property) == 0;
+    if (*ret_does || !p->names.has_property)
+        return SLUICE_OK;
+    return p->names.has_property(p->names.context, property, ret_does, err);
+}
+
+static sluice_status refuse_bare(const char *text, const char *likeness, const char *remedy, sluice_error *err)
+{
+    (void)pf_fail_private_for(err, SLUICE_USAGE, PF_REASON_UNQUOTED_VALUE, "a value of the filter needs quotes",
+                              "filter: the value %.80s looks like %s", text, likeness);
+    pf_hint(err, "%s; if you mean this text, put it in single quotes", remedy);
+    return SLUICE_USAGE;
+}
+
+/* Refuses a bare literal that means something in other languages, since it is more likely that than a text. */
+static sluice_status check_bare(const parser *p, const char *text, st_type type, sluice_error *err)
+{
+    bool is_column = false;
+    PF_TRY(looks_like_column(p, text, &is_column, err));
+    if (is_column)
+        return refuse_bare(text, "a column", "to compare two columns, use a statement or sql", err);
+    if (looks_like_parameter(text))
+        return refuse_bare(text, "a parameter", "a filter's parameters are written as $name", err);
+    if (looks_like_call(text))
+        return refuse_bare(text, "a call", "filters have no functions, so use a statement or sql", err);
+    if (strcmp(text, "None") == 0)
+        return refuse_bare(text, "a missing value", "write null for that", err);
     if (text[0] == '"') {
         (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter is in double quotes",
                               "filter: the value %.40s is in double quotes, which are for column names", text);
@@ -213,7 +289,7 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
     if (!p->quoted && strcasecmp(text, "null") == 0)
         return add_value(p, node, value, err);
     if (!p->quoted)
-        PF_TRY(check_bare(text, node->type, err));
+        PF_TRY(check_bare(p, text, node->type, err));
     PF_TRY(check_comparable(node, err));
     bool named;
     PF_TRY(add_named(p, node, (st_datum){text, p->word.length - 1}, &named, err));
@@ -230,8 +306,6 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
     pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has the wrong type",
                     "filter: column %s: \"%s\" is not a valid %s", spec->name, text,
                     st_type_name(node->kind == FILTER_CONTAINS ? st_type_item(spec->type) : spec->type));
-    if (!p->quoted && text[0] == '$')
-        pf_hint(err, "give the parameter a value with --param");
     return SLUICE_USAGE;
 }
 
@@ -292,11 +366,14 @@ static sluice_status take_operand(parser *p, bool listed, const st_node **ret_pa
     const char *text = (const char *)p->word.data;
     if (!p->quoted && !text[0])
         return fail_at(p->at, "a value", err);
-    if (p->quoted || text[0] != '$' || !p->parameters || (*ret_parameter = find_parameter(p->parameters, text + 1)))
+    if (p->quoted || text[0] != '$')
+        return SLUICE_OK;
+    if (p->parameters && (*ret_parameter = find_parameter(p->parameters, text + 1)))
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_USAGE, "a parameter of the filter is missing", "filter: parameter %.80s is missing",
                     text);
-    pf_hint(err, "give it a value with --param, or put a text that starts with $ in single quotes");
+    pf_hint(err, "give it a value with --param, or in a sync write the value itself; put a text that starts with $ in "
+                 "single quotes");
     return SLUICE_USAGE;
 }
 
@@ -473,7 +550,8 @@ sluice_status st_comparison_read(st_comparison *comparison, const st_column_spec
                 .depth = outer->depth,
                 .parameters = outer->parameters,
                 .filter = outer->filter,
-                .names = outer->names};
+                .names = outer->names,
+                .outer = outer};
 
     PF_ASSERT(first < end);
     p.names.exact = exact;

@@ -8,7 +8,8 @@
  *
  * A column is in double quotes when it has blanks or operator signs. A value is $name, or its text as in CSV, bare or in
  * single quotes (doubled inside). A bare value ends before `and` or `or`, and within parentheses at an unmatched ")".
- * Without parameters, $name is a bare value like any other. null (bare, in any case) compares only by =, != and in; a
+ * It is refused if it looks like a column, a parameter, a call or None.
+ * null (bare, in any case) compares only by =, != and in; a
  * null meets no other comparison. NaN meets none but !=. Nested types compare only by =, != and in.
  *
  * A parsed filter never changes, so threads may share it.

@@ -63,6 +63,8 @@ typedef struct st_filter_names {
     bool exact; /* among numbers and strings, a parameter or a quoted text equals only its own kind */
     /* NULL, or builds each comparison with st_comparison_read, also for a name that no column has. Hidden names are excepted. */
     sluice_status (*compare)(void *context, st_comparison *comparison, st_condition **ret_condition, sluice_error *err);
+    /* NULL, or finds the properties that are not among the columns. A bare value must not name one. */
+    sluice_status (*has_property)(void *context, const char *name, bool *ret_has, sluice_error *err);
 } st_filter_names;
 sluice_status st_filter_parse_named(const char *text, const char *parameters, const st_column_spec *specs,
                                     uint32_t count, st_filter_names names, st_filter **ret_filter, sluice_error *err);

@@ -119,8 +119,7 @@ static sluice_status open_parts(st_search_run *run, st_snapshot *snapshot, sluic
     const st_search_request *request = run->request;
     st_where *where = NULL;
     if (request->where)
-        PF_TRY(st_source_where(run->collection->source, request->where,
-                               request->parameters ? request->parameters : "{}", &where, err));
+        PF_TRY(st_source_where(run->collection->source, request->where, request->parameters, &where, err));
     PF_TRY(PF_NEW(run->searchers, run->collection->parts.count, err));
     run->end = run->searchers;
     for (uint32_t i = 0; i < run->collection->parts.count; i++) {

@@ -331,7 +331,7 @@ class Lookups(unittest.TestCase):
 
 class Syntax(ProgramTest):
     def test_bare_values_and_names_keep_their_meaning(self) -> None:
-        texts = ["f(x)", "a)", "(a", "$x", "OR", "a, b", "in", "O'Brien"]
+        texts = ["f (x)", "a)", "(a", "x$", "OR", "a, b", "in", "O'Brien"]
         with sluice.Graph.create(
             self.path("G"), {"nodes": {"T": {"properties": {"s": "string", "(n)": "int32"}}}}
         ) as graph:
@@ -339,8 +339,8 @@ class Syntax(ProgramTest):
             for where, expected in (
                 *((f"s = {text} and (n) >= 0", [text]) for text in texts),
                 ("(n) = 1", ["a)"]),
-                ("(s = f(x))or((s=OR))", ["f(x)", "OR"]),
-                ("s IN(f(x) , 'a, b')", ["f(x)", "a, b"]),
+                ("(s = f (x))or((s=OR))", ["f (x)", "OR"]),
+                ("s IN(f (x) , 'a, b')", ["f (x)", "a, b"]),
                 ("s = in or s = OR and (n) = 0", ["in"]),
                 ("(s = in or s = OR) and (n) = 4", ["OR"]),
             ):

@@ -128,7 +128,7 @@ class Searches(unittest.TestCase):
                 unbound()
         with self.assertRaisesRegex(sluice.SluiceError, r"no parameter \$c"):
             graph.sql("SELECT '$c'", {"c": 1})
-        self.assertEqual(graph.to_arrow("D", where="c = $c")["id"].to_pylist(), [2])
+        self.assertEqual(graph.to_arrow("D", where="c = '$c'")["id"].to_pylist(), [2])
         for ids in ({1}, range(2), pyarrow.array([1])):
             hits = graph.search("D", "wing", on="t", where="id in $i", parameters={"i": ids})
             self.assertEqual(hits["id"].to_pylist(), [1])
