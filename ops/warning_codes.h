@@ -58,7 +58,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     /* Stored rows */ \
     X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \
     X(ROWS_SPARED, "rows-spared", ADVICE, "A sync does not cover some stored rows.") \
-    X(FILTER_MIXED, "filter-mixed", MISREAD, "The filter of a sync passes over stored values of another kind.") \
+    X(FILTER_MIXED, "filter-mixed", MISREAD, "Not raised: a sync covers the rows that a scan shows.") \
     /* Merges, undos, reverts and changes of schema */ \
     X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added rows that may be the same, and all are kept.") \
     X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \

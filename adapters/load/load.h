@@ -178,7 +178,6 @@ typedef struct co_load_result {
     bool compared;   /* with the stored rows, as in a sync; then even the receipt of a dry run has all counts */
     bool unlisted;   /* repeated: what the first run left out is counted, and not named again */
     char *emptied; /* sync: each NAME.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
-    char mixed[320];          /* sync: why --where passed over stored values of another kind; or empty */
     st_evolution steps;       /* of the schema, unless it is repeated */
     st_schema *older, *newer; /* which the steps point into */
     /* A line for each type with a new key that seems to be a stored one in another spelling (load_respelled.h). */
@@ -186,7 +185,7 @@ typedef struct co_load_result {
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */
 
-/* The members `unknown`, `rounded`, `emptied`, `mixed`, `bare` and `respelled`, as the result of this plan would have them. A binder reports its
+/* The members `unknown`, `rounded`, `emptied`, `bare` and `respelled`, as the result of this plan would have them. A binder reports its
  * warnings. Free *ret_result also on failure. */
 sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_result, sluice_error *err);
 

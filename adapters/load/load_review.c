@@ -37,8 +37,6 @@ sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, con
         PF_TRY(load_sync_read_emptied(spool, &answer->outcome, &result->emptied, err));
     if (options->filter_emptied && result->emptied)
         options->filter_emptied(options->filter_context, result->emptied);
-    if (options->where)
-        PF_TRY(load_sync_read_mixed(spool, &answer->outcome, result, err));
     return options->skip_bad_rows ? load_find_bare(spec, spool, &answer->outcome, result, err) : SLUICE_OK;
 }
 

@@ -11,7 +11,7 @@
 
 /* The leader: sets `outcome`, `layout`, `unknown`, `rounded` and `respelled` from its last plan. */
 void load_answer_plan(const load_job *job, load_answer *answer);
-/* Sets `unknown`, `rounded`, `emptied`, `mixed`, `bare` and `respelled`. */
+/* Sets `unknown`, `rounded`, `emptied`, `bare` and `respelled`. */
 sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, const load_answer *answer,
                                co_load_result *result, sluice_error *err);
 

@@ -150,9 +150,6 @@ static void warn(op_call *call, const co_load_result *result)
         warn_of_emptied(call, line, result->receipt.committed);
     for (const char *line = result->respelled; *line; line = strchr(line, '\n') + 1)
         op_warn(call, OP_WARN_KEYS_RESPELLED, "warning: %.*s", (int)strcspn(line, "\n"), line);
-    if (result->mixed[0])
-        op_warn(call, OP_WARN_FILTER_MIXED, "warning: %s; `scan --where` may show other rows than the sync covers",
-                result->mixed);
     if (result->older && result->newer && st_schema_is_multiplied(result->newer) &&
         !st_schema_is_multiplied(result->older))
         op_warn_with(call, OP_WARN_TYPES_MULTIPLY, "option", "shared_types", "warning: " ST_MULTIPLIED_WARNING);

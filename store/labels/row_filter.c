@@ -11,7 +11,6 @@ typedef struct parsing {
     PF_ARRAY(operand) operands;
     PF_ARRAY(st_column_spec) specs; /* of each operand */
     PF_ARRAY(const char *) members;
-    bool is_mistyped; /* the reason why the current comparison was refused */
 } parsing;
 
 static sluice_status add_operand(parsing *p, operand added, sluice_error *err)
@@ -49,25 +48,6 @@ static st_type column_type(const st_type_def *type, const char *name)
     return property < 0 ? ST_KINDS : type->properties[property].type;
 }
 
-/* `if_added`: another type that lacks the column is taken to get a suitable one. */
-static bool suits_all_columns(const st_synced_rows *rows, st_comparison *comparison, bool if_added)
-{
-    const st_type own = column_type(rows->type, comparison->name);
-
-    if (own == ST_KINDS || !suits_type(comparison, own))
-        return false;
-    for (size_t i = 0; i < rows->source_count; i++) {
-        for (uint32_t k = 0; k < rows->sources[i]->part_count; k++) {
-            const st_type_def *part = st_schema_find_table(rows->schema, rows->sources[i]->parts[k].type->table);
-            const st_type other = part ? column_type(part, comparison->name) : own;
-            if (other != own && (other == ST_KINDS ? !if_added : !suits_type(comparison, other)) &&
-                rows->is_synced(rows->context, part))
-                return false;
-        }
-    }
-    return true;
-}
-
 static sluice_status read_by_column(const parsing *p, st_comparison *comparison, st_condition **ret_condition,
                                     sluice_error *err)
 {
@@ -80,6 +60,7 @@ static sluice_status read_by_column(const parsing *p, st_comparison *comparison,
 
 /* ---- reading by value ---- */
 
+/* For a property without stored values. Its column decides, if it has one that suits the comparison. */
 static sluice_status read_by_value(parsing *p, st_comparison *comparison, st_condition **ret_condition,
                                    sluice_error *err)
 {
@@ -93,7 +74,10 @@ static sluice_status read_by_value(parsing *p, st_comparison *comparison, st_con
                                     ST_LIST_OF(ST_STRING),
                                     ST_STRING};
     const size_t start = p->specs.count;
+    const st_type column = column_type(p->rows->type, comparison->name);
 
+    if (column != ST_KINDS && suits_type(comparison, column))
+        return read_by_column(p, comparison, ret_condition, err);
     *ret_condition = st_filter_never(comparison->filter);
     for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
         const uint32_t at = (uint32_t)p->specs.count;
@@ -137,7 +121,7 @@ static sluice_status find_kinds(st_source *source, const char *name, kind_list *
 
 /* Any constant is a valid string. So one stray string among numbers would let `n != 1O` cover every row. Quotes show that a
  * string is meant, except among dates and timestamps, which are often quoted too. */
-static sluice_status check_constant(parsing *p, st_comparison *comparison, kind_list kinds, sluice_error *err)
+static sluice_status check_constant(st_comparison *comparison, kind_list kinds, sluice_error *err)
 {
     const bool quoted = comparison->quoted;
     st_type expected = ST_KINDS;
@@ -157,13 +141,24 @@ static sluice_status check_constant(parsing *p, st_comparison *comparison, kind_
     }
     if (expected == ST_KINDS || (quoted && !has_dates))
         return SLUICE_OK;
-    p->is_mistyped = true;
     (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has the wrong type",
                           "filter: %s has values of several kinds, and its constant is not a valid %s",
                           comparison->name, expected == ST_FLOAT64 ? "number" : st_type_name(expected));
     pf_hint(err, "correct the constant; if you mean a string, %s",
             has_dates ? "use =, in or starts_with" : "put it in single quotes");
     return SLUICE_USAGE;
+}
+
+/* Does the type's column hold the values of this kind? It does too if the load has retyped a column of that kind. */
+static bool has_column_for(const parsing *p, st_comparison *comparison, const st_source *source, st_type kind)
+{
+    const st_type column = column_type(p->rows->type, comparison->name);
+    const st_type_def *stored = st_schema_find_table(source->schema, p->rows->type->table);
+
+    if (column == kind)
+        return true;
+    return stored && column != ST_KINDS && column_type(stored, comparison->name) == kind &&
+           suits_type(comparison, column);
 }
 
 static sluice_status read_by_kinds(parsing *p, st_comparison *comparison, st_source *source,
@@ -176,15 +171,18 @@ static sluice_status read_by_kinds(parsing *p, st_comparison *comparison, st_sou
     PF_TRY(pf_buffer_append(p->premises, &kinds.count, sizeof kinds.count, err));
     if (kinds.count == 0)
         return read_by_value(p, comparison, ret_condition, err);
+    for (uint32_t i = 0; i < kinds.count; i++)
+        PF_TRY(pf_buffer_append(p->premises, &kinds.specs[i].type, sizeof kinds.specs[i].type, err));
+    if (kinds.count == 1 && has_column_for(p, comparison, source, kinds.specs->type))
+        return read_by_column(p, comparison, ret_condition, err); /* the same result, but it can skip batches */
     for (const st_column_spec *spec = kinds.specs; spec < kinds.specs + kinds.count; spec++) {
-        PF_TRY(pf_buffer_append(p->premises, &spec->type, sizeof spec->type, err));
         PF_TRY(add_operand(
             p, (operand){kinds.count > 1 ? OPERAND_FACET : OPERAND_PROPERTY, comparison->name, .type = spec->type},
             err));
     }
     PF_TRY(
         st_comparison_read(comparison, p->specs.items, first, first + kinds.count, !source->type, ret_condition, err));
-    return check_constant(p, comparison, kinds, err);
+    return check_constant(comparison, kinds, err);
 }
 
 /* As in a scan, a type's name stands for its labels if the type has no such column, or only one kind that does not suit. */
@@ -246,7 +244,6 @@ static sluice_status read_by_sources(parsing *p, st_comparison *comparison, st_c
 {
     const st_synced_rows *rows = p->rows;
 
-    p->is_mistyped = false;
     if (rows->source_count == 0)
         return read_by_value(p, comparison, ret_condition, err);
     *ret_condition = NULL;
@@ -266,68 +263,19 @@ static sluice_status read_by_sources(parsing *p, st_comparison *comparison, st_c
     return SLUICE_OK;
 }
 
-/* ---- values that are older than their column ---- */
-
-/* Would a scan apply this bound to values of another kind instead of strings, if there are any? */
-static bool is_ambiguous_bound(st_comparison *comparison, st_type column)
-{
-    return column == ST_STRING && is_bound(comparison->kind) &&
-           (suits_type(comparison, ST_FLOAT64) || suits_type(comparison, ST_BOOL) || suits_type(comparison, ST_DATE) ||
-            suits_type(comparison, ST_TIMESTAMP));
-}
-
-/* Narrows a reading by column, so that it covers such a value only if a scan shows it. The binder relies on that: it reads the
- * filter before the load adds columns, and a relationship that only the loader covers would be replaced instead of updated. */
-static sluice_status narrow_to_scan(parsing *p, st_comparison *comparison, st_condition **condition, sluice_error *err)
-{
-    const st_synced_rows *rows = p->rows;
-    const st_type_def *stored =
-        rows->source_count > 0 ? st_schema_find_table(rows->sources[0]->schema, rows->type->table) : NULL;
-    const bool adds_column = stored && st_stored_column(stored, comparison->name) < 0;
-    st_condition *shown = NULL;
-    const char *spilled = NULL;
-
-    if (!stored || !st_type_spills(stored) ||
-        !(adds_column || is_ambiguous_bound(comparison, column_type(stored, comparison->name))))
-        return SLUICE_OK;
-    PF_TRY(st_extra_search(rows->sources[0]->snapshot, stored, comparison->name, &spilled, NULL, err));
-    PF_TRY(pf_buffer_append(p->premises, &(bool){spilled != NULL}, sizeof(bool), err));
-    if (!spilled)
-        return SLUICE_OK;
-    const sluice_status status = read_by_sources(p, comparison, &shown, err);
-    if (status == SLUICE_USAGE && !(adds_column && p->is_mistyped)) { /* as for `v < 2.5` when floats join integers */
-        pf_error_clear(err);
-        return SLUICE_OK;
-    }
-    PF_TRY(status);
-    PF_TRY(exempt_rows(p, comparison->filter, (operand){OPERAND_CELL, comparison->name, .type = ST_BOOL}, &shown, err));
-    *condition = st_filter_and(comparison->filter, *condition, shown);
-    return SLUICE_OK;
-}
-
 /* ---- parsing ---- */
 
 static sluice_status read_comparison(void *context, st_comparison *comparison, st_condition **ret_condition,
                                      sluice_error *err)
 {
     parsing *p = context;
-    st_condition *by_column = NULL;
     const int column = st_stored_column(p->rows->type, comparison->name);
 
     if (column < 0)
         PF_TRY(PF_ARRAY_PUSH(&p->members, err, comparison->name));
     else if (p->rows->type->edge && column < 2)
         return read_by_column(p, comparison, ret_condition, err);
-    if (suits_all_columns(p->rows, comparison, false)) {
-        PF_TRY(read_by_column(p, comparison, ret_condition, err));
-        return narrow_to_scan(p, comparison, ret_condition, err);
-    }
-    PF_TRY(read_by_sources(p, comparison, ret_condition, err));
-    if (p->rows->may_add_columns && suits_all_columns(p->rows, comparison, true)) {
-        PF_TRY(read_by_column(p, comparison, &by_column, err));
-        *ret_condition = st_filter_or(*ret_condition, by_column);
-    }
-    return SLUICE_OK;
+    return read_by_sources(p, comparison, ret_condition, err);
 }
 
 static sluice_status find_endpoint(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *key,
@@ -382,15 +330,18 @@ static sluice_status attach_layout(st_filter *filter, const parsing *p, sluice_e
     layout->has_points = st_schema_has_points(p->rows->schema);
     layout->has_only_columns = p->operands.count == filter->width;
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout->operands, p->operands.count + 1, err));
-    for (size_t i = 0; i < p->operands.count; i++)
+    for (size_t i = 0; i < p->operands.count; i++) {
+        const char *name = p->operands.items[i].name; /* that of a column is freed after parsing */
         layout->operands[i] = p->operands.items[i];
+        layout->operands[i].name = pf_arena_copy(&filter->arena, name, strlen(name));
+    }
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout->members, p->members.count + 1, err));
     for (; layout->member_count < p->members.count; layout->member_count++)
         layout->members[layout->member_count] = p->members.items[layout->member_count];
     layout->root = filter->root;
     filter->context = layout;
     filter->root = st_filter_never(filter);
-    return filter->root ? SLUICE_OK : pf_fail_memory(err);
+    return filter->root && !filter->arena.failed ? SLUICE_OK : pf_fail_memory(err);
 }
 
 sluice_status st_row_filter_parse(const char *text, const st_synced_rows *rows, pf_buffer *premises,
@@ -401,7 +352,8 @@ sluice_status st_row_filter_parse(const char *text, const st_synced_rows *rows, 
     st_filter *filter = NULL;
     parsing p = {rows, .premises = premises};
     const st_filter_names names = {rows->type->edge ? find_endpoint : NULL, &p,
-                                   .compare = rows->schema->open ? read_comparison : NULL, .has_property = has_property};
+                                   .compare = rows->schema->open ? read_comparison : NULL,
+                                   .has_property = has_property};
     sluice_status status;
 
     PF_TRY(st_type_columns(rows->schema, rows->type, &stored, &count, err));

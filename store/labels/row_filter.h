@@ -1,16 +1,9 @@
 /*
  * The filter of a sync for one type. It tests both stored and staged rows, and finds a property wherever its value lies.
  *
- * Each comparison is read in the first of these ways that applies:
- *
- * | reading   | applies if                                            | meaning                                            |
- * |-----------|-------------------------------------------------------|----------------------------------------------------|
- * | by column | it suits the column in each synced type of the source | values of other kinds meet only `!= null`          |
- * | by kinds  | the source has values of the property                 | that of a scan of the source                       |
- * | by value  | it has none, so only staged rows have a value         | each value is tested as if its kind were the only one |
- *
- * The first reading differs from a scan only if values have another kind than their column. Released versions promise it,
- * and a scan's would delete rows that they spare. A value that is older than its column must also meet the second reading.
+ * It covers the stored rows that a scan of the source shows, because it reads each comparison *by the kinds* of the source's
+ * values. If the source has no value of the property, only staged rows have one. The comparison is then read by the
+ * property's column, or else *by value*: each value is tested as if its kind were the only one.
  */
 #ifndef STORE_LABELS_ROW_FILTER_H
 #define STORE_LABELS_ROW_FILTER_H
@@ -24,13 +17,11 @@ typedef struct st_synced_rows {
     st_source *const
         *sources; /* the synced names that may have rows of the type; a row must pass for each that has it */
     size_t source_count;
-    bool (*is_synced)(void *context, const st_type_def *type);
     /* Lets `=`, `!=` and `in` take a name for the key of an endpoint, where that is a number. `end` is 0 for `from` and 1 for `to`.
      * It may set *named, and then appends the key's text, or nothing if no node has the name. */
     sluice_status (*find_endpoint)(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *key,
                                    sluice_error *err);
     void *context;
-    bool may_add_columns; /* the filter must then pass every row that it may cover once the schema has grown */
 } st_synced_rows;
 
 /* As st_filter_parse, for the type's layout. In an open schema, it takes any other name for that of a property without a column.
@@ -41,10 +32,9 @@ sluice_status st_row_filter_parse(const char *text, const st_synced_rows *rows, 
 /* The names that it took for properties without a column, by number from 0; then NULL. */
 const char *st_row_filter_member(const st_filter *filter, size_t number);
 /* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. `columns` has the address of each
- * element of one array in the type's layout. If a row fails with a value that a reading by column cannot compare, although a
- * scan may, *mixed becomes that column's property. `mixed` may be NULL. */
+ * element of one array in the type's layout. */
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,
-                                   uint64_t rows, uint8_t *keep, const st_property **mixed, sluice_error *err);
+                                   uint64_t rows, uint8_t *keep, sluice_error *err);
 /* False if the bounds of a stored batch show that none of its rows passes. It reads no column. */
 bool st_row_filter_may_pass(const st_filter *filter, const st_fragment *fragment, uint32_t batch);
 

@@ -15,8 +15,6 @@ typedef struct row_test {
     const st_column *const *columns;
     bool has_points;
     st_converter scratch;
-    st_datum_room room;
-    const st_property *mixed; /* as in st_row_filter_decide, for the current row */
 } row_test;
 
 static bool is_wide_number(st_type type)
@@ -104,58 +102,6 @@ static const st_node *find_spilled(const st_properties *view, uint32_t column)
     return property.name[0] == '_' || st_named_in_column(view, &property) ? NULL : st_named_member(&property);
 }
 
-/* Times, durations and points are read as strings, but are of other kinds. */
-static bool is_plain_text(const st_node *member)
-{
-    for (const st_node *item = member->first; item; item = item->next)
-        if (item->kind == ST_NODE_OBJECT)
-            return false;
-    return member->kind == ST_NODE_STRING || member->kind == ST_NODE_ARRAY;
-}
-
-static bool text_denotes(row_test *t, st_datum text, st_typed value)
-{
-    st_datum parsed = {0};
-
-    return st_datum_parse(value.type, (st_text_style){0}, text.bytes, text.length, &t->room, &parsed, NULL) ==
-               SLUICE_OK &&
-           parsed.bytes && parsed.length == value.datum.length &&
-           memcmp(parsed.bytes, value.datum.bytes, parsed.length) == 0;
-}
-
-/* Is the value of another kind than the constants, and could a scan decide otherwise because of it? */
-static bool may_differ_in_scan(row_test *t, const filter_node *node, st_type column, st_typed value)
-{
-    if (node->count == 0 || !value.datum.bytes || st_family_of(value.type) == st_family_of(column))
-        return false;
-    for (size_t i = 0; i < node->count && node->kind == FILTER_EQUAL; i++)
-        if (column == ST_STRING
-                ? !st_type_is_nested(value.type) && text_denotes(t, node->values[i], value)
-                : value.type == ST_STRING && text_denotes(t, value.datum, (st_typed){node->type, node->values[i]}))
-            return true;
-    return node->kind == FILTER_NOT_EQUAL || is_bound(node->kind);
-}
-
-/* A value of the column's own type lies in `_extra` if it is older than the column. */
-static sluice_status test_column(row_test *t, const filter_node *node, bool *ret_meets, sluice_error *err)
-{
-    const st_node *member = find_spilled(&t->view, node->column);
-    const st_type type = t->operands[node->column].type;
-    const bool is_text = type == ST_STRING || type == ST_LIST_OF(ST_STRING);
-    st_typed value = {0};
-
-    PF_TRY(member ? st_member_value(&t->scratch, member, t->has_points, &value, err) : SLUICE_OK);
-    if (!member)
-        *ret_meets = cell_meets(t, *node, node->column);
-    else if (value.type == type && (!is_text || is_plain_text(member)))
-        *ret_meets = st_filter_value_meets(node, type, value.datum);
-    else
-        *ret_meets = spilled_meets(node, value);
-    if (member && may_differ_in_scan(t, node, type, value))
-        t->mixed = &t->view.type->properties[node->column - (t->view.type->edge ? 2 : 0)];
-    return SLUICE_OK;
-}
-
 static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, sluice_error *err)
 {
     *ret_meets = node->kind == FILTER_ALL;
@@ -168,11 +114,11 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
         *ret_meets = !st_scope_has_row(&tested->scope, t->view.type, st_properties_labels(&t->view));
         return SLUICE_OK;
     }
-    if (tested->role == OPERAND_CELL) {
-        *ret_meets = !find_spilled(&t->view, (uint32_t)st_stored_column(t->view.type, tested->name));
+    if (tested->role == OPERAND_COLUMN && !find_spilled(&t->view, node->column)) {
+        *ret_meets = cell_meets(t, *node, node->column);
         return SLUICE_OK;
     }
-    return (tested->role == OPERAND_COLUMN ? test_column : test_property)(t, node, ret_meets, err);
+    return test_property(t, node, ret_meets, err);
 }
 
 static bool has_spilled_values(const st_properties *view, const st_column *columns, uint64_t first, uint64_t rows)
@@ -186,7 +132,7 @@ static bool has_spilled_values(const st_properties *view, const st_column *colum
 }
 
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,
-                                   uint64_t rows, uint8_t *keep, const st_property **mixed, sluice_error *err)
+                                   uint64_t rows, uint8_t *keep, sluice_error *err)
 {
     const row_layout *layout = filter->context;
     row_test t = {layout->view, layout->operands, .columns = columns, .has_points = layout->has_points};
@@ -207,13 +153,9 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
         if (keep[i] && (status = st_properties_read(&t.view, columns[0], first + i, err)) == SLUICE_OK)
             status = test_row(&t, layout->root, &meets, err);
         keep[i] &= meets;
-        if (mixed && t.mixed && !meets)
-            *mixed = t.mixed;
-        t.mixed = NULL;
     }
     st_properties_free(&t.view);
     st_converter_free(&t.scratch);
-    pf_buffer_free(&t.room.buffer);
     return status;
 }
 

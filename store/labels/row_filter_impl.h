@@ -15,13 +15,12 @@ typedef enum operand_role {
     OPERAND_COLUMN,
     OPERAND_PROPERTY, /* a value of another kind meets only `!= null` */
     OPERAND_FACET,    /* a value of another kind is null (store/read/filter.c) */
-    OPERAND_CELL,     /* the comparison holds unless the value lies in `_extra` */
     OPERAND_OUTSIDE   /* the comparison holds for the rows outside `scope` */
 } operand_role;
 
 typedef struct operand {
     operand_role role;
-    char *name; /* that of a column is valid only during parsing */
+    char *name;
     st_type type;
     st_scope scope;
 } operand;

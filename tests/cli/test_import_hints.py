@@ -55,10 +55,10 @@ WITHOUT_CASE = {
     "it reports what a flag that was given has done, and suggests nothing": [
         ", because --mode upsert needs one", "warning: no value of %s is a key", "are skipped because of",
         "--where covers only", "without --on-error skip, the first", "%s: --ignore-unknown skips column",
-        "--ignore-unknown skipped", "--where applies to every type", "--where compares",
+        "--ignore-unknown skipped", "--where applies to every type",
         " of the part, and --max-errors"],
     "its command only shows the graph, or repeats a result": [
-        "warning: %s adds rows; a label's scan", "warning: %s; `scan --where`", "the load is committed; the same"],
+        "warning: %s adds rows; a label's scan", "the load is committed; the same"],
     "it needs a memory limit or a cluster": [
         "the limit follows from --memory", "increase --memory", "unpack it first", "commit with --on-error skip, too"],
     "it needs a large file, which test_trim.py has": ["warning: %s: earlier files had text in single quotes"],

@@ -40,6 +40,12 @@ CHANGED = {
         "...warning: `Game.start` is a DateTime, so its comparison with a String never holds; use datetime(), "
         "or a parameter with a time zone",
     ): "...warning: `Game.start` is a DateTime, so its comparison with a String never holds; use datetime()",
+    (
+        "0.6.0",
+        "sync.md",
+        "...warning: --where compares v as int64, the type of its column, so its values of other kinds do not match; "
+        "`scan --where` may show other rows than the sync covers",
+    ): "new: 0, updated: 0, removed: 1",
 }
 
 

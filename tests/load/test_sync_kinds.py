@@ -48,21 +48,20 @@ class SyncKinds(ProgramTest):
         for where, count in ("n = x", 1), ("n in (10, x)", 2), ("n < 10.5", 1):
             self.assert_covers_as_a_scan(where, count)
 
-    def test_a_constant_of_the_columns_type_spares_other_kinds(self):
-        self.assertNotIn("warning", self.done(*self.sync("n = 5")).err)
-        self.assertIn("warning: --where compares n as int64", self.done(*self.sync("n != 5")).err)
-        self.assertEqual(self.keys(), ["2", "3"])
+    def test_a_constant_of_the_columns_type_covers_other_kinds(self):
+        self.assert_covers_as_a_scan("n != 5", 2)
+        self.assertNotIn("warning", self.done(*self.sync("n != 5")).err)
+        self.assertEqual(self.keys(), ["3"])
 
     def test_values_that_are_older_than_their_column(self):
         rows = ":P=" + self.write("p.jsonl", '{"k": 4, "code": "8"}')
         self.done("load", "G", rows, "--mode", "sync", "--where", "code = '8'")
         self.assertEqual(self.keys(), ["1", "2", "4"])
 
-    def test_a_duration_is_no_string(self):
+    def test_a_duration_is_read_as_in_a_scan(self):
         self.done("query", "G", "MATCH (p:P {k: 1}) SET p.s = 'a'")
         self.done("query", "G", "MATCH (p:P {k: 2}) SET p.s = duration('P1D')")
-        self.done(*self.sync("s != b"))
-        self.assertEqual(self.keys(), ["2", "3"])
+        self.assert_covers_as_a_scan("s != b", 2)
 
     def test_each_label_of_a_shared_type_has_its_own_kinds(self):
         self.environment["SLUICE_TEST_OWN_TYPES"] = "0"
@@ -81,16 +80,13 @@ class SyncKinds(ProgramTest):
         left = self.done("query", "G", "MATCH (n) WHERE n:A OR n:B RETURN n.k ORDER BY n.k", "--format", "csv")
         self.assertEqual(left.out.split()[1:], ["2", "3", "5"])
 
-    def test_another_labels_column_is_reported(self):
+    def test_another_labels_column_decides_nothing(self):
         self.environment["SLUICE_TEST_OWN_TYPES"] = "0"
         self.done("query", "G", "CREATE (:Other {v: 's'})")
         self.done("query", "G", "CREATE (:A {k: 1, v: 7})")
         self.done("query", "G", "CREATE CONSTRAINT FOR (n:A) REQUIRE n.k IS UNIQUE")
-        words = "load", "G", ":A=" + self.write("a.csv", "k\n"), "--mode", "sync", "--where", "v = 7"
-        for options in ["--dry-run"], []:
-            self.assertIn("warning: --where compares v as string", self.done(*words, *options).err)
-        self.write("a.csv", "k,v\n1,7\n")
-        self.assertIn("hint: --where compares v as string", self.run_program(*words).err)
+        rows = ":A=" + self.write("a.csv", "k,v\n2,7\n")
+        self.assertIn("removed: 1", self.done("load", "G", rows, "--mode", "sync", "--where", "v = 7").out)
 
     def test_the_kinds_are_those_at_the_commit(self):
         """The bound covers a string only as long as there is no number."""
@@ -116,7 +112,7 @@ class SyncKinds(ProgramTest):
         self.assertIn("not a valid date", self.refused(2, *self.sync("n != '2026-13-01'")).err)
 
     def test_an_older_value_is_covered_only_if_a_scan_shows_it(self):
-        rows = ":P=" + self.write("p.jsonl", '{"k": 4, "code": "1"}')
+        rows = ":P=" + self.write("p.jsonl", '{"k": 4, "code": 1}')
         for _ in "adds the column", "finds it":
             self.done("load", "G", rows, "--mode", "sync", "--where", "code < 5")
             self.assertEqual(self.keys(), ["1", "2", "3", "4"])
@@ -125,17 +121,17 @@ class SyncKinds(ProgramTest):
         self.done("query", "G", "MATCH (p:P) CREATE (p)-[:R {note: p.k}]->(p)")
         records = [{"op": "update", "edge": ":R", "from": k, "to": k, "set": {"v": v}} for k, v in ((1, 7), (2, "007"))]
         self.done("mutate", "G", self.write("m.jsonl", "\n".join(map(json.dumps, records))))
-        for where, k, v in ("v = '007'", 1, 7), ("v < 5", 2, "1"):
+        for where, k, v in ("v = '007'", 2, "007"), ("v < 5", 2, 1):
             rows = ":R=" + self.write("r.jsonl", json.dumps({"from": k, "to": k, "v": v}))
             result = self.done("load", "G", rows, "--mode", "sync", "--keep", "note", "--where", where, "--dry-run")
             self.assertNotIn("removed: 1", result.out)
 
     def test_a_new_column_of_another_type_replaces_no_relationship(self):
-        self.done("query", "G", "MATCH (p:P {k: 1}) CREATE (p)-[:R {note: 'kept', v: '007'}]->(p)")
-        self.done("query", "G", "MATCH (p:P {k: 2}) CREATE (p)-[:R {v: 9}]->(p)")
+        self.done("query", "G", "MATCH (p:P {k: 1}) CREATE (p)-[:R {note: 'kept', v: 7}]->(p)")
+        self.done("query", "G", "MATCH (p:P {k: 2}) CREATE (p)-[:R {v: '007'}]->(p)")
         self.done("query", "G", "CREATE (b:B {k: 5})-[:R]->(b), (:B {k: 6})")
         self.done("query", "G", "CREATE CONSTRAINT FOR (b:B) REQUIRE b.k IS UNIQUE")
-        rows = self.write("r.jsonl", "\n".join(json.dumps({"from": k, "to": k, "v": "1"}) for k in (1, 6)))
+        rows = self.write("r.jsonl", "\n".join(json.dumps({"from": k, "to": k, "v": 1}) for k in (1, 6)))
         self.done("load", "G", f":R={rows}", "--mode", "sync", "--keep", "note", "--where", "v < 8")
         found = self.done("query", "G", "MATCH (:P {k: 1})-[r]->() RETURN r.note, r.v", "--format", "csv")
         self.assertEqual(found.out.split()[1:], ["kept,1"])

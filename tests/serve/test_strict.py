@@ -234,16 +234,6 @@ class Strict(ApiTest):
             check(self.local(), name)
         check(self.hosted(), "P")
 
-    def test_a_filter_over_values_of_several_kinds(self) -> None:
-        graph = self.local()
-        graph.query("CREATE CONSTRAINT FOR (m:M) REQUIRE m.id IS UNIQUE")
-        graph.query("CREATE (:M {id: 1, n: 1}), (:M {id: 2, n: 'x'})")
-        words = "load", "G", ":M=" + self.write("m.jsonl", '{"id": 3, "n": 1}'), "--mode", "sync", "--where", "n != 5"
-        before = graph.log()
-        self.assertIn("[filter-mixed]", self.refused(4, *words, "--strict").err)
-        self.assertEqual(graph.log(), before)
-        self.assertNotIn("[filter-mixed]", self.done(*words).err)
-
     def test_a_sync_of_triples_may_drop_some_values_of_a_property(self) -> None:
         triples = ['<e:a> <e:n> "1" .\n', '<e:a> <e:m> "2" .\n', '<e:b> <e:n> "3" .\n', '<e:b> <e:m> "4" .\n']
         self.done("import", "R", self.write("t.nt", "".join(triples)), "--strict")

@@ -30,7 +30,6 @@
 typedef struct wk_diff_slice {
     uint64_t selected; /* live rows that meet the filter */
     uint64_t outside;  /* staged: the wk_row_code of the first row that does not, or WK_DIFF_NO_ROW */
-    uint64_t mixed;    /* 0, or 1 + the position of a property that st_row_filter_decide reported */
 } wk_diff_slice;
 
 typedef struct wk_diff_side {

@@ -224,7 +224,6 @@ static sluice_status read_columns(hashing *h, const batch_range *at, bool of_fil
 static sluice_status select_rows(hashing *h, const batch_range *at, sluice_error *err)
 {
     const st_row_set *dead = h->stored ? h->diff->reader->list.dead[at->fragment] : NULL;
-    const st_property *mixed = NULL;
 
     PF_TRY(PF_ARRAY_RESERVE(&h->keep, at->high, err));
     uint8_t *keep = h->keep.items;
@@ -235,9 +234,7 @@ static sluice_status select_rows(hashing *h, const batch_range *at, sluice_error
         return SLUICE_OK;
     PF_TRY(read_columns(h, at, true, err));
     memset(keep, 0, at->low); /* those rows belong to another slice */
-    PF_TRY(st_row_filter_decide(h->diff->filter, h->pointers, 0, at->high, keep, &mixed, err));
-    if (mixed)
-        h->result.mixed = 1 + (uint64_t)(mixed - h->diff->type->properties);
+    PF_TRY(st_row_filter_decide(h->diff->filter, h->pointers, 0, at->high, keep, err));
     const uint8_t *outside = h->stored ? NULL : memchr(keep + at->low, 0, at->high - at->low);
     if (outside && h->result.outside == WK_DIFF_NO_ROW)
         h->result.outside = wk_row_code(at->fragment, at->position + (uint64_t)(outside - keep));
@@ -452,7 +449,7 @@ sluice_status wk_diff_each_row(const wk_diff *diff, st_table_reader *reader, con
         PF_GOTO(status, done, hash_group(&h, &row, 1, 0, err));
         uint8_t selected = !reader || !diff->covered || st_row_set_contains(diff->covered, place);
         if (diff->filter)
-            PF_GOTO(status, done, st_row_filter_decide(diff->filter, h.pointers, row, 1, &selected, NULL, err));
+            PF_GOTO(status, done, st_row_filter_decide(diff->filter, h.pointers, row, 1, &selected, err));
         PF_GOTO(status, done, each(context, &(wk_diff_row){h.prints[0], h.buckets[0], selected, place}, err));
     }
 done:

@@ -189,8 +189,6 @@ static sluice_status refuse_outside(load_job *job, const wk_diff *diff, sluice_e
         wk_fault fault = {0};
         wk_fault_set(&fault, SLUICE_CONSTRAINT_CHECK, "the row does not match --where %s", job->spec->options->where);
         (void)snprintf(fault.hint, sizeof fault.hint, "remove the row from the input, or widen --where");
-        if (diff->slices[i].mixed)
-            load_sync_explain_mixed(diff, i, fault.hint, sizeof fault.hint);
         fault.argument = item->argument;
         fault.record = wk_staged_record(item, (uint32_t)place);
         PF_TRY(load_fault_locate(job, item, &fault, err));

@@ -58,7 +58,6 @@ typedef struct load_filter_scope { /* the facts that decide the meaning of the f
     bool (*is_synced)(const load_job *job, const st_type_def *type);
     st_snapshot *stored;            /* `base` before the load changed its schema */
     const co_load_options *options; /* with the scopes */
-    bool may_add_columns;           /* as in st_synced_rows */
 } load_filter_scope;
 
 /* Parses the filter for one type, also before the job has a plan. It appends to `premises`, as in load_sync_type. */
@@ -74,12 +73,6 @@ sluice_status load_sync_premises_hold(const load_job *job, const load_sync_type 
 sluice_status load_sync_read_named(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err);
 /* USAGE if --where names a property that no synced type has. `members` must be complete. */
 sluice_status load_sync_check_filter(load_job *job, sluice_error *err);
-/* For a slice whose `mixed` is set. */
-void load_sync_explain_mixed(const wk_diff *diff, uint32_t slice, char *ret_text, size_t size);
-/* The leader notes co_load_result.mixed under job->outcome, and the owner reads it. */
-sluice_status load_sync_note_mixed(load_job *job, sluice_error *err);
-sluice_status load_sync_read_mixed(const wk_spool *spool, const pf_id *commit, co_load_result *result,
-                                   sluice_error *err);
 
 /* ---- load_sync_keep.c ---- */
 

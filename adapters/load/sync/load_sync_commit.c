@@ -132,7 +132,7 @@ sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_s
             columns[i] = &cursor.columns[i];
         uint8_t keep = !sync->diff.covered || st_row_set_contains(sync->diff.covered, place);
         if (sync->filter)
-            PF_GOTO(status, done, st_row_filter_decide(sync->filter, columns, cursor.row, 1, &keep, NULL, err));
+            PF_GOTO(status, done, st_row_filter_decide(sync->filter, columns, cursor.row, 1, &keep, err));
         if (keep)
             *ret_place = place;
         st_reader_limit_unpacked(cursor.reader, (uint32_t)(place >> 32), &row_bytes);
@@ -206,8 +206,7 @@ sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err)
     for (uint32_t i = 0; job->spec->options->dry_run && i < written->count; i++) /* else declaring counts them */
         *(written->items[i].updates ? &commit->updated : &commit->inserted) +=
             written->items[i].add.fragment.rows - load_row_sets_count(written->dead, i);
-    PF_TRY(load_sync_note_emptied(job, err));
-    return load_sync_note_mixed(job, err);
+    return load_sync_note_emptied(job, err);
 }
 
 /* ---- the commit ---- */

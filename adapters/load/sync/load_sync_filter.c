@@ -14,7 +14,6 @@
 #include "store/labels/row_filter.h"
 #include "store/schema/nearest.h"
 #include "store/value/scalar.h"
-#include <stdio.h>
 
 /* ---- endpoints by unique value ---- */
 
@@ -133,18 +132,12 @@ static sluice_status list_sources(const filter_search *search, source_list *sour
     return options->scopes ? SLUICE_OK : add_source(search, &whole, sources, err);
 }
 
-static bool is_synced(void *context, const st_type_def *type)
-{
-    const filter_search *search = context;
-    return search->scope.is_synced(search->scope.job, type);
-}
-
 static sluice_status parse_filter(filter_search search, st_filter **ret_filter, sluice_error *err)
 {
     source_list sources = {0};
     sluice_status status = search.scope.schema->open ? list_sources(&search, &sources, err) : SLUICE_OK;
-    const st_synced_rows rows = {search.scope.schema, search.type,   sources.items, sources.count,
-                                 is_synced,           find_endpoint, &search,       search.scope.may_add_columns};
+    const st_synced_rows rows = {search.scope.schema, search.type,   sources.items,
+                                 sources.count,       find_endpoint, &search};
 
     if (status == SLUICE_OK)
         status = st_row_filter_parse(search.scope.options->where, &rows, search.premises, ret_filter, err);
@@ -164,13 +157,8 @@ sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def 
 
 static load_filter_scope scope_of_plan(const load_job *job)
 {
-    return (load_filter_scope){job,
-                               job->plan.base,
-                               job->payload.schema,
-                               load_is_named,
-                               job->plan.stored,
-                               job->spec->options,
-                               .may_add_columns = false};
+    return (load_filter_scope){job,           job->plan.base,   job->payload.schema,
+                               load_is_named, job->plan.stored, job->spec->options};
 }
 
 sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,
@@ -211,50 +199,6 @@ sluice_status load_sync_read_named(const load_job *job, const load_sync_type *sy
     PF_TRY(compare_premises(job, sync, write, &is_same, err));
     PF_ALWAYS(is_same);
     return SLUICE_OK;
-}
-
-/* ---- values of another kind than their column ---- */
-
-void load_sync_explain_mixed(const wk_diff *diff, uint32_t slice, char *ret_text, size_t size)
-{
-    PF_ASSERT(diff->slices[slice].mixed > 0 && diff->slices[slice].mixed <= diff->type->property_count);
-    const st_property *property = &diff->type->properties[diff->slices[slice].mixed - 1];
-
-    (void)snprintf(ret_text, size,
-                   "--where compares %s as %s, the type of its column, so its values of other kinds do not match",
-                   property->name, st_type_name(property->type));
-}
-
-static const char *note_name(const pf_id *commit, char name[WK_SPOOL_NAME])
-{
-    char id[PF_ID_TEXT];
-
-    pf_id_text(commit, id);
-    (void)snprintf(name, WK_SPOOL_NAME, "mixed-%s", id);
-    return name;
-}
-
-sluice_status load_sync_note_mixed(load_job *job, sluice_error *err)
-{
-    const st_schema *schema = job->payload.schema;
-    char name[WK_SPOOL_NAME], text[sizeof((co_load_result *)NULL)->mixed] = "";
-
-    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
-        const wk_diff *diff = &load_sync_of(job, type)->diff;
-        for (uint32_t i = 0; i < diff->slice_count && !text[0]; i++)
-            if (diff->slices[i].mixed)
-                load_sync_explain_mixed(diff, i, text, sizeof text);
-    }
-    return text[0] ? co_note_put(&job->runner.spool, note_name(&job->outcome, name), 0, text, sizeof text, NULL, err)
-                   : SLUICE_OK;
-}
-
-sluice_status load_sync_read_mixed(const wk_spool *spool, const pf_id *commit, co_load_result *result,
-                                   sluice_error *err)
-{
-    char name[WK_SPOOL_NAME];
-
-    return co_note_get(spool, note_name(commit, name), 0, result->mixed, sizeof result->mixed, &(bool){false}, err);
 }
 
 /* ---- unknown properties ---- */

@@ -106,8 +106,7 @@ static sluice_status open_filter(const bind_state *binder, st_snapshot *base, co
                                  edge_filter *filter, sluice_error *err)
 {
     co_load_options options = {.where = binder->job->options.where};
-    const load_filter_scope scope = {binder->load, base,     binder->base,           is_synced,
-                                     base,         &options, .may_add_columns = true};
+    const load_filter_scope scope = {binder->load, base, binder->base, is_synced, base, &options};
     pf_arena arena = {0};
 
     if (!options.where)
@@ -214,7 +213,7 @@ static sluice_status list_edge(edge_walk *walk, uint64_t place, uint64_t row, sl
     uint8_t passes = 1;
 
     if (walk->filter.parsed)
-        PF_TRY(st_row_filter_decide(walk->filter.parsed, walk->filter.pointers, row, 1, &passes, NULL, err));
+        PF_TRY(st_row_filter_decide(walk->filter.parsed, walk->filter.pointers, row, 1, &passes, err));
     PF_TRY(read_ends(walk, row, err));
     if (walk->at[EDGE_LABEL] >= 0 && !st_column_is_null(labels, row))
         label = pf_xxh64_of(st_column_datum(labels, row).bytes, st_column_datum(labels, row).length);
