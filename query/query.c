@@ -313,6 +313,8 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
     plan->owners++;
     qy_limit_memory(run);
     sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);
+    if (status == SLUICE_OK && !graph->repeats_commit)
+        status = qy_refuse_mistakes(&plan->mismatches, run->ast, graph, run->frame, &run->arena, err);
     if (status == SLUICE_OK && run->ast->profile)
         status = record_peaks(run);
     if (status == SLUICE_OK)
@@ -329,6 +331,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     qy_pacer planning = {.options = options};
     qy_graph_begin(graph, (st_watch){qy_pace, &planning});
     qy_choose_id_form(graph, options->parameters);
+    graph->repeats_commit = options->repeats_commit;
     /* A run with a limit on its steps is meant to be small, so it neither makes files nor evicts the caches of others. */
     qy_graph_limit_memory(graph, options->max_steps ? 0 : options->memory_bytes);
     sluice_status status = refresh_plan(statement, graph, options, err);

@@ -100,6 +100,9 @@ typedef struct qy_options {
     sluice_status (*check)(void *context, sluice_error *err);
     void *context;
     const struct qy_csv_reader *csv; /* NULL: LOAD CSV is refused */
+    /* The run only computes the rows of a committed statement again. So it is spared the checks that the release of that
+     * commit may have lacked: for mistakes (query/plan/mismatches.h), and for declared types in an open graph. */
+    bool repeats_commit;
 } qy_options;
 
 /* Plans the statement for the graph, or reuses its last plan. It may sample rows. `graph` must outlive the run, which

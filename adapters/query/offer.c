@@ -317,6 +317,7 @@ static sluice_status replay(ad_writer *writer, st_datum text, const co_receipt *
     st_snapshot *snapshot = NULL;
     qy_graph *graph = NULL;
     sluice_status status;
+    result->statement.options.repeats_commit = true;
     if (receipt->repeated) {
         PF_TRY(ad_clock_of(result->handle, receipt, &writer->clock_us, err));
     } else {

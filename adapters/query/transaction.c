@@ -405,6 +405,7 @@ static void adopt_statement(const co_transaction *transaction, ad_statement *sta
 {
     statement->options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
     statement->options.plan_epoch = transaction->plan_epoch;
+    statement->options.repeats_commit = transaction->earlier.committed;
     statement->defers_unique = transaction->defers_unique;
 }
 

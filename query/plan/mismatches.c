@@ -7,8 +7,7 @@
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/pitfalls.h"
-#include "store/element/fit.h"
-#include "store/schema/extra.h"
+#include "query/plan/stored_kinds.h"
 
 #define MAX_TYPES  32   /* of a variable; with more, it counts as having any */
 #define MAX_STEPS  4    /* from a parameter to the part that is compared */
@@ -16,7 +15,7 @@
 #define MAX_CHECKS 1000 /* properties and relationships that are looked up, since the study cannot be interrupted */
 #define NAME_BYTES 255  /* of a name that a warning shows */
 
-#define VALUES (QY_ANY & ~QY_IS(QY_NULL))
+#define VALUES QY_NOT_NULL
 #define STRING QY_IS(QY_STRING)
 #define LIST   QY_IS(QY_LIST)
 
@@ -49,6 +48,7 @@ typedef struct parameter_test {
     parameter_path path;
     qy_kinds accepted, stored;
     const char *stored_text, *source_text; /* name the property with its kinds, and the parameter */
+    bool is_inequality;
 } parameter_test;
 
 struct qy_mismatches {
@@ -56,6 +56,7 @@ struct qy_mismatches {
     pf_sha256 schema;
     uint64_t stamp; /* of the graph, if its schema has no identity; otherwise 0 */
     qy_warning_list proven;
+    const char *mistake; /* the first one; NULL: none */
     parameter_test *tests;
     size_t test_count;
 };
@@ -66,9 +67,12 @@ typedef struct study {
     qy_mismatches *found;
     pf_arena scratch;
     type_set **types; /* by slot; NULL: unknown */
+    type_set **items; /* likewise, for the items of a list of nodes or relationships */
     bound **aliases;  /* likewise */
     uint32_t checks;
     bool has_stopped;
+    bool finds_mistakes;
+    bool is_tested; /* the current pattern is optional or in an expression, so the statement goes on without a match */
 } study;
 
 void qy_warning_add(qy_warning_list *list, const char *text)
@@ -79,6 +83,20 @@ void qy_warning_add(qy_warning_list *list, const char *text)
         if (strcmp(list->texts[i], text) == 0)
             return;
     list->texts[list->count++] = text;
+}
+
+static void note_mistake(study *s, const char *text)
+{
+    if (s->finds_mistakes && !s->found->mistake)
+        s->found->mistake = text;
+}
+
+/* Adds a warning, which is also a mistake if `is_mistake`. */
+static void note_mismatch(study *s, bool is_mistake, const char *text)
+{
+    qy_warning_add(&s->found->proven, text);
+    if (is_mistake)
+        note_mistake(s, text);
 }
 
 /* ---- words; a failed allocation marks its arena, and the study is then discarded ---- */
@@ -150,66 +168,12 @@ static const char *comparison_text(pf_arena *arena, const parameter_test *test, 
 {
     if ((test->stored | given) == (QY_IS(QY_BYTES) | LIST)) /* the run may have found that too */
         return QY_BYTES_AND_LIST_WARNING;
-    return pf_arena_format(arena, "%s, so its comparison with %s%s never holds%s", test->stored_text,
-                           kinds_text(arena, given), test->source_text, remedy_text(test->stored, given));
+    return pf_arena_format(arena, "%s, so its comparison with %s%s %s holds%s", test->stored_text,
+                           kinds_text(arena, given), test->source_text, test->is_inequality ? "always" : "never",
+                           remedy_text(test->stored, given));
 }
 
 /* ---- the kinds of properties ---- */
-
-static qy_kinds column_kinds(st_type type)
-{
-    switch (st_type_kind(type)) {
-    case ST_BOOL:
-        return QY_IS(QY_BOOLEAN);
-    case ST_INT32:
-    case ST_INT64:
-    case ST_UINT64:
-        return QY_IS(QY_INTEGER);
-    case ST_FLOAT32:
-    case ST_FLOAT64:
-        return QY_IS(QY_FLOAT);
-    case ST_DECIMAL:
-        return QY_NUMBERS;
-    case ST_STRING:
-        return STRING;
-    case ST_BYTES:
-        return QY_IS(QY_BYTES);
-    case ST_DATE:
-        return QY_IS(QY_DATE);
-    case ST_TIMESTAMP:
-        return QY_IS(QY_DATETIME);
-    case ST_LIST:
-    case ST_VECTOR:
-        return LIST;
-    default:
-        return VALUES;
-    }
-}
-
-/* A constraint or index gives a missing property a column of strings, whose first value then decides the type. */
-static bool may_be_provisional(const st_schema *schema, const st_type_def *type, uint32_t column)
-{
-    const st_offer offer = {.property = (int)column, .has_type = true, .type = ST_INT64};
-    return type->properties[column].type == ST_STRING &&
-           st_fit_decide(&st_policies[ST_STATEMENT], schema, type, &offer).kind == ST_FIT_RETYPE;
-}
-
-static void add_stored_kinds(const st_schema *schema, const st_type_def *type, bound *value)
-{
-    bool is_unbounded = st_type_spills(type);
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        const st_property *property = &type->properties[i];
-        if (st_property_is_hidden(property) || !qy_name_is(value->property, qy_cstring(property->name)))
-            continue;
-        const qy_kinds kinds = column_kinds(property->type);
-        is_unbounded = (is_unbounded && !st_property_has_rule(type, i)) || may_be_provisional(schema, type, i);
-        value->kinds |= kinds;
-        if (kinds & LIST)
-            value->item_kinds |= kinds == LIST ? column_kinds(st_type_item(property->type)) : VALUES;
-    }
-    if (is_unbounded)
-        value->kinds = value->item_kinds = VALUES;
-}
 
 static bool may_check(study *s)
 {
@@ -230,12 +194,12 @@ static bound bound_property(study *s, const type_set *types, const qy_name *name
     if (next == QY_ABSENT) /* it gets the warning about unknown names */
         return unknown;
     for (uint32_t i = 0; i < types->count; i++)
-        add_stored_kinds(schema, &schema->types[types->items[i]], &value);
+        qy_add_stored_kinds(schema, &schema->types[types->items[i]], name, &value.kinds, &value.item_kinds);
     for (uint32_t seen = 0; types->is_any && next != QY_ABSENT; next = qy_ask(s->graph, schema, question, next + 1)) {
         if (++seen > MAX_TYPES)
             return unknown;
         if (schema->types[next].edge == (types->of == RELATIONSHIPS))
-            add_stored_kinds(schema, &schema->types[next], &value);
+            qy_add_stored_kinds(schema, &schema->types[next], name, &value.kinds, &value.item_kinds);
     }
     return value;
 }
@@ -297,11 +261,11 @@ static bool warn_if_absent(study *s, const bound *value)
 {
     if (!value->property || value->kinds)
         return false;
-    qy_warning_add(&s->found->proven,
-                   pf_arena_format(&s->found->arena,
-                                   "%s is always null, so the condition on it never holds; only other labels or types "
-                                   "can have that property",
-                                   property_text(s, value)));
+    note_mismatch(s, true,
+                  pf_arena_format(&s->found->arena,
+                                  "%s is always null, so the condition on it never holds; only other labels or types "
+                                  "can have that property",
+                                  property_text(s, value)));
     return true;
 }
 
@@ -335,13 +299,13 @@ static void check_kinds(study *s, qy_operator op, const bound *stored, const bou
         return;
     const char *text = or_empty(pf_arena_format(arena, "%s%s is %s", stored->is_item ? "each item of " : "",
                                                 property_text(s, stored), kinds_text(&s->scratch, stored->kinds)));
-    const parameter_test test = {given->path, accepted, stored->kinds, text, source_text(s, given)};
+    const parameter_test test = {given->path, accepted, stored->kinds, text, source_text(s, given), op == QY_NOT_EQUAL};
     const char *string_remedy = stored->kinds == LIST ? "use IN to find an item" : "use toString()";
     if (!accepted)
-        qy_warning_add(&s->found->proven,
-                       pf_arena_format(arena, "%s, so a test of it as a String never holds; %s", text, string_remedy));
+        note_mismatch(s, true,
+                      pf_arena_format(arena, "%s, so a test of it as a String never holds; %s", text, string_remedy));
     else if (is_proven)
-        qy_warning_add(&s->found->proven, comparison_text(arena, &test, given->kinds));
+        note_mismatch(s, true, comparison_text(arena, &test, given->kinds));
     else
         defer_test(s, test);
 }
@@ -352,7 +316,9 @@ static void check_comparison(study *s, qy_operator op, const qy_expr *a, const q
         return;
     const bound left = bound_expression(s, a);
     bound right = bound_expression(s, b);
-    if (warn_if_absent(s, &left) || warn_if_absent(s, &right) || op == QY_NOT_EQUAL) /* other kinds do differ */
+    if (warn_if_absent(s, &left) || warn_if_absent(s, &right))
+        return;
+    if (op == QY_NOT_EQUAL && !s->finds_mistakes) /* other kinds do differ, so a read finds its rows */
         return;
     if (op == QY_IN)
         right = bound_part(right, NULL);
@@ -368,12 +334,68 @@ static void check_presence(study *s, const qy_expr *e)
     (void)warn_if_absent(s, &value);
 }
 
+/* ---- names that cannot exist ---- */
+
+static void check_names(study *s, qy_name_kind kind, const qy_names *names)
+{
+    for (size_t i = 0; s->finds_mistakes && i < names->count; i++)
+        if (!qy_graph_knows(s->graph, kind, &names->items[i]))
+            note_mistake(s, pf_arena_format(&s->found->arena, "the graph has no %s `%.*s`",
+                                            kind == QY_NAME_LABEL ? "label" : "relationship type",
+                                            SHOWN(&names->items[i])));
+}
+
+/* Notes a mistake if the expression reads a property that its node or relationship cannot have. */
+static void check_property(study *s, const qy_expr *e)
+{
+    const qy_expr *owner = e->args.items[0];
+    const bool has_types = owner->kind == QY_X_VARIABLE && s->types[owner->slot];
+    const bool is_of_element = has_types || !(owner->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL)));
+    qy_name name = e->name;
+    if (!s->finds_mistakes || !is_of_element)
+        return;
+    if (!qy_graph_knows(s->graph, QY_NAME_PROPERTY, &name)) {
+        note_mistake(s, pf_arena_format(&s->found->arena, "the graph has no property `%.*s`", SHOWN(&name)));
+        return;
+    }
+    const bound value = bound_expression(s, e);
+    if (value.property && !value.kinds)
+        note_mistake(s, pf_arena_format(&s->found->arena,
+                                        "%s is always null, since only other labels or types have that property",
+                                        property_text(s, &value)));
+}
+
+/* ---- expressions ---- */
+
+/* The types of the nodes or relationships that collect() has put into the list; NULL if they are unknown. */
+static type_set *types_of_items(const study *s, const qy_expr *list)
+{
+    if (list->kind == QY_X_VARIABLE)
+        return s->items[list->slot];
+    if (list->kind == QY_X_SLICE)
+        return types_of_items(s, list->args.items[0]);
+    const bool collects =
+        list->kind == QY_X_AGGREGATE && list->args.count == 1 && strcmp(list->function->name, "collect") == 0;
+    if (collects && list->args.items[0]->kind == QY_X_VARIABLE)
+        return s->types[list->args.items[0]->slot];
+    return NULL;
+}
+
 static void bind_items(study *s, uint32_t slot, const qy_expr *list)
 {
+    s->types[slot] = types_of_items(s, list);
     set_alias(s, slot, bound_part(bound_expression(s, list), NULL));
 }
 
 static void study_query(study *s, const qy_query *query);
+
+static void study_subquery(study *s, const qy_query *query)
+{
+    const bool was_tested = s->is_tested;
+    s->is_tested = true;
+    study_query(s, query);
+    s->is_tested = was_tested;
+}
 
 static void study_expression(study *s, const qy_expr *e)
 {
@@ -381,7 +403,11 @@ static void study_expression(study *s, const qy_expr *e)
         return;
     qy_expr *const *args = e->args.items;
     if (e->kind == QY_X_SUBQUERY)
-        study_query(s, e->query);
+        study_subquery(s, e->query);
+    else if (e->kind == QY_X_PROPERTY)
+        check_property(s, e);
+    else if (e->kind == QY_X_HAS_LABELS && !(args[0]->kinds & QY_IS(QY_RELATIONSHIP)))
+        check_names(s, QY_NAME_LABEL, &e->labels);
     else if (e->kind == QY_X_BINARY)
         check_comparison(s, (qy_operator)e->variant, args[0], args[1]);
     else if (e->kind == QY_X_IS_NULL && e->variant == 1)
@@ -392,6 +418,19 @@ static void study_expression(study *s, const qy_expr *e)
         check_comparison(s, (qy_operator)args[i]->value.integer, args[i - 1], args[i + 1]);
     QY_EACH (arg, e->args)
         study_expression(s, *arg);
+}
+
+/* As study_expression, for a condition of WHERE or of a pattern. A label that it only requires is no mistake. */
+static void study_condition(study *s, const qy_expr *e)
+{
+    if (e && (e->kind == QY_X_AND || e->kind == QY_X_OR)) {
+        QY_EACH (operand, e->args)
+            study_condition(s, *operand);
+    } else if (e && e->kind == QY_X_HAS_LABELS && !s->is_tested) {
+        study_expression(s, e->args.items[0]);
+    } else {
+        study_expression(s, e);
+    }
 }
 
 /* ---- patterns ---- */
@@ -461,10 +500,10 @@ static void narrow_by_labels(study *s, const qy_element *node, bool warns)
     }
     set_types(s, node->slot, &after);
     if (warns && is_empty(&after) && !is_empty(&before) && knows_names(s, QY_NAME_LABEL, &node->names))
-        qy_warning_add(&s->found->proven,
-                       pf_arena_format(&s->found->arena,
-                                       "(%s) never matches, because no node has all the labels that it needs",
-                                       element_text(s, node, ':')));
+        note_mismatch(s, s->is_tested,
+                      pf_arena_format(&s->found->arena,
+                                      "(%s) never matches, because no node has all the labels that it needs",
+                                      element_text(s, node, ':')));
 }
 
 /* The types of one relationship and its nodes, in the order of the pattern. */
@@ -545,11 +584,11 @@ static void warn_of_path(study *s, const hop *allowed, const qy_element *relatio
         cause = "such relationships point the other way";
     else if (has_match(&either))
         cause = "such relationships do not all point that way";
-    qy_warning_add(&s->found->proven,
-                   pf_arena_format(&s->found->arena, "(%s)%s-[%s%s]-%s(%s) never matches, because %s",
-                                   element_text(s, relationship - 1, ':'), direction == ST_IN ? "<" : "",
-                                   element_text(s, relationship, '|'), relationship->variable_length ? "*" : "",
-                                   direction == ST_OUT ? ">" : "", element_text(s, relationship + 1, ':'), cause));
+    note_mismatch(s, s->is_tested && relationship->names.count > 0,
+                  pf_arena_format(&s->found->arena, "(%s)%s-[%s%s]-%s(%s) never matches, because %s",
+                                  element_text(s, relationship - 1, ':'), direction == ST_IN ? "<" : "",
+                                  element_text(s, relationship, '|'), relationship->variable_length ? "*" : "",
+                                  direction == ST_OUT ? ">" : "", element_text(s, relationship + 1, ':'), cause));
 }
 
 static void narrow_by_relationship(study *s, const qy_element *relationship, bool warns)
@@ -578,6 +617,8 @@ static void narrow_by_pattern(study *s, const qy_pattern *pattern, bool warns)
     for (size_t i = 0; i < pattern->elements.count; i += 2)
         narrow_by_labels(s, &elements[i], warns);
     for (size_t i = 1; i < pattern->elements.count; i += 2) {
+        if (warns && s->is_tested)
+            check_names(s, QY_NAME_TYPE, &elements[i].names);
         if (elements[i].body)
             narrow_by_pattern(s, elements[i].body, warns);
         else
@@ -595,19 +636,22 @@ static void study_match(study *s, const qy_clause *clause)
     QY_EACH (pattern, clause->patterns)
         count += pattern->elements.count;
     type_set **earlier = pf_arena_alloc(&s->scratch, count, sizeof(type_set *)), **next = earlier;
+    const bool was_tested = s->is_tested;
     if (!earlier)
         return;
+    s->is_tested |= clause->optional;
     QY_EACH (pattern, clause->patterns)
         QY_EACH (element, pattern->elements)
             *next++ = s->types[element->slot];
     QY_EACH (pattern, clause->patterns)
         narrow_by_pattern(s, pattern, clause->kind == QY_C_MATCH);
     for (size_t i = 0; clause->kind == QY_C_MATCH && i < clause->conditions.count; i++)
-        study_expression(s, clause->conditions.items[i]);
+        study_condition(s, clause->conditions.items[i]);
     QY_EACH (pattern, clause->patterns) {
         QY_EACH (condition, pattern->postfilters)
-            study_expression(s, *condition);
+            study_condition(s, *condition);
     }
+    s->is_tested = was_tested;
     QY_EACH (pattern, clause->patterns)
         QY_EACH (element, pattern->elements) {
             if (element->slot < clause->first_slot)
@@ -623,11 +667,15 @@ static void study_projection(study *s, const qy_clause *clause)
         if (key->expr->kind != QY_X_VARIABLE)
             set_alias(s, key->slot, bound_expression(s, key->expr));
     }
-    QY_EACH (aggregate, clause->aggregates)
+    QY_EACH (aggregate, clause->aggregates) {
         study_expression(s, aggregate->expr);
+        s->items[aggregate->slot] = types_of_items(s, aggregate->expr);
+    }
     for (size_t i = 0; clause->aggregates.count > 0 && i < clause->items.count; i++) /* otherwise they are the keys */
         study_expression(s, clause->items.items[i].expr);
-    study_expression(s, clause->where);
+    QY_EACH (key, clause->order)
+        study_expression(s, key->expr);
+    study_condition(s, clause->where);
 }
 
 static void study_unwind(study *s, const qy_clause *clause)
@@ -638,6 +686,17 @@ static void study_unwind(study *s, const qy_clause *clause)
         set_alias(s, item->slot, (bound){clause->has_header ? QY_IS(QY_MAP) : LIST, .item_kinds = STRING});
     else
         bind_items(s, item->slot, item->expr);
+}
+
+/* Studies what the update reads. The property or labels that it assigns are checked by the write itself. */
+static void study_update(study *s, const qy_update *update)
+{
+    study_expression(s, update->value);
+    if (update->kind == QY_U_DELETE || update->kind == QY_U_DETACH_DELETE)
+        study_expression(s, update->target);
+    if (update->kind == QY_U_CREATE)
+        QY_EACH (element, update->pattern->elements)
+            study_expression(s, element->properties);
 }
 
 static void study_clause(study *s, const qy_clause *clause)
@@ -652,10 +711,12 @@ static void study_clause(study *s, const qy_clause *clause)
         study_expression(s, clause->where);
     else if (clause->kind == QY_C_SUBQUERY)
         study_query(s, clause->query);
+    for (size_t i = 0; clause->kind == QY_C_PROCEDURE && i < clause->arguments.count; i++)
+        study_expression(s, clause->arguments.items[i]);
     QY_EACH (update, clause->updates)
-        study_expression(s, update->value);
+        study_update(s, update);
     QY_EACH (update, clause->on_match)
-        study_expression(s, update->value);
+        study_update(s, update);
 }
 
 static void study_query(study *s, const qy_query *query)
@@ -669,11 +730,19 @@ static void study_query(study *s, const qy_query *query)
         }
 }
 
+/* Is the statement run, and does it write under a closed schema? */
+static bool may_have_mistakes(const qy_ast *ast, const qy_graph *graph)
+{
+    const bool only_explains = ast->explain && !ast->profile;
+    return ast->access != QY_READS && !graph->schema->open && !only_explains;
+}
+
 /* NULL without memory. */
 static qy_mismatches *study_statement(const qy_ast *ast, qy_graph *graph)
 {
-    study s = {ast, graph, .found = calloc(1, sizeof *s.found)};
+    study s = {ast, graph, .found = calloc(1, sizeof *s.found), .finds_mistakes = may_have_mistakes(ast, graph)};
     s.types = pf_arena_alloc(&s.scratch, ast->variables.count, sizeof(type_set *));
+    s.items = pf_arena_alloc(&s.scratch, ast->variables.count, sizeof(type_set *));
     s.aliases = pf_arena_alloc(&s.scratch, ast->variables.count, sizeof(bound *));
     if (s.found && !s.scratch.failed)
         study_query(&s, ast->query);
@@ -716,26 +785,70 @@ static void collect_kinds(const parameter_test *test, uint32_t step, qy_value va
     }
 }
 
-void qy_warn_of_mismatches(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph, const qy_value *parameters,
-                           pf_arena *arena, qy_warning_list *warnings)
+/* The kinds that the run gives for the test's parameter, if none of them is accepted; otherwise 0. */
+static qy_kinds find_unaccepted(const parameter_test *test, const qy_value *parameters)
+{
+    qy_kinds given = 0;
+    collect_kinds(test, 0, parameters[test->path.slot], &given);
+    return given & test->accepted ? 0 : given;
+}
+
+/* Studies the statement unless *kept is for the graph's schema. NULL without memory. */
+static const qy_mismatches *refresh_study(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph)
 {
     const pf_sha256 *schema = &qy_graph_view(graph)->schema_identity;
     const uint64_t stamp = graph->grown || !graph->catalog ? graph->stamp : 0; /* a recast snapshot gets no catalog */
-    if (!*kept || (*kept)->stamp != stamp || memcmp(&(*kept)->schema, schema, sizeof *schema) != 0) {
-        qy_mismatches_free(*kept);
-        if (!(*kept = study_statement(ast, graph)))
-            return;
+    if (*kept && (*kept)->stamp == stamp && memcmp(&(*kept)->schema, schema, sizeof *schema) == 0)
+        return *kept;
+    qy_mismatches_free(*kept);
+    *kept = study_statement(ast, graph);
+    if (*kept) {
         (*kept)->schema = *schema;
         (*kept)->stamp = stamp;
     }
-    const qy_mismatches *found = *kept;
+    return *kept;
+}
+
+void qy_warn_of_mismatches(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph, const qy_value *parameters,
+                           pf_arena *arena, qy_warning_list *warnings)
+{
+    const qy_mismatches *found = refresh_study(kept, ast, graph);
+    if (!found)
+        return;
     for (size_t i = 0; i < found->proven.count; i++)
         qy_warning_add(warnings, pf_arena_format(arena, "%s", found->proven.texts[i]));
     for (size_t i = 0; i < found->test_count; i++) {
-        const parameter_test *test = &found->tests[i];
-        qy_kinds given = 0;
-        collect_kinds(test, 0, parameters[test->path.slot], &given);
-        if (given && !(given & test->accepted))
-            qy_warning_add(warnings, comparison_text(arena, test, given));
+        const qy_kinds given = find_unaccepted(&found->tests[i], parameters);
+        if (given)
+            qy_warning_add(warnings, comparison_text(arena, &found->tests[i], given));
     }
+}
+
+static sluice_status refuse_mistake(const char *text, sluice_error *err)
+{
+    if (!text)
+        return pf_fail_memory(err);
+    const sluice_status status = qy_fail(err, QY_SEMANTIC_ERROR, "SchemaMismatch", "%s", text);
+    qy_mark_compile_time(err);
+    pf_hint(err, "correct the statement or its parameters, since it could change the wrong rows; `sluice describe "
+                 "GRAPH` lists the properties and their types");
+    return status;
+}
+
+sluice_status qy_refuse_mistakes(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph, const qy_value *parameters,
+                                 pf_arena *arena, sluice_error *err)
+{
+    if (!may_have_mistakes(ast, graph))
+        return SLUICE_OK;
+    const qy_mismatches *found = refresh_study(kept, ast, graph);
+    if (!found)
+        return pf_fail_memory(err);
+    if (found->mistake)
+        return refuse_mistake(found->mistake, err);
+    for (size_t i = 0; i < found->test_count; i++) {
+        const qy_kinds given = find_unaccepted(&found->tests[i], parameters);
+        if (given)
+            return refuse_mistake(comparison_text(arena, &found->tests[i], given), err);
+    }
+    return SLUICE_OK;
 }

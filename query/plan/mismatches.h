@@ -1,8 +1,15 @@
 /*
- * Mismatches: the comparisons and patterns of a statement that the schema proves can never match. They only cause warnings.
+ * Mismatches: the comparisons and patterns of a statement that the schema proves can never match.
+ *
+ * They cause warnings, since openCypher defines their answer. But a statement that writes under a closed schema is refused
+ * before it runs if it has a *mistake*, which would make it change other rows or store other values than were meant:
+ *
+ *   - it reads a property that the element cannot have;
+ *   - it compares a property with a kind of value that the property cannot have;
+ *   - it tests for a label or a typed pattern that cannot exist. A plain MATCH of one is no mistake: it only yields no rows.
  *
  * The proof uses the schema alone, and anything that it cannot bound counts as a match: a property that may lie in `_extra`,
- * a column of JSON or of a provisional type, and a variable that no MATCH or MERGE binds.
+ * a column of JSON or of a provisional type, and a variable that no MATCH or MERGE binds, directly or through collect().
  *
  * The statement is studied once for each schema. What then remains for a run is the kinds of its parameters. Each of those
  * tests ends at the first value that fits, so a sound statement does no work that grows with its parameters.
@@ -28,6 +35,9 @@ void qy_warning_add(qy_warning_list *list, const char *text);
  * slot, and null if they are unknown. The texts are in `arena`. *kept starts as NULL, and belongs to this statement. */
 void qy_warn_of_mismatches(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph, const qy_value *parameters,
                            pf_arena *arena, qy_warning_list *warnings);
+/* Fails with a SemanticError if the statement has a mistake. Call it before the run, with the arguments of the above. */
+sluice_status qy_refuse_mistakes(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph, const qy_value *parameters,
+                                 pf_arena *arena, sluice_error *err);
 void qy_mismatches_free(qy_mismatches *mismatches); /* NULL allowed */
 
 #endif
