@@ -115,7 +115,7 @@ st_fit mut_fit(const st_schema *schema, const st_type_def *type, const mut_bindi
 {
     const st_policy *policy = &st_policies[binding->writer];
     const int property = st_type_find_property(type, member->name);
-    PF_ASSERT(!policy->spills_declared && !policy->adds_columns && policy->retypes == ST_RETYPES_NONE);
+    PF_ASSERT(!policy->adds_columns && policy->retypes == ST_RETYPES_NONE);
     *ret_offer = (st_offer){member->name, member->name_length, .property = property,
                             .has_point = binding->reads_points && st_node_holds_point(member)};
     if (property < 0 && mut_gives_all_spilled(member))

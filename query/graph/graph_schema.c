@@ -294,9 +294,8 @@ static sluice_status fail_type(qy_graph *graph, const st_type_def *type, const s
     if (holds_point(value))
         pf_hint(
             err,
-            "only an optional property without checks in an open graph holds points: set a new property, or add ? to "
-            "this one's type with `sluice schema apply`; a string property can hold toString(p), which point() reads "
-            "back");
+            "only an undeclared property in an open graph holds points, so set a new property; a string property can "
+            "hold toString(p), which point() reads back");
     return status;
 }
 
@@ -361,6 +360,12 @@ static sluice_status fit_value(qy_graph *graph, qy_table *table, qy_name *name, 
     return decide_fit(graph, table, name, value, true, ret, err);
 }
 
+/* Does the run repeat a commit that may have spilled a value of this declared property, as releases up to 0.6.0 did? */
+static bool was_spilled(const qy_graph *graph, const st_type_def *type, int property)
+{
+    return graph->repeats_commit && st_property_may_spill(graph->schema, type, (uint32_t)property);
+}
+
 sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
                              sluice_error *err)
 {
@@ -376,7 +381,7 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
         *value = found.held;
         return SLUICE_OK;
     }
-    if (found.fit.kind == ST_FIT_WRONG_TYPE)
+    if (found.fit.kind == ST_FIT_WRONG_TYPE && !was_spilled(graph, table->type, found.offer.property))
         return fail_type(graph, table->type, &table->type->properties[found.offer.property], *value, err);
     if (found.fit.kind == ST_FIT_NO_PROPERTY) { /* a row may keep a property without a column, but not get one */
         qy_value old = qy_null();

@@ -88,8 +88,7 @@ static bool counts_as_inferred(const st_policy *policy, const st_property *prope
 static bool may_spill(const st_policy *policy, const st_schema *schema, const st_type_def *type, uint32_t index)
 {
     const st_property *property = &type->properties[index];
-    return (schema->open || (policy->spills_closed && st_type_spills(type))) &&
-           (policy->spills_declared || counts_as_inferred(policy, property)) &&
+    return (schema->open || (policy->spills_closed && st_type_spills(type))) && counts_as_inferred(policy, property) &&
            (policy->spills_vectors || st_vector_length(property->type) == 0) &&
            st_property_may_spill(schema, type, index);
 }
@@ -99,8 +98,7 @@ bool st_fit_keeps_kinds(const st_policy *policy, const st_schema *schema, const 
 {
     if (property < 0)
         return schema->open;
-    return !policy->converts && counts_as_inferred(policy, &type->properties[property]) &&
-           st_vector_length(type->properties[property].type) == 0 &&
+    return !policy->converts && st_vector_length(type->properties[property].type) == 0 &&
            may_spill(policy, schema, type, (uint32_t)property);
 }
 

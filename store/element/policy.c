@@ -13,12 +13,12 @@
 
 /* clang-format off */
 const st_policy st_policies[ST_WRITER_COUNT] = {
-    /*                        inherits adds                       retypes            spills    spills     spills   spills  upserts  relabels  twins   evolves
-     *                        indexes  columns  retypes           vectors  converts  declared  defaulted  vectors  closed  across   closed    closed */
-    [ST_STATEMENT]         = {YES,     YES,     ST_RETYPES_RULED, YES,     NO,       YES,      YES,       YES,     YES,    NO,      NO,       YES,    NO},
-    [ST_LOAD_BY_LABEL]     = {NO,      YES,     ST_RETYPES_ANY,   YES,     NO,       NO,       NO,        YES,     NO,     YES,     YES,      NO,     NO},
-    [ST_LOAD_BY_TYPE]      = {NO,      YES,     ST_RETYPES_ANY,   NO,      NO,       NO,       NO,        NO,      NO,     YES,     YES,      NO,     NO},
-    [ST_MUTATION_BY_LABEL] = {NO,      NO,      ST_RETYPES_NONE,  NO,      NO,       NO,       YES,       YES,     NO,     NO,      NO,       YES,    NO},
-    [ST_MUTATION_BY_TYPE]  = {NO,      NO,      ST_RETYPES_NONE,  NO,      YES,      NO,       YES,       YES,     NO,     NO,      NO,       YES,    NO},
+    /*                        inherits adds                       retypes            spills     spills   spills  upserts  relabels  twins   evolves
+     *                        indexes  columns  retypes           vectors  converts  defaulted  vectors  closed  across   closed    closed */
+    [ST_STATEMENT]         = {YES,     YES,     ST_RETYPES_RULED, YES,     NO,       YES,       YES,     YES,    NO,      NO,       YES,    NO},
+    [ST_LOAD_BY_LABEL]     = {NO,      YES,     ST_RETYPES_ANY,   YES,     NO,       NO,        YES,     NO,     YES,     YES,      NO,     NO},
+    [ST_LOAD_BY_TYPE]      = {NO,      YES,     ST_RETYPES_ANY,   NO,      NO,       NO,        NO,      NO,     YES,     YES,      NO,     NO},
+    [ST_MUTATION_BY_LABEL] = {NO,      NO,      ST_RETYPES_NONE,  NO,      NO,       YES,       YES,     NO,     NO,      NO,       YES,    NO},
+    [ST_MUTATION_BY_TYPE]  = {NO,      NO,      ST_RETYPES_NONE,  NO,      YES,      YES,       YES,     NO,     NO,      NO,       YES,    NO},
 };
 /* clang-format on */

@@ -35,7 +35,6 @@ typedef struct st_policy {
     st_retyping retypes;
     bool retypes_vectors; /* vector columns too; under ST_RETYPES_RULED they become list<float64> */
     bool converts;        /* an inferred column converts the values that it can; otherwise it spills them unchanged */
-    bool spills_declared; /* a declared column spills a value that it cannot hold, instead of refusing it */
     bool
         spills_defaulted; /* an inferred column that has a default spills like any other; otherwise it counts as declared */
     bool spills_vectors; /* an inferred vector column spills a value that it cannot hold */

@@ -426,12 +426,7 @@ class Points(ProgramTest):
                 self.done(*command.replace("FILE", "p.csv").replace("LABEL", "P").split())
             self.assertEqual(self.values(graph), [TAG])
         convert = "query", "G", "MATCH (n) SET n.at = point(n.at)"
-        self.assertIn("add ? to", self.refused(4, *convert).err)
-        schema = json.loads(self.done("schema", "show", "G").out)
-        schema["nodes"]["P"]["properties"]["at"] += "?"
-        self.done("schema", "apply", "G", self.write("optional.json", schema))
-        self.done(*convert)
-        self.assertEqual(self.values(), [TAG])
+        self.assertIn("set a new property", self.refused(4, *convert).err)
         self.assertIn("point.distance()?", self.run_program("query", "G", "RETURN distance(1, 2)").err)
 
     def test_a_load_warns_of_values_that_only_resemble_points(self):

@@ -24,8 +24,8 @@ VECTOR, NARROW, WIDE = (
 
 
 class FloatLists(unittest.TestCase):
-    def create(self, column: str) -> sluice.Graph:
-        declared = {"key": "_id", "properties": {"_id": "int64", "n": "int64?", "v": column}}
+    def create(self, column: str, **members: list[str]) -> sluice.Graph:
+        declared = {"key": "_id", "properties": {"_id": "int64", "n": "int64?", "v": column}, **members}
         return self.enterContext(sluice.Graph.temporary({"open": True, "nodes": {"D": declared}}))
 
     def test_float32_has_its_shortest_digits(self) -> None:
@@ -64,7 +64,7 @@ class FloatLists(unittest.TestCase):
             self.assertEqual(self.upsert_by_label(*case), expected)
 
     def test_counts_and_tests_for_null(self) -> None:
-        graph = self.create("vector<2>?")
+        graph = self.create("vector<2>?", inferred=["v"])
         graph.load({"D": [{"n": n, "v": [n % 3, 0.5] if n % 3 else None} for n in range(3000)]})
         graph.query("MATCH (d:D {n: 0}) SET d.v = 'spilled'")
         for text, expected in (

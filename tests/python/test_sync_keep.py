@@ -86,7 +86,8 @@ class Keep(Case):
 
     def test_a_value_of_another_type_is_kept_in_an_open_graph(self) -> None:
         properties = {"id": "int64", "rank": "int64?", "other": "int64?"}
-        graph = self.make({"open": True, "nodes": {"D": {"key": "id", "properties": properties}}})
+        type = {"key": "id", "properties": properties, "inferred": ["rank", "other"]}
+        graph = self.make({"open": True, "nodes": {"D": type}})
         graph.query("CREATE (:D {id: 1, rank: 1, other: 1})")
         graph.query("CREATE (:D {id: 2, rank: 'high', other: 'x'})")
         self.assertEqual(self.sync(graph, self.csv("id\n2\n"), keep="rank"), ["D.other"])

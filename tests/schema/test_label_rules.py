@@ -190,7 +190,7 @@ class LabelRules(ProgramTest):
         rules = self.graph.schema()["rules"]
         self.graph = self.enterContext(sluice.Graph.open(self.path("new")))
         self.assertEqual((self.graph.schema()["rules"], self.graph.count("A")), (rules, 2))
-        self.fails("CONSTRAINT_UNIQUE", "CREATE (:A {u: 'x'})")
+        self.fails("CONSTRAINT_UNIQUE", "CREATE (:A {u: 1})")
         self.clean("new")
 
     def test_shared_types(self) -> None:

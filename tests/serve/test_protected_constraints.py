@@ -118,12 +118,14 @@ class ProtectedConstraints(ApiTest):
         self.open(closed)
         confined = self.head()
         self.admin.apply_schema({**closed, "open": True})
-        declared = self.head()
         self.denied("P.k", self.writer.revert, confined)
-        self.writer.query("CREATE (:P {k: 'text'})")  # relaxes the tuple
+        self.writer.query("CREATE (:Q {k: 1})")
+        self.admin.query("CREATE CONSTRAINT Q_k FOR (q:Q) REQUIRE q.k IS UNIQUE")
+        declared = self.head()
+        self.writer.query("CREATE (:Q {k: 'text'})")  # relaxes the tuple
         self.writer.create_branch("loose")
-        self.admin.query("DROP CONSTRAINT P_k", branch="loose")
-        self.denied("P.k", self.writer.merge, "loose")
+        self.admin.query("DROP CONSTRAINT Q_k", branch="loose")
+        self.denied("Q.k", self.writer.merge, "loose")
         self.assertEqual(self.writer.revert(declared).deleted, 1)
 
     def merge_rules(self) -> None:
