@@ -4,6 +4,8 @@
 #include "lib/call.h"
 #include "platform/files/path.h"
 #include "platform/s3/s3.h"
+#include "store/read/snapshot.h"
+#include "store/schema/includes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,17 +74,49 @@ sluice_status sluice_create(const char *path, const char *schema, size_t length,
     return status;
 }
 
+/* Checks that the main branch has the types and keys of a schema file. */
+static sluice_status check_schema(sluice_graph *graph, const char *text, size_t length, sluice_error *err)
+{
+    st_schema *wanted = NULL;
+    st_snapshot *snapshot = NULL;
+    sluice_status status;
+    PF_TRY(st_schema_parse(text, length, "schema", &wanted, err));
+    if (wanted->type_count == 0 && wanted->rule_count == 0) {
+        st_schema_free(wanted);
+        return SLUICE_OK;
+    }
+    PF_GOTO(status, done, st_snapshot_open(graph->graph, NULL, NULL, &snapshot, err));
+    status = st_schema_check_includes(st_snapshot_view(snapshot)->schema, wanted, err);
+done:
+    st_snapshot_close(snapshot);
+    st_schema_free(wanted);
+    return status;
+}
+
+/* Opens a graph for writing, if it has the types and keys of the schema. That may be NULL. */
+static sluice_status open_existing(const char *path, const char *schema, size_t length, sluice_graph **ret_graph,
+                                   sluice_error *err)
+{
+    PF_TRY(sluice_open(path, SLUICE_WRITE, ret_graph, err));
+    const sluice_status status = schema ? check_schema(*ret_graph, schema, length, err) : SLUICE_OK;
+    if (status != SLUICE_OK) {
+        sluice_close(*ret_graph);
+        *ret_graph = NULL;
+    }
+    return status;
+}
+
 sluice_status sluice_open_or_create(const char *path, const char *schema, size_t length, sluice_mode mode,
                                     sluice_graph **ret_graph, sluice_error *err)
 {
     sluice_error last = {0};
-    sluice_status status = sluice_open(path, SLUICE_WRITE, ret_graph, &last);
+    sluice_status status = open_existing(path, schema, length, ret_graph, &last);
     if (status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT) { /* the latter also while it is created */
         pf_error_clear(&last);
         status = sluice_create(path, schema, length, mode, ret_graph, &last);
     }
     if (status == SLUICE_ALREADY_EXISTS)
-        return sluice_open(path, SLUICE_WRITE, ret_graph, err);
+        return open_existing(path, schema, length, ret_graph, err);
     if (status != SLUICE_OK && err)
         *err = last;
     return status;

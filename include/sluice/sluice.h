@@ -73,7 +73,8 @@ sluice_status sluice_create(const char *path, const char *schema, size_t length,
  * UNSUPPORTED_FORMAT: it is no graph, or of another version. */
 sluice_status sluice_open(const char *path, sluice_access access, sluice_graph **ret_graph, sluice_error *err);
 /* Opens a graph for writing, and first creates it if there is none; the errors are those of the two calls. Any number of
- * processes and threads may call it at once, and all get the same graph. An existing one keeps its schema and mode. */
+ * processes and threads may call it at once, and all get the same graph. An existing one keeps its schema and mode.
+ * USAGE: its main branch lacks a type, key or unique constraint of `schema`. */
 sluice_status sluice_open_or_create(const char *path, const char *schema, size_t length, sluice_mode mode,
                                     sluice_graph **ret_graph, sluice_error *err);
 void sluice_close(sluice_graph *graph); /* NULL allowed */

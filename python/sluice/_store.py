@@ -105,7 +105,12 @@ def _retried(attempt: Callable[[], T]) -> T:
 def _open_or_create(address: str, schema: Document) -> Graph:
     if "://" not in address:
         os.makedirs(os.path.dirname(address), exist_ok=True)
-    return Graph.open_or_create(address, schema)
+    try:
+        return Graph.open_or_create(address, schema)
+    except SluiceError as error:
+        if error.code != "USAGE":
+            raise
+        return Graph.open_or_create(address)  # it exists, and _add_types gives it the types that it lacks
 
 
 def _add_types(graph: Graph, wanted: Document) -> None:

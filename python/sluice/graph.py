@@ -216,12 +216,14 @@ class Graph:
         """Opens the graph at `path` for writing, and first creates it if there is none.
 
         Workers that start together all get the same graph. An existing graph keeps its schema and mode.
+        It is refused with USAGE if it lacks a type, key or unique constraint of `schema`.
         """
         if _means_temporary(path):
             if os.path.abspath(path) not in _in_memory:
                 entry, graph = cls._create_in_memory(schema, mode)
                 graph.close()
                 _in_memory.setdefault(os.path.abspath(path), entry)  # another thread may have been faster
+            cls._create(lib.sluice_open_or_create, _located(path)[0], schema, mode).close()  # checks the schema
             return cls.open(path)
         return cls._create(lib.sluice_open_or_create, path, schema, mode)
 
