@@ -49,6 +49,7 @@ typedef struct parameter_test {
     qy_kinds accepted, stored;
     const char *stored_text, *source_text; /* name the property with its kinds, and the parameter */
     bool is_inequality;
+    const qy_expr *disjunction; /* the OR that has the comparison as an operand, or NULL */
 } parameter_test;
 
 struct qy_mismatches {
@@ -299,7 +300,8 @@ static void check_kinds(study *s, qy_operator op, const bound *stored, const bou
         return;
     const char *text = or_empty(pf_arena_format(arena, "%s%s is %s", stored->is_item ? "each item of " : "",
                                                 property_text(s, stored), kinds_text(&s->scratch, stored->kinds)));
-    const parameter_test test = {given->path, accepted, stored->kinds, text, source_text(s, given), op == QY_NOT_EQUAL};
+    const parameter_test test = {
+        given->path, accepted, stored->kinds, text, source_text(s, given), .is_inequality = op == QY_NOT_EQUAL};
     const char *string_remedy = stored->kinds == LIST ? "use IN to find an item" : "use toString()";
     if (!accepted)
         note_mismatch(s, true,
@@ -397,10 +399,30 @@ static void study_subquery(study *s, const qy_query *query)
     s->is_tested = was_tested;
 }
 
+/* Studies the operands of `e`, which is `disjunction` or an OR within it, and links their tests to `disjunction`. */
+static void study_alternatives(study *s, const qy_expr *e, const qy_expr *disjunction,
+                               void (*study_operand)(study *s, const qy_expr *e))
+{
+    QY_EACH (each, e->args) {
+        const qy_expr *operand = *each;
+        const size_t test = s->found->test_count;
+        if (operand->kind == QY_X_OR)
+            study_alternatives(s, operand, disjunction, study_operand);
+        else
+            study_operand(s, operand);
+        if (operand->kind == QY_X_BINARY && operand->variant != QY_NOT_EQUAL && test < s->found->test_count)
+            s->found->tests[test].disjunction = disjunction;
+    }
+}
+
 static void study_expression(study *s, const qy_expr *e)
 {
     if (!e || s->has_stopped)
         return;
+    if (e->kind == QY_X_OR) {
+        study_alternatives(s, e, e, study_expression);
+        return;
+    }
     qy_expr *const *args = e->args.items;
     if (e->kind == QY_X_SUBQUERY)
         study_subquery(s, e->query);
@@ -423,7 +445,9 @@ static void study_expression(study *s, const qy_expr *e)
 /* As study_expression, for a condition of WHERE or of a pattern. A label that it only requires is no mistake. */
 static void study_condition(study *s, const qy_expr *e)
 {
-    if (e && (e->kind == QY_X_AND || e->kind == QY_X_OR)) {
+    if (e && e->kind == QY_X_OR) {
+        study_alternatives(s, e, e, study_condition);
+    } else if (e && e->kind == QY_X_AND) {
         QY_EACH (operand, e->args)
             study_condition(s, *operand);
     } else if (e && e->kind == QY_X_HAS_LABELS && !s->is_tested) {
@@ -824,6 +848,28 @@ void qy_warn_of_mismatches(qy_mismatches **kept, const qy_ast *ast, qy_graph *gr
     }
 }
 
+static bool is_same_path(const parameter_path *a, const parameter_path *b)
+{
+    bool is_same = a->slot == b->slot && a->step_count == b->step_count;
+    for (uint32_t i = 0; is_same && i < a->step_count; i++) {
+        const qy_name *x = a->steps[i], *y = b->steps[i];
+        is_same = x == y || (x && y && qy_name_is(x, qy_name_text(y)));
+    }
+    return is_same;
+}
+
+/* Does another operand of the test's OR accept the same value, as in `p.id = $x OR p.name = $x`? */
+static bool fits_alternative(const qy_mismatches *found, const parameter_test *test, const qy_value *parameters)
+{
+    for (size_t i = 0; test->disjunction && i < found->test_count; i++) {
+        const parameter_test *other = &found->tests[i];
+        if (other->disjunction == test->disjunction && is_same_path(&other->path, &test->path) &&
+            !find_unaccepted(other, parameters))
+            return true;
+    }
+    return false;
+}
+
 static sluice_status refuse_mistake(const char *text, sluice_error *err)
 {
     if (!text)
@@ -847,7 +893,7 @@ sluice_status qy_refuse_mistakes(qy_mismatches **kept, const qy_ast *ast, qy_gra
         return refuse_mistake(found->mistake, err);
     for (size_t i = 0; i < found->test_count; i++) {
         const qy_kinds given = find_unaccepted(&found->tests[i], parameters);
-        if (given)
+        if (given && !fits_alternative(found, &found->tests[i], parameters))
             return refuse_mistake(comparison_text(arena, &found->tests[i], given), err);
     }
     return SLUICE_OK;

@@ -5,7 +5,8 @@
  * before it runs if it has a *mistake*, which would make it change other rows or store other values than were meant:
  *
  *   - it reads a property that the element cannot have;
- *   - it compares a property with a kind of value that the property cannot have;
+ *   - it compares a property with a kind of value that the property cannot have, unless that is a parameter which another
+ *     operand of the same OR accepts;
  *   - it tests for a label or a typed pattern that cannot exist. A plain MATCH of one is no mistake: it only yields no rows.
  *
  * The proof uses the schema alone, and anything that it cannot bound counts as a match: a property that may lie in `_extra`,
