@@ -176,6 +176,11 @@ static const char *comparison_text(pf_arena *arena, const parameter_test *test, 
 
 /* ---- the kinds of properties ---- */
 
+static bool is_empty(const type_set *set)
+{
+    return !set->is_any && set->count == 0;
+}
+
 static bool may_check(study *s)
 {
     s->has_stopped |= ++s->checks > MAX_CHECKS;
@@ -189,7 +194,7 @@ static bound bound_property(study *s, const type_set *types, const qy_name *name
     const st_schema *schema = s->graph->schema;
     const qy_question question = {QY_TYPES_WITH, .subject = qy_name_text(name)};
     bound value = {.property = name, .owner = types->named_by};
-    if ((!types->is_any && types->count == 0) || !may_check(s))
+    if (is_empty(types) || !may_check(s))
         return unknown;
     uint32_t next = qy_ask(s->graph, schema, question, 0);
     if (next == QY_ABSENT) /* it gets the warning about unknown names */
@@ -356,6 +361,8 @@ static void check_property(study *s, const qy_expr *e)
     qy_name name = e->name;
     if (!s->finds_mistakes || !is_of_element)
         return;
+    if (has_types && is_empty(s->types[owner->slot])) /* its pattern never matches, so nothing is read */
+        return;
     if (!qy_graph_knows(s->graph, QY_NAME_PROPERTY, &name)) {
         note_mistake(s, pf_arena_format(&s->found->arena, "the graph has no property `%.*s`", SHOWN(&name)));
         return;
@@ -458,11 +465,6 @@ static void study_condition(study *s, const qy_expr *e)
 }
 
 /* ---- patterns ---- */
-
-static bool is_empty(const type_set *set)
-{
-    return !set->is_any && set->count == 0;
-}
 
 static uint16_t type_index(const qy_table *table)
 {
