@@ -360,10 +360,21 @@ static sluice_status fit_value(qy_graph *graph, qy_table *table, qy_name *name, 
     return decide_fit(graph, table, name, value, true, ret, err);
 }
 
-/* Does the run repeat a commit that may have spilled a value of this declared property, as releases up to 0.6.0 did? */
-static bool was_spilled(const qy_graph *graph, const st_type_def *type, int property)
+/* Refuses a value that its declared column cannot hold. Releases up to 0.6.0 spilled such values, so it accepts one that
+ * the row has already, and any in a run that repeats a commit. */
+static sluice_status check_misfit(qy_graph *graph, qy_ref row, qy_name *name, int column, qy_value value,
+                                  sluice_error *err)
 {
-    return graph->repeats_commit && st_property_may_spill(graph->schema, type, (uint32_t)property);
+    const st_type_def *type = qy_table_of(graph, row)->type;
+    if (st_property_may_spill(graph->schema, type, (uint32_t)column)) {
+        qy_value old = qy_null();
+        if (graph->repeats_commit)
+            return SLUICE_OK;
+        PF_TRY(qy_row_property(graph, row, name, &graph->scratch, &old, err));
+        if (old.kind == value.kind && qy_order(old, value) == 0)
+            return SLUICE_OK;
+    }
+    return fail_type(graph, type, &type->properties[column], value, err);
 }
 
 sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
@@ -381,8 +392,8 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
         *value = found.held;
         return SLUICE_OK;
     }
-    if (found.fit.kind == ST_FIT_WRONG_TYPE && !was_spilled(graph, table->type, found.offer.property))
-        return fail_type(graph, table->type, &table->type->properties[found.offer.property], *value, err);
+    if (found.fit.kind == ST_FIT_WRONG_TYPE)
+        PF_TRY(check_misfit(graph, row, name, found.offer.property, *value, err));
     if (found.fit.kind == ST_FIT_NO_PROPERTY) { /* a row may keep a property without a column, but not get one */
         qy_value old = qy_null();
         PF_TRY(qy_row_property(graph, row, name, &graph->scratch, &old, err));
