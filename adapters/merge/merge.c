@@ -256,6 +256,7 @@ static sluice_status prepare_fast_forward(mrg_job *job, sluice_error *err)
 static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)
 {
     PF_TRY(mrg_find_rules(job, err)); /* a wrong rule fails even if this merge does not need it */
+    PF_TRY(mrg_check_source_deletion(job, target, err));
     if (st_history_has(target, &job->source_history.head)) {
         job->result->outcome = CO_MERGE_UP_TO_DATE;
         return SLUICE_OK;

@@ -76,13 +76,24 @@ static sluice_status open_commit(st_graph *graph, const co_merge_options *merge,
     return status;
 }
 
+/* Does a host make commits of this kind by itself, between those of its users? */
+static bool is_maintenance(const char *kind)
+{
+    return strcmp(kind, "optimize") == 0 || strcmp(kind, "index") == 0;
+}
+
 static bool only_moves_rows(const char *kind)
 {
-    return strcmp(kind, "optimize") == 0 || strcmp(kind, "index") == 0 || strcmp(kind, "purge") == 0;
+    return is_maintenance(kind) || strcmp(kind, "purge") == 0;
+}
+
+/* Could the same text name another commit later? */
+static bool may_move(const char *place)
+{
+    return strcmp(place, "head") == 0 || st_place_is_relative(place, (char[ST_PLACE_BYTES]){0});
 }
 
 typedef struct summary { /* of a commit */
-    pf_id id;
     char kind[sizeof((st_commit){0}).kind];
     bool has_changed_rows;
 } summary;
@@ -99,14 +110,42 @@ static sluice_status read_summary(st_graph *graph, st_log *log, const st_reach *
     if (status == SLUICE_OK && generation.commit_count > 0) {
         const uint32_t last = generation.commit_count - 1;
         const st_commit *commit = &generation.commits[place->index < last ? place->index : last];
-        ret_summary->id = commit->id;
         memcpy(ret_summary->kind, commit->kind, sizeof ret_summary->kind);
-        ret_summary->has_changed_rows =
-            commit->inserted + commit->updated + commit->deleted > 0 && !only_moves_rows(commit->kind);
+        ret_summary->has_changed_rows = commit->inserted + commit->updated + commit->deleted > 0;
     }
     st_generation_free(&generation);
     st_record_free(&record);
     return status;
+}
+
+/* Replaces a commit of maintenance by the newest of its first parents that is none. */
+static sluice_status pass_over_maintenance(st_graph *graph, st_snapshot **commit, sluice_error *err)
+{
+    st_snapshot *earlier = NULL;
+    st_log *log = NULL;
+    st_reach place;
+    summary found;
+    PF_TRY(st_view_place(graph, st_snapshot_view(*commit), &place, err));
+    PF_TRY(st_graph_log(graph, place.incarnation, &log, err));
+    PF_TRY(read_summary(graph, log, &place, &found, err));
+    if (!is_maintenance(found.kind))
+        return SLUICE_OK;
+    while (is_maintenance(found.kind)) {
+        PF_TRY(st_place_step_back(graph, log, 1, &place.generation, &place.index, err));
+        PF_TRY(read_summary(graph, log, &place, &found, err));
+    }
+    PF_TRY(st_snapshot_open_commit(graph, &place, &earlier, err));
+    st_snapshot_close(*commit);
+    *commit = earlier;
+    return SLUICE_OK;
+}
+
+/* Refuses a commit that has changed only the storage, since its caller must have meant another. */
+static sluice_status fail_only_moved(const char *kind, sluice_error *err)
+{
+    pf_fail(err, SLUICE_USAGE, "that commit, of the kind %s, changed no rows, so it cannot be undone", kind);
+    pf_hint(err, "name the commit that changed them; `sluice log GRAPH` lists the commits");
+    return SLUICE_USAGE;
 }
 
 static sluice_status open_parent(st_graph *graph, mrg_undo *undo, sluice_error *err)
@@ -122,6 +161,8 @@ static sluice_status open_parent(st_graph *graph, mrg_undo *undo, sluice_error *
     }
     PF_TRY(st_graph_log(graph, undo->place.incarnation, &log, err));
     PF_TRY(read_summary(graph, log, &undo->place, &commit, err));
+    if (only_moves_rows(commit.kind))
+        return fail_only_moved(commit.kind, err);
     memcpy(undo->kind, commit.kind, sizeof undo->kind);
     undo->has_changed_rows = commit.has_changed_rows;
     *parent = undo->place;
@@ -136,7 +177,11 @@ static sluice_status pin_commits(st_graph *graph, const co_merge_options *merge,
 {
     if (!undo->commit)
         PF_TRY(open_commit(graph, merge, undo, err));
-    return undo->parent ? SLUICE_OK : open_parent(graph, undo, err);
+    if (undo->parent)
+        return SLUICE_OK;
+    if (may_move(merge->source))
+        PF_TRY(pass_over_maintenance(graph, &undo->commit, err));
+    return open_parent(graph, undo, err);
 }
 
 /* ---- a plan ---- */
@@ -186,50 +231,10 @@ sluice_status mrg_begin_undo(mrg_job *job, bool *ret_merges, sluice_error *err)
     PF_GOTO(status, done, st_history_of(job->graph, st_snapshot_view(job->write->base), &target, err));
     PF_GOTO(status, done, open_sides(job, &target, err));
     status = would_subtract_again(job, &target, &is_repeated, err);
-    *ret_merges = !is_repeated && !only_moves_rows(undo->kind);
+    *ret_merges = !is_repeated;
 done:
     st_history_free(&target);
     return status;
-}
-
-/* Could the same text name another commit later? */
-static bool may_move(const char *place)
-{
-    return strcmp(place, "head") == 0 || st_place_is_relative(place, (char[ST_PLACE_BYTES]){0});
-}
-
-/* The newest of the commit's first parents that changed rows. NOT_FOUND if there is none, or gc has dropped one on the way. */
-static sluice_status find_last_change(mrg_job *job, summary *ret_found, sluice_error *err)
-{
-    st_reach place = job->options->undo->place;
-    st_log *log = NULL;
-    PF_TRY(st_graph_log(job->graph, place.incarnation, &log, err));
-    for (uint64_t steps = 0;; steps++) {
-        PF_TRY(st_place_step_back(job->graph, log, 1, &place.generation, &place.index, err));
-        PF_TRY(read_summary(job->graph, log, &place, ret_found, err));
-        if (ret_found->has_changed_rows)
-            return SLUICE_OK;
-        PF_TRY(mrg_step(job, steps, err));
-    }
-}
-
-/* `head` is often the commit of maintenance that followed the one that the caller meant. */
-static sluice_status warn_of_nothing(mrg_job *job, sluice_error *err)
-{
-    char id[PF_ID_TEXT], advice[160] = "";
-    summary last;
-    const sluice_status status = find_last_change(job, &last, err);
-    if (status == SLUICE_OK) {
-        pf_id_text(&last.id, id);
-        (void)snprintf(advice, sizeof advice, "; the last one before it that did is %s, of the kind %s", id, last.kind);
-    } else if (status == SLUICE_NOT_FOUND) {
-        pf_error_clear(err);
-    } else {
-        return status;
-    }
-    return ad_warn(&job->result->remaining, AD_WARN_NOTHING_UNDONE, err,
-                   "nothing is undone, because that commit, of the kind %s, changed no rows%s",
-                   job->options->undo->kind, advice);
 }
 
 sluice_status mrg_finish_undo(mrg_job *job, sluice_error *err)
@@ -245,7 +250,8 @@ sluice_status mrg_finish_undo(mrg_job *job, sluice_error *err)
         PF_TRY(co_write_begin_plan_again(write, err)); /* a fast-forward may have taken other files for the same rows */
         write->lineage = undo->options->may_be_retried && may_move(job->options->source); /* for its receipt */
         if (!undo->has_changed_rows && undo->changes.count == 0)
-            PF_TRY(warn_of_nothing(job, err));
+            PF_TRY(ad_warn(&job->result->remaining, AD_WARN_NOTHING_UNDONE, err,
+                           "nothing is undone, because that commit, of the kind %s, changed no rows", undo->kind));
     }
     memcpy(commit->kind, MRG_UNDO_KIND, sizeof MRG_UNDO_KIND);
     return mrg_mark_undo(write, &st_snapshot_view(undo->commit)->head, err);

@@ -5,6 +5,7 @@
  *   undo_schema.c the schema under which the parent is the source
  *   undo_kept.c   added rows that another commit has brought too
  *   undo_marks.c  which commit an undo has undone
+ *   undo_source.c a source that is to be deleted, although the target has undone its work
  *   undo_twice.c  a merge of two branches that have undone the same commit
  */
 #ifndef ADAPTERS_MERGE_UNDO_JOB_H
@@ -60,6 +61,9 @@ sluice_status mrg_mark_undo(co_write *write, const pf_id *undone, sluice_error *
 sluice_status mrg_read_undo_mark(st_graph *graph, const st_reach *commit, pf_id *ret_undone, sluice_error *err);
 /* The commit of the target that has undone the job's commit and is still in effect; nil if there is none. */
 sluice_status mrg_find_earlier_undo(mrg_job *job, const st_history *target, pf_id *ret_commit, sluice_error *err);
+
+/* undo_source.c: before a merge is planned, fails if it would delete a source whose work the target has undone. */
+sluice_status mrg_check_source_deletion(mrg_job *job, const st_history *target, sluice_error *err);
 
 /* undo_twice.c: after a merge has compared its rows, lists a conflict for each commit that a sum would subtract twice. */
 sluice_status mrg_check_double_undos(mrg_job *job, const st_history *target, sluice_error *err);

@@ -96,14 +96,15 @@ class Declared(UndoTest):
         self.assertIn("needs the state before the commit", self.refused(8, "undo", "G", bad).err)
         self.assertIn("expired", self.refused(8, "undo", "G", "2").err)
 
-    def test_an_optimize_is_nothing_to_undo_even_for_a_retry(self):
+    def test_an_optimize_is_passed_over_once_even_for_a_retry(self):
         self.set(1, "n = 5")
         self.graph.optimize()
-        self.assertIsNone(self.graph.undo("head").commit)
+        optimized = self.graph.log()[0].commit
+        self.assertIn("of the kind optimize", self.refused(2, "undo", "G", optimized).err)
         first = self.graph.undo("head", operation="once")
         self.set(2, "n = 6")
         self.assertEqual(self.graph.undo("head", operation="once").commit, first.commit)
-        self.assertEqual(self.numbers(), {1: 5, 2: 6})
+        self.assertEqual(self.numbers(), {1: 1, 2: 6})
 
     def test_a_merge_and_a_commit_that_it_brought(self):
         self.graph.create_branch("side")

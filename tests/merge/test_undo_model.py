@@ -60,6 +60,7 @@ class History:
         self.test, self.graph, self.rng, self.is_open = test, graph, rng, is_open
         self.lines = {"main": [(graph.log()[0].commit, {})]}  # the commits of each branch, with their states
         self.forks = {}
+        self.optimized = set()  # commits
         self.keys = 0
 
     def read(self, branch):
@@ -118,8 +119,11 @@ class History:
         if len(line) < 2:
             return None
         back = min(int(self.rng.expovariate(0.25)), len(line) - 2)
+        relative = f"head~{back}"
+        while line[-1 - back][0] in self.optimized:
+            back += 1
         (_, parent), (commit, state) = line[-2 - back], line[-1 - back]
-        place = self.rng.choice([commit, f"head~{back}"])
+        place = self.rng.choice([commit, relative])
         return self.merge_with(
             lambda choice: self.graph.undo(place, branch=branch, on_conflict=choice), branch, state, parent
         )
@@ -142,6 +146,8 @@ class History:
     def optimize(self, branch):
         self.graph.optimize(branch=branch, workers=1)
         (head,) = self.graph.log(branch, limit=1)
+        if head.kind == "optimize":
+            self.optimized.add(head.commit)
         self.record(branch, head if head.commit != self.lines[branch][-1][0] else None, self.lines[branch][-1][1])
 
 
