@@ -125,6 +125,8 @@ sluice_status co_source_check(st_graph *graph, const co_source *source, sluice_e
 {
     uint64_t now = 0;
     sluice_error local = {0};
+    if (source->claim)
+        return lk_claim_check(source->claim, err);
     sluice_status status = st_ref_read(graph, source->name, &now, &local);
     if (status == SLUICE_NOT_FOUND || (status == SLUICE_OK && now != source->incarnation))
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the source branch was deleted concurrently");
@@ -151,6 +153,7 @@ void co_source_close(co_source *source)
     lk_gates_release(source->gates);
     lk_lockfile_close(source->locks);
     st_snapshot_close(source->snapshot);
+    lk_claim_release(source->claim);
     free(source->name);
     free(source->at);
     *source = (co_source){0};

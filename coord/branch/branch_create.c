@@ -15,7 +15,9 @@
 #include "platform/clock.h"
 #include "platform/digest_texts.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 #include "store/graph/transaction.h"
+#include "store/read/place.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -87,6 +89,32 @@ static sluice_status create_locked(st_graph *graph, const co_branch_request *req
     return SLUICE_OK;
 }
 
+/* May the request start at a commit of a deleted branch? That has no name, so a caller who is limited to some may not. */
+static bool may_restore(const co_branch_request *request, pf_id *ret_commit)
+{
+    return request->from && !request->at && pf_id_parse(request->from, ret_commit) && !st_place_limits_names();
+}
+
+/* Pins and holds the commit at which the branch starts. The caller closes the source, also on failure. */
+static sluice_status open_source(st_graph *graph, const co_branch_request *request, pf_deadline deadline,
+                                 co_source *source, sluice_error *err)
+{
+    sluice_error cause = {0};
+    pf_id commit;
+    const sluice_status status = co_source_find(graph, request->from, request->at, source, &cause);
+    if (pf_error_is(&cause, PF_REASON_NO_COMMIT) && may_restore(request, &commit)) {
+        co_source_close(source);
+        return co_source_open_deleted(graph, &commit, deadline, source, err);
+    }
+    if (status != SLUICE_OK) {
+        if (err)
+            *err = cause;
+        return status;
+    }
+    PF_TRY(st_snapshot_open(graph, source->name, source->at, &source->snapshot, err));
+    return co_source_hold(graph, source, st_snapshot_view(source->snapshot), &request->operation, deadline, err);
+}
+
 static sluice_status create(st_graph *graph, const co_branch_request *request, const pf_sha256 *digest,
                             co_branch_receipt *ret_receipt, bool *ret_tried, sluice_error *err)
 {
@@ -106,10 +134,7 @@ static sluice_status create(st_graph *graph, const co_branch_request *request, c
             *err = taken;
         return status;
     }
-    PF_GOTO(status, done, co_source_find(graph, request->from, request->at, &source, err));
-    PF_GOTO(status, done, st_snapshot_open(graph, source.name, source.at, &source.snapshot, err));
-    PF_GOTO(status, done,
-            co_source_hold(graph, &source, st_snapshot_view(source.snapshot), &request->operation, deadline, err));
+    PF_GOTO(status, done, open_source(graph, request, deadline, &source, err));
     PF_GOTO(status, done, lk_lockfile_open(st_graph_volume(graph), "locks/graph", &graph_locks, err));
     PF_GOTO(status, done, lk_take(graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, deadline, err));
     status = create_locked(graph, request, digest, &source, deadline, ret_receipt, ret_tried, err);

@@ -8,6 +8,7 @@
 #include "coord/branch/branch.h"
 #include "coord/commit/durable.h"
 #include "coord/recovery/recovery.h"
+#include "locks/claim.h"
 #include "locks/gates.h"
 
 /* A merged branch goes, if its name still stands for this incarnation with this head. For whoever holds an intent's
@@ -24,10 +25,14 @@ typedef struct co_source {
     uint64_t incarnation; /* of that branch; the view may be of one that it leads into */
     lk_lockfile *locks;
     lk_gates *gates;
+    lk_claim *claim; /* of gc, if the branch is deleted. It then has no name and no gate */
 } co_source;
 /* Finds name and incarnation; pins nothing. */
 sluice_status co_source_find(st_graph *graph, const char *from, const char *at, co_source *ret_source,
                              sluice_error *err);
+/* Finds, pins and holds a commit that only a deleted branch has. The caller closes the source, also on failure. */
+sluice_status co_source_open_deleted(st_graph *graph, const pf_id *commit, pf_deadline deadline, co_source *ret_source,
+                                     sluice_error *err);
 /* The view that the branch begins at is acknowledged on return. */
 sluice_status co_source_hold(st_graph *graph, co_source *source, const st_view *view, const pf_id *operation,
                              pf_deadline deadline, sluice_error *err);

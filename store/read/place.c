@@ -87,6 +87,11 @@ void st_place_limit_names(st_name_filter *allows, const char *patterns)
     name_patterns = patterns;
 }
 
+bool st_place_limits_names(void)
+{
+    return name_filter != NULL;
+}
+
 static sluice_status refuse(sluice_error *err)
 {
     pf_hint(err, "give a commit id or generation number of a branch that the token's patterns match");

@@ -34,6 +34,7 @@ sluice_status st_place_step_back(st_graph *graph, st_log *log, uint64_t steps, u
  * are borrowed until the next call. A NULL function lifts the limit. */
 typedef bool st_name_filter(const char *patterns, const char *name);
 void st_place_limit_names(st_name_filter *allows, const char *patterns);
+bool st_place_limits_names(void); /* is such a limit set? */
 /* PERMISSION if that limit excludes the name. */
 sluice_status st_place_check_name(const char *name, sluice_error *err);
 

@@ -71,6 +71,14 @@ class HostedUndo(ApiTest):
         self.assertEqual([row[0] for row in self.reader.query("MATCH (p) RETURN p.at")], [point])
         self.assertEqual(self.writer.undo(commit).deleted, 1)
 
+    def test_a_writer_restores_a_deleted_branch(self):
+        self.open(SCHEMA)
+        self.writer.create_branch("b")
+        commit = self.writer.load({"P": [{"id": 1, "n": 1}]}, branch="b").commit
+        self.writer.delete_branch("b")
+        self.writer.create_branch("b", commit)
+        self.assertEqual(self.writer.merge("b").receipt.inserted, 1)
+
     def test_a_writer_keeps_patterns_apart_and_undoes_a_widening(self):
         self.open({**SCHEMA, "open": True})
         self.writer.create_branch("b")

@@ -1,0 +1,45 @@
+"""The work of a deleted branch can be restored until gc."""
+
+from pathlib import Path
+
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+import sluice
+
+
+class RestoredBranches(ProgramTest):
+    def setUp(self) -> None:
+        """Deletes a branch and its parent, which have rows in the log and in files."""
+        super().setUp()
+        self.graph = self.enterContext(sluice.Graph.create(self.path("G")))
+        self.graph.create_branch("parent")
+        self.graph.query("UNWIND range(1, 100) AS k CREATE (:Work {k: k})", branch="parent")
+        self.graph.optimize(branch="parent", workers=0)
+        self.graph.create_branch("work", "parent")
+        self.graph.query("CREATE (:Work {k: 0})", branch="work")
+        self.head = self.graph.log("work")[0].commit
+        for branch in "work", "parent":
+            self.done("branch", "delete", "G", branch)
+
+    def test_a_restored_branch_outlasts_gc_and_merges(self) -> None:
+        self.done("branch", "create", "G", "work", "--from", self.head)
+        self.done("gc", "G", "--keep", "1")
+        self.done("merge", "G", "work", "--delete-source")
+        self.done("gc", "G", "--keep", "1")
+        self.assertEqual(self.done("count", "G", ":Work").out, "101\n")
+        self.done("verify", "G")
+
+    def test_gc_ends_it(self) -> None:
+        self.graph.close()
+        self.done("gc", "G")
+        self.assertIn("NOT_FOUND", self.run_program("branch", "create", "G", "work", "--from", self.head).err)
+
+    def test_a_commit_without_its_files_is_refused(self) -> None:
+        for fragment in Path(self.path("G")).glob("tables/*/fragments/*"):
+            fragment.unlink()
+        self.assertIn("gc has removed", self.run_program("branch", "create", "G", "work", "--from", self.head).err)
+
+
+if __name__ == "__main__":
+    main()
