@@ -53,8 +53,7 @@ static sluice_status check_record(void *graph, uint64_t incarnation, uint64_t ge
     return status;
 }
 
-/* Fails unless everything that the view needs still exists (invariant 2). */
-static sluice_status check_intact(st_graph *graph, const st_view *view, sluice_error *err)
+sluice_status co_deleted_check_intact(st_graph *graph, const st_view *view, sluice_error *err)
 {
     st_seen_entries seen = {0};
     st_log *log = NULL;
@@ -81,7 +80,7 @@ sluice_status co_source_open_deleted(st_graph *graph, const pf_id *commit, pf_de
     PF_TRY(st_snapshot_open_commit(graph, &search.place, &ret_source->snapshot, err));
     const st_view *view = st_snapshot_view(ret_source->snapshot);
     ret_source->incarnation = view->incarnation;
-    const sluice_status status = check_intact(graph, view, err);
+    const sluice_status status = co_deleted_check_intact(graph, view, err);
     if (status == SLUICE_NOT_FOUND)
         return pf_fail(err, SLUICE_NOT_FOUND, "gc has removed files of the deleted branch that had that commit");
     PF_TRY(status);

@@ -30,6 +30,8 @@ typedef struct co_source {
 /* Finds name and incarnation; pins nothing. */
 sluice_status co_source_find(st_graph *graph, const char *from, const char *at, co_source *ret_source,
                              sluice_error *err);
+/* Fails unless everything that this view of a deleted branch needs still exists. An earlier gc may have removed a part. */
+sluice_status co_deleted_check_intact(st_graph *graph, const st_view *view, sluice_error *err);
 /* Finds, pins and holds a commit that only a deleted branch has. The caller closes the source, also on failure. */
 sluice_status co_source_open_deleted(st_graph *graph, const pf_id *commit, pf_deadline deadline, co_source *ret_source,
                                      sluice_error *err);

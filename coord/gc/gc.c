@@ -563,6 +563,7 @@ static sluice_status collect(st_graph *graph, const co_gc_options *options, co_g
     PF_GOTO(status, done, settle_intents(&gc, err));
     PF_GOTO(status, done, pf_list(gc.volume, GC_TRASH, on_trash, &gc, err));
     PF_GOTO(status, done, remove_temporaries(&gc, err));
+    PF_GOTO(status, done, gc_hold_deleted(&gc, err));
     PF_GOTO(status, done, gc_branches(&gc, err));
     PF_GOTO(status, done, gc_let_go(&gc, err));
     uint64_t before;
@@ -582,6 +583,7 @@ done:
     PF_ARRAY_FREE(&gc.past_logs);
     pf_number_map_free(&gc.past_positions);
     pf_number_map_free(&gc.removed_branches);
+    gc_release_deleted(&gc);
     lk_claim_release(gc.claim);
     lk_lockfile_close(gc.graph_locks);
     return status;

@@ -88,7 +88,7 @@ sluice_status gc_report_branch(gc_job *gc, uint64_t incarnation, sluice_error *e
     return remove_tree(&(sweeping){.job = gc}, folder, 0, &(bool){false}, err);
 }
 
-static sluice_status read_main_history(st_graph *graph, st_history *ret_history, sluice_error *err)
+sluice_status gc_read_main_history(st_graph *graph, st_history *ret_history, sluice_error *err)
 {
     st_log *log = NULL;
     st_view *view = NULL;
@@ -120,7 +120,7 @@ static sluice_status spare_merged(sweeping *gc, sluice_error *err)
 {
     st_history merged = {0};
     pf_number_map parents = {0};
-    sluice_status status = read_main_history(gc->job->graph, &merged, err);
+    sluice_status status = gc_read_main_history(gc->job->graph, &merged, err);
     pf_items_sort(gc->dead, gc->dead_count, sizeof *gc->dead, pf_compare_u64);
     for (uint32_t i = gc->dead_count; status == SLUICE_OK && i-- > 0;) { /* a child before its parent */
         if (st_history_has(&merged, &(st_reach){.incarnation = gc->dead[i]}) ||

@@ -4,6 +4,7 @@
  *   gc.c          one run: claim, recovery, trash, passes over staged objects and attempts
  *   gc_branch.c   folders of branches that nothing leads to
  *   gc_bucket.c   one run on an object store
+ *   gc_deleted.c  deleted branches that the retention still covers
  *   gc_dropped.c  old records of control/, and the files of dropped segments
  *   gc_forget.c   the decision which deleted branches leave all histories
  *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
@@ -23,6 +24,7 @@
 #include "coord/recovery/recovery.h"
 #include "locks/claim.h"
 #include "platform/array.h"
+#include "store/state/ancestry.h"
 
 #define GC_TRASH "trash"
 
@@ -58,6 +60,7 @@ typedef struct gc_job {
     PF_ARRAY(gc_log) past_logs;  /* of the branches that only earlier states have */
     pf_number_map past_positions;
     pf_number_map removed_branches; /* those that a dry run would have removed */
+    PF_ARRAY(pf_file *) holds;      /* the pins of gc_hold_deleted */
     co_gc_report report;
 } gc_job;
 
@@ -69,6 +72,10 @@ sluice_status gc_discarded(gc_job *gc, sluice_error *err);
 /* gc_branch.c: moves branches/<incarnation> of every branch that is no root (coord/files/roots.h) to trash/, and empties and
  * removes what lies in trash/ of such. */
 sluice_status gc_branches(gc_job *gc, sluice_error *err);
+/* Before that: pins the branches with unmerged work that were deleted within the age to retain. */
+sluice_status gc_hold_deleted(gc_job *gc, sluice_error *err);
+void gc_release_deleted(gc_job *gc);
+sluice_status gc_read_main_history(st_graph *graph, st_history *ret_history, sluice_error *err);
 /* For a dry run: reports the files of a branch that would be removed. */
 sluice_status gc_report_branch(gc_job *gc, uint64_t incarnation, sluice_error *err);
 bool gc_is_removed(const gc_job *gc, uint64_t incarnation);

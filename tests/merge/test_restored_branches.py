@@ -30,6 +30,14 @@ class RestoredBranches(ProgramTest):
         self.assertEqual(self.done("count", "G", ":Work").out, "101\n")
         self.done("verify", "G")
 
+    def test_the_age_of_gc_covers_it(self) -> None:
+        self.graph.query("CREATE (:Later)")
+        self.graph.close()
+        self.done("gc", "G", "--keep", "1", "--older-than", "1d")
+        self.done("branch", "create", "G", "work", "--from", self.head)
+        self.assertEqual(self.done("count", "G", ":Work", "--branch", "work").out, "101\n")
+        self.done("verify", "G")
+
     def test_gc_ends_it(self) -> None:
         self.graph.close()
         self.done("gc", "G")

@@ -1,0 +1,87 @@
+/*
+ * Keeps a deleted branch restorable for as long as the retention's age (coord/gc/gc_job.h).
+ *
+ * The receipt of a deletion has its time. If that is recent and main lacks the branch's head, the run pins the branch as a
+ * reader would. Every later step then takes it for a root.
+ */
+#include "coord/branch/branch_impl.h"
+#include "coord/commit/receipts.h"
+#include "coord/gc/gc_job.h"
+#include "platform/clock.h"
+#include "store/state/ancestry.h"
+
+/* Has the branch a head of its own that is intact, and that main lacks? */
+static sluice_status has_unmerged_work(st_graph *graph, uint64_t incarnation, const st_history *merged, bool *ret_has,
+                                       sluice_error *err)
+{
+    st_log *log = NULL;
+    st_view *view = NULL;
+    st_reach head;
+    sluice_status status;
+    *ret_has = false;
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    PF_TRY(co_settled_view(graph, log, &view, err));
+    PF_GOTO(status, done, st_view_place(graph, view, &head, err));
+    if (head.incarnation != incarnation || st_history_has(merged, &head))
+        goto done;
+    status = co_deleted_check_intact(graph, view, err);
+    *ret_has = status == SLUICE_OK;
+done:
+    st_view_free(view);
+    return status;
+}
+
+/* Pins the branch if it has unmerged work. One that is damaged, or partly removed, is not kept. */
+static sluice_status hold_branch(gc_job *gc, uint64_t incarnation, const st_history *merged, sluice_error *err)
+{
+    bool has_work = false;
+    const sluice_status status = has_unmerged_work(gc->graph, incarnation, merged, &has_work, err);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT)
+        pf_error_clear(err);
+    else
+        PF_TRY(status);
+    if (!has_work)
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_PUSH(&gc->holds, err, NULL));
+    return st_branch_hold(gc->graph, incarnation, &gc->holds.items[gc->holds.count - 1], err);
+}
+
+/* Is it the receipt of a deletion within the age, whose branch still has its directory? */
+static bool is_recent_deletion(const gc_job *gc, const st_control_receipt *receipt)
+{
+    char folder[64];
+    if (strcmp(receipt->kind, CO_BRANCH_DELETE) != 0 || receipt->time_us < pf_wall_us() - gc->options->age_us)
+        return false;
+    st_branch_folder(receipt->incarnation, folder);
+    return pf_stat_path(gc->volume, folder, &(pf_stat){0}, NULL) != SLUICE_NOT_FOUND;
+}
+
+sluice_status gc_hold_deleted(gc_job *gc, sluice_error *err)
+{
+    st_control control = {0};
+    st_history merged = {0};
+    bool has_history = false;
+    sluice_status status;
+    if (!gc->options->age_given)
+        return SLUICE_OK;
+    PF_GOTO(status, done, st_control_read(gc->graph, &control, err));
+    for (uint32_t i = 0; i < control.receipt_count; i++) {
+        if (!is_recent_deletion(gc, &control.receipts[i]))
+            continue;
+        if (!has_history)
+            PF_GOTO(status, done, gc_read_main_history(gc->graph, &merged, err));
+        has_history = true;
+        PF_GOTO(status, done, hold_branch(gc, control.receipts[i].incarnation, &merged, err));
+    }
+done:
+    st_history_free(&merged);
+    st_control_free(&control);
+    return status;
+}
+
+void gc_release_deleted(gc_job *gc)
+{
+    for (size_t i = 0; i < gc->holds.count; i++)
+        (void)pf_close(gc->holds.items[i], NULL); /* only locked */
+    PF_ARRAY_FREE(&gc->holds);
+}
