@@ -289,6 +289,9 @@ static sluice_status fail_type(qy_graph *graph, const st_type_def *type, const s
                 index->name, type->name);
     else if (is_fixed)
         pf_hint(err, "to allow other values, remove the property's min_length with `sluice schema apply GRAPH FILE`");
+    else if (graph->schema->open && !st_property_is_inferred(property))
+        pf_hint(err, "a schema or an import has declared this type, which holds in an open graph too; convert the "
+                     "value, or set a new property");
     if (property->type == ST_TIMESTAMP && qy_has_kind(value, QY_DATETIMES))
         pf_hint(err, "a timestamp has 64 bits of microseconds; datetime.truncate('microsecond', x) drops nanoseconds");
     if (holds_point(value))

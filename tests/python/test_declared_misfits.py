@@ -22,6 +22,12 @@ class DeclaredMisfits(ProgramTest):
             saved = self.graph.query(f"MATCH (p:P {{id: 1}}) SET {update} RETURN properties(p)", {"row": row})
             self.assertEqual(saved.single()[0], row)
 
+    def test_the_refusal_names_its_remedies(self) -> None:
+        with self.assertRaises(sluice.SluiceError) as raised:
+            self.graph.query("MATCH (p:P {id: 2}) SET p.age = p.age / 4.0")
+        self.assertIn("convert the value, or set a new property", raised.exception.hint or "")
+        self.graph.query("MATCH (p:P {id: 2}) SET p.age = toInteger(p.age / 4.0), p.quarter = p.age / 4.0")
+
     def test_no_row_gets_such_a_value(self) -> None:
         for key, age in (1, "older"), (2, "old"), (3, "old"):
             with self.assertRaisesRegex(sluice.SluiceError, "P.age has type int32"):
