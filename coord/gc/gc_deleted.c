@@ -31,8 +31,22 @@ done:
     return status;
 }
 
+/* Pins the generations that have not expired. A lower pin would make the marking wait for files that are gone. */
+static sluice_status pin_retained(gc_job *gc, const st_control *control, uint64_t incarnation, sluice_error *err)
+{
+    const st_boundary *boundary = st_control_find_boundary(control, incarnation);
+    PF_TRY(PF_ARRAY_PUSH(&gc->holds, err, NULL));
+    pf_file **pins = &gc->holds.items[gc->holds.count - 1];
+    PF_TRY(st_branch_hold(gc->graph, incarnation, pins, err));
+    if (!*pins || !boundary || boundary->below == 0)
+        return SLUICE_OK;
+    PF_TRY(pf_lock(*pins, boundary->below, 1, PF_LOCK_SHARED, gc->deadline, err));
+    return pf_unlock(*pins, 0, 1, err);
+}
+
 /* Pins the branch if it has unmerged work. One that is damaged, or partly removed, is not kept. */
-static sluice_status hold_branch(gc_job *gc, uint64_t incarnation, const st_history *merged, sluice_error *err)
+static sluice_status hold_branch(gc_job *gc, const st_control *control, uint64_t incarnation, const st_history *merged,
+                                 sluice_error *err)
 {
     bool has_work = false;
     const sluice_status status = has_unmerged_work(gc->graph, incarnation, merged, &has_work, err);
@@ -42,8 +56,7 @@ static sluice_status hold_branch(gc_job *gc, uint64_t incarnation, const st_hist
         PF_TRY(status);
     if (!has_work)
         return SLUICE_OK;
-    PF_TRY(PF_ARRAY_PUSH(&gc->holds, err, NULL));
-    return st_branch_hold(gc->graph, incarnation, &gc->holds.items[gc->holds.count - 1], err);
+    return pin_retained(gc, control, incarnation, err);
 }
 
 /* Is it the receipt of a deletion within the age, whose branch still has its directory? */
@@ -71,7 +84,7 @@ sluice_status gc_hold_deleted(gc_job *gc, sluice_error *err)
         if (!has_history)
             PF_GOTO(status, done, gc_read_main_history(gc->graph, &merged, err));
         has_history = true;
-        PF_GOTO(status, done, hold_branch(gc, control.receipts[i].incarnation, &merged, err));
+        PF_GOTO(status, done, hold_branch(gc, &control, control.receipts[i].incarnation, &merged, err));
     }
 done:
     st_history_free(&merged);

@@ -22,6 +22,13 @@ class RestoredBranches(ProgramTest):
         for branch in "work", "parent":
             self.done("branch", "delete", "G", branch)
 
+    def delete(self, branch: str) -> str:
+        """Deletes the branch, and returns its head."""
+        with sluice.Graph.open(self.path("G")) as graph:
+            head = graph.log(branch)[0].commit
+        self.done("branch", "delete", "G", branch)
+        return head
+
     def test_a_restored_branch_outlasts_gc_and_merges(self) -> None:
         self.done("branch", "create", "G", "work", "--from", self.head)
         self.done("gc", "G", "--keep", "1")
@@ -35,6 +42,19 @@ class RestoredBranches(ProgramTest):
         self.graph.close()
         self.done("gc", "G", "--keep", "1", "--older-than", "1d")
         self.done("branch", "create", "G", "work", "--from", self.head)
+        self.assertEqual(self.done("count", "G", ":Work", "--branch", "work").out, "101\n")
+        self.done("verify", "G")
+
+    def test_the_age_covers_a_branch_with_expired_history(self) -> None:
+        self.graph.close()
+        self.done("branch", "create", "G", "work", "--from", self.head)
+        for k in 101, 102, 103:
+            self.done("query", "G", f"MATCH (w:Work) SET w.last = {k}", "--branch", "work")
+            self.done("optimize", "G", "--purge", "--branch", "work")
+        self.done("gc", "G", "--keep", "1")
+        head = self.delete("work")
+        self.done("gc", "G", "--older-than", "1d")
+        self.done("branch", "create", "G", "work", "--from", head)
         self.assertEqual(self.done("count", "G", ":Work", "--branch", "work").out, "101\n")
         self.done("verify", "G")
 
