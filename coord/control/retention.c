@@ -330,6 +330,9 @@ static sluice_status plan_roots(st_graph *graph, const co_limits *limits, const 
         PF_TRY(keep_lineage(graph, plan, limits, names->incarnations[i], err));
         PF_TRY(keep_reaches(graph, plan, names->incarnations[i], &covered, err));
     }
+    for (uint32_t i = 0; limits->restorable && i < plan->count; i++)
+        if (pf_number_map_find(limits->restorable, plan->logs[i].incarnation) != PF_NO_POSITION)
+            PF_TRY(keep_reaches(graph, plan, plan->logs[i].incarnation, &(uint64_t){0}, err));
     for (uint32_t i = 0; i < plan->count; i++)
         note_wanted_range(&plan->logs[i]);
     for (uint32_t i = 0; i < plan->count; i++) {

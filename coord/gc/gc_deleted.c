@@ -2,7 +2,7 @@
  * Keeps a deleted branch restorable for as long as the retention's age (coord/gc/gc_job.h).
  *
  * The receipt of a deletion has its time. If that is recent and main lacks the branch's head, the run pins the branch as a
- * reader would. Every later step then takes it for a root.
+ * reader would. Every later step then takes it for a root, and the retention keeps its merge bases too.
  */
 #include "coord/branch/branch_impl.h"
 #include "coord/commit/receipts.h"
@@ -56,6 +56,7 @@ static sluice_status hold_branch(gc_job *gc, const st_control *control, uint64_t
         PF_TRY(status);
     if (!has_work)
         return SLUICE_OK;
+    PF_TRY(pf_number_map_add(&gc->restorable, incarnation, 0, err));
     return pin_retained(gc, control, incarnation, err);
 }
 
@@ -97,4 +98,5 @@ void gc_release_deleted(gc_job *gc)
     for (size_t i = 0; i < gc->holds.count; i++)
         (void)pf_close(gc->holds.items[i], NULL); /* only locked */
     PF_ARRAY_FREE(&gc->holds);
+    pf_number_map_free(&gc->restorable);
 }

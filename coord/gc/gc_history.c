@@ -43,7 +43,8 @@ static sluice_status decide(gc_job *gc, co_retention *plan, sluice_error *err)
     const co_limits limits = {.keep = gc->options->keep,
                               .age_given = gc->options->age_given,
                               .age_us = gc->options->age_us,
-                              .removed = &gc->removed_branches};
+                              .removed = &gc->removed_branches,
+                              .restorable = &gc->restorable};
     publishing publishing_ = {.gc = gc, .plan = plan};
     co_retention_free(plan);
     PF_TRY(co_retention_plan(gc->graph, &limits, plan, err));

@@ -61,6 +61,7 @@ typedef struct gc_job {
     pf_number_map past_positions;
     pf_number_map removed_branches; /* those that a dry run would have removed */
     PF_ARRAY(pf_file *) holds;      /* the pins of gc_hold_deleted */
+    pf_number_map restorable;       /* the branches that those pins hold */
     co_gc_report report;
 } gc_job;
 

@@ -1,5 +1,6 @@
 """The work of a deleted branch can be restored until gc."""
 
+import time
 from pathlib import Path
 
 from support.program import ProgramTest, main
@@ -57,6 +58,20 @@ class RestoredBranches(ProgramTest):
         self.done("branch", "create", "G", "work", "--from", head)
         self.assertEqual(self.done("count", "G", ":Work", "--branch", "work").out, "101\n")
         self.done("verify", "G")
+
+    def test_the_age_covers_its_merge_base(self) -> None:
+        self.graph.create_branch("work", self.head)
+        self.graph.query("CREATE (:Other {n: 0})")
+        self.graph.merge("main", into="work")
+        for n in 1, 2:
+            self.graph.query("MATCH (o:Other) SET o.n = $n", {"n": n})
+        self.graph.close()
+        time.sleep(4)  # main's history is then older than the age, and the deletion is not
+        head = self.delete("work")
+        self.done("gc", "G", "--older-than", "4s")
+        self.done("branch", "create", "G", "work", "--from", head)
+        self.done("merge", "G", "work")
+        self.assertEqual(self.done("count", "G", ":Work").out, "101\n")
 
     def test_gc_ends_it(self) -> None:
         self.graph.close()
