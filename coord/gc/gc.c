@@ -316,7 +316,7 @@ static sluice_status mark_log(gc_job *gc, uint64_t incarnation, sluice_error *er
 static sluice_status mark_all(gc_job *gc, sluice_error *err)
 {
     co_roots roots = {0};
-    sluice_status status = co_roots_find(gc->graph, &roots, err);
+    sluice_status status = gc_find_roots(gc, &roots, err);
     for (uint32_t i = 0; i < roots.count && status == SLUICE_OK; i++) {
         sluice_error local = {0};
         status = mark_log(gc, roots.incarnations[i], &local);

@@ -184,7 +184,7 @@ static sluice_status move_dead(sweeping *gc, sluice_error *err)
 
 static sluice_status find_and_move(sweeping *gc, sluice_error *err)
 {
-    PF_TRY(co_roots_find(gc->job->graph, &gc->roots, err));
+    PF_TRY(gc_find_roots(gc->job, &gc->roots, err));
     PF_TRY(gc_expire_past(gc->job, &gc->roots, err));
     PF_TRY(st_branch_list(gc->job->graph, on_branch, gc, err));
     if (gc->job->options->keeps_merged && gc->dead_count > 0)

@@ -3,11 +3,13 @@
  *
  * The receipt of a deletion has its time. If that is recent and main lacks the branch's head, the run pins the branch as a
  * reader would. Every later step then takes it for a root, and the retention keeps its merge bases too.
+ * A branch may be deleted during the run, so each step that removes or expires something reads the receipts again.
  */
 #include "coord/branch/branch_impl.h"
 #include "coord/commit/receipts.h"
 #include "coord/gc/gc_job.h"
 #include "platform/clock.h"
+#include "store/bucket/bucket.h"
 #include "store/state/ancestry.h"
 
 /* Has the branch a head of its own that is intact, and that main lacks? */
@@ -49,6 +51,7 @@ static sluice_status hold_branch(gc_job *gc, const st_control *control, uint64_t
                                  sluice_error *err)
 {
     bool has_work = false;
+    PF_TRY(pf_number_map_add(&gc->judged_deletions, incarnation, 0, err));
     const sluice_status status = has_unmerged_work(gc->graph, incarnation, merged, &has_work, err);
     if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT)
         pf_error_clear(err);
@@ -60,11 +63,13 @@ static sluice_status hold_branch(gc_job *gc, const st_control *control, uint64_t
     return pin_retained(gc, control, incarnation, err);
 }
 
-/* Is it the receipt of a deletion within the age, whose branch still has its directory? */
+/* Is it the receipt of a deletion within the age that this run has not judged, whose branch still has its directory? */
 static bool is_recent_deletion(const gc_job *gc, const st_control_receipt *receipt)
 {
     char folder[64];
     if (strcmp(receipt->kind, CO_BRANCH_DELETE) != 0 || receipt->time_us < pf_wall_us() - gc->options->age_us)
+        return false;
+    if (pf_number_map_find(&gc->judged_deletions, receipt->incarnation) != PF_NO_POSITION)
         return false;
     st_branch_folder(receipt->incarnation, folder);
     return pf_stat_path(gc->volume, folder, &(pf_stat){0}, NULL) != SLUICE_NOT_FOUND;
@@ -76,7 +81,7 @@ sluice_status gc_hold_deleted(gc_job *gc, sluice_error *err)
     st_history merged = {0};
     bool has_history = false;
     sluice_status status;
-    if (!gc->options->age_given)
+    if (!gc->options->age_given || st_is_bucket(gc->volume))
         return SLUICE_OK;
     PF_GOTO(status, done, st_control_read(gc->graph, &control, err));
     for (uint32_t i = 0; i < control.receipt_count; i++) {
@@ -93,10 +98,24 @@ done:
     return status;
 }
 
+sluice_status gc_find_roots(gc_job *gc, co_roots *ret_roots, sluice_error *err)
+{
+    for (;;) { /* a deletion writes its receipt before it removes the name */
+        const size_t held = gc->holds.count;
+        PF_TRY(co_roots_find(gc->graph, ret_roots, err));
+        const sluice_status status = gc_hold_deleted(gc, err);
+        if (status == SLUICE_OK && gc->holds.count == held)
+            return SLUICE_OK;
+        co_roots_free(ret_roots);
+        PF_TRY(status);
+    }
+}
+
 void gc_release_deleted(gc_job *gc)
 {
     for (size_t i = 0; i < gc->holds.count; i++)
         (void)pf_close(gc->holds.items[i], NULL); /* only locked */
     PF_ARRAY_FREE(&gc->holds);
     pf_number_map_free(&gc->restorable);
+    pf_number_map_free(&gc->judged_deletions);
 }

@@ -47,6 +47,7 @@ static sluice_status decide(gc_job *gc, co_retention *plan, sluice_error *err)
                               .restorable = &gc->restorable};
     publishing publishing_ = {.gc = gc, .plan = plan};
     co_retention_free(plan);
+    PF_TRY(gc_hold_deleted(gc, err));
     PF_TRY(co_retention_plan(gc->graph, &limits, plan, err));
     if (gc->options->dry_run) {
         PF_TRY(apply(&publishing_, &gc->control, err));

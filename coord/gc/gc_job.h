@@ -62,6 +62,7 @@ typedef struct gc_job {
     pf_number_map removed_branches; /* those that a dry run would have removed */
     PF_ARRAY(pf_file *) holds;      /* the pins of gc_hold_deleted */
     pf_number_map restorable;       /* the branches that those pins hold */
+    pf_number_map judged_deletions; /* the branches that it has examined */
     co_gc_report report;
 } gc_job;
 
@@ -75,6 +76,8 @@ sluice_status gc_discarded(gc_job *gc, sluice_error *err);
 sluice_status gc_branches(gc_job *gc, sluice_error *err);
 /* Before that: pins the branches with unmerged work that were deleted within the age to retain. */
 sluice_status gc_hold_deleted(gc_job *gc, sluice_error *err);
+/* co_roots_find, with the branches that gc_hold_deleted pins, also if they were deleted during the run. */
+sluice_status gc_find_roots(gc_job *gc, co_roots *ret_roots, sluice_error *err);
 void gc_release_deleted(gc_job *gc);
 sluice_status gc_read_main_history(st_graph *graph, st_history *ret_history, sluice_error *err);
 /* For a dry run: reports the files of a branch that would be removed. */

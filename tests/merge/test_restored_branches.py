@@ -1,6 +1,8 @@
 """The work of a deleted branch can be restored until gc."""
 
+import signal
 import time
+import uuid
 from pathlib import Path
 
 from support.program import ProgramTest, main
@@ -72,6 +74,28 @@ class RestoredBranches(ProgramTest):
         self.done("branch", "create", "G", "work", "--from", head)
         self.done("merge", "G", "work")
         self.assertEqual(self.done("count", "G", ":Work").out, "101\n")
+
+    def test_the_age_covers_a_deletion_during_gc(self) -> None:
+        self.graph.close()
+        self.done("branch", "create", "G", "work", "--from", self.head)
+        self.done("query", "G", "CREATE (:Work {k: 101})", "--branch", "work")
+        self.done("optimize", "G", "--branch", "work")
+        root = Path(self.path("G"))
+        fragment = next(root.glob("tables/*/fragments/*"))
+        fragment.with_name(f"{uuid.uuid4()}-1.arrow").touch()  # gc stops when it has moved this orphan
+        for _ in range(300):  # so many interrupted writes need a second pass
+            (root / "attempts" / str(uuid.uuid4())).mkdir()
+        collector = self.start("gc", "G", "--older-than", "1d", env={"SLUICE_FAILPOINT": "gc.after_move=stop"})
+        self.stopped_process(collector)
+        with sluice.Graph.open(self.path("G")) as graph:
+            head = graph.log("work")[0].commit
+            graph.delete_branch("work")
+        while collector.poll() is None:
+            collector.send_signal(signal.SIGCONT)
+            time.sleep(0.01)
+        self.assertEqual(self.finish(collector).code, 0)
+        self.done("branch", "create", "G", "work", "--from", head)
+        self.assertEqual(self.done("count", "G", ":Work", "--branch", "work").out, "102\n")
 
     def test_gc_ends_it(self) -> None:
         self.graph.close()
