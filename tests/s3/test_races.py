@@ -149,6 +149,17 @@ class Collectors(GraphTest):
             self.assertEqual(self.ids(), list(range(10, 20)))
             self.clean(self.graph)
 
+    def test_a_branch_that_is_restored_during_a_collection_stays(self):
+        self.done("branch", "create", self.graph, "work")
+        head = self.done("load", self.graph, self.people(0, 10), "--branch", "work", "--json").document["commit"]["id"]
+        resume = self.stopped_at("gc.after_expiry", "gc", self.graph, "--keep", "1")
+        self.beside("branch", "delete", self.graph, "work")
+        self.beside("branch", "create", self.graph, "work", "--from", head)
+        self.assertEqual(resume().code, 0)
+        self.done("merge", self.graph, "work")
+        self.assertEqual(self.ids(), list(range(10)))
+        self.clean(self.graph)
+
     def test_a_stalled_collector_spares_what_came_since(self):
         self.load(self.people(0, 10), graph=self.graph)
         self.load(self.people(10, 10), "--mode", "overwrite", graph=self.graph)
