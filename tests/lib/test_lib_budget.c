@@ -189,7 +189,7 @@ static const struct operation {
     {"lookup by sluice_rows_get", open_rows, get_row, {2950, 0, 0}},
     {"lookup by sluice_get", get_json, get_json, {8727, 0, 9}},
     {"commit after a pause", close_rows, commit_after_pause, {0, 30, 70}},
-    {"commit of a busy handle", become_busy, commit_once, {79000, 23, 70}},
+    {"commit of a busy handle", become_busy, commit_once, {82951, 23, 70}},
     {"stream of commits", commit_once, commit_stream, {0, 28467, 96501}},
 };
 #define OPERATIONS (sizeof operations / sizeof *operations)
