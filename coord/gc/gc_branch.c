@@ -88,17 +88,6 @@ sluice_status gc_report_branch(gc_job *gc, uint64_t incarnation, sluice_error *e
     return remove_tree(&(sweeping){.job = gc}, folder, 0, &(bool){false}, err);
 }
 
-sluice_status gc_read_main_history(st_graph *graph, st_history *ret_history, sluice_error *err)
-{
-    st_log *log = NULL;
-    st_view *view = NULL;
-    PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
-    PF_TRY(co_settled_view(graph, log, &view, err));
-    const sluice_status status = st_history_of(graph, view, ret_history, err);
-    st_view_free(view);
-    return status;
-}
-
 /* An earlier gc may have removed a part of the branch, which then needs no parent. */
 static sluice_status note_parent(st_graph *graph, uint64_t incarnation, pf_number_map *parents, sluice_error *err)
 {

@@ -12,6 +12,17 @@
 #include "store/bucket/bucket.h"
 #include "store/state/ancestry.h"
 
+sluice_status gc_read_main_history(st_graph *graph, st_history *ret_history, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_view *view = NULL;
+    PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
+    PF_TRY(co_settled_view(graph, log, &view, err));
+    const sluice_status status = st_history_of(graph, view, ret_history, err);
+    st_view_free(view);
+    return status;
+}
+
 /* Has the branch a head of its own that is intact, and that main lacks? */
 static sluice_status has_unmerged_work(st_graph *graph, uint64_t incarnation, const st_history *merged, bool *ret_has,
                                        sluice_error *err)
