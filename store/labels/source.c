@@ -144,6 +144,12 @@ bool st_spell_label(const st_schema *schema, const char *name, st_wanted wanted,
     return true;
 }
 
+const char *st_resolve_name(const st_schema *schema, const char *name, st_wanted wanted,
+                            char label[ST_LABEL_NAME_BYTES])
+{
+    return schema->open && st_spell_label(schema, name, wanted, label) ? label : name;
+}
+
 sluice_status st_use_name(const st_schema *schema, const char *name, st_name_fn *use, void *context, sluice_error *err)
 {
     char label[ST_LABEL_NAME_BYTES];

@@ -73,6 +73,10 @@ const st_part *st_source_part(const st_source *source, uint64_t table); /* or NU
  * chooses the kind of the type with that name, or else nodes. */
 #define ST_LABEL_NAME_BYTES 260
 bool st_spell_label(const st_schema *schema, const char *name, st_wanted wanted, char ret_name[ST_LABEL_NAME_BYTES]);
+/* The meaning of a name that a user gave to a reader or a writer, from the schema alone. In an open graph, the name of a label or
+ * a relationship type means that label, and the result is its spelling in `label`. For any other name, the result is `name`. */
+const char *st_resolve_name(const st_schema *schema, const char *name, st_wanted wanted,
+                            char label[ST_LABEL_NAME_BYTES]);
 /* Calls `use` with the name. If that refuses a bare label with USAGE, calls it again with the label's spelling, which lives
  * only during the call. So a request that a type can answer keeps the type's rows, and any other gets the label's. If both are
  * refused, the error is the first. A refusal must print nothing and leave `context` ready for the next call. */
