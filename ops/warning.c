@@ -218,15 +218,19 @@ bool op_is_strict(const op_call *call)
     return call->op && op_field_index(call->op, "strict") >= 0 && op_given(call, "strict");
 }
 
-bool op_refuses(const op_call *call, op_warning code)
+bool op_allows(const op_call *call, op_warning code)
 {
-    if (table[code].risk == OP_ADVICE || !op_is_strict(call))
-        return false;
     const op_value *allowed = op_arg(call, "allow");
+
     for (uint64_t i = 0; i < allowed->number; i++)
         if (strcmp(allowed->items[i], table[code].code) == 0)
-            return false;
-    return true;
+            return true;
+    return false;
+}
+
+bool op_refuses(const op_call *call, op_warning code)
+{
+    return table[code].risk != OP_ADVICE && op_is_strict(call) && !op_allows(call, code);
 }
 
 bool op_is_warning_code(const char *name)

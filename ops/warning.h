@@ -53,6 +53,7 @@ void op_warnings_withdraw(op_call *call, size_t mark);
 /* ---- the strict mode ---- */
 
 bool op_is_strict(const op_call *call);
+bool op_allows(const op_call *call, op_warning code); /* by --allow */
 bool op_refuses(const op_call *call, op_warning code);
 /* Fails if the call is strict, and has kept a warning with a risk that it does not allow: CONSTRAINT_CHECK, with
  * PF_REASON_STRICT. */

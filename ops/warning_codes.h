@@ -62,7 +62,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     /* Merges, undos, reverts and changes of schema */ \
     X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added rows that may be the same, and all are kept.") \
     X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \
-    X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum has added changes that may not be increments.") \
+    X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum would add changes that may not be increments. That is a conflict unless this code is allowed.") \
     X(PATTERNS_UNITED, "patterns-united", UNITED, "Elements are united whose MERGE patterns match in only one order.") \
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
     X(VALUES_REMAIN, "values-remain", MISREAD, "Values stay under the name of a property that is renamed or dropped.") \

@@ -113,7 +113,6 @@ static void drop_plan(mrg_job *job)
     ad_warnings_free(&job->result->similar);
     job->large = job->stages = job->is_reusable = false;
     job->fragments = job->attached_bytes = job->rewrite_count = 0;
-    job->sums = (mrg_sums){0};
 }
 
 /* The source's state is the result, and its rules held there: nothing is judged again. */
@@ -187,7 +186,6 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, const st_history *
     commit->inserted = job->result->inserted;
     commit->updated = job->result->updated;
     commit->deleted = job->result->deleted;
-    PF_TRY(mrg_warn_of_sums(job, target, err));
     PF_TRY(mrg_warn_of_rules(job, err));
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(mrg_warn_of_names(job, err));
@@ -300,8 +298,10 @@ static sluice_status plan_on_one_horizon(mrg_job *job, co_write *write, bool *re
     st_history_free(&job->source_history);
     sluice_status status = st_histories_for_merge(job->graph, st_snapshot_view(job->source.snapshot),
                                                   st_snapshot_view(write->base), &job->source_history, &target, err);
+    job->target_history = &target;
     if (status == SLUICE_OK)
         status = plan_merge(job, write, &target, err);
+    job->target_history = NULL;
     st_history_free(&target);
     PF_TRY(st_graph_log(job->graph, ST_MAIN_INCARNATION, &log, err));
     *ret_stale = status != SLUICE_CANCELLED && st_log_dropped_count(log) + st_forgotten_count(job->graph) != dropped;

@@ -59,6 +59,7 @@ typedef struct co_merge_options {
     bool keeps_apart;                  /* rows whose MERGEs match in only one order are no twins (merge_orders.c) */
     const char *const *property_rules; /* each as SUBJECT=RULE (store/schema/property_rules.h) */
     size_t property_rule_count;
+    bool sums_assignments; /* the rule `sum` adds all changes, also those that are not known to be increments */
     bool delete_source;
     bool dry_run;    /* say the outcome, counts and conflicts, and change nothing */
     pf_id operation; /* nil: none given */

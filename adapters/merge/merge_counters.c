@@ -15,26 +15,40 @@
 
 #define INCREMENTS_MARK ST_MERGE_MARK "\n" /* holds for any counters */
 #define MARK_BYTES      40u
+#define ONLY_INCREMENTS "its merge rule sum adds only increments, but "
+
+typedef struct counter {     /* one whose changes are about to be added */
+    const st_type_def *type; /* in the merged schema */
+    const char *property;
+    bool lacks_base; /* both sides have added the row */
+    bool is_spilled; /* a side has the value outside a column */
+} counter;
 
 typedef struct counter_search { /* in one commit */
     mrg_job *job;
-    bool only_summed; /* the counters that the plan may have summed, also in inserted rows; else all that are updated */
-    bool with_inserted;         /* if not only_summed: also in every inserted row */
+    const counter *only;        /* it is sought also in inserted rows; NULL: all counters that are updated */
+    bool with_inserted;         /* without `only`: also in every inserted row */
     st_assignments assignments; /* of statements or a mutation; else zero */
     st_snapshot *own;           /* the commit's state, if its first values matter and no side has its schema; or NULL */
     st_snapshot *before, *after;
     const st_type_def *type; /* of the merged schema */
     mrg_room room;
     bool has_expired;
-    mrg_counter found;
+    bool has_found;
 } counter_search;
 
-/* A twin may have been in another type before it was aligned. */
-static bool is_searched(const mrg_job *job, uint32_t type, bool only_summed)
+/* May the type hold the counter, or any counter if that is NULL? A twin may have been in another type before it was aligned. */
+static bool is_searched(const mrg_job *job, const st_type_def *type, const counter *only)
 {
-    if (only_summed && !job->aligned)
-        return job->tables[type].has_summed;
-    return mrg_has_rule(job, job->tables[type].type, ST_SETTLE_SUM);
+    if (only && !job->aligned)
+        return type->table == only->type->table;
+    return mrg_has_rule(job, type, ST_SETTLE_SUM);
+}
+
+/* Does the search cover the counters with this name? */
+static bool is_sought(const counter_search *search, const char *property)
+{
+    return !search->only || strcmp(search->only->property, property) == 0;
 }
 
 /* ---- may statements or a mutation have assigned a counter? ---- */
@@ -99,7 +113,7 @@ static bool is_column_of_a_side(const void *context, uint64_t table, uint64_t co
 /* A later merge may sum the first values of the rows that this one brings. */
 static bool sums_first_values(const counter_search *search)
 {
-    return !search->only_summed || search->job->sums.lack_base;
+    return !search->only || search->only->lacks_base;
 }
 
 static bool may_assign_first_in(const counter_search *search, const st_schema *schema, const st_type_def *type,
@@ -125,7 +139,7 @@ static bool may_assign_in(const counter_search *search, const st_type_def *type,
     for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
         for (uint32_t i = 0; i < job->rules[origin].count; i++) {
             const char *property = job->rules[origin].items[i].property;
-            if (!mrg_may_sum(job, type, property))
+            if (!is_sought(search, property) || !mrg_may_sum(job, type, property))
                 continue;
             if (sums_first_values(search) && may_assign_first(search, type, property))
                 return true;
@@ -137,17 +151,17 @@ static bool may_assign_in(const counter_search *search, const st_type_def *type,
 }
 
 /* The type of the merged schema that the edit changes, if it has counters; else NULL. */
-static const st_type_def *find_searched(const mrg_job *job, const st_commit_edit *edit, bool only_summed)
+static const st_type_def *find_searched(const mrg_job *job, const st_commit_edit *edit, const counter *only)
 {
     const st_schema *schema = mrg_schema(job);
     const st_type_def *type = st_schema_find_table(schema, edit->table);
-    return type && is_searched(job, (uint32_t)(type - schema->types), only_summed) ? type : NULL;
+    return type && is_searched(job, type, only) ? type : NULL;
 }
 
 static bool may_set_counter(const counter_search *search, const st_commit *commit, bool with_spilled)
 {
     for (uint32_t i = 0; i < commit->edit_count; i++) {
-        const st_type_def *type = find_searched(search->job, &commit->edits[i], search->only_summed);
+        const st_type_def *type = find_searched(search->job, &commit->edits[i], search->only);
         if (type && may_assign_in(search, type, with_spilled))
             return true;
     }
@@ -161,13 +175,14 @@ static sluice_status compare_counters(counter_search *search, const mrg_element 
                                       const st_table_reader *reader, sluice_error *err)
 {
     const mrg_element *other = &sides[side == CO_SIDE_OURS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
-    for (size_t i = 0; i < sides[side].count && !search->found.type; i++) {
+    for (size_t i = 0; i < sides[side].count && !search->has_found; i++) {
         const mrg_item *item = &sides[side].items[i];
         uint64_t terms[2] = {0};
         if (item->kind != MRG_PROPERTY)
             continue;
         const char *name = mrg_name_in(reader->schema, reader->type, item->name.bytes, mrg_schema(search->job));
-        if (!(mrg_rules_of(search->job, search->type, sides, name) & MRG_SETTLEMENT(ST_SETTLE_SUM)))
+        if (!is_sought(search, name) ||
+            !(mrg_rules_of(search->job, search->type, sides, name) & MRG_SETTLEMENT(ST_SETTLE_SUM)))
             continue;
         const bool is_new = !sides[CO_SIDE_OURS].exists;
         if (is_new && !st_may_assign_first(&search->assignments, item->name.bytes))
@@ -179,7 +194,7 @@ static sluice_status compare_counters(counter_search *search, const mrg_element 
         if (counterpart)
             PF_TRY(mrg_item_term(&search->room, counterpart, &terms[1], err));
         if (!counterpart || terms[0] != terms[1])
-            mrg_name_counter(&search->found, search->type, name);
+            search->has_found = true;
     }
     return SLUICE_OK;
 }
@@ -191,7 +206,7 @@ static sluice_status may_be_summed(const counter_search *search, st_table_reader
     const mrg_job *job = search->job;
     st_join_side base = {.use = ST_RUN_KEY};
     uint64_t there = ST_NOWHERE;
-    *ret_may = job->sums.lack_base || !st_type_same_key(after->schema, after->type, mrg_schema(job), search->type);
+    *ret_may = search->only->lacks_base || !st_type_same_key(after->schema, after->type, mrg_schema(job), search->type);
     if (*ret_may)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), search->type->table, &base.reader, err));
@@ -207,10 +222,10 @@ static sluice_status compare_row(void *context, const st_row_change *change, slu
     mrg_element sides[CO_SIDES] = {0};
     st_table_reader *before = NULL, *after = NULL;
     bool counts = change->kind == ST_UPDATED || search->with_inserted;
-    if (search->found.type || change->kind == ST_DELETED)
+    if (search->has_found || change->kind == ST_DELETED)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(search->after, search->type->table, &after, err));
-    if (!counts && search->only_summed)
+    if (!counts && search->only)
         PF_TRY(may_be_summed(search, after, place, &counts, err));
     if (!counts)
         return SLUICE_OK;
@@ -235,9 +250,9 @@ static sluice_status compare_with_parent(counter_search *search, const st_reach 
     PF_TRY(st_place_step_back(job->graph, log, 1, &parent.generation, &parent.index, err));
     PF_TRY(st_snapshot_open_commit(job->graph, &parent, &search->before, err));
     PF_TRY(st_snapshot_open_commit(job->graph, commit, &search->after, err));
-    for (uint32_t i = 0; i < job->table_count && !search->found.type; i++) {
+    for (uint32_t i = 0; i < job->table_count && !search->has_found; i++) {
         search->type = job->tables[i].type;
-        if (is_searched(job, i, search->only_summed))
+        if (is_searched(job, search->type, search->only))
             PF_TRY(st_diff_table_with(search->before, search->after, search->type->table, &options, compare_row, search,
                                       err));
     }
@@ -261,7 +276,7 @@ sluice_status mrg_may_have_changed_counter(mrg_job *job, const st_reach *commit,
 {
     counter_search search = {.job = job};
     PF_TRY(search_commit(&search, commit, err));
-    *ret_may = search.found.type || search.has_expired;
+    *ret_may = search.has_found || search.has_expired;
     return SLUICE_OK;
 }
 
@@ -270,8 +285,7 @@ static bool is_of_kind(const st_commit *commit, const char *kind)
     return strcmp(commit->kind, kind) == 0;
 }
 
-/* Not a merge, whose commits are judged themselves. */
-static bool writes_values(const st_commit *commit)
+bool mrg_writes_values(const st_commit *commit)
 {
     return commit->edit_count > 0 && !is_of_kind(commit, "merge") && !is_of_kind(commit, "optimize") &&
            !is_of_kind(commit, "index") && !is_of_kind(commit, AD_PURGE_KIND);
@@ -307,7 +321,7 @@ static sluice_status search_write(counter_search *search, const st_reach *place,
     PF_TRY(st_assignments_read(job->graph, record, commit, place->index, known, &search->assignments, err));
     if (commit->inserted > 0 && sums_first_values(search) && !st_assigns_nothing(&search->assignments))
         PF_TRY(open_own_state(search, place, record, err));
-    const bool may_sum_spilled = !search->only_summed || job->sums.has_spilled || job->aligned;
+    const bool may_sum_spilled = !search->only || search->only->is_spilled || job->aligned;
     const bool may_set = may_set_counter(search, commit, true);
     const bool needs_states = may_set && (may_sum_spilled || may_set_counter(search, commit, false));
     st_snapshot_close(search->own);
@@ -386,10 +400,10 @@ static sluice_status judge_new_commit(void *context, const st_reach *place, cons
     new_commits *all = context;
     counter_search search = {.job = all->job, .with_inserted = true};
     bool is_unmarked = false;
-    if (writes_values(commit)) {
+    if (mrg_writes_values(commit)) {
         PF_TRY(search_write(&search, place, record, commit, err));
         all->states_values |= !st_assigns_nothing(&search.assignments);
-        all->may_set_counter |= search.found.type || search.has_expired;
+        all->may_set_counter |= search.has_found || search.has_expired;
     }
     PF_TRY(is_unmarked_merge(all->job, record, commit, &is_unmarked, err));
     if (is_unmarked)
@@ -416,18 +430,20 @@ sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice
 
 typedef struct doubt {
     mrg_job *job;
+    const counter *counter;
     bool has_expired;
-    bool has_unmarked_merge; /* that has edited a table with counters */
-    bool has_deletion;       /* by a commit that has edited such a table */
-    mrg_counter counter;     /* that the commit below has changed; its type is NULL until there is one */
+    bool has_unmarked_merge; /* that has edited the counter's table */
+    bool has_deletion;       /* by a commit that has edited that table */
+    bool is_set;             /* by the commit below */
     pf_id commit;
     char kind[sizeof((st_commit){0}).kind];
 } doubt;
 
-static bool edits_counters(const mrg_job *job, const st_commit *commit)
+/* Has the commit edited a table that may hold the counter? */
+static bool edits_counter(const doubt *found, const st_commit *commit)
 {
     for (uint32_t i = 0; i < commit->edit_count; i++)
-        if (find_searched(job, &commit->edits[i], true))
+        if (find_searched(found->job, &commit->edits[i], found->counter))
             return true;
     return false;
 }
@@ -446,18 +462,18 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
                                   const st_commit *commit, bool *stop, sluice_error *err)
 {
     doubt *found = context;
-    counter_search search = {.job = found->job, .only_summed = true};
-    if (!edits_counters(found->job, commit))
+    counter_search search = {.job = found->job, .only = found->counter};
+    if (!edits_counter(found, commit))
         return SLUICE_OK;
     found->has_deletion |= commit->deleted > 0;
-    if (!writes_values(commit))
+    if (!mrg_writes_values(commit))
         return judge_merge(found, record, commit, err);
     PF_TRY(search_write(&search, place, record, commit, err));
     found->has_expired |= search.has_expired;
-    found->counter = search.found;
+    found->is_set = search.has_found;
     found->commit = commit->id;
     memcpy(found->kind, commit->kind, sizeof found->kind);
-    *stop = search.found.type != NULL;
+    *stop = search.has_found;
     return SLUICE_OK;
 }
 
@@ -465,7 +481,7 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
 static sluice_status search_sides(doubt *found, const st_history *target, const st_history *source, sluice_error *err)
 {
     PF_TRY(mrg_visit_commits(found->job, source, target, judge_commit, found, &found->has_expired, err));
-    if (found->counter.type)
+    if (found->is_set)
         return SLUICE_OK;
     return mrg_visit_commits(found->job, target, source, judge_commit, found, &found->has_expired, err);
 }
@@ -486,45 +502,63 @@ done:
 
 /* The plan's histories may omit what the target has merged, which matters only if such a merge has no mark. They may also
  * omit the source's share of the branches that the target was created from (st_histories_for_merge); main has none. */
-static sluice_status search_commits(doubt *found, const st_history *target, sluice_error *err)
+static sluice_status search_commits(doubt *found, sluice_error *err)
 {
     const mrg_job *job = found->job;
-    if (!target || job->target.incarnation != ST_MAIN_INCARNATION)
+    if (!job->target_history || job->target.incarnation != ST_MAIN_INCARNATION)
         return search_full_histories(found, err);
-    PF_TRY(search_sides(found, target, &job->source_history, err));
-    return found->has_unmarked_merge && !found->counter.type ? search_full_histories(found, err) : SLUICE_OK;
+    PF_TRY(search_sides(found, job->target_history, &job->source_history, err));
+    return found->has_unmarked_merge && !found->is_set ? search_full_histories(found, err) : SLUICE_OK;
 }
 
-static sluice_status warn_of_counter(mrg_job *job, const mrg_counter *counter, const char *cause, sluice_error *err)
+/* Searches the sides' commits for the counter, and appends the result to the table's findings. */
+static sluice_status add_finding(mrg_job *job, mrg_table *table, const counter *sought, sluice_error *err)
 {
-    char subject[ST_SUBJECT_TEXT], word[PF_WORD_BYTES];
-    st_property_rule rule = {0};
-    (void)snprintf(rule.property, sizeof rule.property, "%s", counter->property);
-    return ad_warn(&job->result->remaining, AD_WARN_SUM_DOUBTFUL, err,
-                   "the rule sum may miscount %s.%s: it adds changes as increments, but %s; check the values, or keep "
-                   "the current ones with --rule %s=ours",
-                   counter->type->name, counter->property, cause,
-                   pf_word(word, st_property_rule_subject(&rule, subject)));
-}
-
-sluice_status mrg_warn_of_sums(mrg_job *job, const st_history *target, sluice_error *err)
-{
-    char id[PF_ID_TEXT], cause[160];
-    doubt found = {.job = job};
-    if (!job->sums.first.type)
-        return SLUICE_OK;
-    PF_TRY(search_commits(&found, target, err));
-    if (found.counter.type) {
+    char id[PF_ID_TEXT];
+    doubt found = {.job = job, .counter = sought};
+    PF_TRY(search_commits(&found, err));
+    mrg_finding finding = {.has_deletion = found.has_deletion};
+    if (found.is_set) {
         pf_id_text(&found.commit, id);
-        (void)snprintf(cause, sizeof cause, "commit %s, of the kind %s, has set it", id, found.kind);
-        return warn_of_counter(job, &found.counter, cause, err);
+        (void)snprintf(finding.obstacle, sizeof finding.obstacle,
+                       ONLY_INCREMENTS "commit %s, of the kind %s, has set it in this type", id, found.kind);
+    } else if (found.has_expired) {
+        (void)snprintf(finding.obstacle, sizeof finding.obstacle,
+                       ONLY_INCREMENTS "gc has expired commits that may have set it");
     }
-    if (job->sums.recreated.type && found.has_deletion) /* without one, both sides have added the row */
-        return warn_of_counter(job, &job->sums.recreated, "its row was deleted and created again", err);
-    if (job->sums.negative.type)
-        return warn_of_counter(job, &job->sums.negative,
-                               "the sum is negative although neither side's value is, as after a reset", err);
-    if (found.has_expired)
-        return warn_of_counter(job, &job->sums.first, "gc has expired commits that may have set it", err);
+    return PF_ARRAY_PUSH(&table->findings, err, finding);
+}
+
+/* Has a side's row another id than the base's? */
+static bool has_new_row_id(const mrg_element sides[CO_SIDES])
+{
+    const uint64_t base_id = sides[CO_SIDE_BASE].row_id;
+    for (co_merge_side side = CO_SIDE_OURS; side < CO_SIDES; side++)
+        if (base_id && sides[side].row_id && sides[side].row_id != base_id)
+            return true;
+    return false;
+}
+
+sluice_status mrg_check_sum(mrg_job *job, mrg_table *table, const char *property, const mrg_element sides[CO_SIDES],
+                            const char **ret_obstacle, sluice_error *err)
+{
+    counter sought = {table->type, property, .lacks_base = !sides[CO_SIDE_BASE].exists};
+    *ret_obstacle = NULL;
+    if (job->options->sums_assignments)
+        return SLUICE_OK;
+    for (co_merge_side side = 0; side < CO_SIDES; side++) {
+        const mrg_item *item = mrg_element_find(&sides[side], MRG_PROPERTY, property);
+        sought.is_spilled |= item && item->tagged;
+    }
+    const uint64_t hash = pf_xxh64_of(property, strlen(property)) + (sought.lacks_base ? 2 : 0) + sought.is_spilled;
+    if (pf_number_map_find(&table->counters, hash) == PF_NO_POSITION) {
+        PF_TRY(add_finding(job, table, &sought, err));
+        PF_TRY(pf_number_map_add(&table->counters, hash, table->findings.count - 1, err));
+    }
+    const mrg_finding *finding = &table->findings.items[pf_number_map_find(&table->counters, hash)];
+    if (finding->obstacle[0])
+        *ret_obstacle = finding->obstacle;
+    else if (finding->has_deletion && has_new_row_id(sides)) /* without a deletion, both sides have added the row */
+        *ret_obstacle = ONLY_INCREMENTS "its row was deleted and created again";
     return SLUICE_OK;
 }

@@ -3,10 +3,9 @@
  *
  * That rule adds changes, which is right only if each is an increment. A change counts as one only if its commit says so
  * (store/state/assignments.h). Every other write states its values.
- * So once a value was summed, the commits that the sides do not share are searched, and the merge warns if one of them has
- * stated another value for a counter. If gc has expired what would show that, it warns too.
- * A counter that takes the source's value counts as summed too, if the target has rewritten its row since the base.
- * Two resets show only in the rows: one that was deleted and created again, and a negative sum of values that are not negative.
+ * So before a counter is summed, the commits that the sides do not share are searched. It is a conflict if one of them has
+ * stated another value for that counter in any row of the type, or if gc has expired what would show that.
+ * One reset shows only in the row: it was deleted and created again.
  *
  * The search reads the metadata of each such commit, and compares the rows of those that may have stated a counter.
  *
@@ -17,13 +16,16 @@
 #ifndef ADAPTERS_MERGE_MERGE_COUNTERS_H
 #define ADAPTERS_MERGE_MERGE_COUNTERS_H
 
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_element.h"
 
+/* Has the commit written values of its own? A merge has not, since its commits are judged themselves. */
+bool mrg_writes_values(const st_commit *commit);
 /* Has the commit updated a counter, or has gc expired what would show it? */
 sluice_status mrg_may_have_changed_counter(mrg_job *job, const st_reach *commit, bool *ret_may, sluice_error *err);
 /* Gives the planned merge its mark, if it qualifies. `target` is from st_histories_for_merge. */
 sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice_error *err);
-/* After the rows are merged: adds at most one warning. `target` is as above, or NULL for an undo. */
-sluice_status mrg_warn_of_sums(mrg_job *job, const st_history *target, sluice_error *err);
+/* Sets the reason why the changes of this counter of a row must not be added, or NULL. It lasts until the next call. */
+sluice_status mrg_check_sum(mrg_job *job, mrg_table *table, const char *property, const mrg_element sides[CO_SIDES],
+                            const char **ret_obstacle, sluice_error *err);
 
 #endif

@@ -11,6 +11,7 @@
  * |         |         | different values is a conflict. In one: a conflict of delete against update   |
  *
  * `ours` and `theirs` settle such a conflict for the entire row, unless `by_property` is set.
+ * Equal numbers are a conflict too if they may be two increments (merge_increments.h).
  * Values are compared typed, properties by their ids.
  *
  * Where columns cannot decide, a row of an open graph, or one with own labels or spilled values, is merged as an element
@@ -20,7 +21,9 @@
  * takes from one side.
  */
 #include "adapters/merge/merge_audit.h"
+#include "adapters/merge/merge_counters.h"
 #include "adapters/merge/merge_floats.h"
+#include "adapters/merge/merge_increments.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
@@ -29,7 +32,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define AMBIGUOUS_TEXT "the branches differ, and so do their common ancestors"
+#define AMBIGUOUS_TEXT  "the branches differ, and so do their common ancestors"
+#define INCREMENTS_TEXT "both branches changed it by the same amount, and no merge rule says whether both changes count"
 
 enum { SOURCE, TARGET, ANCESTORS, CURSORS = ANCESTORS + MRG_ANCESTORS_MAX };
 
@@ -325,9 +329,9 @@ static sluice_status read_elements(comparing *with, sluice_error *err)
     return read_base_element(with, with->job->base, &sides[CO_SIDE_BASE], err);
 }
 
-/* `obstacle` is as in mrg_verdict. */
+/* Lists a conflict of one item. `obstacle` is as in mrg_verdict, or says why equal values conflict. */
 static sluice_status report_items(comparing *with, const mrg_item *const items[CO_SIDES], const char *obstacle,
-                                  sluice_error *err)
+                                  bool has_rule, sluice_error *err)
 {
     const mrg_item *any = items[items[CO_SIDE_OURS] ? CO_SIDE_OURS : CO_SIDE_THEIRS];
     const bool ambiguous = items[CO_SIDE_BASE] && items[CO_SIDE_BASE]->ambiguous;
@@ -335,7 +339,7 @@ static sluice_status report_items(comparing *with, const mrg_item *const items[C
     PF_TRY(report_property(with, any->kind == MRG_LABEL ? ST_PROPERTY_LABELS : any->name.bytes, inserted,
                            obstacle ? obstacle : describe_clash(inserted, ambiguous), err));
     if (any->kind == MRG_PROPERTY)
-        PF_TRY(count_dispute(with, any->name.bytes, items[CO_SIDE_OURS], items[CO_SIDE_THEIRS], obstacle != NULL, err));
+        PF_TRY(count_dispute(with, any->name.bytes, items[CO_SIDE_OURS], items[CO_SIDE_THEIRS], has_rule, err));
     for (co_merge_side side = inserted || ambiguous ? CO_SIDE_OURS : CO_SIDE_BASE; side < CO_SIDES; side++) {
         const mrg_item item = items[side] ? *items[side] : (mrg_item){0};
         PF_TRY(item.kind == MRG_LABEL ? mrg_conflict_datum(with->job, side, ST_STRING, item.name, err)
@@ -344,13 +348,59 @@ static sluice_status report_items(comparing *with, const mrg_item *const items[C
     return SLUICE_OK;
 }
 
-static void count_settled(comparing *with, const mrg_verdict *verdict)
+/* Withdraws a verdict of the rule `sum` unless the changes are increments, and counts a verdict that stands. */
+static sluice_status confirm_verdict(comparing *with, mrg_verdict *verdict, sluice_error *err)
 {
-    with->job->result->settled++;
-    if (verdict->is_sum)
-        mrg_note_sum(with->job, with->block->table, verdict->item->name.bytes, with->elements);
-    if (verdict->turns_negative)
-        mrg_name_counter(&with->job->sums.negative, with->table->type, verdict->item->name.bytes);
+    if (verdict->is_settled && verdict->is_sum) {
+        PF_TRY(mrg_check_sum(with->job, with->block->table, verdict->item->name.bytes, with->elements,
+                             &verdict->obstacle, err));
+        verdict->is_settled = !verdict->obstacle;
+    }
+    with->job->result->settled += verdict->is_settled;
+    return SLUICE_OK;
+}
+
+/* Has one commit written the row of both sides? Then they share its changes. */
+static sluice_status have_same_version(const comparing *with, bool *ret_same, sluice_error *err)
+{
+    pf_id ours, theirs;
+    PF_TRY(mrg_row_commit(with->table->target, with->change->target, &ours, err));
+    PF_TRY(mrg_row_commit(with->table->source, with->change->source, &theirs, err));
+    *ret_same = !pf_id_is_nil(&ours) && pf_id_equal(&ours, &theirs);
+    return SLUICE_OK;
+}
+
+/* Of an item that does not clash: may it be a number that both sides have changed by equal increments, without a rule? */
+static sluice_status may_hide_increment(comparing *with, const mrg_item *const items[CO_SIDES], bool *ret_may,
+                                        sluice_error *err)
+{
+    const mrg_item *ours = items[CO_SIDE_OURS];
+    const st_type_def *type = with->table->type;
+    bool is_one_change = false;
+    qy_value value;
+    *ret_may = false;
+    if (!ours || !items[CO_SIDE_THEIRS] || ours->kind != MRG_PROPERTY)
+        return SLUICE_OK;
+    if (!ours->tagged && !st_type_is_number(ours->type))
+        return SLUICE_OK;
+    for (co_merge_side side = CO_SIDE_OURS; side < CO_SIDES && !is_one_change; side++)
+        PF_TRY(mrg_item_same(&with->room, items[CO_SIDE_BASE], items[side], &is_one_change, err));
+    const char *name = ours->name.bytes;
+    const int column = st_type_find_property(type, name);
+    const bool is_key = column >= 0 && st_type_key_has(type, (uint32_t)column);
+    if (is_one_change || is_key || mrg_rules_of(with->job, type, with->elements, name) ||
+        mrg_is_unique(with->job, type, with->elements, name))
+        return SLUICE_OK;
+    PF_TRY(mrg_item_value(&with->room, ours, &value, err));
+    const bool stays_zero = !items[CO_SIDE_BASE] && value.kind == QY_INTEGER && value.integer == 0;
+    if (stays_zero || (ours->tagged && !qy_has_kind(value, QY_NUMBERS)))
+        return SLUICE_OK;
+    const bool is_new = !with->elements[CO_SIDE_BASE].exists;
+    PF_TRY(mrg_may_be_incremented(with->job, with->block->table, name, is_new, ret_may, err));
+    if (*ret_may)
+        PF_TRY(have_same_version(with, &is_one_change, err));
+    *ret_may &= !is_one_change;
+    return SLUICE_OK;
 }
 
 /* Has the undone commit recorded this twin? It goes with the commit, so that undo_kept.c counts only those that remain. */
@@ -374,16 +424,21 @@ static sluice_status settle_item(void *context, const mrg_item *const items[CO_S
     }
     PF_TRY(mrg_floats_choose(&with->floats, items, &clashes, chosen, err));
     PF_TRY(mrg_settle(&ruling, items, clashes, &verdict, err));
+    PF_TRY(confirm_verdict(with, &verdict, err));
     if (verdict.is_settled) {
-        count_settled(with, &verdict);
         *chosen = verdict.item;
         return SLUICE_OK;
     }
-    if (!clashes && !verdict.obstacle)
-        return SLUICE_OK;
+    const bool has_rule = verdict.obstacle != NULL;
+    if (!clashes && !has_rule) {
+        PF_TRY(may_hide_increment(with, items, &clashes, err));
+        if (!clashes)
+            return SLUICE_OK;
+        verdict.obstacle = INCREMENTS_TEXT;
+    }
     with->clashed = true;
     *chosen = items[rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
-    return rule == CO_MERGE_FAIL ? report_items(with, items, verdict.obstacle, err) : SLUICE_OK;
+    return rule == CO_MERGE_FAIL ? report_items(with, items, verdict.obstacle, has_rule, err) : SLUICE_OK;
 }
 
 static sluice_status keep_ruled(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
@@ -469,10 +524,13 @@ static sluice_status subtract_share(void *context, const mrg_item *const items[C
         mrg_rules_of(with->job, with->table->type, with->elements, ours->name.bytes) != MRG_SETTLEMENT(ST_SETTLE_SUM))
         return SLUICE_OK;
     PF_TRY(mrg_settle(&ruling, (const mrg_item *[CO_SIDES]){base, ours, NULL}, true, &verdict, err));
-    if (verdict.is_settled) { /* else it is unique or no number, and so counts nothing */
-        count_settled(with, &verdict);
+    if (!verdict.is_settled) /* it is unique or no number, and so counts nothing */
+        return SLUICE_OK;
+    PF_TRY(confirm_verdict(with, &verdict, err));
+    if (verdict.is_settled)
         *chosen = verdict.item;
-    }
+    else if (with->job->options->rule == CO_MERGE_FAIL)
+        return report_items(with, (const mrg_item *[CO_SIDES]){base, ours, NULL}, verdict.obstacle, true, err);
     return SLUICE_OK;
 }
 
@@ -492,62 +550,6 @@ static sluice_status decide_kept(comparing *with, sluice_error *err)
     return same ? SLUICE_OK : blend(with, &merged, err);
 }
 
-/* ---- counters that take the source's value ---- */
-
-/* Has the target another version of the row than each merge base that has one? False if none has. */
-static sluice_status has_target_rewritten(comparing *with, bool *ret_has, sluice_error *err)
-{
-    pf_id ours, before;
-    *ret_has = false;
-    PF_TRY(mrg_row_commit(with->table->target, with->change->target, &ours, err));
-    for (uint32_t i = 0; i < with->job->base_count; i++) {
-        uint64_t place;
-        PF_TRY(find_ancestor(with, i, &place, err));
-        if (place == ST_NOWHERE)
-            continue;
-        PF_TRY(mrg_row_commit(with->cursors[ANCESTORS + i].reader, place, &before, err));
-        *ret_has = !pf_id_equal(&ours, &before);
-        if (!*ret_has)
-            break;
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status note_if_taken(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
-                                   const mrg_item **chosen, sluice_error *err)
-{
-    comparing *with = context;
-    const mrg_item *any = items[items[CO_SIDE_OURS] ? CO_SIDE_OURS : CO_SIDE_THEIRS];
-    const st_type_def *type = with->table->type;
-    bool is_kept = false;
-    (void)chosen;
-    if (clashes || !any || any->kind != MRG_PROPERTY ||
-        mrg_rules_of(with->job, type, with->elements, any->name.bytes) != MRG_SETTLEMENT(ST_SETTLE_SUM) ||
-        mrg_is_unique(with->job, type, with->elements, any->name.bytes))
-        return SLUICE_OK;
-    PF_TRY(mrg_item_same(&with->room, items[CO_SIDE_BASE], items[CO_SIDE_THEIRS], &is_kept, err));
-    if (!is_kept)
-        PF_TRY(mrg_item_same(&with->room, items[CO_SIDE_OURS], items[CO_SIDE_THEIRS], &is_kept, err));
-    if (!is_kept)
-        mrg_note_sum(with->job, with->block->table, any->name.bytes, with->elements);
-    return SLUICE_OK;
-}
-
-/* If the target has rewritten the row, its changes of a counter may have cancelled out. To take the source's value is then
- * to add them, so merge_counters.c must judge it as a sum. This changes no decision. */
-static sluice_status note_taken_counters(comparing *with, sluice_error *err)
-{
-    mrg_element merged;
-    bool has_rewritten = false;
-    if (!with->has_sums || with->table->has_summed || with->change->action == MRG_KEEP)
-        return SLUICE_OK;
-    PF_TRY(has_target_rewritten(with, &has_rewritten, err));
-    if (!has_rewritten)
-        return SLUICE_OK;
-    PF_TRY(read_elements(with, err));
-    return mrg_element_merge(&with->room, with->elements, note_if_taken, with, &merged, err);
-}
-
 /* ---- deciding ---- */
 
 /* Columns cannot show a virtual base that rules have settled, nor a doubtful one, nor equal changes that must be added. */
@@ -556,6 +558,24 @@ static bool may_need_rules(const comparing *with)
     return with->job->base_count > 1
                ? with->has_rules
                : with->has_sums && (with->job->doubts || !same_row(with->table, &with->base, &with->target));
+}
+
+/* Sets *found if both sides have changed a column to one value, which may be the result of increments. */
+static sluice_status seek_equal_increments(comparing *with, bool *found, sluice_error *err)
+{
+    const mrg_table *table = with->table;
+    for (uint32_t i = table->ends; i < table->count && !*found; i++) {
+        const st_property *property = &table->type->properties[i - table->ends];
+        mrg_item item;
+        if (!st_type_is_number(property->type) || st_property_is_hidden(property) ||
+            st_type_key_has(table->type, i - table->ends))
+            continue;
+        if (same_value(i, &with->base, &with->target) || !same_value(i, &with->source, &with->target) ||
+            !read_item(&with->target, i, &item))
+            continue;
+        PF_TRY(mrg_may_be_incremented(with->job, with->block->table, property->name, !with->base.exists, found, err));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status decide_properties(comparing *with, sluice_error *err)
@@ -577,7 +597,9 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
             st_bit_set(marks, i - table->ends);
     }
     /* A property's column and its spilled value are one value. */
-    if (as_element && (met[CLASH] || with->has_extra || may_need_rules(with)))
+    bool needs_elements = as_element && (met[CLASH] || with->has_extra || may_need_rules(with));
+    PF_TRY(seek_equal_increments(with, &needs_elements, err));
+    if (needs_elements)
         return decide_elements(with, err);
     if (!met[CLASH] && met[TAKE])
         with->change->action = met[KEEP] ? MRG_COMBINE : MRG_TAKE;
@@ -635,8 +657,7 @@ static sluice_status decide(comparing *with, mrg_change *change, sluice_error *e
         return decide_kept(with, err);
     if (!with->source.exists || !with->target.exists)
         return decide_presence(with, err);
-    PF_TRY(decide_properties(with, err));
-    return note_taken_counters(with, err);
+    return decide_properties(with, err);
 }
 
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)

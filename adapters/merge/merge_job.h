@@ -30,6 +30,7 @@
  *   merge_settle.c    the value that the rule gives
  *   merge_audit.c     counters that earlier merges on both sides have not summed
  *   merge_counters.c  counters that earlier commits have set instead of incremented
+ *   merge_increments.c equal values that may be two increments
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_check.c     the constraints, on the result
  *   merge_edits.c     the edits, change sets, reads and gates of the commit
@@ -72,6 +73,11 @@ typedef struct mrg_virtual { /* a three-way merge of ancestors */
 
 #define MRG_MANY_ROWS 4096u /* changed rows beyond which fragments are adopted */
 
+typedef struct mrg_finding { /* about one counter (merge_counters.h) */
+    char obstacle[200];      /* why no row's changes can be added; or empty */
+    bool has_deletion;       /* by a commit that has edited its table */
+} mrg_finding;
+
 typedef struct mrg_table {
     const st_type_def *type; /* in the merged schema */
     st_diff_rows theirs;     /* what the source may have changed since the base at hand */
@@ -86,7 +92,6 @@ typedef struct mrg_table {
     st_table_reader *source, *target, *merged;
     bool may_adopt;
     bool combines;                  /* some row has values of both sides */
-    bool has_summed;                /* the rule `sum` has settled a value */
     st_row_set *inserted, *deleted; /* row ids */
     st_row_set **updated;           /* per property: ids of the rows that get another value */
     st_row_set *gone;               /* ids of the target's rows that are deleted or replaced */
@@ -96,6 +101,10 @@ typedef struct mrg_table {
     st_edit written;                /* its adds hold the copied rows */
     st_diff_rows copied;            /* their places in the base and in the source */
     st_row_set *copied_ids;
+    /* What the sides' commits show about a property, so that they are searched once. Both maps have its hash. */
+    pf_number_map increments; /* 1 if a side may have incremented it, else 0 */
+    pf_number_map counters;   /* positions in `findings` */
+    PF_ARRAY(mrg_finding) findings;
 } mrg_table;
 
 typedef struct mrg_lost { /* the previous plan */
@@ -108,25 +117,13 @@ typedef struct mrg_lost { /* the previous plan */
 
 enum { MRG_REQUESTED, MRG_STORED, MRG_ORIGINS }; /* of property rules, by precedence */
 
-typedef struct mrg_counter { /* a property with the rule `sum` */
-    const st_type_def *type; /* in the merged schema; NULL: none */
-    char property[ST_SUBJECT_NAME_MAX + 1];
-} mrg_counter;
-
-typedef struct mrg_sums { /* the values that this rule has settled */
-    mrg_counter first;
-    mrg_counter negative;  /* the first whose sum is negative, although none of its three values is */
-    mrg_counter recreated; /* the first whose row has another id on a side than in the base */
-    bool has_spilled;      /* some are not in a column */
-    bool lack_base;        /* some are of rows that both sides have added */
-} mrg_sums;
-
 typedef struct mrg_job {
     st_graph *graph;
     const co_merge_options *options;
     co_merge_result *result;
     mrg_side source;
     st_history source_history;
+    const st_history *target_history; /* while a merge is planned; NULL in an undo or a worker */
     uint64_t source_incarnation;
     mrg_side bases[MRG_ANCESTORS_MAX]; /* base_count newest common ancestors, then older ones */
     uint32_t base_count, ancestor_count;
@@ -155,7 +152,6 @@ typedef struct mrg_job {
     bool *rewritten;      /* per type: the source's table is taken as it is; the plan's arena owns it */
     st_property_rules rules[MRG_ORIGINS]; /* merge_ruled.h */
     const struct mrg_doubts *doubts;      /* merge_audit.h; NULL: none. The plan's arena owns it */
-    mrg_sums sums;
     uint32_t rewrite_count;      /* the delta's first edits, which convert tables of the target (merge_convert.h) */
     struct mrg_rewrite *rewrite; /* their files, which outlive the plan; or NULL */
     mrg_lost lost;

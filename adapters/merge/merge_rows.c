@@ -65,6 +65,9 @@ void mrg_free_tables(mrg_table *tables, uint32_t count)
         st_diff_rows_free(&table->ours);
         st_type_columns_free(table->specs, table->count);
         st_edit_free(&table->written);
+        pf_number_map_free(&table->increments);
+        pf_number_map_free(&table->counters);
+        PF_ARRAY_FREE(&table->findings);
     }
     free(tables);
 }

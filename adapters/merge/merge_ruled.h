@@ -44,7 +44,6 @@ bool mrg_is_rule_requested(const mrg_ruling *ruling, const char *property); /* r
 typedef struct mrg_verdict {
     bool is_settled;
     bool is_sum;          /* the rule is `sum` */
-    bool turns_negative;  /* the sum is negative, although none of its three values is */
     const mrg_item *item; /* if it is settled: the value, in the room's arena, or NULL for none */
     const char *obstacle; /* static: why the property's rule fails, which is a conflict. NULL: no rule applies */
 } mrg_verdict;
@@ -52,10 +51,6 @@ typedef struct mrg_verdict {
 /* Applies the rule of one item of mrg_element_merge, if it has one and both sides have changed it. */
 sluice_status mrg_settle(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES], bool clashes,
                          mrg_verdict *ret_verdict, sluice_error *err);
-/* Records in job->sums and the table that a value of the result counts as summed (merge_counters.h). */
-void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, const mrg_element sides[CO_SIDES]);
-/* Keeps a counter that is named already. */
-void mrg_name_counter(mrg_counter *counter, const st_type_def *type, const char *property);
 /* The rules that suit the values of the target and the source. Either may be NULL. */
 sluice_status mrg_suitable_rules(mrg_room *room, const mrg_item *ours, const mrg_item *theirs,
                                  mrg_settlements *ret_suitable, sluice_error *err);

@@ -13,12 +13,11 @@
  * Invariant of `sum`: a side's value is the sum of the changes in its history. The base has those that both histories
  * share, so the result has each once. That needs a virtual base to be summed too. One that `ours` or `theirs` would
  * decide stays ambiguous, because the ancestors have no direction. merge_audit.c finds the counters for which earlier
- * merges have broken the invariant, and merge_counters.c warns of the other writes that may have.
+ * merges have broken the invariant, and merge_counters.c those for which other writes may have.
  */
 #include "adapters/merge/merge_ruled.h"
 #include <float.h>
 #include <math.h>
-#include <stdio.h>
 
 #define DISPUTED_TEXT   "both branches changed it, and its labels have different merge rules"
 #define REMOVED_TEXT    "one branch removed it and the other changed it, which its merge rule cannot settle"
@@ -158,31 +157,6 @@ static const char *add_values(const qy_value values[CO_SIDES], st_type *type, nu
     return NULL;
 }
 
-/* The item is a number, or NULL for 0. */
-static sluice_status is_negative(mrg_room *room, const mrg_item *item, bool *ret_is, sluice_error *err)
-{
-    qy_value value;
-    if (!item || is_exact(item)) {
-        *ret_is = read_digits(item) < 0;
-        return SLUICE_OK;
-    }
-    PF_TRY(mrg_item_value(room, item, &value, err));
-    *ret_is = value.kind == QY_INTEGER ? value.integer < 0 : value.real < 0;
-    return SLUICE_OK;
-}
-
-static sluice_status judge_sign(mrg_room *room, const mrg_item *const items[CO_SIDES], mrg_verdict *verdict,
-                                sluice_error *err)
-{
-    PF_TRY(is_negative(room, verdict->item, &verdict->turns_negative, err));
-    for (co_merge_side side = 0; side < CO_SIDES && verdict->turns_negative; side++) {
-        bool was_negative = false;
-        PF_TRY(is_negative(room, items[side], &was_negative, err));
-        verdict->turns_negative = !was_negative;
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status add_changes(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES], mrg_verdict *verdict,
                                  sluice_error *err)
 {
@@ -210,7 +184,7 @@ static sluice_status add_changes(const mrg_ruling *ruling, const mrg_item *const
         PF_TRY(mrg_item_fits(ruling->room, made, mrg_schema(ruling->job), ruling->type, &fits, err));
     verdict->item = made;
     verdict->obstacle = fits ? NULL : OUT_OF_RANGE;
-    return judge_sign(ruling->room, items, verdict, err);
+    return SLUICE_OK;
 }
 
 /* Undoes the commit that gave the property its first value, so the source counts as 0. */
@@ -309,28 +283,6 @@ sluice_status mrg_settle(const mrg_ruling *ruling, const mrg_item *const items[C
     ret_verdict->is_settled = !ret_verdict->obstacle;
     ret_verdict->is_sum = sums;
     return SLUICE_OK;
-}
-
-void mrg_name_counter(mrg_counter *counter, const st_type_def *type, const char *property)
-{
-    if (counter->type)
-        return;
-    counter->type = type;
-    (void)snprintf(counter->property, sizeof counter->property, "%s", property);
-}
-
-void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, const mrg_element sides[CO_SIDES])
-{
-    const uint64_t base_id = sides[CO_SIDE_BASE].row_id;
-    table->has_summed = true;
-    job->sums.lack_base |= !sides[CO_SIDE_BASE].exists;
-    mrg_name_counter(&job->sums.first, table->type, property);
-    for (co_merge_side side = 0; side < CO_SIDES; side++) {
-        const mrg_item *item = mrg_element_find(&sides[side], MRG_PROPERTY, property);
-        job->sums.has_spilled |= item && item->tagged;
-        if (base_id && sides[side].row_id && sides[side].row_id != base_id)
-            mrg_name_counter(&job->sums.recreated, table->type, property);
-    }
 }
 
 sluice_status mrg_suitable_rules(mrg_room *room, const mrg_item *ours, const mrg_item *theirs,

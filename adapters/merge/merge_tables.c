@@ -18,7 +18,6 @@
 typedef struct outcome {
     uint64_t conflicts, inserted, updated, deleted, settled;
     bool combines;
-    mrg_sums sums;
 } outcome;
 
 typedef struct changed_tables {
@@ -66,8 +65,8 @@ static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t in
     }
     PF_TRY(mrg_compare_table(job, table, err));
     const co_merge_result *counts = job->result;
-    const outcome done = {counts->conflicts_found, counts->inserted, counts->updated, counts->deleted,
-                          counts->settled,         table->combines,  job->sums};
+    const outcome done = {counts->conflicts_found, counts->inserted, counts->updated,
+                          counts->deleted,         counts->settled,  table->combines};
     PF_TRY(co_put(&task->result, &done, sizeof done, err));
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_put_rows(&task->result, mrg_set_of(table, i), err));
@@ -100,21 +99,6 @@ static sluice_status run_task(void *context, co_task *task, sluice_error *err)
     return status;
 }
 
-/* The types in `found` are addresses in the worker. */
-static void collect_sums(mrg_sums *sums, mrg_table *table, const mrg_sums *found)
-{
-    if (!found->first.type)
-        return;
-    table->has_summed = true;
-    sums->lack_base |= found->lack_base;
-    sums->has_spilled |= found->has_spilled;
-    mrg_name_counter(&sums->first, table->type, found->first.property);
-    if (found->negative.type)
-        mrg_name_counter(&sums->negative, table->type, found->negative.property);
-    if (found->recreated.type)
-        mrg_name_counter(&sums->recreated, table->type, found->recreated.property);
-}
-
 static sluice_status collect_table(void *context, uint32_t task, co_result *result, sluice_error *err)
 {
     const changed_tables *changed = context;
@@ -131,7 +115,6 @@ static sluice_status collect_table(void *context, uint32_t task, co_result *resu
     job->result->deleted += done->deleted;
     job->result->settled += done->settled;
     table->combines = done->combines;
-    collect_sums(&job->sums, table, &done->sums);
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_take_rows(result, mrg_set_of(table, i), err));
     PF_TRY(co_take_adds(result, &table->written, err));

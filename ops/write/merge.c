@@ -166,6 +166,7 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
                                 .keeps_apart = op_given(call, "keep-apart"),
                                 .property_rules = op_arg(call, "rule")->items,
                                 .property_rule_count = op_number(call, "rule"),
+                                .sums_assignments = op_allows(call, OP_WARN_SUM_DOUBTFUL),
                                 .operation = op_arg(call, "op-id")->id,
                                 .if_head = op_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),

@@ -1,12 +1,34 @@
 #!/usr/bin/env python3
 """Graphs written by each release open, verify, read the same and take writes, with the recorded results."""
 
+import copy
 import json
 import re
 
 from compat.recording import RELEASES, Session, differences, expected, read_steps, releases, shape
 from support.program import SANITIZED, main
 from support.trees import loose_files
+
+# Recorded merges that the changelog's steps for 0.7.0 apply to, by fixture and command. Each runs with these
+# options, and no longer gives its warning.
+UPGRADED_MERGES = {
+    ("merge_rules", "merge declared side"): "--allow sum-doubtful",
+    ("merge_rules", "merge grown side"): "--allow sum-doubtful",
+    ("format-schema-6", "merge declared side"): "--allow sum-doubtful",
+    ("format-schema-6", "merge grown side"): "--allow sum-doubtful",
+}
+
+
+def upgrade_step(release, step):
+    """Returns the recorded step as a program runs it that has followed the changelog."""
+    options = UPGRADED_MERGES.get((release.name, step["command"]))
+    if options is None:
+        return step
+    upgraded = copy.deepcopy(step)
+    upgraded["command"] = f"{step['command']} {options}".strip()
+    for document in upgraded["result"]["output"]["<contains>"]:
+        document.pop("coded_warnings", None)
+    return upgraded
 
 
 class Stored(Session):
@@ -16,7 +38,7 @@ class Stored(Session):
                 named = re.findall(r"[\w.-]+", " ".join(step["command"] for step in script))
                 self.setUp()
                 self.unpack(release, *named, *loose_files(release / "graphs.tar.xz"))
-                self.replay(release, script)
+                self.replay(release, [upgrade_step(release, step) for step in script])
 
     def test_the_host_reads_the_ledger_and_gives_the_recorded_replies(self):
         for release in releases("host.json"):

@@ -101,6 +101,9 @@ class Cases(ProgramTest):
     def test_sums(self):
         self.run_file("sums.txt")
 
+    def test_equal_increments(self):
+        self.run_file("increments.txt")
+
     def test_patterns(self):
         self.run_file("patterns.txt")
 

@@ -64,17 +64,21 @@ class Increments(ProgramTest):
         self.graph.set_merge_rules({"n": "sum"})
         self.fresh = 100
 
-    def warns(self, source, target="main"):
-        receipt = self.graph.merge(source, into=target).receipt
-        return [warning.code for warning in receipt.coded_warnings] == ["sum-doubtful"]
+    def conflicts(self, source, target="main"):
+        try:
+            self.graph.merge(source, into=target)
+        except sluice.MergeConflict as error:
+            self.assertTrue(any("adds only increments" in each.text for each in error.conflicts))
+            return True
+        return False
 
-    def warns_after(self, write):
+    def conflicts_after(self, write):
         sides = [f"{side}{self.fresh}" for side in "ab"]
         for side in sides:
             self.graph.create_branch(side)
             self.fresh += 1
             write(side)
-        return self.warns(*sides)
+        return self.conflicts(*sides)
 
     def check_statements(self, start, quiet, doubtful):
         for clause in quiet + doubtful:
@@ -83,7 +87,7 @@ class Increments(ProgramTest):
                 self.graph.query(text, {"five": 5, "name": "n", "fresh": self.fresh}, branch=branch)
 
             with self.subTest(clause):
-                self.assertEqual(self.warns_after(write), clause in doubtful)
+                self.assertEqual(self.conflicts_after(write), clause in doubtful)
 
     def test_stored_rows(self):
         self.check_statements("MATCH (p:P {id: 1})", INCREMENTS, ASSIGNMENTS)
@@ -102,7 +106,7 @@ class Increments(ProgramTest):
                         transaction.query(f"MATCH (p:P {{id: 1}}) SET {second}, p.at = datetime()")
                         transaction.query("MATCH (p:P {id: 1}) REMOVE p.at")
 
-            self.assertEqual(self.warns_after(write), is_doubtful)
+            self.assertEqual(self.conflicts_after(write), is_doubtful)
 
     def fill_segment(self):
         """Returns the path of the next one."""
@@ -129,7 +133,8 @@ class Increments(ProgramTest):
         self.graph.gc(keep=1)
         self.assertFalse(os.path.exists(segment))
         self.done("merge", "G", "open", "--rule", "m=max", "--strict", "--dry-run")
-        self.assertIn("gc has expired", self.done("merge", "G", "open", "--rule", "m=sum", "--dry-run").err)
+        refused = self.run_program("merge", "G", "open", "--rule", "m=sum", "--dry-run")
+        self.assertIn("gc has expired", refused.out + refused.err)
 
     def test_a_miscounted_counter_casts_no_doubt_on_another(self):
         """Each side discards the shared increment of other rows, so every base is known."""

@@ -68,7 +68,8 @@ class Linked(ProgramTest):
         report = self.says("merge", "g", "b", status=3)
         self.assertIn("--rule city=ours or =theirs\n", report)
         self.assertNotIn("max", report)
-        self.assertIn("import --as-before", self.says("merge", "g", "b", "--rule", "city=sum", "--dry-run"))
+        accepted = "--allow=sum-doubtful", "--allow=link-mixed"
+        self.assertIn("import --as-before", self.says("merge", "g", "b", "--rule", "city=sum", "--dry-run", *accepted))
         self.says("merge", "g", "b", "--rule", "city=theirs")
         self.assertEqual(self.cities(), {1: 3, 2: 1})
 

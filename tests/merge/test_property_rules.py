@@ -71,6 +71,10 @@ class RuleTest(ProgramTest):
         for statement in statements:
             self.graph.query(statement)
 
+    def merge(self, source, **options):
+        """These tests assign their numbers, so they ask for every change to be added."""
+        return self.graph.merge(source, allow="sum-doubtful", **options)
+
     def diverge(self, ours, theirs):
         self.graph.create_branch("side")
         self.graph.query(ours)
@@ -81,7 +85,7 @@ class RuleTest(ProgramTest):
 
     def conflicts(self, source="side", **options):
         with self.assertRaises(sluice.MergeConflict) as caught:
-            self.graph.merge(source, **options)
+            self.merge(source, **options)
         return caught.exception.conflicts
 
     def load(self, text, branch=None, mode="upsert", type="P"):
@@ -106,7 +110,7 @@ class Values(RuleTest):
                 self.assertEqual(sorted(each.property for each in conflicts), sorted([*refused] * 2))
                 for each in conflicts:
                     self.assertIn(refused[each.property], each.text)
-                self.graph.merge("side", rules=rules, on_conflict="ours-value")
+                self.merge("side", rules=rules, on_conflict="ours-value")
                 for x in "pr":
                     found = ", ".join(f"{x}.{name}" for name in rules)
                     row = self.graph.query(f"MATCH (p)-[r]->() RETURN [{found}], [{expected}]").single()
@@ -124,7 +128,7 @@ class Values(RuleTest):
             [(each.property, "cannot hold" in each.text) for each in self.conflicts(rules=rules)],
             [(f"v{i}", True) for i, case in enumerate(TYPED) if case[4] is None],
         )
-        self.graph.merge("side", rules=rules, on_conflict="ours-value")
+        self.merge("side", rules=rules, on_conflict="ours-value")
         row = self.graph.get("P", 1, typed=True)
         for i, case in enumerate(TYPED):
             if case[4] is not None:
@@ -148,7 +152,7 @@ class Values(RuleTest):
             rows = (f"{k},1,{','.join(pair[(side + k) % 2] for pair in cells.values())}\n" for k in (0, 1))
             self.load(f"k,n,{','.join(properties)}\n" + "".join(rows), branch)
         self.assertEqual(len(self.conflicts(rules={"n": "sum"})), 2 * len(cells))
-        self.graph.merge("side", rules={"n": "sum"}, on_conflict="theirs")
+        self.merge("side", rules={"n": "sum"}, on_conflict="theirs")
         theirs = self.rows("P", self.name, "--branch", "side")
         self.assertEqual(repr(self.rows("P", self.name)), repr([{**row, "n": 2} for row in theirs]))
 
@@ -159,7 +163,7 @@ class Values(RuleTest):
         self.graph.apply_schema(declared(properties={"k": "int64", "n": "decimal(9,2)"}))
         self.load("k,n\n1,100.25\n")
         self.load("k,n\n1,2.50\n", "side")
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.graph.get("P", 1, typed=True)["n"], decimal.Decimal("101.50"))
 
     def test_the_result_must_satisfy_checks_and_constraints(self):
@@ -175,11 +179,11 @@ class Values(RuleTest):
         self.create(schema)
         self.diverge(*["CREATE (:P {k: 1, n: 2}), (:Q {n: 2})"] * 2)
         self.assertIn("is a key", self.refused(2, "merge", self.name, "side", "--rule", "k=sum").err)
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.values(), [(4,), (2,)])
         self.create(None, "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.n IS UNIQUE")
         self.diverge(*["MERGE (p:P {k: 1}) SET p.n = 2 MERGE (:Q {n: 2})"] * 2)
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.values(), [(4,), (2,)])
 
 
@@ -196,6 +200,7 @@ class EqualChanges(RuleTest):
                     self.load("k,n\n" + "".join(f"{k},2\n" for k in range(end)), branch, type=type)
                 merged = self.done(
                     "merge",
+                    "--allow=sum-doubtful",
                     self.name,
                     "side",
                     "--rule",
@@ -219,7 +224,7 @@ class EqualChanges(RuleTest):
             if schema is keyless:
                 self.assertEqual([each.kind for each in self.conflicts(rules={"n": "sum"})], ["divergent-replace"])
             else:
-                self.graph.merge("side", rules={"n": "sum"})
+                self.merge("side", rules={"n": "sum"})
                 self.assertEqual(self.values(), [(3,)])
 
     def test_a_table_that_both_sides_retyped_conflicts(self):
@@ -231,14 +236,14 @@ class EqualChanges(RuleTest):
         self.graph.set_merge_rules({"n": "sum"})
         self.assertIn("--rule PROPERTY=ours for each counter", self.refused(3, "merge", self.name, "side").err)
         for rule in "n", "P.n":
-            self.assertEqual(self.graph.merge("side", rules={rule: "ours"}, dry_run=True).outcome, "merged")
+            self.assertEqual(self.merge("side", rules={rule: "ours"}, dry_run=True).outcome, "merged")
 
     def test_equal_changes_that_count_nothing_merge(self):
         self.create(declared(), "CREATE (:P {k: 1, n: 1})")
         self.diverge(*["MATCH (p) SET p.s = 'a'"] * 2)
         for branch in None, "side":
             self.graph.apply_schema(declared(properties={"k": "string", "n": "int64?", "s": "string?"}), branch=branch)
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.values("p.n, p.s"), [(1, "a")])
         edge = {"from": "P", "to": "P", "properties": {"n": "int64"}}
         self.create({**declared(), "edges": {"R": edge}}, "CREATE (:P {k: 1}), (:P {k: 2})")
@@ -246,20 +251,20 @@ class EqualChanges(RuleTest):
         self.graph.create_branch("side")
         for branch in None, "side":
             self.load("from,to,n\n1,1,5\n", branch, "overwrite", "R")
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.graph.query("MATCH ()-[r]->() RETURN collect(r.n)").single()[0], [5])
 
     def test_a_fast_forward_and_a_reverted_merge(self):
         self.create(None, "CREATE (:P {n: 1})")
         self.diverge("RETURN 1", "MATCH (p) SET p.n = 3")
-        self.assertEqual(self.graph.merge("side", rules={"n": "sum"}).settled, 0)
+        self.assertEqual(self.merge("side", rules={"n": "sum"}).settled, 0)
         before = self.graph.query("MATCH (p) SET p.n = p.n + 10").receipt.commit
         self.graph.query("MATCH (p) SET p.n = p.n + 100", branch="side")
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.values(), [(113,)])
         self.graph.revert(before)
         self.graph.query("MATCH (p) SET p.n = p.n + 1000", branch="side")
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.values(), [(1013,)])
 
     def test_what_both_sides_have_reverted_counts_once(self):
@@ -270,7 +275,7 @@ class EqualChanges(RuleTest):
             self.graph.create_branch("side")
             for branch in None, "side":
                 self.graph.revert(good, branch=branch)
-            self.assertEqual(self.graph.merge("side", rules={"n": "sum"}, dry_run=True).receipt.updated, 0)
+            self.assertEqual(self.merge("side", rules={"n": "sum"}, dry_run=True).receipt.updated, 0)
         self.graph.query("MATCH (p) SET p.n = 6")
         self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
 
@@ -278,22 +283,22 @@ class EqualChanges(RuleTest):
         self.create(declared())
         self.graph.create_branch("side")
         self.graph.query("CREATE (:P {k: 1, n: 10})")
-        self.graph.merge("main", into="side")  # gc would keep a fork's commit
+        self.merge("main", into="side")  # gc would keep a fork's commit
         for branch, n in (None, ours), ("side", theirs):
             self.graph.query(f"MATCH (p) SET p.n = {n}", branch=branch)
         self.graph.create_branch("old")
-        self.graph.merge("side", **options)
-        self.graph.merge("old", into="side", **options)
+        self.merge("side", **options)
+        self.merge("old", into="side", **options)
         self.graph.delete_branch("old")
 
     def test_a_virtual_base_follows_the_rules(self):
         self.cross(11, 11, rules={"n": "sum"})
         self.graph.query("MATCH (p) SET p.n = 11", branch="side")  # as in both merge bases
-        self.graph.merge("side", rules={"n": "sum"})
+        self.merge("side", rules={"n": "sum"})
         self.assertEqual(self.values(), [(11,)])
         self.cross(11, 12, rules={"n": "max"})
         self.graph.query("MATCH (p) SET p.n = 3", branch="side")
-        self.graph.merge("side", rules={"n": "max"})
+        self.merge("side", rules={"n": "max"})
         self.assertEqual(self.values(), [(3,)])
 
     def test_a_sum_of_main_applies_between_older_branches(self):
@@ -304,8 +309,8 @@ class EqualChanges(RuleTest):
             self.graph.query("MATCH (p) SET p.n = 2, p.m = 2", branch=branch)
         self.graph.set_merge_rules({"m": "none"}, branch="third")
         self.graph.set_merge_rules({"n": "sum"})
-        self.graph.merge("side", into="third")
-        self.graph.merge("third")
+        self.merge("side", into="third")
+        self.merge("third")
         self.assertEqual(self.values("p.n, p.m"), [(3, 2)])
 
     def test_a_virtual_base_that_is_unknown(self):
@@ -331,7 +336,7 @@ class EqualChanges(RuleTest):
         self.graph.query("MATCH (p {k: 1}) SET p.n = 5", branch="third")
         for branch, n in (None, 1), ("side", 2):
             self.graph.query(f"MATCH (p) SET p.n = {n}", branch=branch)
-            self.graph.merge("third", into=branch, **options)
+            self.merge("third", into=branch, **options)
 
     def test_a_change_that_both_sides_discarded_is_not_subtracted_twice(self):
         for switches in {}, {"SLUICE_TEST_BULK": "1"}:
@@ -340,7 +345,7 @@ class EqualChanges(RuleTest):
                 self.assertEqual([each.key for each in self.conflicts(rules={"n": "sum"})], [1])
                 self.graph.query("MATCH (p {k: 1}) SET p.n = 5", branch="side")  # as in the base
                 self.assertEqual([each.key for each in self.conflicts(rules={"n": "sum"})], [1])
-                merged = self.graph.merge("side", rules={"n": "sum"}, on_conflict="theirs")
+                merged = self.merge("side", rules={"n": "sum"}, on_conflict="theirs")
                 self.assertEqual((self.values(), merged.receipt.updated), ([(5,), (3,)], 2))
 
     def test_expired_merges_are_trusted_only_under_a_stored_rule(self):
@@ -351,11 +356,11 @@ class EqualChanges(RuleTest):
             self.graph.query("MATCH (p) SET p.n = 5", branch="third")
             for branch in None, "side":
                 self.graph.query("MATCH (p) SET p.n = 1", branch=branch)
-                self.graph.merge("third", into=branch, rules={"n": "sum"})
-            self.assertEqual(self.graph.merge("side", rules={"n": "sum"}, dry_run=True).settled, 1)
+                self.merge("third", into=branch, rules={"n": "sum"})
+            self.assertEqual(self.merge("side", rules={"n": "sum"}, dry_run=True).settled, 1)
             self.graph.gc(keep=1)
             if stored:
-                self.graph.merge("side")
+                self.merge("side")
                 self.assertEqual(self.values(), [(7,)])
             else:
                 self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
@@ -368,10 +373,10 @@ class Choice(RuleTest):
         pairs = []
         for expected in r"relationships may need pairing.*--pair P\.name$", "--pair K$":
             with self.assertLogs("sluice.merge") as logs:
-                self.graph.merge("side", pair=pairs, dry_run=True)
+                self.merge("side", pair=pairs, dry_run=True)
             self.assertRegex(logs.output[0], expected)
             pairs.append(logs.output[0].split()[-1])
-        self.graph.merge("side", pair=pairs)
+        self.merge("side", pair=pairs)
         counts = self.graph.query("MATCH (p)-[r]->(q) RETURN p.n, r.n, q.n")
         self.assertEqual([tuple(row) for row in counts], [(2, 2, 2)])
 
@@ -383,7 +388,7 @@ class Choice(RuleTest):
             ((None, (3, 4, 3)), ({"n": "min"}, (2, 2, 2)), ({"n": "min", ":B.n": "sum"}, (2, 4, 4)))
         ):
             self.graph.create_branch(f"try{i}")
-            self.graph.merge("side", into=f"try{i}", rules=rules)
+            self.merge("side", into=f"try{i}", rules=rules)
             self.assertEqual(self.values(branch=f"try{i}"), [(n,) for n in expected])
         (conflict,) = self.conflicts(rules={"A.n": "min", "B.n": "sum"})
         self.assertIn("labels have different merge rules", conflict.text)
@@ -393,7 +398,7 @@ class Choice(RuleTest):
             self.create(declared(), "CREATE (:P {k: 1, n: 1})")
             self.diverge("MATCH (p) SET p.n = 2, p.s = 'a'", "MATCH (p) SET p.n = 3, p.s = 'b', p.t = 'x'")
             self.assertEqual([each.property for each in self.conflicts(rules={"n": "sum"})], ["s"])
-            self.graph.merge("side", rules={"n": "sum"}, on_conflict=choice)
+            self.merge("side", rules={"n": "sum"}, on_conflict=choice)
             self.assertEqual(self.values("p.n, p.s, p.t"), [expected])
 
     def test_the_report_groups_by_property_and_its_flags_work(self):
@@ -411,7 +416,7 @@ class Choice(RuleTest):
             ],
         )
         with self.assertRaises(sluice.MergeConflict) as caught:
-            self.graph.merge("side", rules={"a.b $c": "max"})
+            self.merge("side", rules={"a.b $c": "max"})
         self.assertEqual(caught.exception.by_property, {"n": 600, "list": 1})
         flags = [word for line in lines for word in shlex.split(line.split(" pass ")[1])[:2]]
         self.assertIn("rules settled 1201 values", self.done("merge", self.name, "side", *flags).out)
@@ -436,11 +441,11 @@ class Choice(RuleTest):
     def test_a_dry_run_and_a_retry(self):
         self.create(declared(), "CREATE (:P {k: 1, n: 1})")
         self.diverge(*["MATCH (p) SET p.n = 2"] * 2)
-        self.assertEqual(self.graph.merge("side", rules={"n": "sum"}, dry_run=True).settled, 1)
+        self.assertEqual(self.merge("side", rules={"n": "sum"}, dry_run=True).settled, 1)
         operation = "00000000-0000-4000-8000-000000000001"
         for repeated in False, True:
             self.assertEqual(
-                self.graph.merge("side", rules={"n": "sum"}, operation=operation).receipt.repeated, repeated
+                self.merge("side", rules={"n": "sum"}, operation=operation).receipt.repeated, repeated
             )
         self.assertEqual(self.values(), [(3,)])
         self.refused(9, "merge", self.name, "side", "--op-id", operation, "--rule", "n=max")
@@ -509,15 +514,15 @@ class Stored(RuleTest):
             self.create({**declared(), "merge_rules": {} if rules else {"n": "sum"}}, "CREATE (:P {k: 1, n: 1})")
             self.diverge(*["MATCH (p) SET p.n = 2"] * 2)
             self.rename("P", "n", "m", renamer)
-            self.graph.merge("side", rules=rules)
+            self.merge("side", rules=rules)
             self.assertEqual((self.values("p.m"), self.stored()), ([(3,)], None if rules else {"m": "sum"}))
 
     def test_the_rules_of_main_apply_to_an_older_branch_that_merges_it(self):
         self.create(declared(), "CREATE (:P {k: 1, n: 1})")
         self.diverge(*["MATCH (p) SET p.n = 2"] * 2)
         self.graph.set_merge_rules({"n": "sum"})
-        self.graph.merge("main", into="side")
-        self.graph.merge("side")
+        self.merge("main", into="side")
+        self.merge("side")
         self.assertEqual(self.values(), [(3,)])
 
     def test_rules_merge_but_do_not_decide_their_own_merge(self):

@@ -130,12 +130,12 @@ class Declared(UndoTest):
         self.graph.set_merge_rules({"n": "sum"})
         self.assertIn(f"commit {undo} has already undone it", self.done("undo", "G", bad).err)
         self.assertEqual(self.numbers(), {1: 2, 2: 1})
-        self.graph.undo(undo, rules={"P.n": "sum"})
+        self.graph.undo(undo, rules={"P.n": "sum"}, allow="sum-doubtful")
         self.assertEqual(self.numbers(), {1: 7, 2: 6})
-        self.graph.undo(bad)
+        self.graph.undo(bad, allow="sum-doubtful")
         self.assertEqual(self.numbers(), {1: 2, 2: 1})
         self.graph.revert("head~1")
-        self.graph.undo(bad)
+        self.graph.undo(bad, allow="sum-doubtful")
         self.assertEqual(self.numbers(), {1: 2, 2: 1})
 
     def miscount(self):
@@ -153,13 +153,13 @@ class Declared(UndoTest):
             self.set(2, "n = p.n + 10", branch)
         self.graph.merge("side", dry_run=True)  # those undos changed no counter
         ours, theirs = (self.graph.undo(bad, branch=branch, message="oops").commit for branch in ("main", "side"))
-        refused = self.refused(3, "merge", "G", "side")
+        refused = self.refused(3, "merge", "G", "side", "--allow", "sum-doubtful")
         self.assertRegex(refused.out, f"undone {bad}.*\n.*{ours} of main\n.*{theirs} of side")
         self.assertIn("undo one of the two", refused.err)
         self.graph.merge("side", rules={"n": "max"}, dry_run=True)
         self.graph.undo(ours)
-        self.graph.merge("side")
-        self.graph.undo(bad)
+        self.graph.merge("side", allow="sum-doubtful")
+        self.graph.undo(bad, allow="sum-doubtful")
         self.assertEqual(self.numbers(), {1: 2, 2: 22})
 
     def test_branches_from_before_and_after_a_miscount(self):
@@ -169,7 +169,7 @@ class Declared(UndoTest):
         self.graph.undo(bad)
         for branch in ("before", "after"):
             self.set(1, "n = p.n + 10", branch)
-            self.graph.merge(branch)
+            self.graph.merge(branch, allow="sum-doubtful")
         self.assertEqual(self.numbers(), {1: 22, 2: 2})
 
     def test_a_recovered_undo_is_not_repeated(self):
@@ -418,11 +418,11 @@ class Open(UndoTest):
         bad = self.run_statement("MATCH (a:A) SET a.n = 5")
         self.run_statement("MATCH (a:A) SET a.n = a.n + 1")
         self.graph.create_branch("side")
-        rules = {"n": "sum"}
-        _, undo = (self.graph.undo(bad, branch=branch, rules=rules).commit for branch in ("main", "side"))
-        self.assertRaises(sluice.MergeConflict, self.graph.merge, "side", rules=rules)
-        self.graph.undo(undo, branch="side", rules=rules)
-        self.graph.merge("side", rules=rules)
+        summing = {"rules": {"n": "sum"}, "allow": "sum-doubtful"}
+        _, undo = (self.graph.undo(bad, branch=branch, **summing).commit for branch in ("main", "side"))
+        self.assertRaises(sluice.MergeConflict, self.graph.merge, "side", **summing)
+        self.graph.undo(undo, branch="side", **summing)
+        self.graph.merge("side", **summing)
         self.assertEqual(self.values("MATCH (a:A) RETURN a.n"), [1])
 
     def test_a_constraint(self):

@@ -2,7 +2,7 @@
 
 Each seed draws a sequence of the steps in STEPS, and compares `main` with a model after each. No step may be refused,
 so no branch is stranded. The model of a counter replays its increments and assignments in the order of their merges,
-without those that are undone. A counter may differ from it only after the warning sum-doubtful.
+without those that are undone. A counter may differ from it only after a conflict that sum-doubtful has overridden.
 
 SLUICE_LENIENT=1 omits --strict, to try a release that lacks it.
 """
@@ -14,7 +14,7 @@ import logging
 import os
 import random
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from support.program import ProgramTest, main, some
@@ -43,6 +43,14 @@ VISIT = """MATCH (s:Shop {id: $shop}), (n:Note {id: $shop}) SET s.visits = s.vis
 
 Dump = dict[int, dict[str, Any]]
 Fact = tuple[int, str]  # a shop and its tag, which no other shop has
+
+
+def write_despite_doubt(write: Callable[..., Any], subject: Any, **options: Any) -> tuple[Any, bool]:
+    """Merges or undoes. Returns the result, and whether sum-doubtful had to be allowed."""
+    try:
+        return write(subject, **options), False
+    except sluice.MergeConflict:
+        return write(subject, allow="sum-doubtful", **options), True
 
 
 @dataclasses.dataclass(eq=False)
@@ -160,10 +168,10 @@ class Story:
 
     def merge(self) -> None:
         agent = self.agents.pop(self.random.randrange(len(self.agents)))
-        receipt = self.graph.merge(agent.branch, delete_source=True).receipt
-        agent.merge_commit = receipt.commit
+        merged, is_doubtful = write_despite_doubt(self.graph.merge, agent.branch, delete_source=True)
+        agent.merge_commit = merged.receipt.commit
         self.counts += agent.counts
-        if corrections := self.accept_doubtful_sums(receipt):
+        if corrections := self.accept_doubtful_sums(is_doubtful):
             agent.counts += corrections  # which an undo of this merge removes too
             self.reached.add("a merge adds an assignment")
         for fact in agent.facts:
@@ -175,7 +183,8 @@ class Story:
         agent = self.random.choice(sharing or self.undoable_merges)
         self.undoable_merges.remove(agent)
         self.counts = [count for count in self.counts if count not in agent.counts]
-        self.accept_doubtful_sums(self.graph.undo(agent.merge_commit))
+        _, is_doubtful = write_despite_doubt(self.graph.undo, agent.merge_commit)
+        self.accept_doubtful_sums(is_doubtful)
         for fact in agent.facts:
             self.bringers[fact].remove(agent)
             if self.bringers[fact]:
@@ -187,13 +196,13 @@ class Story:
             self.undo_again(agent)
 
     def undo_again(self, agent: Agent) -> None:
-        """Undoes a commit whose merge is undone already. Its increment is gone, so a further change needs a warning."""
+        """Undoes a commit whose merge is undone already. Its increment is gone, so a further change must be allowed."""
         try:
-            receipt = self.graph.undo(agent.last_commit)
+            _, is_doubtful = write_despite_doubt(self.graph.undo, agent.last_commit)
         except sluice.MergeConflict:
             return
         self.reached.add("an increment is undone twice")
-        self.accept_doubtful_sums(receipt)
+        self.accept_doubtful_sums(is_doubtful)
 
     def embed(self) -> None:
         label = self.random.choice(LABELS)
@@ -229,9 +238,9 @@ class Story:
                 visits[count.shop] = visits[count.shop] + 1 if count.total is None else count.total
         return visits
 
-    def accept_doubtful_sums(self, receipt: sluice.Receipt) -> list[Count]:
-        """After the warning, the model takes the graph's counts. Returns those that were wrong."""
-        if "sum-doubtful" not in [warning.code for warning in getattr(receipt, "coded_warnings", ())]:
+    def accept_doubtful_sums(self, is_doubtful: bool) -> list[Count]:
+        """After a doubtful sum, the model takes the graph's counts. Returns those that were wrong."""
+        if not is_doubtful:
             return []
         wrong = [Count(label, shop, total) for label in LABELS
                  for shop, total in self.read_property(label, "visits").items() - self.replay_counts(label).items()]

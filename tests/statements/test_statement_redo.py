@@ -45,13 +45,13 @@ class InDirectory(RedoCases):
         rival = functools.partial(self.graph.query, "MATCH (p:P {id: 9}) SET p.n = p.n + 100")
         either = ("MATCH (p:P) FOREACH (_ IN CASE WHEN %s THEN [1] END | SET p.m = 5000) "
                   "FOREACH (_ IN CASE WHEN p.id > 0 THEN [1] END | SET p.m = p.m + 1)")
-        for number, (condition, warnings) in enumerate([("p.n > 1000", 0), ("p.n > 200", 1), ("p.id = 0", 1)]):
+        for number, (condition, status) in enumerate([("p.n > 1000", 0), ("p.n > 200", 3), ("p.id = 0", 3)]):
             self.graph.create_branch(f"b{number}")
             self.graph.query(add, branch=f"b{number}")
             raced = self.race(either % condition, [rival, lambda: None])
             self.assertEqual(raced.lines[-1]["restarts"], 1)
-            merged = self.graph.merge(f"b{number}", rules={"m": "sum"})
-            self.assertEqual(len(merged.receipt.coded_warnings), warnings, condition)
+            merged = self.run_program("merge", "G", f"b{number}", "--rule", "m=sum")
+            self.assertEqual(merged.code, status, condition)
 
     def test_a_retry_after_a_kill_applies_it_once(self) -> None:
         self.fill(DECLARED, self.path("G"))
