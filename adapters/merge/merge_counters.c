@@ -2,6 +2,7 @@
 #include "adapters/merge/merge_counters.h"
 #include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_ruled.h"
+#include "adapters/merge/undo_job.h"
 #include "adapters/registry.h"
 #include "platform/digest.h"
 #include "store/read/place.h"
@@ -9,6 +10,7 @@
 #include "store/schema/row_properties.h"
 #include "store/state/assignments.h"
 #include "store/state/commit_edit.h"
+#include "store/state/lineage.h"
 #include "store/state/trailer.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -434,6 +436,8 @@ typedef struct doubt {
     bool has_expired;
     bool has_unmarked_merge; /* that has edited the counter's table */
     bool has_deletion;       /* by a commit that has edited that table */
+    bool has_undo;           /* that counts as an increment, on the side at hand */
+    bool refuses_undos;      /* the other side has one, and both may subtract the same change */
     bool is_set;             /* by the commit below */
     pf_id commit;
     char kind[sizeof((st_commit){0}).kind];
@@ -458,16 +462,88 @@ static sluice_status judge_merge(doubt *found, const st_record *record, const st
     return seek_removed_branch(found->job->graph, commit, &found->has_expired, err);
 }
 
+/* Is the commit a statement that has not set the counter, or a merge of such statements? */
+static sluice_status is_increment(const doubt *found, const st_reach *place, const st_record *record,
+                                  const st_commit *commit, bool *ret_is, sluice_error *err)
+{
+    counter_search search = {.job = found->job, .only = found->counter};
+    bool is_unmarked = false;
+    *ret_is = false;
+    if (commit->merged_count > 0) {
+        PF_TRY(is_unmarked_merge(found->job, record, commit, &is_unmarked, err));
+        *ret_is = !is_unmarked;
+    } else if (is_of_kind(commit, "query")) {
+        PF_TRY(search_write(&search, place, record, commit, err));
+        *ret_is = !search.has_found && !search.has_expired;
+    }
+    return SLUICE_OK;
+}
+
+/* is_increment for a commit among the first parents of `later`. NOT_FOUND if it is none of them, or has expired. */
+static sluice_status is_earlier_increment(const doubt *found, const st_reach *later, const pf_id *commit, bool *ret_is,
+                                          sluice_error *err)
+{
+    st_graph *graph = found->job->graph;
+    st_record record = {0};
+    st_generation generation = {0};
+    st_log *log = NULL;
+    st_reach place = {0};
+    PF_TRY(st_graph_log(graph, later->incarnation, &log, err));
+    PF_TRY(st_commit_find(graph, log, commit, &place.generation, &place.index, err));
+    PF_TRY(st_lineage_log(graph, log, place.generation, &log, &(uint32_t){0}, err));
+    place.incarnation = st_log_incarnation(log);
+    sluice_status status = st_generation_read(log, place.generation, &record, &generation, err);
+    if (status == SLUICE_OK && place.index < generation.commit_count)
+        status = is_increment(found, &place, &record, &generation.commits[place.index], ret_is, err);
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+/* May the undo at this place have subtracted a change that the planned undo subtracts again? Not if both undo different
+ * commits of the target's own log. */
+static bool may_overlap(const mrg_job *job, const st_reach *place, const pf_id *undone)
+{
+    const uint64_t target = st_snapshot_view(job->write->base)->incarnation;
+    const st_view *planned = st_snapshot_view(job->bases[0].snapshot);
+    return place->incarnation != target || planned->incarnation != target || pf_id_equal(undone, &planned->head);
+}
+
+/* Has the commit undone an increment, which makes it one too? */
+static sluice_status undoes_increment(doubt *found, const st_reach *place, const st_commit *commit, bool *ret_does,
+                                      sluice_error *err)
+{
+    const mrg_job *job = found->job;
+    const bool restores_rows = commit->inserted > 0 || found->counter->lacks_base;
+    pf_id undone;
+    *ret_does = false;
+    if (!is_of_kind(commit, MRG_UNDO_KIND) || restores_rows || found->refuses_undos)
+        return SLUICE_OK;
+    PF_TRY(mrg_read_undo_mark(job->graph, place, &undone, err));
+    if (pf_id_is_nil(&undone) || (job->options->undo && may_overlap(job, place, &undone)))
+        return SLUICE_OK;
+    const sluice_status status = is_earlier_increment(found, place, &undone, ret_does, err);
+    found->has_undo |= *ret_does;
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 static sluice_status judge_commit(void *context, const st_reach *place, const st_record *record,
                                   const st_commit *commit, bool *stop, sluice_error *err)
 {
     doubt *found = context;
     counter_search search = {.job = found->job, .only = found->counter};
+    bool is_undone_increment = false;
     if (!edits_counter(found, commit))
         return SLUICE_OK;
     found->has_deletion |= commit->deleted > 0;
     if (!mrg_writes_values(commit))
         return judge_merge(found, record, commit, err);
+    PF_TRY(undoes_increment(found, place, commit, &is_undone_increment, err));
+    if (is_undone_increment)
+        return SLUICE_OK;
     PF_TRY(search_write(&search, place, record, commit, err));
     found->has_expired |= search.has_expired;
     found->is_set = search.has_found;
@@ -480,9 +556,11 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
 /* The source of an undo is the commit's parent, so the commit itself is among those that only the target has. */
 static sluice_status search_sides(doubt *found, const st_history *target, const st_history *source, sluice_error *err)
 {
+    found->has_undo = found->refuses_undos = false;
     PF_TRY(mrg_visit_commits(found->job, source, target, judge_commit, found, &found->has_expired, err));
     if (found->is_set)
         return SLUICE_OK;
+    found->refuses_undos = found->has_undo;
     return mrg_visit_commits(found->job, target, source, judge_commit, found, &found->has_expired, err);
 }
 

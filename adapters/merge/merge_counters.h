@@ -5,6 +5,7 @@
  * (store/state/assignments.h). Every other write states its values.
  * So before a counter is summed, the commits that the sides do not share are searched. It is a conflict if one of them has
  * stated another value for that counter in any row of the type, or if gc has expired what would show that.
+ * The undo of an increment is an increment too, unless another undo may subtract the same change.
  * One reset shows only in the row: it was deleted and created again.
  *
  * The search reads the metadata of each such commit, and compares the rows of those that may have stated a counter.

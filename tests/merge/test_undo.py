@@ -169,7 +169,7 @@ class Declared(UndoTest):
         self.graph.undo(bad)
         for branch in ("before", "after"):
             self.set(1, "n = p.n + 10", branch)
-            self.graph.merge(branch, allow="sum-doubtful")
+            self.graph.merge(branch)
         self.assertEqual(self.numbers(), {1: 22, 2: 2})
 
     def test_a_recovered_undo_is_not_repeated(self):
