@@ -215,7 +215,11 @@ void op_relay_note(op_call *call, const char *json)
 
 bool op_is_strict(const op_call *call)
 {
-    return call->op && op_field_index(call->op, "strict") >= 0 && op_given(call, "strict");
+    if (!call->op || op_field_index(call->op, "strict") < 0)
+        return false;
+    if (op_given(call, "strict"))
+        return true;
+    return op_field_index(call->op, "no-strict") >= 0 && !op_given(call, "no-strict");
 }
 
 bool op_allows(const op_call *call, op_warning code)

@@ -19,6 +19,11 @@
 #define OP_STRICT_FIELDS \
     {"strict", 0, OP_FLAG, NULL, "fail without a commit if data may be misread, united or dropped", 0}, \
     {"allow", 0, OP_LIST, "CODE", "with --strict: accept the warnings with this code (repeatable)", OP_ONE_OR_MORE}
+/* For an operation that is strict by default. */
+#define OP_DEFAULT_STRICT_FIELDS \
+    {"strict", 0, OP_FLAG, NULL, "fail without a commit if data may be misread, united or dropped (the default)", 0}, \
+    {"no-strict", 0, OP_FLAG, NULL, "only warn of that, and commit", 0}, \
+    {"allow", 0, OP_LIST, "CODE", "accept the warnings with this code (repeatable)", OP_ONE_OR_MORE}
 /* clang-format on */
 
 #define OP_WARNINGS_MEMBER   "coded_warnings"

@@ -60,10 +60,10 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(ROWS_SPARED, "rows-spared", ADVICE, "A sync does not cover some stored rows.") \
     X(FILTER_MIXED, "filter-mixed", MISREAD, "Not raised: a sync covers the rows that a scan shows.") \
     /* Merges, undos, reverts and changes of schema */ \
-    X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added rows that may be the same, and all are kept.") \
+    X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added equal rows, or rows that could not be searched for twins.") \
     X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \
     X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum would add changes that may not be increments. That is a conflict unless this code is allowed.") \
-    X(PATTERNS_UNITED, "patterns-united", UNITED, "Elements are united whose MERGE patterns match in only one order.") \
+    X(PATTERNS_UNITED, "patterns-united", UNITED, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
     X(VALUES_REMAIN, "values-remain", MISREAD, "Values stay under the name of a property that is renamed or dropped.") \
     X(VALUES_FOLLOW, "values-follow", ADVICE, "Renaming or dropping a property also changes values outside its column.") \

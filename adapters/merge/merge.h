@@ -56,7 +56,7 @@ typedef struct co_merge_options {
     bool by_property;         /* the rule decides only the properties that conflict, not their row */
     const char *const *pairs; /* patterns by which new rows are twins (merge_named.h) */
     size_t pair_count;
-    bool keeps_apart;                  /* rows whose MERGEs match in only one order are no twins (merge_orders.c) */
+    bool keeps_apart;                  /* equal new rows that are no twins cause no warning (merge_alike.c) */
     const char *const *property_rules; /* each as SUBJECT=RULE (store/schema/property_rules.h) */
     size_t property_rule_count;
     bool sums_assignments; /* the rule `sum` adds all changes, also those that are not known to be increments */

@@ -1,15 +1,7 @@
 /*
- * The warnings about new rows that look alike but stay apart (merge_match.h). Besides the proposals that were not fused,
- * these are rows without a unique value that share a label or relationship type and, for edges, their endpoints:
- *
- * | likeness | the rows                                                                                              |
- * |----------|-------------------------------------------------------------------------------------------------------|
- * | EQUAL    | have the same properties. Nodes must have some                                                        |
- * | AGREEING | alone have one value of a property. For nodes it must be a property that names them                   |
- * | PARALLEL | are the only edges there. In a type without a key there may be more, since no MERGE can be recognized |
- *
- * Only EQUAL counts for two rows that MERGE made, because their patterns say that they differ. Nothing counts for rows that a
- * pattern of the caller distinguishes.
+ * The warnings about new rows that stay apart although they may be the same (merge_match.h). These are the rows that are too
+ * wide to be searched for a pattern, and equal rows: they have no unique value, and share a label or relationship type, all
+ * their properties and, for edges, their endpoints. Equal nodes must have some property. Rows that are merely alike are two.
  *
  * There is one warning for each label. It suggests the properties in which all its look-alikes agree, so that this `--pair`
  * unites them all. Nodes that agree in none of those begin another suggestion. A property with a merge rule is expected to
@@ -20,17 +12,14 @@
 #include "adapters/merge/merge_sieve.h"
 #include "adapters/merge/merge_tally.h"
 #include <stdio.h>
-#include <strings.h>
 
 #define SUGGESTIONS_MAX 20u
 #define EXAMPLES_MAX    16384u /* look-alikes of one type that shape its suggestions */
 
-typedef enum likeness { EQUAL, AGREEING, PARALLEL, LIKENESSES } likeness;
-
 typedef struct suggestion {
     mrg_named pair; /* without a property, it is of no use for nodes */
     mrg_obstacle obstacle;
-    bool is_fallback; /* it stands only for several parallel edges, and yields to another for its type */
+    bool is_fallback; /* its pattern is of no use, so it yields to another for its label */
 } suggestion;
 
 typedef struct mrg_advice {
@@ -142,8 +131,7 @@ static bool suggests_label(const mrg_advice *advice, const char *label, bool fal
     return false;
 }
 
-static sluice_status suggest(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle obstacle, bool is_fallback,
-                             sluice_error *err)
+sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle obstacle, sluice_error *err)
 {
     agreement common;
     bool named, agree;
@@ -159,20 +147,15 @@ static sluice_status suggest(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], 
     }
     PF_TRY(find_agreement(m->all, rows, &common, err));
     for (size_t i = 0; i < advice->suggestions.count; i++)
-        if (advice->suggestions.items[i].is_fallback == is_fallback &&
+        if (!advice->suggestions.items[i].is_fallback &&
             widen_pair(&advice->suggestions.items[i].pair, &common, m->edges))
             return SLUICE_OK;
-    suggestion added = {name_agreement(&common, m->edges), obstacle, is_fallback};
-    added.is_fallback |= !is_usable(&added.pair, m->edges);
+    suggestion added = {name_agreement(&common, m->edges), obstacle, false};
+    added.is_fallback = !is_usable(&added.pair, m->edges);
     if (added.is_fallback && suggests_label(advice, added.pair.names[0], true))
         return SLUICE_OK;
     advice->has_more |= advice->suggestions.count == SUGGESTIONS_MAX;
     return advice->has_more ? SLUICE_OK : PF_ARRAY_PUSH(&advice->suggestions, err, added);
-}
-
-sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle obstacle, sluice_error *err)
-{
-    return suggest(m, rows, obstacle, false, err);
 }
 
 /* ---- warnings ---- */
@@ -183,13 +166,10 @@ static sluice_status describe_suggestion(const mrg_matcher *m, const suggestion 
     static const char *const reasons[] = {
         [MRG_NO_PATTERN] = "they record no common MERGE",
         [MRG_NO_KEY] = "the type has no key, so it does not record whether MERGE made them",
-        [MRG_TOO_WIDE] = "they have too many properties to tell whether one MERGE pattern made them",
-        [MRG_AMBIGUOUS] = "a MERGE matches them in more than one way",
-        [MRG_OPPOSITE] = "an undirected MERGE matches one that has the opposite direction",
-        [MRG_PARTIAL] = "they match a part of a MERGE's path, and the rest is not known to match"};
+        [MRG_TOO_WIDE] = "they have too many properties to tell whether one MERGE pattern made them"};
     const char *label = each->pair.names[0];
-    PF_ASSERT(each->obstacle != MRG_NO_OBSTACLE);
-    PF_TRY(pf_buffer_append_format(out, err, "both branches added similar %s%s, and all are kept: %s; ",
+    PF_ALWAYS(each->obstacle != MRG_NO_OBSTACLE && each->obstacle <= MRG_TOO_WIDE);
+    PF_TRY(pf_buffer_append_format(out, err, "both branches added similar %s%s: %s; --keep-apart keeps them all; ",
                                    *label ? "rows to " : "nodes", label, reasons[each->obstacle]));
     if (!is_usable(&each->pair, m->edges))
         return pf_buffer_append_format(out, err, "they agree in no property%s, so --pair cannot unite them",
@@ -229,58 +209,6 @@ static sluice_status put_warnings(const mrg_matcher *m, sluice_error *err)
 
 /* ---- finding look-alikes ---- */
 
-static const char *const usual_names[] = {"id",    "uid", "uuid", "key",  "name", "title",
-                                          "email", "url", "uri",  "code", "sku",  "slug"};
-
-/* `Person.name`, `Person.person_id` or `Person.personId`. */
-static bool is_naming_property(const char *label, const char *name)
-{
-    if (strncasecmp(name, label, strlen(label)) == 0 && name[strlen(label)])
-        name += strlen(label) + (name[strlen(label)] == '_');
-    for (size_t i = 0; i < sizeof usual_names / sizeof *usual_names; i++)
-        if (strcasecmp(name, usual_names[i]) == 0)
-            return true;
-    return false;
-}
-
-/* Under some label. */
-static bool may_be_naming_property(const void *context, const char *name)
-{
-    const size_t length = strlen(name);
-    (void)context;
-    for (size_t i = 0; i < sizeof usual_names / sizeof *usual_names; i++)
-        if (length >= strlen(usual_names[i]) && strcasecmp(name + length - strlen(usual_names[i]), usual_names[i]) == 0)
-            return true;
-    return false;
-}
-
-static bool have_both_deleted(const mrg_twins *all)
-{
-    return all->deletes[MRG_TARGET] && all->deletes[MRG_SOURCE];
-}
-
-/* A usual name; an id if there is one. If both sides have replaced rows, the first column will do. */
-static const mrg_item *find_naming_item(const mrg_twins *all, const st_type_def *type, const mrg_element *node,
-                                        const char *label)
-{
-    const mrg_item *found = NULL;
-    for (const mrg_item *item = node->items; item < node->items + node->count; item++) {
-        const char *name = item->name.bytes;
-        if (item->kind == MRG_PROPERTY && is_naming_property(label, name) &&
-            (!found || strcasecmp(name + item->name.length - 2, "id") == 0))
-            found = item;
-    }
-    for (uint32_t i = 0; i < type->property_count && !found && have_both_deleted(all); i++)
-        found = mrg_element_find(node, MRG_PROPERTY, type->properties[i].name);
-    return found;
-}
-
-static sluice_status claim_likeness(mrg_tally *tally, const mrg_identity *row, uint64_t sum, likeness kind,
-                                    sluice_error *err)
-{
-    return mrg_claim(tally, (mrg_between(row, sum) >> 2) * LIKENESSES + kind, err);
-}
-
 static sluice_status claim_edge(mrg_tally *tally, mrg_matcher *m, mrg_ref row, const mrg_identity *edge,
                                 sluice_error *err)
 {
@@ -288,13 +216,10 @@ static sluice_status claim_edge(mrg_tally *tally, mrg_matcher *m, mrg_ref row, c
     PF_TRY(mrg_add_terms(&m->terms, row, MRG_OWN, err));
     const mrg_term *terms = m->terms.list.items;
     PF_ALWAYS(m->terms.list.count > 0 && terms[0].is_label);
-    uint64_t sum = terms[0].value;
-    for (size_t i = 1; i < m->terms.list.count; i++) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < m->terms.list.count; i++)
         sum += terms[i].value;
-        PF_TRY(claim_likeness(tally, edge, terms[0].value + terms[i].value, AGREEING, err));
-    }
-    PF_TRY(claim_likeness(tally, edge, sum, EQUAL, err));
-    return claim_likeness(tally, edge, terms[0].value, PARALLEL, err);
+    return mrg_claim(tally, mrg_between(edge, sum), err);
 }
 
 static sluice_status claim_node(mrg_tally *tally, mrg_twins *all, mrg_ref row, const mrg_identity *identity,
@@ -312,12 +237,7 @@ static sluice_status claim_node(mrg_tally *tally, mrg_twins *all, mrg_ref row, c
     for (size_t i = 0; properties != 0 && (i < labels || i == 0); i++) {
         const char *label = labels > 0 ? node.items[i].name.bytes : "";
         const uint64_t scope = pf_xxh64_of(label, strlen(label));
-        const mrg_item *naming = find_naming_item(all, identity->reader->type, &node, label);
-        PF_TRY(claim_likeness(tally, identity, scope + properties, EQUAL, err));
-        if (!naming)
-            continue;
-        PF_TRY(mrg_item_term(&all->room, naming, &term, err));
-        PF_TRY(claim_likeness(tally, identity, scope + term, AGREEING, err));
+        PF_TRY(mrg_claim(tally, mrg_between(identity, scope + properties), err));
     }
     return SLUICE_OK;
 }
@@ -344,23 +264,16 @@ static sluice_status are_new(mrg_twins *all, const mrg_ref rows[MRG_ANCESTORS], 
 static sluice_status judge_likeness(void *context, const mrg_meeting *meeting, sluice_error *err)
 {
     mrg_matcher *m = context;
-    const likeness kind = (likeness)(meeting->hash % LIKENESSES);
-    const bool is_crowd = kind != EQUAL && (meeting->counts[MRG_TARGET] > 1 || meeting->counts[MRG_SOURCE] > 1);
-    bool both_new = false, both_merged = kind != EQUAL;
+    bool both_new = false;
     mrg_advice *advice = m->advice;
     const uint32_t type = meeting->rows[m->smaller].type; /* meetings come in the order of that side */
     advice->examples = type == advice->examples_type ? advice->examples : 0;
     advice->examples_type = type;
     if (advice->examples >= EXAMPLES_MAX && advice->warned[type])
         return SLUICE_OK;
-    if (is_crowd && !(kind == PARALLEL && mrg_is_keyless(&m->all->schema->types[meeting->rows[MRG_TARGET].type])))
-        return SLUICE_OK;
-    for (uint32_t side = 0; side < MRG_ANCESTORS && both_merged; side++)
-        PF_TRY(mrg_was_merged(m, meeting->rows[side], &both_merged, err));
-    if (!both_merged)
-        PF_TRY(are_new(m->all, meeting->rows, &both_new, err));
+    PF_TRY(are_new(m->all, meeting->rows, &both_new, err));
     advice->examples += both_new && advice->examples < EXAMPLES_MAX;
-    return both_new ? suggest(m, meeting->rows, MRG_NO_PATTERN, is_crowd, err) : SLUICE_OK;
+    return both_new ? mrg_advise(m, meeting->rows, MRG_NO_PATTERN, err) : SLUICE_OK;
 }
 
 static sluice_status add_identified(void *context, mrg_ref row, uint64_t hash, sluice_error *err)
@@ -375,8 +288,7 @@ static sluice_status add_identified(void *context, mrg_ref row, uint64_t hash, s
 /* Both arrays of sets are empty at first. */
 static sluice_status find_alike(mrg_matcher *m, st_row_set **identified, st_row_set **sifted, sluice_error *err)
 {
-    const mrg_value_sieve sieve = {may_be_naming_property, .compares_first = have_both_deleted(m->all),
-                                   .compares_rest = true};
+    const mrg_value_sieve sieve = {.compares_rest = true};
     st_row_set *const *rows = m->edges ? m->all->added : sifted;
     const mrg_tally_plan plan = {m->edges,          m->smaller, {rows, rows},   identified,
                                  m->advice->warned, claim_row,  judge_likeness, m};

@@ -6,7 +6,7 @@
  * The other side's edges are read once. Those that match some link are indexed by that pattern together with neither, one
  * or both of their endpoints. The search then always continues with the link that has the fewest candidates. A path that
  * begins at a node of another is tried again when that node gets its twin. A path with partial ids
- * (store/schema/pattern_ids.h) has relationships that the search cannot see, so its embedding only causes a warning.
+ * (store/schema/pattern_ids.h) has relationships that the search cannot see, so its embedding unites nothing.
  */
 #include "adapters/merge/merge_match.h"
 

@@ -351,8 +351,7 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     PF_TRY(mrg_match_patterns(m, err));
     if (!m->edges)
         PF_TRY(mrg_match_embedded_paths(m, err));
-    PF_TRY(mrg_warn_of_united(m, err));
-    return mrg_warn_of_alike(m, err);
+    return options->keeps_apart ? SLUICE_OK : mrg_warn_of_alike(m, err);
 }
 
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
@@ -368,7 +367,6 @@ sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
     mrg_free_side_sets(all, m.patterned);
     mrg_advice_free(m.advice);
     pf_number_map_free(&m.matches);
-    free(m.united);
     PF_ARRAY_FREE(&m.named);
     PF_ARRAY_FREE(&m.links);
     PF_ARRAY_FREE(&m.proposals);

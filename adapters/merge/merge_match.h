@@ -12,9 +12,8 @@
  * | 6    | were made by MERGE, and the pattern of one matches only the other             | merge_spelled.c  |
  * | 7    | likewise, where that pattern is a path                                        | merge_embedded.c |
  *
- * Steps 6 and 7 only **propose** pairs. A proposal is fused unless another gives one of its rows a different twin. Proposals
- * that are not fused, and the other rows that look alike, cause a warning (merge_alike.c). So do those that are fused although
- * their MERGEs match in only one order (merge_orders.c).
+ * Steps 6 and 7 only **propose** pairs. A proposal is fused if the MERGEs match in both orders (merge_orders.c), unless another
+ * gives one of its rows a different twin. Equal rows that stay apart cause a warning (merge_alike.c).
  */
 #ifndef ADAPTERS_MERGE_MERGE_MATCH_H
 #define ADAPTERS_MERGE_MERGE_MATCH_H
@@ -24,14 +23,15 @@
 
 #define MRG_TOO_MANY_PATHS "the paths that MERGE made were not all compared; that needs more --memory"
 
-typedef enum mrg_obstacle { /* to fusing two rows that look alike */
-                            MRG_NO_OBSTACLE,
-                            MRG_NO_PATTERN,
-                            MRG_NO_KEY,
-                            MRG_TOO_WIDE,
-                            MRG_AMBIGUOUS,
-                            MRG_OPPOSITE,
-                            MRG_PARTIAL
+/* Why two rows are not fused. */
+typedef enum mrg_obstacle {
+    MRG_NO_OBSTACLE,
+    MRG_NO_PATTERN,
+    MRG_NO_KEY,
+    MRG_TOO_WIDE,
+    MRG_AMBIGUOUS,
+    MRG_OPPOSITE,
+    MRG_PARTIAL
 } mrg_obstacle;
 
 typedef struct mrg_proposal {
@@ -52,11 +52,6 @@ typedef struct mrg_link { /* a relationship that MERGE made together with a node
     struct mrg_link *next; /* in one of the lists of a path */
 } mrg_link;
 
-typedef struct mrg_united { /* the twins of one type that match in only one order */
-    uint64_t count;
-    mrg_ref example;
-} mrg_united;
-
 typedef struct mrg_matcher {
     mrg_twins *all;
     bool edges;
@@ -68,9 +63,8 @@ typedef struct mrg_matcher {
     mrg_shapes link_shapes;
     st_row_set **path_nodes;                  /* that MERGE made with a link, arranged like mrg_twins.added */
     st_row_set **patterned;                   /* likewise, the added rows whose ids may record a pattern */
-    PF_ARRAY(mrg_proposal) proposals, doubts; /* without and with an obstacle */
+    PF_ARRAY(mrg_proposal) proposals, doubts; /* without an obstacle, and with MRG_TOO_WIDE */
     pf_number_map matches;                    /* merge_orders.c: which row's MERGE matches which other row */
-    mrg_united *united;                       /* per type of the target's rows; or NULL */
     struct mrg_advice *advice;                /* merge_alike.c */
 } mrg_matcher;
 
@@ -113,12 +107,11 @@ sluice_status mrg_note_embedded_paths(mrg_matcher *m, sluice_error *err);
 sluice_status mrg_note_match(mrg_matcher *m, mrg_ref pattern, mrg_ref matched, sluice_error *err);
 sluice_status mrg_seek_other_orders(mrg_matcher *m, sluice_error *err); /* before the proposals are judged */
 sluice_status mrg_judge_order(mrg_matcher *m, const mrg_proposal *proposal, bool *ret_fuses, sluice_error *err);
-sluice_status mrg_warn_of_united(mrg_matcher *m, sluice_error *err); /* after the last step */
 
 /* merge_alike.c */
 /* Notes that two new rows stay apart. */
 sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle obstacle, sluice_error *err);
-/* After the last step: finds the remaining look-alikes, and appends all warnings to the merge's result. */
+/* After the last step: finds the equal rows that remain, and appends all warnings to the merge's result. */
 sluice_status mrg_warn_of_alike(mrg_matcher *m, sluice_error *err);
 void mrg_advice_free(struct mrg_advice *advice); /* NULL allowed */
 

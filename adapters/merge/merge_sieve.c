@@ -97,6 +97,12 @@ static sluice_status enter_batch(scan *s, uint64_t *row_bytes, sluice_error *err
     return SLUICE_OK;
 }
 
+/* Does the sieve compare this property by itself? */
+static bool is_compared(const mrg_value_sieve *sieve, const char *property)
+{
+    return sieve->is_compared && sieve->is_compared(sieve->context, property);
+}
+
 /* `kept` may be NULL. */
 static sluice_status scan_rows(scan *s, const st_row_set *places, st_row_set *kept, sluice_error *err)
 {
@@ -105,8 +111,7 @@ static sluice_status scan_rows(scan *s, const st_row_set *places, st_row_set *ke
     s->end = 0;
     for (uint32_t i = 0; s->sieve && i < type->property_count; i++) {
         s->columns[i].is_hidden = st_property_is_hidden(&type->properties[i]);
-        s->columns[i].is_compared =
-            !s->columns[i].is_hidden && s->sieve->is_compared(s->sieve->context, type->properties[i].name);
+        s->columns[i].is_compared = !s->columns[i].is_hidden && is_compared(s->sieve, type->properties[i].name);
     }
     for (st_row_iterator rows = {.set = places}; st_row_next(&rows, &s->row.place);) {
         if (s->row.place >= s->end)
@@ -229,7 +234,7 @@ static sluice_status judge_element(scan *s, sluice_error *err)
         if (node.items[i].kind != MRG_PROPERTY)
             continue;
         PF_TRY(mrg_item_term(&s->all->room, &node.items[i], &term, err));
-        if (s->sieve->compares_first || s->sieve->is_compared(s->sieve->context, node.items[i].name.bytes))
+        if (is_compared(s->sieve, node.items[i].name.bytes))
             offer(s, term);
         sum += term;
     }
@@ -256,19 +261,18 @@ static sluice_status read_term(scan *s, uint32_t index, uint64_t *ret_term, bool
 static sluice_status judge_values(scan *s, sluice_error *err)
 {
     const uint32_t count = s->reader->type->property_count;
-    bool spills = false, has_compared = false, seeks_first = s->sieve->compares_first;
+    bool spills = false, has_compared = false;
     uint64_t sum = 0, term;
     PF_TRY(mrg_row_spills(s->reader, s->row.place, &spills, err));
     bool is_plain = !spills;
     for (uint32_t i = 0; i < count && is_plain; i++) {
-        if (!s->columns[i].is_compared && (!seeks_first || s->columns[i].is_hidden))
+        if (!s->columns[i].is_compared)
             continue;
         PF_TRY(read_term(s, i, &term, &is_plain, err));
         if (term == 0)
             continue;
         offer(s, term);
-        has_compared |= s->columns[i].is_compared;
-        seeks_first = false;
+        has_compared = true;
     }
     for (uint32_t i = 0; i < count && is_plain && !has_compared && s->sieve->compares_rest; i++)
         if (!s->columns[i].is_hidden) {

@@ -23,10 +23,9 @@ sluice_status mrg_sift_endpoints(mrg_twins *all, uint32_t smaller, sluice_error 
 sluice_status mrg_sift_patterned(mrg_twins *all, bool edges, st_row_set ***ret_sets, sluice_error *err);
 
 typedef struct mrg_value_sieve {
-    bool (*is_compared)(const void *context, const char *property);
+    bool (*is_compared)(const void *context, const char *property); /* NULL: none is */
     const void *context;
-    bool compares_first; /* so is a node's first column that is not null */
-    bool compares_rest;  /* a node without a compared property is compared by all its properties together */
+    bool compares_rest; /* a node without a compared property is compared by all its properties together */
 } mrg_value_sieve;
 
 /* Sets the side's part of `sets` to those nodes in `among` of which a compared property has a term in the filter. */

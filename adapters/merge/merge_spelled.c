@@ -7,13 +7,11 @@
  * | the pattern matches                                        | the rows                                         |
  * |------------------------------------------------------------|--------------------------------------------------|
  * | one row, which MERGE made                                  | are proposed as twins                            |
- * | one row that a load or CREATE made                         | stay two, with a warning                         |
- * | one row, but the rest of its path is not known to match    | stay two, with a warning                         |
- * | several rows                                               | stay apart, with a warning                       |
- * | a directed MERGE of the source, against the target's arrow | stay two, with a warning: a twin would lose its  |
+ * | one row that a load or CREATE made                         | stay two                                         |
+ * | one row, but the rest of its path is not known to match    | stay two                                         |
+ * | several rows                                               | stay apart                                       |
+ * | a directed MERGE of the source, against the target's arrow | stay two: a twin would lose its                  |
  * |                                                            | direction, because the target is never rewritten |
- *
- * The patterns of nodes are also matched against the old nodes that only the other side has changed. That only warns.
  */
 #include "adapters/merge/merge_match.h"
 #include "adapters/merge/merge_sieve.h"
@@ -41,8 +39,11 @@ sluice_status mrg_was_merged(mrg_matcher *m, mrg_ref row, bool *ret_was, sluice_
     return SLUICE_OK;
 }
 
+/* Notes two rows that may be twins, if the search could not decide it. Any other obstacle shows that they are none. */
 static sluice_status add_doubt(mrg_matcher *m, const mrg_proposal *doubt, sluice_error *err)
 {
+    if (doubt->obstacle != MRG_TOO_WIDE)
+        return SLUICE_OK;
     return m->doubts.count < DOUBTS_MAX ? PF_ARRAY_PUSH(&m->doubts, err, *doubt)
                                         : mrg_advise(m, doubt->rows, doubt->obstacle, err);
 }
@@ -113,7 +114,7 @@ typedef struct pattern_search {
     mrg_matcher *m;
     uint32_t side; /* of the patterns */
     mrg_shapes shapes;
-    bool has_undirected, has_warned;
+    bool has_undirected;
 } pattern_search;
 
 static uint64_t sum_own_terms(const mrg_terms *terms)
@@ -315,51 +316,4 @@ sluice_status mrg_match_patterns(mrg_matcher *m, sluice_error *err)
     PF_TRY(mrg_settle_proposals(m, err));
     PF_ARRAY_FREE(&m->proposals);
     return SLUICE_OK;
-}
-
-/* ---- old nodes ---- */
-
-/* If the side of the MERGE has changed or deleted the old node too, the new one may be meant to take its place. */
-static sluice_status judge_updated(void *context, const mrg_meeting *meeting, sluice_error *err)
-{
-    pattern_search *search = context;
-    mrg_twins *all = search->m->all;
-    const mrg_ref changed = meeting->rows[mrg_other_side(search->side)];
-    mrg_ref own = {.side = search->side, .type = changed.type};
-    st_join_side there = {.use = ST_RUN_KEY}, here = {.use = ST_RUN_KEY};
-    const st_row_set *updated = all->updated[mrg_side_slot(own.side, own.type)];
-    bool is_new = false;
-    if (search->has_warned)
-        return SLUICE_OK;
-    PF_TRY(mrg_is_new(all, meeting->rows[search->side], &is_new, err));
-    PF_TRY(mrg_twin_reader(all, changed, &there.reader, err));
-    PF_TRY(mrg_twin_reader(all, own, &here.reader, err));
-    PF_TRY(st_join_first(&there, changed.place, &here, &own.place, err));
-    if (!is_new || own.place == ST_NOWHERE || (updated && st_row_set_contains(updated, own.place)))
-        return SLUICE_OK;
-    search->has_warned = true;
-    return ad_warn(&all->job->result->similar, AD_WARN_ROWS_SIMILAR, err,
-                   "one branch changed a node of %s so that it matches a MERGE of the other, and both nodes are kept; "
-                   "--pair unites only new rows, so delete one of them if they are the same",
-                   all->schema->types[changed.type].name);
-}
-
-static sluice_status match_updated(mrg_matcher *m, uint32_t side, sluice_error *err)
-{
-    PF_TRY(mrg_terms_begin(&m->terms, m->all, err));
-    PF_TRY(mrg_sift_patterned(m->all, false, &m->patterned, err));
-    return match_side(m, side, m->all->updated, judge_updated, err);
-}
-
-sluice_status mrg_warn_of_updated(mrg_twins *all, sluice_error *err)
-{
-    sluice_status status = SLUICE_OK;
-    for (uint32_t side = 0; side < MRG_ANCESTORS && status == SLUICE_OK; side++) {
-        mrg_matcher m = {.all = all};
-        if (mrg_count_added(all, side, false) > 0 && mrg_count_sets(all, mrg_other_side(side), all->updated) > 0)
-            status = match_updated(&m, side, err);
-        mrg_terms_free(&m.terms);
-        mrg_free_side_sets(all, m.patterned);
-    }
-    return status;
 }

@@ -599,10 +599,6 @@ static sluice_status find_added(mrg_twins *all, uint32_t side, uint32_t type, sl
     all->deletes[side] |= st_row_set_count(rows.from) > st_row_set_count(updated);
     *mrg_added_rows(all, side, type) = rows.to;
     rows.to = NULL;
-    if (!all->schema->types[type].edge && st_has_generated_key(&all->schema->types[type])) {
-        all->updated[mrg_side_slot(side, type)] = updated;
-        updated = NULL;
-    }
 done:
     st_diff_rows_free(&rows);
     st_row_set_free(ids);
@@ -685,7 +681,6 @@ static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *
     if (all->adds[MRG_TARGET] && all->adds[MRG_SOURCE])
         PF_TRY(find_parents(all, err));
     PF_TRY(find_classes(all, false, err));
-    PF_TRY(mrg_warn_of_updated(all, err));
     PF_TRY(mrg_match(all, false, err));
     PF_TRY(match_edges(all, err));
     for (size_t i = all->members.count; i > 0; i--) {
@@ -706,7 +701,6 @@ static sluice_status begin_twins(mrg_job *job, mrg_twins *all, sluice_error *err
     PF_TRY(PF_NEW(all->rows, count, err));
     PF_TRY(PF_NEW(all->readers, count, err));
     PF_TRY(PF_NEW(all->changed, count, err));
-    PF_TRY(PF_NEW(all->updated, count, err));
     return PF_NEW(all->added, count, err);
 }
 
@@ -717,7 +711,6 @@ static void free_twins(mrg_twins *all)
         st_diff_rows_free(&all->changed[i]);
     }
     mrg_free_side_sets(all, all->added);
-    mrg_free_side_sets(all, all->updated);
     mrg_free_side_sets(all, all->unmatched);
     free(all->changed);
     free(all->rows);

@@ -74,7 +74,6 @@ typedef struct mrg_twins {
     st_diff_rows *rows;        /* per type and side, from the target to it; the target's `to` unites all `from` */
     st_table_reader **readers; /* likewise, once used */
     st_row_set **added;        /* per type, of the target and the source: places that include all new rows; or NULL */
-    st_row_set **updated;      /* likewise, the nodes that the first merge base has too, and that may have changed */
     st_diff_rows *changed;     /* per type, from the first merge base to the source */
     bool adds[MRG_ANCESTORS], deletes[MRG_ANCESTORS]; /* rows without a declared key, since that base */
     mrg_commits recalled;                             /* commits that are no side, whose twins count too */
@@ -147,8 +146,6 @@ sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err);
 /* Warns that rows of the type could not be paired, although they may be twins. The first reason is kept. */
 void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason);
 
-/* merge_spelled.c: warns of new nodes whose MERGE matches an old node as the other side has changed it. */
-sluice_status mrg_warn_of_updated(mrg_twins *all, sluice_error *err);
 /* merge_match.c: fuses the new nodes, or the new edges. */
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err);
 

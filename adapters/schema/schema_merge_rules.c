@@ -44,9 +44,11 @@ sluice_status schema_warn_of_dropped_rules(const st_schema *older, co_schema_pla
     sluice_status status = st_property_rules_follow(&older->merge_rules, older, plan->newer, &renamed, err);
     for (uint32_t i = 0; i < renamed.count && status == SLUICE_OK; i++) {
         const st_property_rule *rule = &renamed.items[i];
-        if (st_property_rules_get(&plan->newer->merge_rules, rule) == ST_SETTLE_NONE)
+        const bool loses_property =
+            st_property_rule_has_column(rule, older) && !st_property_rule_has_column(rule, plan->newer);
+        if (st_property_rules_get(&plan->newer->merge_rules, rule) == ST_SETTLE_NONE && !loses_property)
             status = ad_warn(&plan->warnings, AD_WARN_RULE_DROPPED, err,
-                             "the merge rule %s for %s is dropped, because the new schema lacks it or its property; "
+                             "the merge rule %s for %s is dropped, because the new schema lacks it; "
                              "to keep a rule, list it in the file's \"merge_rules\", as `schema show` does",
                              st_settlement_name(rule->settlement), st_property_rule_subject(rule, subject));
     }

@@ -112,7 +112,7 @@ typedef bool sluice_conflict_fn(void *context, const sluice_conflict *conflict);
 
 /* Merges branch `source` into options->branch, as one commit with two parents, whole or not at all. MERGE_CONFLICT:
  * both sides did something else to one object; nothing changed, and `each` (NULL allowed) is told what. dry_run is
- * USAGE. */
+ * USAGE. CONSTRAINT_CHECK: the merge is in doubt, as about equal new rows; sluice_call has the options that decide. */
 sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge_rule rule, bool delete_source,
                            const sluice_write_options *options, sluice_conflict_fn *each, void *context,
                            sluice_merge_receipt *ret_receipt, sluice_error *err);

@@ -11,7 +11,7 @@
 
 /* clang-format off */
 #define OP_KEEP_APART_FIELD \
-    {"keep-apart", 0, OP_FLAG, NULL, "do not unite nodes or relationships whose MERGE patterns match in only one order", 0}
+    {"keep-apart", 0, OP_FLAG, NULL, "keep both of two equal nodes or relationships that the sides have added", 0}
 /* clang-format on */
 
 typedef sluice_status op_merge_fn(op_call *call, const co_merge_options *options, wk_executor *executor,

@@ -17,7 +17,6 @@ static const struct {
     [AD_WARN_RULE_UNUSED] = {OP_WARN_RULE_UNUSED, ""},
     [AD_WARN_ALREADY_UNDONE] = {OP_WARN_ALREADY_UNDONE, "warning: "},
     [AD_WARN_SCHEMA_KEPT] = {OP_WARN_SCHEMA_KEPT, "warning: "},
-    [AD_WARN_PATTERNS_UNITED] = {OP_WARN_PATTERNS_UNITED, "warning: "},
     [AD_WARN_RULE_DROPPED] = {OP_WARN_RULE_DROPPED, "warning: "},
     [AD_WARN_NOTHING_UNDONE] = {OP_WARN_NOTHING_UNDONE, "warning: "},
     [AD_WARN_ROWS_KEPT] = {OP_WARN_ROWS_KEPT, "warning: "},

@@ -17,7 +17,7 @@ from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
 from ._local import Local, call_library, has_one_writer, rows_in_files
-from ._operation import Operation, Progress, names_field, strict_fields
+from ._operation import Operation, Progress, default_strict_fields, names_field, strict_fields
 from ._retries import LostResult, receipt_without_rows
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction, has_uncommitted_writes
@@ -555,15 +555,15 @@ class Graph:
 
     def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: str | None = None,
                      message: str | None = None, operation: str | None = None, if_head: str | None = None,
-                     workers: int | None = None, memory: int | str | None = None, strict: bool = False,
+                     workers: int | None = None, memory: int | str | None = None, strict: bool = True,
                      allow: str | Iterable[str] = ()) -> Receipt:
         """Changes the schema of a branch, as one commit. `workers` and `memory` apply if it must rewrite rows.
 
-        `strict` and `allow` are as for load().
+        `strict` and `allow` are as for load(), but a change of the schema is strict by default.
         """
         return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch, message=message,
                          allow_data_loss=bool(allow_data_loss), op_id=operation, if_head=if_head, workers=workers,
-                         memory=memory, **strict_fields(strict, allow)).receipt_with_warnings()
+                         memory=memory, **default_strict_fields(strict, allow)).receipt_with_warnings()
 
     def open_schema(self, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
                     if_head: str | None = None, points: bool = False) -> Receipt:
@@ -670,7 +670,7 @@ class Graph:
              rules: Mapping[str, str] | None = None, pair: str | Iterable[str] = (), dry_run: bool = False,
              message: str | None = None, operation: str | None = None, if_head: str | None = None,
              workers: int | None = None, memory: int | str | None = None, progress: Progress | None = None,
-             strict: bool = False, allow: str | Iterable[str] = (), keep_apart: bool = False) -> Receipt:
+             strict: bool = True, allow: str | Iterable[str] = (), keep_apart: bool = False) -> Receipt:
         """Reverses one commit and keeps the later ones, as a new commit, or raises MergeConflict.
 
         The options are those of merge(). "ours" is the branch as it is now, and "theirs" the state before `commit`.
@@ -679,7 +679,7 @@ class Graph:
         return self._run_merge("undo", on_conflict, pair, rules, commit=place(commit), branch=branch,
                                dry_run=bool(dry_run), message=message, op_id=operation, if_head=if_head,
                                workers=workers, memory=memory, progress=progress, keep_apart=bool(keep_apart) or None,
-                               **strict_fields(strict, allow)).receipt_with_warnings()
+                               **default_strict_fields(strict, allow)).receipt_with_warnings()
 
     def branches(self) -> list[Branch]:
         """All branches."""
@@ -699,21 +699,21 @@ class Graph:
               message: str | None = None, operation: str | None = None, if_head: str | None = None,
               workers: int | None = None, memory: int | str | None = None,
               progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = (),
-              rules: Mapping[str, str] | None = None, strict: bool = False,
+              rules: Mapping[str, str] | None = None, strict: bool = True,
               allow: str | Iterable[str] = (), keep_apart: bool = False) -> MergeReceipt:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict.
 
         dry_run=True gives the same outcome, counts or conflicts, and changes nothing.
         `pair` names what identifies new rows without a declared key, such as "KNOWS" or "Person.name".
-        keep_apart=True does not unite rows whose MERGE patterns match in only one order.
+        keep_apart=True keeps both of two equal rows that the branches have added.
         `rules` settles properties that both sides changed, such as {"mentions": "sum", "Person.created": "min"}. The
         rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
-        `strict` and `allow` are as for load().
+        `strict` and `allow` are as for load(), but a merge is strict by default.
         """
         done = self._run_merge("merge", on_conflict, pair, rules, source=source, into=into, message=message,
                                op_id=operation, if_head=if_head, dry_run=bool(dry_run),
                                delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress,
-                               keep_apart=bool(keep_apart) or None, **strict_fields(strict, allow))
+                               keep_apart=bool(keep_apart) or None, **default_strict_fields(strict, allow))
         merged = MergeReceipt(done.document["outcome"], done.receipt_with_warnings(),
                               done.document.get("branch_deleted", False))
         merged.settled = done.document.get("settled", 0)

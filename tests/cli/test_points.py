@@ -128,7 +128,7 @@ class Points(ProgramTest):
         self.done("query", "G", f"CREATE (:P {{id: 2, at: {POINT}}})")
         self.assertNotIn("$point", self.done("undo", "G", "head", "--dry-run").err)
         self.assertNotIn("$point", self.done("revert", "G", "--to", "head~1", "--dry-run").err)
-        for command, *words in ("undo", "head~1"), ("revert", "--to", "head~3"):
+        for command, *words in ("undo", "head~1", "--no-strict"), ("revert", "--to", "head~3"):
             self.assertEqual(self.done(command, "G", *words).err.count("become points"), 1)
         self.assertEqual(self.values(), [TAG])
 

@@ -263,7 +263,8 @@ class Rdf(ProgramTest):
             self.imported(f'e:{branch} {prefix}:name "{prefix}"', flags=["--branch", branch])
         self.imported('e:main foaf:name "foaf"')
         self.assertNotIn("RDF", self.done("merge", "G", "same").err)
-        said = self.done("merge", "G", "other").err
+        self.assertIn("--allow terms-united", self.refused(4, "merge", "G", "other").err)
+        said = self.done("merge", "G", "other", "--allow", "terms-united").err
         self.assertRegex(said, r"warning: .*name is \S*foaf\S* in the target, but \S*schema")
         self.imported('e:main foaf:name "foaf"', 'e:other schema:name "schema"', flags=["--mode", "sync"])
         self.assertEqual(self.nodes(), {"main": {"name": "foaf"}, "other": {"schema_name": "schema"}})

@@ -47,6 +47,8 @@ CHANGED = {
         "`scan --where` may show other rows than the sync covers",
     ): "new: 0, updated: 0, removed: 1",
 }
+# Examples that 0.7.0 refuses, by release, page and command, with the warning that its changelog names for them.
+REFUSED = {("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "rows-similar"}
 
 
 def documents(lines: list[str]) -> list[Any]:
@@ -105,7 +107,10 @@ class Manuals(unittest.TestCase):
                         shown = [CHANGED.get((release.name, page.name, line), line) for line in shown]
                         with self.subTest(release=release.name, page=page.name):
                             report = "\n".join([f"\n$ {command}", *shown, f"now, with status {status}:", output])
-                            self.assertTrue(agrees(command, shown, output, status), report)
+                            if code := REFUSED.get((release.name, page.name, command)):
+                                self.assertIn(f"refuses the warning {code}", output)
+                            else:
+                                self.assertTrue(agrees(command, shown, output, status), report)
 
     def test_only_wording_and_additions_pass(self) -> None:
         for command, status, shown, same, other in (

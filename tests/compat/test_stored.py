@@ -16,6 +16,9 @@ UPGRADED_MERGES = {
     ("merge_rules", "merge grown side"): "--allow sum-doubtful",
     ("format-schema-6", "merge declared side"): "--allow sum-doubtful",
     ("format-schema-6", "merge grown side"): "--allow sum-doubtful",
+    ("pattern_ids", "merge undirected side"): "--pair D.k --pair R",
+    ("format-pattern-ids-2", "merge undirected side"): "--pair D.k --pair R",
+    ("pattern_ids", "merge partial side"): "",
 }
 
 

@@ -373,7 +373,7 @@ class Choice(RuleTest):
         pairs = []
         for expected in r"relationships may need pairing.*--pair P\.name$", "--pair K$":
             with self.assertLogs("sluice.merge") as logs:
-                self.merge("side", pair=pairs, dry_run=True)
+                self.merge("side", pair=pairs, dry_run=True, strict=False)
             self.assertRegex(logs.output[0], expected)
             pairs.append(logs.output[0].split()[-1])
         self.merge("side", pair=pairs)

@@ -20,14 +20,16 @@ class RemainingValues(ProgramTest):
         del properties["v"]
         if new_name:
             properties[new_name] = {"type": "int64?", "renamed_from": "v"}
-        self.graph.apply_schema(schema, allow_data_loss=True)
+        self.graph.apply_schema(schema, allow_data_loss=True, allow="values-remain")
 
     def mutate_side(self) -> None:
         self.graph.mutate([{"op": "update", "node": ":P", "key": "c", "set": {"v": 3}}], branch="side")
 
     def merge(self, *warnings: str) -> None:
         for words in ("main", "--into", "side", "--dry-run"), ("side", "--dry-run"), ("side",):
-            said = self.done("merge", "G", *words).err
+            if warnings:
+                self.refused(4, "merge", "G", *words)
+            said = self.done("merge", "G", *words, "--allow", "values-remain").err
             self.assertEqual(said.count("warning"), len(warnings), said)
             for warning in warnings:
                 self.assertRegex(said, warning)

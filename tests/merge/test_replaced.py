@@ -97,7 +97,7 @@ class Merges(ProgramTest):
     def test_rows_that_were_only_inserted_stay_distinct(self):
         self.graph.load(edges([(0, 1, 0)]), mode="overwrite", branch="b", create_branch=True)
         self.graph.load(edges([(0, 1, 0)]))
-        self.graph.merge("b")
+        self.graph.merge("b", keep_apart=True)
         self.assertEqual(self.edges(), [(0, 1, 0)] * 2)
 
     def test_nodes_are_one_group_and_keep_their_edges(self):

@@ -22,7 +22,7 @@ FACT = NODES + "MERGE (a)-[r:R]->(b) "
 class TwinLimits(TwinsTest):
     def paired(self, source: str, target: str, *pair: str) -> str:
         name = self.fork(target)
-        self.graph.merge(source, into=name, pair=pair)
+        self.graph.merge(source, into=name, pair=pair, keep_apart=True)
         return name
 
     def rename(self, branch: str, label: str = "P") -> str:
@@ -80,7 +80,8 @@ class TwinLimits(TwinsTest):
             for renamed in (a, self.fork(a, f"MERGE (:{label}:X {{w: 2}})")):
                 for sides in ((renamed, b), (b, renamed)):
                     with self.subTest(label=label, sides=sides):
-                        merged = self.merged(*sides)
+                        merged = self.fork(sides[1])
+                        self.graph.merge(sides[0], into=merged, allow="values-remain")  # in X
                         self.expect(merged, script(label, "w"))
                         later = self.fork(b, "MATCH (n:P:X) SET n.v = 5")
                         self.expect(self.merged(later, merged), script(label, "w").replace("2", "5"))

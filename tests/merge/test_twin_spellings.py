@@ -1,4 +1,4 @@
-"""One fact in different spellings of MERGE gives one element. Other look-alikes stay two until they are paired.
+"""One fact in different spellings of MERGE gives one element. Other equal rows stay two until they are paired.
 
 SLUICE_TEST_SEEDS=FIRST:END runs other random cases.
 """
@@ -17,22 +17,16 @@ START = "CREATE (:P {k: 'Ann'}), (:P {k: 'Cy'})"
 ANN = "MATCH (a:P {k: 'Ann'}) "
 BOTH = "MATCH (a:P {k: 'Ann'}), (c:P {k: 'Cy'}) "
 STEPS = ANN + "MERGE (b:P {k: 'Bo'}) MERGE (a)-[:R]->(b) "
-ONE_ORDER = "in only one order"
 # The merge must equal the second after the first, in both directions, and leave no look-alikes.
 SERIAL = (
     (ANN + "MERGE (a)-[r:R]->(:P {k: 'Bo'}) SET r.since = 2020", STEPS),
     ("MERGE (t:T {k: 'a'}) SET t:Hot", "MERGE (:T:Hot {k: 'a'})"),
-    ("MERGE (:T:Hot {k: 1, x: 2})", "MERGE (t:T {k: 1.0}) SET t.y = 3"),
-    ("MERGE (:T {k: 1})", "MERGE ({k: 1})"),
     (BOTH + "MERGE (a)-[r:R]->(c) ON CREATE SET r.w = 1", BOTH + "MERGE (a)-[:R {w: 1}]->(c)"),
     (ANN + "MERGE (a)-[:R]->(:M {k: 1})-[:S]->(:D {k: 2})", ANN + "MERGE (:D {k: 2})<-[:S]-(:M {k: 1})<-[:R]-(a)"),
-    (ANN + "MERGE (a)-[:R]->(:M {k: 1})-[:S]->(:D {k: 2})", ANN + "MERGE (a)-[:R]->(m:M) MERGE (m)-[:S]->(:D)"),
-    (ANN + "MERGE (b:B {k: 1, x: 2}) MERGE (a)-[:R]->(b) MERGE (:B {k: 1, x: 3})", ANN + "MERGE (a)-[:R]->(:B {k: 1})"),
     ("MERGE (x:X {k: 1})-[:R]->(:X {k: 2})-[:R]->(x)", "MERGE (y:X {k: 2})-[:R]->(:X {k: 1})-[:R]->(y)"),
     (ANN + "CALL apoc.merge.node(['P'], {k: 'Bo'}, {x: 1}) YIELD node "
      "CALL apoc.merge.relationship(a, 'R', {}, {w: 1}, node) YIELD rel RETURN 1",
      ANN + "MERGE (a)-[:R {w: 1}]->(:P {k: 'Bo', x: 1})"),
-    (BOTH + "MERGE (a)-[:R]->(c)-[:S]->(:D)", BOTH + "MERGE (a)-[:R]->(c) MERGE (d:D) MERGE (c)-[:S]->(d)"),
     (*[BOTH + "MERGE (a)-[:R]->(c)-[:S]->(:D)"] * 2,),
     # These stay two.
     ("MERGE (:T {k: 1, x: 1})", "MERGE (:T {k: 1, x: 2})"),
@@ -41,7 +35,17 @@ SERIAL = (
     (ANN + "MERGE (:X)-[:R]->(a)-[:S]->(:Y)", ANN + "MERGE (:X)-[:R]->(a)-[:S]->(:Z)"),
     ("CREATE (:T {name: 'a', age: 3})", "CREATE (:T {name: 'b', age: 3})"),
 )
-# Two sides that stay apart, the argument that the warning names, and what following it gives.
+# The second finds the first's nodes, but not the reverse. So all nodes stay apart.
+ONE_ORDER = (
+    *((ANN + path, ANN + "MERGE (b:B {k: 1}) MERGE (a)-[:R {w: 1}]->(b)")
+      for path in ("MERGE (a)-[:R]->(:B {k: 1})-[:S]->(:D)", "MERGE (a)-[:R]->(:B {k: 1, x: 1})")),
+    ("MERGE (:T:Hot {k: 1, x: 2})", "MERGE (t:T {k: 1.0}) SET t.y = 3"),
+    ("MERGE (:T {k: 1})", "MERGE ({k: 1})"),
+    (ANN + "MERGE (a)-[:R]->(:M {k: 1})-[:S]->(:D {k: 2})", ANN + "MERGE (a)-[:R]->(m:M) MERGE (m)-[:S]->(:D)"),
+    (ANN + "MERGE (b:B {k: 1, x: 2}) MERGE (a)-[:R]->(b) MERGE (:B {k: 1, x: 3})", ANN + "MERGE (a)-[:R]->(:B {k: 1})"),
+    (BOTH + "MERGE (a)-[:R]->(c)-[:S]->(:D)", BOTH + "MERGE (a)-[:R]->(c) MERGE (d:D) MERGE (c)-[:S]->(d)"),
+)
+# Two sides that stay apart, the argument that pairs them, and what it gives. Only equal rows cause a warning.
 ALIKE = (
     ("MERGE (:T {k: 1})", "CREATE (:T {k: 1, x: 2})", "T.k", "CREATE (:T {k: 1, x: 2})"),
     (*["CREATE (:T {k: 1, x: 2}), (:T {k: 2})"] * 2, "T.k", "CREATE (:T {k: 1, x: 2}), (:T {k: 2})"),
@@ -103,13 +107,10 @@ def spell(rng: random.Random, nodes: list, edges: list, side: str) -> tuple[str,
 
 
 class Spellings(TwinsTest):
-    def all_warnings(self, source: str, target: str, **options: object) -> list:
-        with mock.patch("logging.Logger.warning") as warn:
-            self.graph.merge(source, into=target, **options)
-        return [call.args[1] for call in warn.call_args_list]
-
     def warnings(self, source: str, target: str, **options: object) -> list:
-        return [each for each in self.all_warnings(source, target, **options) if ONE_ORDER not in each]
+        with mock.patch("logging.Logger.warning") as warn:
+            self.graph.merge(source, into=target, strict=False, **options)
+        return [call.args[1] for call in warn.call_args_list]
 
     def follow(self, source: str, target: str, **options: object) -> tuple[list, str]:
         """The arguments that a dry run suggests, and a branch that has merged with them."""
@@ -134,6 +135,14 @@ class Spellings(TwinsTest):
                 self.assertEqual(self.warnings(a, other) + self.warnings(b, a), [])
                 self.assertEqual(content(self.graph, a), expected)
                 self.assertEqual(str(content(self.graph, other)).replace("1.0", "1"), str(expected))
+
+    def test_patterns_that_match_in_one_order_stay_apart(self) -> None:
+        base = self.fork("main", START)
+        for first, second in ONE_ORDER:
+            with self.subTest(first=first, second=second):
+                a, b = self.fork(base, first), self.fork(base, second)
+                for merged in self.merged(a, b), self.merged(b, a):
+                    self.assertEqual(self.count(merged), self.count(a) + self.count(b) - self.count(base))
 
     def test_random_spellings_equal_the_statements_in_order(self) -> None:
         default = "0:400" if os.environ.get("SLUICE_LONG") else "0:24"
@@ -162,9 +171,11 @@ class Spellings(TwinsTest):
 
         a, b = (run(self.base, statement) for statement in statements)
         expected, longer = sorted((shown(run(a, statements[1])), shown(run(b, statements[0]))), key=len)
-        warned = {ONE_ORDER in each for each in self.all_warnings(b, a)}
-        self.assertEqual(warned, {True} if len(expected) < len(longer) else set())
-        self.assertEqual(shown(a), expected)
+        warnings = self.warnings(b, a)
+        if len(expected) < len(longer):  # the result depends on the order
+            self.assertGreater(len(shown(a)), len(expected))
+        else:
+            self.assertEqual((shown(a), warnings), (expected, []))
 
     def test_a_path_meets_steps_under_a_constraint_and_stays_paired(self) -> None:
         base = self.fork("main", f"{UNIQUE};{START}")
@@ -173,27 +184,27 @@ class Spellings(TwinsTest):
         later = "MATCH ()-[r]->() SET r.x = 1"
         self.expect(self.merged(self.fork(b, later), a), ";".join((UNIQUE, START, *SERIAL[0], later)))
 
-    def test_look_alikes_stay_apart_until_the_warning_is_followed(self) -> None:
+    def test_look_alikes_stay_apart_until_they_are_paired(self) -> None:
         base = self.fork("main", START)
         for first, second, pair, united in ALIKE:
             with self.subTest(first=first, second=second):
                 a, b = self.fork(base, first), self.fork(base, second)
-                pairs, merged = self.follow(b, a)
-                self.assertEqual(pairs, [pair])
+                merged = self.fork(a)
+                self.graph.merge(b, into=merged, pair=pair)
                 self.expect(merged, f"{START};{united}")
-                self.assertIn("--pair", self.warning(b, a))
+                are_equal = first == second or pair == "B.k"
+                self.assertEqual(self.follow(b, a)[0], [pair] if are_equal else [])
+                self.graph.merge(b, into=a, keep_apart=True)
                 self.assertGreater(len(content(self.graph, a)), len(content(self.graph, merged)))
 
     def test_a_part_of_a_path_unites_nothing(self) -> None:
         base = self.fork("main", START)
-        steps = ANN + "MERGE (b:B {k: 1}) MERGE (a)-[:R {w: 1}]->(b)"  # it matches the node, but not the relationship
-        paths = ANN + "MERGE (a)-[:R]->(:B {k: 1})-[:S]->(:D)", ANN + "MERGE (a)-[:R]->(:B {k: 1, x: 1})"
-        for first, second in (*PARTIAL, *((path, steps) for path in paths)):
+        for first, second in PARTIAL:
             with self.subTest(first=first, second=second):
                 a, b = self.fork(base, first), self.fork(base, second)
                 expected = content(self.graph, self.fork(a, second))
                 for source, target in ((a, self.fork(b)), (b, self.fork(a))):
-                    self.assertRegex(self.warning(source, target), "part of a MERGE's path.*--pair ")
+                    self.graph.merge(source, into=target, keep_apart=True)
                     self.assertEqual(content(self.graph, target), expected)
 
     def test_an_ambiguous_match_is_not_guessed(self) -> None:
@@ -201,56 +212,42 @@ class Spellings(TwinsTest):
         for form in ("MERGE (:T {%s})", ANN + "MERGE (a)-[:R]->(:T {%s})"):
             one, two = self.fork(base, form % "k: 1"), self.fork(base, f"{form % 'k: 1, x: 1'};{form % 'k: 1, x: 2'}")
             for source, target in ((one, self.fork(two)), (two, self.fork(one))):
-                self.assertRegex(self.warning(source, target), "more than one way.*--pair T.k$")
+                self.graph.merge(source, into=target)
                 self.assertEqual(self.count(target, "(:T)"), 3)
 
     def test_an_undirected_pattern_never_turns_a_directed_one(self) -> None:
         base = self.fork("main", START)
         for node in ("MERGE (b:B {k: 1}) MERGE (a)%s(b)", "MERGE (a)%s(:B {k: 1})"):
             either, inward = (self.fork(base, ANN + node % arrow) for arrow in ("-[:R]-", "<-[:R]-"))
-            self.assertEqual(content(self.graph, self.merged(either, inward)), content(self.graph, inward))
-            pairs, merged = self.follow(inward, either)
-            self.assertEqual((pairs, content(self.graph, merged)), (["R"], content(self.graph, either)))
+            for source, target in (either, inward), (inward, either):
+                merged = self.merged(source, target)
+                self.assertEqual((self.count(merged, "(:P)-->()"), self.count(merged, "(:P)<--()")), (1, 1))
 
     def test_two_refreshes_of_a_label(self) -> None:
         base = self.load(self.fork("main"), ":Tag", "tag,night\nred,0\ngreen,0\n")
-        for night, pair in ((1, "Tag.night,tag"), (2, "Tag.tag")):
-            a, b = (self.load(self.fork(base), ":Tag", f"tag,night\nred,{n}\ngreen,{n}\n", "--mode", "overwrite")
-                    for n in (1, night))
-            pairs, merged = self.follow(b, a, on_conflict="ours")
-            self.assertEqual((pairs, content(self.graph, merged)), ([pair], content(self.graph, a)))
+        a, b = (self.load(self.fork(base), ":Tag", "tag,night\nred,1\ngreen,1\n", "--mode", "overwrite") for _ in "ab")
+        pairs, merged = self.follow(b, a)
+        self.assertEqual((pairs, content(self.graph, merged)), (["Tag.night,tag"], content(self.graph, a)))
 
     def test_look_alikes_among_unrelated_nodes(self) -> None:
         base = self.fork("main", "CREATE (:T {k: -1, name: 'old'})")
         many = "UNWIND range(1, 50) AS i CREATE (:T {k: i}), (:T {name: 'n' + i, x: 1}), (:T {tId: i, x: 1})"
         others = self.fork(base, f"{many};CREATE (:T {{k: 'spilled'}}), (:T:U {{name: 7, x: 2}})")
         for one, pairs in (("MERGE (:T {k: 7.0})", ["T.k"]), ("MERGE (:T {k: 'spilled'})", ["T.k"]),
-                           ("MERGE (:T {name: 7})", ["T.name"]), ("CREATE (:T {k: 8})", ["T.k"]),
-                           ("CREATE (:T {name: 'n3', y: 1})", ["T.name"]), ("CREATE (:T {tId: 3})", ["T.tId"]),
+                           ("MERGE (:T {name: 7})", []), ("CREATE (:T {k: 8})", ["T.k"]),
+                           ("CREATE (:T {name: 'n3', y: 1})", []), ("CREATE (:T {tId: 3})", []),
                            ("CREATE (:T {k: 'spilled'})", ["T.k"]), ("MERGE (:T {k: 51}) CREATE (:T {x: 1})", [])):
             with self.subTest(one=one):
                 one = self.fork(base, one)
                 for sides in ((one, others), (others, one)):
                     self.assertEqual(self.follow(*sides, on_conflict="ours")[0], pairs)
 
-    def test_a_merge_that_matches_a_node_as_the_other_side_has_changed_it(self) -> None:
-        base = self.fork("main", "UNWIND range(1, 9) AS k CREATE (:T {k: k})")
-        for change, merge, warns in (("SET t.k = t.k + 10", "MERGE (:T {k: 11})", True),
-                                     ("SET t:Hot", "MERGE (:T:Hot {k: 1})", True),
-                                     ("SET t.x = 1", "MERGE (:T {k: 11})", False),
-                                     ("SET t.x = 1", "MATCH (t:T {k: 1}) SET t.k = 0;MERGE (:T {k: 1})", False)):
-            with self.subTest(change=change, merge=merge):
-                a, b = self.fork(base, f"MATCH (t:T) {change}"), self.fork(base, merge)
-                for source, target in ((a, self.fork(b)), (b, self.fork(a))):
-                    self.assertEqual("changed a node of T" in self.warning(source, target), warns)
-                    self.assertEqual(self.count(target), 10)
-
     def test_a_finished_merge_can_be_repeated_with_the_pair(self) -> None:
-        a, b = (self.fork("main", f"CREATE (:T {{name: 'a', {own}: 1}})-[:{own}]->(:U {{{own}: 1}})") for own in "xy")
+        a, b = (self.fork("main", f"CREATE (:T {{name: 'a'}})-[:{own}]->(:U {{{own}: 1}})") for own in "xy")
         repair = self.fork(a)
         self.assertIn("commit before it: --pair T.name", self.warning(b, a))
         self.graph.merge(b, into=repair, pair="T.name")
-        self.expect(self.merged(repair, a), "CREATE (:U {y: 1})<-[:y]-(:T {name: 'a', x: 1, y: 1})-[:x]->(:U {x: 1})")
+        self.expect(self.merged(repair, a), "CREATE (:U {y: 1})<-[:y]-(:T {name: 'a'})-[:x]->(:U {x: 1})")
 
     def test_a_closed_schema(self) -> None:
         nodes = {"P": {"key": "k", "properties": {"k": "string"}},
@@ -259,10 +256,10 @@ class Spellings(TwinsTest):
         self.graph = self.enterContext(sluice.Graph.create(self.path("closed"), {"nodes": nodes, "edges": edges}))
         base = self.fork("main", START)
         scripts = [BOTH + "MERGE (a)-[r:R]->(c) SET r.x = 1 MERGE (:G {k: 1, x: 2})",
-                   BOTH + "MERGE (a)-[r:R]->(c) SET r.y = 1 MERGE (:G {k: 1})", "MATCH ()-[r]->() SET r.y = 2"]
+                   BOTH + "MERGE (a)-[r:R]->(c) SET r.y = 1 MERGE (:G {k: 1, x: 2})", "MATCH ()-[r]->() SET r.y = 2"]
         a, b = (self.fork(base, script) for script in scripts[:2])
-        pairs, merged = self.follow(b, a)
-        self.assertEqual(pairs, ["R"])
+        merged = self.fork(a)
+        self.graph.merge(b, into=merged, pair="R")
         self.expect(merged, ";".join((START, *scripts[:2])))
         self.expect(self.merged(self.fork(b, scripts[2]), merged), ";".join((START, *scripts)))
         self.assertNotIn("open", self.graph.schema(branch=merged))
@@ -284,12 +281,11 @@ class Spellings(TwinsTest):
             return "name\n" + "".join(f"n{i}\n" for i in range(first, first + 70_000))
 
         a, b = self.load(self.fork("main"), ":T", rows(0)), self.load(self.fork("main"), ":T", rows(69_999))
-        said = self.done("merge", "g", b, "--into", a, "--dry-run", "--memory", "64M").err
-        self.assertRegex(said, "--pair T.name\n")
-        a, b = (self.fork("main", f"UNWIND range({first}, {first + 29_999}) AS k MERGE (:U {{{pattern}}})")
-                for first, pattern in ((0, "k: k"), (29_000, "k: k, x: 1")))
-        said = self.done("merge", "g", b, "--into", a, "--memory", "32M")
-        self.assertRegex(said.err, f"^sluice: warning: 1000 pairs of nodes.*{ONE_ORDER}.*\n$")
+        said = self.refused(4, "merge", "g", b, "--into", a, "--dry-run", "--memory", "64M").err
+        self.assertIn("--pair T.name ", said)
+        a, b = (self.fork("main", f"UNWIND range({first}, {first + 29_999}) AS k MERGE {pattern}")
+                for first, pattern in ((0, "(u:U {k: k}) SET u.x = 1"), (29_000, "(:U {k: k, x: 1})")))
+        self.assertEqual(self.done("merge", "g", b, "--into", a, "--memory", "32M").err, "")
         self.assertEqual(self.count(a), 59_000)
 
 

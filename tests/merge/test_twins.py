@@ -78,7 +78,7 @@ class TwinsTest(ProgramTest):
 
     def merged(self, source: str, target: str, rule: str = "fail") -> str:
         name = self.fork(target)
-        self.graph.merge(source, into=name, on_conflict=rule)
+        self.graph.merge(source, into=name, on_conflict=rule, keep_apart=True)
         return name
 
     def conflicts(self, source: str, target: str) -> list:
@@ -91,7 +91,7 @@ class TwinsTest(ProgramTest):
 
     def warning(self, source: str, target: str) -> str:
         with mock.patch("logging.Logger.warning") as warn:
-            self.graph.merge(source, into=target)
+            self.graph.merge(source, into=target, strict=False)
         return warn.call_args.args[1] if warn.called else ""
 
 
@@ -251,7 +251,7 @@ class Twins(TwinsTest):
         for name, script in (("N", "MERGE (:N {k: 1%d})"), ("R", "MATCH (n {k: %d}) MERGE (n)-[:R]->(n)")):
             a, same, other = (self.fork("main", script % k) for k in (1, 1, 2))
             self.assertEqual(self.warning(other, a), "")
-            self.assertIn(f"to {name}, and all are kept: the type has no key", self.warning(same, a))
+            self.assertIn(f"to {name}: the type has no key", self.warning(same, a))
 
     def test_a_retyped_table_holds_back_only_its_own_endpoints(self) -> None:
         def schema(kind: str) -> dict:

@@ -73,7 +73,7 @@ class Bulk(ProgramTest):
     def merge(self, graph, target, rule, environment):
         with mock.patch.dict(os.environ, environment):
             try:
-                result = graph.merge("s", into=target, on_conflict=rule)
+                result = graph.merge("s", into=target, on_conflict=rule, keep_apart=True)
             except sluice.MergeConflict as error:
                 return sorted({conflict.kind for conflict in error.conflicts})
         counts = result.receipt

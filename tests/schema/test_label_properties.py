@@ -54,7 +54,8 @@ class LabelProperties(ProgramTest):
         return schema
 
     def command(self, verb: str, schema: Row, *words: str) -> Any:
-        return self.done("schema", verb, "G", self.write("schema.json", json.dumps(schema)), *words)
+        return self.done("schema", verb, "G", self.write("schema.json", json.dumps(schema)),
+                         "--allow=values-remain", *words)
 
     def has_bytes(self, text: bytes) -> bool:
         return any(text in path.read_bytes() for path in pathlib.Path(self.path("G")).rglob("*") if path.is_file())

@@ -84,7 +84,7 @@ class HostedUndo(ApiTest):
         self.writer.create_branch("b")
         self.writer.query("MERGE (:City {name: 'Paris'})")
         self.writer.query("MERGE (:City {name: 'Paris', state: 'Texas'})", branch="b")
-        self.assertEqual(self.writer.merge("b", keep_apart=True, strict=True).receipt.inserted, 1)
+        self.assertEqual(self.writer.merge("b").receipt.inserted, 1)
         self.writer.load({"P": [{"id": 1, "n": 1}]})
         night = self.admin.load({"P": [{"id": 1, "n": 1.5}]}, mode="upsert", evolve=True).commit
         with self.assertLogs("sluice.merge") as logged:

@@ -77,7 +77,7 @@ class SchemaOpen(ManagedTest):
         for branch in ("main", "side"):
             graph.query("CREATE (:Tag {name: 'red'})", branch=branch)
         with self.assertLogs("sluice.merge") as logged:
-            graph.merge("side", dry_run=True)
+            graph.merge("side", dry_run=True, strict=False)
         graph.merge("side", pair=logged.output[0].rpartition("--pair ")[2])
         self.assertEqual(graph.query("MATCH (t:Tag) RETURN count(*)").single()[0], 1)
         self.end()

@@ -92,7 +92,7 @@ class Races(ProgramTest):
                 value = next(self.numbers)
                 self.graph.query("CREATE (:A {u: $u})", {"u": value})
                 self.assert_refused(self.race(writer(value), ("query", UNIQUE)))
-                self.graph.apply_schema(SCHEMA, allow_data_loss=True)
+                self.graph.apply_schema(SCHEMA, allow_data_loss=True, strict=False)
                 self.assert_refused(self.race(("query", UNIQUE), writer(value)))
                 self.graph.query("MATCH (n:A) DELETE n")
 
