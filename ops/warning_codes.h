@@ -69,7 +69,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(VALUES_FOLLOW, "values-follow", ADVICE, "Renaming or dropping a property also changes values outside its column.") \
     X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
     X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \
-    X(RULE_DROPPED, "rule-dropped", DROPPED, "A change of the schema drops a merge rule.") \
+    X(RULE_DROPPED, "rule-dropped", DROPPED, "A schema file drops a merge rule or a unique constraint, or drops or loosens a check or a cardinality.") \
     X(RULE_UNUSED, "rule-unused", ADVICE, "A merge rule names a property that the schema does not list.") \
     X(ALREADY_UNDONE, "already-undone", ADVICE, "The commit was undone before, so nothing changes.") \
     X(NOTHING_UNDONE, "nothing-undone", ADVICE, "The commit changed no rows, so nothing changes.") \

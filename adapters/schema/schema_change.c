@@ -9,6 +9,7 @@
 #include "adapters/schema/schema_change.h"
 #include "adapters/common/commit.h"
 #include "adapters/registry.h"
+#include "adapters/schema/schema_constraints.h"
 #include "adapters/schema/schema_members.h"
 #include "adapters/schema/schema_merge_rules.h"
 #include "adapters/schema/schema_vectors.h"
@@ -72,6 +73,7 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     PF_GOTO(status, failed, schema_members_judge(base, &plan, err));
     PF_GOTO(status, failed, schema_note_merge_rules(st_snapshot_view(base)->schema, &plan, err));
     PF_GOTO(status, failed, schema_warn_of_dropped_rules(st_snapshot_view(base)->schema, &plan, err));
+    PF_GOTO(status, failed, schema_warn_of_dropped_constraints(st_snapshot_view(base)->schema, &plan, err));
     *ret_plan = plan;
     return SLUICE_OK;
 failed:

@@ -21,7 +21,8 @@ class Reports(ProgramTest):
         self.done("branch", "create", graph, "b")
 
     def apply(self, branch, definition, graph="G"):
-        self.done("schema", "apply", graph, self.write("s.json", definition), "--branch", branch, "--allow-data-loss")
+        flags = "--branch", branch, "--allow-data-loss", "--allow=rule-dropped"
+        self.done("schema", "apply", graph, self.write("s.json", definition), *flags)
 
     def put(self, branch, x):
         self.done("load", "G", "T=" + self.write("t.csv", f"id,x\n77,{x}\n"), "--mode", "upsert", "--branch", branch)

@@ -30,14 +30,14 @@ class SchemaChange(ProgramTest):
 
     def plan(self):
         self.write("new.json", self.schema)
-        return self.done("schema", "plan", "G", "new.json", "--json").document
+        return self.done("schema", "plan", "G", "new.json", "--json", "--allow=rule-dropped").document
 
     def steps(self):
         return [(step["step"], step["type"], step["property"], step["cost"]) for step in self.plan()["steps"]]
 
     def apply(self, *words):
         self.write("new.json", self.schema)
-        result = self.done("schema", "apply", "G", "new.json", "--json", *words).document
+        result = self.done("schema", "apply", "G", "new.json", "--json", "--allow=rule-dropped", *words).document
         self.clean()
         return result
 

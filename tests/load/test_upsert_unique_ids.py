@@ -16,7 +16,7 @@ class UniqueIds(ProgramTest):
     def test_a_concurrent_insert_of_the_same_value_is_refused(self) -> None:
         self.init(schema("a", "b"))
         self.load("P=" + self.write("old.csv", "id,b\n1,1\n"))
-        self.done("schema", "apply", "G", self.write("fewer.json", schema("b")))
+        self.done("schema", "apply", "G", self.write("fewer.json", schema("b")), "--allow=rule-dropped")
         self.write("new.csv", "id,b\n1,5\n")
         load = ("load", "G", "P=" + self.write("insert.csv", "id,b\n2,5\n"), "--json")
         process = self.start(*load, env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})

@@ -245,7 +245,7 @@ class History:
         self.attempt(
             branch,
             State(rules, self.cast(state, rules)),
-            lambda: self.graph.apply_schema(file, allow_data_loss=True, branch=branch),
+            lambda: self.graph.apply_schema(file, allow_data_loss=True, allow="rule-dropped", branch=branch),
         )
 
     def revert(self, branch: str) -> None:

@@ -114,7 +114,8 @@ class Merges(Case):
             self.graph.apply_schema({"open": True, "nodes": {"P": {**plain, **members}}})
             self.assertEqual(self.refusal("CREATE (:P {k: 1})").code, "CONSTRAINT_TYPE")
         properties = {"_id": "int64", "k": {"type": "string?", "default": "a"}}  # a default is no check
-        self.graph.apply_schema({"open": True, "nodes": {"P": {**plain, "properties": properties}}})
+        unchecked = {"open": True, "nodes": {"P": {**plain, "properties": properties}}}
+        self.graph.apply_schema(unchecked, allow="rule-dropped")
         self.graph.query("CREATE (:P {k: 1})")
         self.assertEqual(self.values("MATCH (n:P) RETURN n.k"), [1])
         self.assertEqual(self.graph.schema()["nodes"]["P"]["properties"]["k"], properties["k"])

@@ -94,7 +94,7 @@ class FixedVectors(ProgramTest):
         self.assertIn("min_length", self.refusal(graph.query, node([1.0], "M:N")).hint)
         schema = graph.schema()
         del schema["nodes"]["M_N"]["checks"]
-        graph.apply_schema(schema)
+        graph.apply_schema(schema, allow="rule-dropped")
         graph.query(node([1.0], "M:N"))
 
     def test_the_shown_statement_fixes_the_type_again(self):

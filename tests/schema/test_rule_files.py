@@ -74,7 +74,7 @@ class RuleFiles(unittest.TestCase):
         graph = self.create("CREATE CONSTRAINT one FOR (n:P) REQUIRE n.id IS UNIQUE")
         schema = graph.schema()
         del schema["nodes"]["P"]["unique"]
-        graph.apply_schema(schema)
+        graph.apply_schema(schema, allow="rule-dropped")
         self.assertEqual(self.rows(graph, "SHOW CONSTRAINTS"), [])
 
     def test_a_vector_index_changes_no_value_of_a_load_by_label(self):
@@ -139,7 +139,7 @@ class RuleFiles(unittest.TestCase):
             self.assertEqual(len(graph.log()), commits + 1)
             self.assertRaisesRegex(sluice.SluiceError, "must be unique", graph.query, "CREATE (:P:X {id: 1})")
         del closed["nodes"]["P"]["unique"]
-        graph.apply_schema(closed)
+        graph.apply_schema(closed, allow="rule-dropped")
         graph.query("CREATE (:P:X {id: 1})")
 
     def test_listing_the_constraint_of_a_closed_type_adds_a_rule(self):

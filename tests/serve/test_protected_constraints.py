@@ -72,7 +72,7 @@ class ProtectedConstraints(ApiTest):
             with self.subTest(number=number):
                 source, target = f"source{number}", f"target{number}"
                 self.writer.create_branch(source)
-                self.admin.apply_schema(changed, branch=source)
+                self.admin.apply_schema(changed, branch=source, allow="rule-dropped")
                 if constraint:
                     self.denied(constraint, self.writer.merge, source)
                 else:

@@ -1,0 +1,47 @@
+/* Finds the steps of a plan that drop a constraint (schema_constraints.h). */
+#include "adapters/schema/schema_constraints.h"
+#include "store/schema/rules.h"
+#include "store/schema/weakening.h"
+
+/* Does the newer type still have every property of the unique list? Otherwise the list goes with its values. */
+static bool keeps_properties(const st_step *step)
+{
+    for (uint32_t i = 0; i < step->unique->count; i++)
+        if (st_type_find_property_id(step->after, step->before->properties[step->unique->properties[i]].id) < 0)
+            return false;
+    return true;
+}
+
+/* Does the constraint only follow a rename? The plan then drops it, and adds another with its name. */
+static bool follows_rename(const st_evolution *evolution, const st_rule *rule)
+{
+    bool renames = false, adds_again = false;
+    for (const st_step *step = evolution->steps; step < evolution->steps + evolution->count; step++) {
+        renames |= step->kind == ST_STEP_RENAME_TYPE || step->kind == ST_STEP_RENAME_PROPERTY;
+        if (step->kind == ST_STEP_ADD_RULE && st_rule_is_constraint(step->rule) && step->rule->name && rule->name)
+            adds_again |= strcmp(step->rule->name, rule->name) == 0;
+    }
+    return renames && adds_again;
+}
+
+/* Does the step admit rows that a constraint has refused? */
+static bool drops_constraint(const st_evolution *evolution, const st_step *step)
+{
+    if (step->kind == ST_STEP_DROP_UNIQUE)
+        return !step->unique->lookup && keeps_properties(step);
+    if (step->kind == ST_STEP_DROP_RULE)
+        return st_rule_is_constraint(step->rule) && !follows_rename(evolution, step->rule);
+    return step->kind == ST_STEP_LOOSEN_CHECKS || step->kind == ST_STEP_LOOSEN_CARDINALITY;
+}
+
+sluice_status schema_warn_of_dropped_constraints(const st_schema *older, co_schema_plan *plan, sluice_error *err)
+{
+    if (!st_schema_find_weakening(older, plan->newer).constraint) /* one may only change its form, as into the key */
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < plan->evolution.count; i++)
+        if (drops_constraint(&plan->evolution, &plan->evolution.steps[i]))
+            PF_TRY(ad_warn(&plan->warnings, AD_WARN_RULE_DROPPED, err,
+                           "the new schema lacks a constraint (%s); to keep it, start from the output of `schema show`",
+                           plan->evolution.steps[i].text));
+    return SLUICE_OK;
+}
