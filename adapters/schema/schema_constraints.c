@@ -24,6 +24,18 @@ static bool follows_rename(const st_evolution *evolution, const st_rule *rule)
     return renames && adds_again;
 }
 
+/* Are the checks looser only because a wider float holds the same bounds, such as 7.1, more exactly? */
+static bool only_widens_bounds(const st_step *step)
+{
+    const st_property *before = &step->before->properties[step->property_before];
+    st_property rounded = step->after->properties[step->property_after];
+    if (before->type != ST_FLOAT32 || rounded.type != ST_FLOAT64)
+        return false;
+    rounded.minimum.f64 = (float)rounded.minimum.f64;
+    rounded.maximum.f64 = (float)rounded.maximum.f64;
+    return st_checks_imply(&rounded, before);
+}
+
 /* Does the step admit rows that a constraint has refused? */
 static bool drops_constraint(const st_evolution *evolution, const st_step *step)
 {
@@ -31,7 +43,9 @@ static bool drops_constraint(const st_evolution *evolution, const st_step *step)
         return !step->unique->lookup && keeps_properties(step);
     if (step->kind == ST_STEP_DROP_RULE)
         return st_rule_is_constraint(step->rule) && !follows_rename(evolution, step->rule);
-    return step->kind == ST_STEP_LOOSEN_CHECKS || step->kind == ST_STEP_LOOSEN_CARDINALITY;
+    if (step->kind == ST_STEP_LOOSEN_CHECKS)
+        return !only_widens_bounds(step);
+    return step->kind == ST_STEP_LOOSEN_CARDINALITY;
 }
 
 sluice_status schema_warn_of_dropped_constraints(const st_schema *older, co_schema_plan *plan, sluice_error *err)
