@@ -137,7 +137,8 @@ sluice_status sluice_checkpoint_delete(sluice_graph *graph, const char *name, sl
 /* ---- schema, revert, collection ---- */
 
 /* Applies a schema file (JSON), as one commit; none when it changes nothing. USAGE when rows or values would be lost
- * and allow_data_loss is not set; CONSTRAINT_... when rows that are there break it. dry_run is USAGE. */
+ * and allow_data_loss is not set; CONSTRAINT_... when rows that are there break it. dry_run is USAGE.
+ * CONSTRAINT_CHECK also if the file drops a constraint or a merge rule; sluice_call accepts that with "allow". */
 sluice_status sluice_schema_apply(sluice_graph *graph, const char *schema, size_t length, bool allow_data_loss,
                                   const sluice_write_options *options, sluice_receipt *ret_receipt, sluice_error *err);
 /* Publishes the state of an older place (also of another branch's checkpoint) as a new commit; none when it is that
