@@ -308,8 +308,9 @@ sluice_status op_warnings_check(const op_call *call, sluice_error *err)
     if (first == OP_WARNING_COUNT)
         return SLUICE_OK;
     const bool is_complete = list_refused(call, ", ", codes);
-    (void)snprintf(message, sizeof message, "--strict refuses the warning%s %s%s", strchr(codes, ',') ? "s" : "", codes,
-                   is_complete ? "" : " and others");
+    const char *subject = op_given(call, "strict") ? "--strict" : "Sluice";
+    (void)snprintf(message, sizeof message, "%s refuses the warning%s %s%s", subject, strchr(codes, ',') ? "s" : "",
+                   codes, is_complete ? "" : " and others");
     (void)pf_fail_private_for(err, SLUICE_CONSTRAINT_CHECK, PF_REASON_STRICT, message, "%s: %s", message,
                               first_text(call->warnings, first));
     (void)list_refused(call, " --allow ", codes);
