@@ -318,6 +318,8 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
         writer->older = *older;
     }
     PF_TRY(plan_request(write->base, request, &plan, err));
+    if (request->allow_data_loss)
+        schema_confirm_dropped_constraints(&plan);
     if (request->warnings) {
         ad_warnings_free(request->warnings);
         *request->warnings = plan.warnings;

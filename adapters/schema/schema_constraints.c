@@ -59,3 +59,12 @@ sluice_status schema_warn_of_dropped_constraints(const st_schema *older, co_sche
                            plan->evolution.steps[i].text));
     return SLUICE_OK;
 }
+
+void schema_confirm_dropped_constraints(co_schema_plan *plan)
+{
+    const st_evolution *evolution = &plan->evolution;
+    for (const st_step *step = evolution->steps; step < evolution->steps + evolution->count; step++)
+        if (!drops_constraint(evolution, step))
+            return;
+    ad_warnings_free(&plan->warnings);
+}

@@ -112,7 +112,7 @@ typedef bool sluice_conflict_fn(void *context, const sluice_conflict *conflict);
 
 /* Merges branch `source` into options->branch, as one commit with two parents, whole or not at all. MERGE_CONFLICT:
  * both sides did something else to one object; nothing changed, and `each` (NULL allowed) is told what. dry_run is
- * USAGE. CONSTRAINT_CHECK: the merge is in doubt, as about equal new rows; sluice_call has the options that decide. */
+ * USAGE. sluice_call has the options that settle equal new rows, and that accept a doubt (CONSTRAINT_CHECK). */
 sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge_rule rule, bool delete_source,
                            const sluice_write_options *options, sluice_conflict_fn *each, void *context,
                            sluice_merge_receipt *ret_receipt, sluice_error *err);
@@ -138,7 +138,8 @@ sluice_status sluice_checkpoint_delete(sluice_graph *graph, const char *name, sl
 
 /* Applies a schema file (JSON), as one commit; none when it changes nothing. USAGE when rows or values would be lost
  * and allow_data_loss is not set; CONSTRAINT_... when rows that are there break it. dry_run is USAGE.
- * CONSTRAINT_CHECK also if the file drops a constraint or a merge rule; sluice_call accepts that with "allow". */
+ * CONSTRAINT_CHECK also if the file drops a constraint or a merge rule; allow_data_loss accepts a file that only drops
+ * constraints, and sluice_call any other with "allow". */
 sluice_status sluice_schema_apply(sluice_graph *graph, const char *schema, size_t length, bool allow_data_loss,
                                   const sluice_write_options *options, sluice_receipt *ret_receipt, sluice_error *err);
 /* Publishes the state of an older place (also of another branch's checkpoint) as a new commit; none when it is that

@@ -3,6 +3,7 @@
  */
 #include "ops/write/schema.h"
 #include "adapters/schema/schema_change.h"
+#include "adapters/schema/schema_constraints.h"
 #include "ops/indexes.h"
 #include "ops/pool.h"
 #include "ops/write/review.h"
@@ -99,6 +100,8 @@ static sluice_status plan_change(op_call *call, const char *file, sluice_error *
             rules->number > 0 ? co_schema_plan_merge_rules(call->snapshot, rules->items, rules->number, &plan, err)
                               : co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"),
                                                     file, &plan, err));
+    if (call->op->fields == apply_fields && op_given(call, "allow-data-loss"))
+        schema_confirm_dropped_constraints(&plan);
     PF_GOTO(status, done, op_raise_listed(call, &plan.warnings, err));
     PF_GOTO(status, done, op_warnings_check(call, err));
     status = co_schema_plan_check(call->snapshot, &plan, op_watch_rows(call), &violation);

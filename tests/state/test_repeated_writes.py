@@ -134,7 +134,7 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
     def keep_properties(self, *names: str, branch: str = "main") -> None:
         properties = {name: PROPERTIES[name] for name in ("id", *names)}
         self.write("s.json", {**SCHEMA, "nodes": {"N": {"key": "id", "properties": properties}}})
-        self.done("schema", "apply", "G", "s.json", "--allow-data-loss", "--branch", branch)
+        self.done("schema", "apply", "G", "s.json", "--allow-data-loss", "--allow", "rule-dropped", "--branch", branch)
 
     def drop_and_restore(self, *sharing: str) -> None:
         """Main drops N.v, passes that on to the branch b by the given command, and restores it."""
