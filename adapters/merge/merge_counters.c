@@ -30,13 +30,17 @@ typedef struct counter_search { /* in one commit */
     mrg_job *job;
     const counter *only;        /* it is sought also in inserted rows; NULL: all counters that are updated */
     bool with_inserted;         /* without `only`: also in every inserted row */
-    st_assignments assignments; /* of statements or a mutation; else zero */
+    st_assignments assignments; /* if its change set lists its updates; else zero */
     st_snapshot *own;           /* the commit's state, if its first values matter and no side has its schema; or NULL */
     st_snapshot *before, *after;
     const st_type_def *type; /* of the merged schema */
     mrg_room room;
     bool has_expired;
     bool has_found;
+    /* Of a revert whose former values are passed over: */
+    st_log *own_log;       /* its branch; else NULL */
+    pf_number_map writers; /* hashes of the commits that were found there */
+    bool has_taken_back;   /* it has given a counter such a value */
 } counter_search;
 
 /* May the type hold the counter, or any counter if that is NULL? A twin may have been in another type before it was aligned. */
@@ -53,7 +57,7 @@ static bool is_sought(const counter_search *search, const char *property)
     return !search->only || strcmp(search->only->property, property) == 0;
 }
 
-/* ---- may statements or a mutation have assigned a counter? ---- */
+/* ---- does a commit's metadata say that it may have assigned a counter? ---- */
 
 typedef bool key_test(const st_assignments *assignments, uint64_t key);
 
@@ -217,6 +221,37 @@ static sluice_status may_be_summed(const counter_search *search, st_table_reader
     return SLUICE_OK;
 }
 
+/* Is the commit one of this branch's own, or of those that it has inherited? Not if gc has expired it. */
+static sluice_status is_on_branch(st_graph *graph, st_log *log, const pf_id *commit, bool *ret_is, sluice_error *err)
+{
+    const sluice_status status = st_commit_find(graph, log, commit, &(uint64_t){0}, &(uint32_t){0}, err);
+    *ret_is = status == SLUICE_OK;
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+/* Withdraws what was found in this row of a revert, if the branch had that version before. A version from another
+ * branch's checkpoint may hold increments that the other side brings again. */
+static sluice_status pass_former_version(counter_search *search, st_table_reader *after, uint64_t place,
+                                         sluice_error *err)
+{
+    pf_id writer;
+    PF_TRY(mrg_row_commit(after, place, &writer, err));
+    const uint64_t hash = pf_xxh64_of(writer.bytes, sizeof writer.bytes);
+    if (pf_number_map_find(&search->writers, hash) == PF_NO_POSITION) {
+        bool is_former = false;
+        PF_TRY(is_on_branch(search->job->graph, search->own_log, &writer, &is_former, err));
+        if (!is_former)
+            return SLUICE_OK;
+        PF_TRY(pf_number_map_add(&search->writers, hash, 0, err));
+    }
+    search->has_found = false;
+    search->has_taken_back = true;
+    return SLUICE_OK;
+}
+
 static sluice_status compare_row(void *context, const st_row_change *change, sluice_error *err)
 {
     counter_search *search = context;
@@ -239,7 +274,10 @@ static sluice_status compare_row(void *context, const st_row_change *change, slu
                                 &sides[CO_SIDE_OURS], err));
         PF_TRY(compare_counters(search, sides, CO_SIDE_OURS, before, err));
     }
-    return compare_counters(search, sides, CO_SIDE_THEIRS, after, err);
+    PF_TRY(compare_counters(search, sides, CO_SIDE_THEIRS, after, err));
+    if (search->has_found && search->own_log)
+        return pass_former_version(search, after, place, err);
+    return SLUICE_OK;
 }
 
 static sluice_status compare_with_parent(counter_search *search, const st_reach *commit, sluice_error *err)
@@ -265,6 +303,7 @@ static sluice_status search_commit(counter_search *search, const st_reach *commi
 {
     const sluice_status status = compare_with_parent(search, commit, err);
     mrg_room_free(&search->room);
+    pf_number_map_free(&search->writers);
     st_snapshot_close(search->after);
     st_snapshot_close(search->before);
     search->has_expired = status == SLUICE_NOT_FOUND;
@@ -311,14 +350,22 @@ static sluice_status open_own_state(counter_search *search, const st_reach *plac
     return SLUICE_OK;
 }
 
-/* Statements and mutations are many, and gc expires them early. So their rows are compared only if their metadata leaves a
- * doubt. */
+/* Does the commit's change set name each value that it has changed? An overwrite replaces rows instead. */
+static bool lists_updates(const st_commit *commit)
+{
+    if (is_of_kind(commit, "load"))
+        return commit->inserted == 0 || commit->deleted == 0;
+    return is_of_kind(commit, "query") || is_of_kind(commit, "mutate") || is_of_kind(commit, "sync");
+}
+
+/* Searches a commit for a counter that it has set. Its rows are compared only if its metadata leaves a doubt, because gc
+ * expires those first. */
 static sluice_status search_write(counter_search *search, const st_reach *place, const st_record *record,
                                   const st_commit *commit, sluice_error *err)
 {
     const mrg_job *job = search->job;
     const st_known_columns known = {is_column_of_a_side, job};
-    if (!is_of_kind(commit, "query") && !is_of_kind(commit, "mutate"))
+    if (!lists_updates(commit))
         return search_commit(search, place, err);
     PF_TRY(st_assignments_read(job->graph, record, commit, place->index, known, &search->assignments, err));
     if (commit->inserted > 0 && sums_first_values(search) && !st_assigns_nothing(&search->assignments))
@@ -430,14 +477,14 @@ sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice
 
 /* ---- are all changes increments? ---- */
 
-typedef struct doubt {
+typedef struct doubt { /* about the commits that only one side has */
     mrg_job *job;
     const counter *counter;
     bool has_expired;
     bool has_unmarked_merge; /* that has edited the counter's table */
     bool has_deletion;       /* by a commit that has edited that table */
-    bool has_undo;           /* that counts as an increment, on the side at hand */
-    bool refuses_undos;      /* the other side has one, and both may subtract the same change */
+    bool has_taken_back;     /* changes of the counter, by an undo or a revert */
+    bool may_take_back;      /* the other side has not, so no change is subtracted twice */
     bool is_set;             /* by the commit below */
     pf_id commit;
     char kind[sizeof((st_commit){0}).kind];
@@ -462,89 +509,63 @@ static sluice_status judge_merge(doubt *found, const st_record *record, const st
     return seek_removed_branch(found->job->graph, commit, &found->has_expired, err);
 }
 
-/* Is the commit a statement that has not set the counter, or a merge of such statements? */
-static sluice_status is_increment(const doubt *found, const st_reach *place, const st_record *record,
-                                  const st_commit *commit, bool *ret_is, sluice_error *err)
-{
-    counter_search search = {.job = found->job, .only = found->counter};
-    bool is_unmarked = false;
-    *ret_is = false;
-    if (commit->merged_count > 0) {
-        PF_TRY(is_unmarked_merge(found->job, record, commit, &is_unmarked, err));
-        *ret_is = !is_unmarked;
-    } else if (is_of_kind(commit, "query")) {
-        PF_TRY(search_write(&search, place, record, commit, err));
-        *ret_is = !search.has_found && !search.has_expired;
-    }
-    return SLUICE_OK;
-}
-
-/* is_increment for a commit among the first parents of `later`. NOT_FOUND if it is none of them, or has expired. */
-static sluice_status is_earlier_increment(const doubt *found, const st_reach *later, const pf_id *commit, bool *ret_is,
-                                          sluice_error *err)
-{
-    st_graph *graph = found->job->graph;
-    st_record record = {0};
-    st_generation generation = {0};
-    st_log *log = NULL;
-    st_reach place = {0};
-    PF_TRY(st_graph_log(graph, later->incarnation, &log, err));
-    PF_TRY(st_commit_find(graph, log, commit, &place.generation, &place.index, err));
-    PF_TRY(st_lineage_log(graph, log, place.generation, &log, &(uint32_t){0}, err));
-    place.incarnation = st_log_incarnation(log);
-    sluice_status status = st_generation_read(log, place.generation, &record, &generation, err);
-    if (status == SLUICE_OK && place.index < generation.commit_count)
-        status = is_increment(found, &place, &record, &generation.commits[place.index], ret_is, err);
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
-}
-
-/* May the undo at this place have subtracted a change that the planned undo subtracts again? Not if both undo different
- * commits of the target's own log. */
-static bool may_overlap(const mrg_job *job, const st_reach *place, const pf_id *undone)
+/* May the undo or revert at this place have taken back a change that the planned undo takes back again? Not if both undo
+ * different commits of the target's own log. `undone` is nil for a revert. */
+static sluice_status may_overlap(const mrg_job *job, const st_reach *place, const pf_id *undone, bool *ret_may,
+                                 sluice_error *err)
 {
     const uint64_t target = st_snapshot_view(job->write->base)->incarnation;
     const st_view *planned = st_snapshot_view(job->bases[0].snapshot);
-    return place->incarnation != target || planned->incarnation != target || pf_id_equal(undone, &planned->head);
-}
-
-/* Has the commit undone an increment, which makes it one too? */
-static sluice_status undoes_increment(doubt *found, const st_reach *place, const st_commit *commit, bool *ret_does,
-                                      sluice_error *err)
-{
-    const mrg_job *job = found->job;
-    const bool restores_rows = commit->inserted > 0 || found->counter->lacks_base;
-    pf_id undone;
-    *ret_does = false;
-    if (!is_of_kind(commit, MRG_UNDO_KIND) || restores_rows || found->refuses_undos)
+    st_log *log = NULL;
+    bool is_own = false;
+    *ret_may = true;
+    if (place->incarnation != target || planned->incarnation != target)
         return SLUICE_OK;
-    PF_TRY(mrg_read_undo_mark(job->graph, place, &undone, err));
-    if (pf_id_is_nil(&undone) || (job->options->undo && may_overlap(job, place, &undone)))
+    if (pf_id_is_nil(undone) || pf_id_equal(undone, &planned->head))
         return SLUICE_OK;
-    const sluice_status status = is_earlier_increment(found, place, &undone, ret_does, err);
-    found->has_undo |= *ret_does;
-    if (status != SLUICE_NOT_FOUND)
-        return status;
-    pf_error_clear(err);
+    PF_TRY(st_graph_log(job->graph, target, &log, err));
+    PF_TRY(is_on_branch(job->graph, log, undone, &is_own, err));
+    *ret_may = !is_own;
     return SLUICE_OK;
 }
 
+/* Searches an undo or a revert. A change that only takes back earlier ones is not reported as found. */
+static sluice_status search_reversal(counter_search *search, const st_reach *place, sluice_error *err)
+{
+    const mrg_job *job = search->job;
+    pf_id undone;
+    bool overlaps = false;
+    PF_TRY(mrg_read_undo_mark(job->graph, place, &undone, err));
+    if (job->options->undo)
+        PF_TRY(may_overlap(job, place, &undone, &overlaps, err));
+    if (overlaps)
+        return search_commit(search, place, err);
+    if (pf_id_is_nil(&undone)) {
+        PF_TRY(st_graph_log(job->graph, place->incarnation, &search->own_log, err));
+        return search_commit(search, place, err);
+    }
+    PF_TRY(search_commit(search, place, err));
+    search->has_taken_back = search->has_found || search->has_expired;
+    search->has_found = search->has_expired = false;
+    return SLUICE_OK;
+}
+
+/* Notes what one commit has done to the counter, and stops at the first that has set it. */
 static sluice_status judge_commit(void *context, const st_reach *place, const st_record *record,
                                   const st_commit *commit, bool *stop, sluice_error *err)
 {
     doubt *found = context;
     counter_search search = {.job = found->job, .only = found->counter};
-    bool is_undone_increment = false;
     if (!edits_counter(found, commit))
         return SLUICE_OK;
     found->has_deletion |= commit->deleted > 0;
     if (!mrg_writes_values(commit))
         return judge_merge(found, record, commit, err);
-    PF_TRY(undoes_increment(found, place, commit, &is_undone_increment, err));
-    if (is_undone_increment)
-        return SLUICE_OK;
-    PF_TRY(search_write(&search, place, record, commit, err));
+    if (is_of_kind(commit, MRG_UNDO_KIND) && found->may_take_back)
+        PF_TRY(search_reversal(&search, place, err));
+    else
+        PF_TRY(search_write(&search, place, record, commit, err));
+    found->has_taken_back |= search.has_taken_back;
     found->has_expired |= search.has_expired;
     found->is_set = search.has_found;
     found->commit = commit->id;
@@ -553,25 +574,27 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
     return SLUICE_OK;
 }
 
-/* The source of an undo is the commit's parent, so the commit itself is among those that only the target has. */
-static sluice_status search_sides(doubt *found, const st_history *target, const st_history *source, sluice_error *err)
+/* Fills sides[MRG_SOURCE] and sides[MRG_TARGET]. */
+static sluice_status search_sides(mrg_job *job, const counter *sought, const st_history *target,
+                                  const st_history *source, doubt sides[MRG_ANCESTORS], sluice_error *err)
 {
-    found->has_undo = found->refuses_undos = false;
-    PF_TRY(mrg_visit_commits(found->job, source, target, judge_commit, found, &found->has_expired, err));
-    if (found->is_set)
-        return SLUICE_OK;
-    found->refuses_undos = found->has_undo;
-    return mrg_visit_commits(found->job, target, source, judge_commit, found, &found->has_expired, err);
+    doubt *theirs = &sides[MRG_SOURCE], *ours = &sides[MRG_TARGET];
+    *theirs = (doubt){job, sought, .may_take_back = !sought->lacks_base};
+    PF_TRY(mrg_visit_commits(job, source, target, judge_commit, theirs, &theirs->has_expired, err));
+    *ours = (doubt){job, sought, .may_take_back = !sought->lacks_base && !theirs->has_taken_back};
+    return mrg_visit_commits(job, target, source, judge_commit, ours, &ours->has_expired, err);
 }
 
-static sluice_status search_full_histories(doubt *found, sluice_error *err)
+/* Searches all commits that the sides do not share; for an undo, those after the undone one. */
+static sluice_status search_full_histories(mrg_job *job, const counter *sought, doubt sides[MRG_ANCESTORS],
+                                           sluice_error *err)
 {
-    const mrg_job *job = found->job;
+    st_snapshot *other = job->options->undo ? job->bases[0].snapshot : job->source.snapshot;
     st_history target = {0}, source = {0};
     sluice_status status;
     PF_GOTO(status, done, st_history_of(job->graph, st_snapshot_view(job->write->base), &target, err));
-    PF_GOTO(status, done, st_history_of(job->graph, st_snapshot_view(job->source.snapshot), &source, err));
-    status = search_sides(found, &target, &source, err);
+    PF_GOTO(status, done, st_history_of(job->graph, st_snapshot_view(other), &source, err));
+    status = search_sides(job, sought, &target, &source, sides, err);
 done:
     st_history_free(&target);
     st_history_free(&source);
@@ -580,27 +603,37 @@ done:
 
 /* The plan's histories may omit what the target has merged, which matters only if such a merge has no mark. They may also
  * omit the source's share of the branches that the target was created from (st_histories_for_merge); main has none. */
-static sluice_status search_commits(doubt *found, sluice_error *err)
+static sluice_status search_commits(mrg_job *job, const counter *sought, doubt sides[MRG_ANCESTORS], sluice_error *err)
 {
-    const mrg_job *job = found->job;
     if (!job->target_history || job->target.incarnation != ST_MAIN_INCARNATION)
-        return search_full_histories(found, err);
-    PF_TRY(search_sides(found, job->target_history, &job->source_history, err));
-    return found->has_unmarked_merge && !found->is_set ? search_full_histories(found, err) : SLUICE_OK;
+        return search_full_histories(job, sought, sides, err);
+    PF_TRY(search_sides(job, sought, job->target_history, &job->source_history, sides, err));
+    if (sides[MRG_TARGET].has_unmarked_merge || sides[MRG_SOURCE].has_unmarked_merge)
+        return search_full_histories(job, sought, sides, err);
+    return SLUICE_OK;
+}
+
+/* Are all changes of the side known to be increments? */
+static bool only_increments(const doubt *side)
+{
+    return !side->is_set && !side->has_expired && !side->has_taken_back;
 }
 
 /* Searches the sides' commits for the counter, and appends the result to the table's findings. */
 static sluice_status add_finding(mrg_job *job, mrg_table *table, const counter *sought, sluice_error *err)
 {
     char id[PF_ID_TEXT];
-    doubt found = {.job = job, .counter = sought};
-    PF_TRY(search_commits(&found, err));
-    mrg_finding finding = {.has_deletion = found.has_deletion};
-    if (found.is_set) {
-        pf_id_text(&found.commit, id);
+    doubt sides[MRG_ANCESTORS] = {0};
+    const doubt *ours = &sides[MRG_TARGET], *theirs = &sides[MRG_SOURCE];
+    PF_TRY(search_commits(job, sought, sides, err));
+    mrg_finding finding = {.has_deletion = ours->has_deletion || theirs->has_deletion};
+    finding.has_order = !job->options->undo && (only_increments(ours) || only_increments(theirs));
+    const doubt *setter = theirs->is_set ? theirs : ours;
+    if (setter->is_set) {
+        pf_id_text(&setter->commit, id);
         (void)snprintf(finding.obstacle, sizeof finding.obstacle,
-                       ONLY_INCREMENTS "commit %s, of the kind %s, has set it in this type", id, found.kind);
-    } else if (found.has_expired) {
+                       ONLY_INCREMENTS "commit %s, of the kind %s, has set it in this type", id, setter->kind);
+    } else if (ours->has_expired || theirs->has_expired) {
         (void)snprintf(finding.obstacle, sizeof finding.obstacle,
                        ONLY_INCREMENTS "gc has expired commits that may have set it");
     }
@@ -634,7 +667,8 @@ sluice_status mrg_check_sum(mrg_job *job, mrg_table *table, const char *property
         PF_TRY(pf_number_map_add(&table->counters, hash, table->findings.count - 1, err));
     }
     const mrg_finding *finding = &table->findings.items[pf_number_map_find(&table->counters, hash)];
-    if (finding->obstacle[0])
+    const bool is_ordered = finding->has_order && job->options->rule != CO_MERGE_FAIL;
+    if (finding->obstacle[0] && !is_ordered)
         *ret_obstacle = finding->obstacle;
     else if (finding->has_deletion && has_new_row_id(sides)) /* without a deletion, both sides have added the row */
         *ret_obstacle = ONLY_INCREMENTS "its row was deleted and created again";

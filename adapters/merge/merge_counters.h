@@ -5,8 +5,13 @@
  * (store/state/assignments.h). Every other write states its values.
  * So before a counter is summed, the commits that the sides do not share are searched. It is a conflict if one of them has
  * stated another value for that counter in any row of the type, or if gc has expired what would show that.
- * The undo of an increment is an increment too, unless another undo may subtract the same change.
  * One reset shows only in the row: it was deleted and created again.
+ *
+ * An undo or a revert states no value: it *takes back* changes, and the sum is that of the remaining ones. That fails only
+ * if both sides do so, since they may take back the same change. The source of an undo is such a side.
+ *
+ * `--on-conflict` never picks a side here, since that would discard the increments of rows that no commit has set. If one
+ * side has only increments, it accepts the sum, which is the other side's value plus those. Otherwise the conflict stays.
  *
  * The search reads the metadata of each such commit, and compares the rows of those that may have stated a counter.
  *

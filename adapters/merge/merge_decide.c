@@ -34,6 +34,7 @@
 
 #define AMBIGUOUS_TEXT  "the branches differ, and so do their common ancestors"
 #define INCREMENTS_TEXT "both branches changed it by the same amount, and no merge rule says whether both changes count"
+#define SUM_REMEDY      "if all changes of the counter are increments, --allow sum-doubtful adds them"
 
 enum { SOURCE, TARGET, ANCESTORS, CURSORS = ANCESTORS + MRG_ANCESTORS_MAX };
 
@@ -348,15 +349,21 @@ static sluice_status report_items(comparing *with, const mrg_item *const items[C
     return SLUICE_OK;
 }
 
-/* Withdraws a verdict of the rule `sum` unless the changes are increments, and counts a verdict that stands. */
-static sluice_status confirm_verdict(comparing *with, mrg_verdict *verdict, sluice_error *err)
+/* Counts a verdict that has settled the items. If it is a sum of changes that may not be increments, it lists a conflict
+ * instead, whatever side wins other conflicts. */
+static sluice_status confirm_verdict(comparing *with, const mrg_item *const items[CO_SIDES], const mrg_verdict *verdict,
+                                     sluice_error *err)
 {
-    if (verdict->is_settled && verdict->is_sum) {
-        PF_TRY(mrg_check_sum(with->job, with->block->table, verdict->item->name.bytes, with->elements,
-                             &verdict->obstacle, err));
-        verdict->is_settled = !verdict->obstacle;
+    const char *obstacle = NULL;
+    PF_ASSERT(verdict->is_settled);
+    if (verdict->is_sum)
+        PF_TRY(mrg_check_sum(with->job, with->block->table, verdict->item->name.bytes, with->elements, &obstacle, err));
+    if (!obstacle) {
+        with->job->result->settled++;
+        return SLUICE_OK;
     }
-    with->job->result->settled += verdict->is_settled;
+    PF_TRY(report_items(with, items, obstacle, true, err));
+    mrg_advise_last(with->job, SUM_REMEDY, SUM_REMEDY "; --rule PROPERTY=ours keeps the current values");
     return SLUICE_OK;
 }
 
@@ -424,10 +431,9 @@ static sluice_status settle_item(void *context, const mrg_item *const items[CO_S
     }
     PF_TRY(mrg_floats_choose(&with->floats, items, &clashes, chosen, err));
     PF_TRY(mrg_settle(&ruling, items, clashes, &verdict, err));
-    PF_TRY(confirm_verdict(with, &verdict, err));
     if (verdict.is_settled) {
         *chosen = verdict.item;
-        return SLUICE_OK;
+        return confirm_verdict(with, items, &verdict, err);
     }
     const bool has_rule = verdict.obstacle != NULL;
     if (!clashes && !has_rule) {
@@ -526,12 +532,8 @@ static sluice_status subtract_share(void *context, const mrg_item *const items[C
     PF_TRY(mrg_settle(&ruling, (const mrg_item *[CO_SIDES]){base, ours, NULL}, true, &verdict, err));
     if (!verdict.is_settled) /* it is unique or no number, and so counts nothing */
         return SLUICE_OK;
-    PF_TRY(confirm_verdict(with, &verdict, err));
-    if (verdict.is_settled)
-        *chosen = verdict.item;
-    else if (with->job->options->rule == CO_MERGE_FAIL)
-        return report_items(with, (const mrg_item *[CO_SIDES]){base, ours, NULL}, verdict.obstacle, true, err);
-    return SLUICE_OK;
+    *chosen = verdict.item;
+    return confirm_verdict(with, (const mrg_item *[CO_SIDES]){base, ours, NULL}, &verdict, err);
 }
 
 /* Of a row that stays although the undone commit added it. Nothing records which values the other commit brought, so all

@@ -76,6 +76,7 @@ typedef struct mrg_virtual { /* a three-way merge of ancestors */
 typedef struct mrg_finding { /* about one counter (merge_counters.h) */
     char obstacle[200];      /* why no row's changes can be added; or empty */
     bool has_deletion;       /* by a commit that has edited its table */
+    bool has_order;          /* one side has only incremented it, so the sum is as if those commits came last */
 } mrg_finding;
 
 typedef struct mrg_table {
@@ -411,6 +412,7 @@ sluice_status mrg_put_schema(mrg_job *job, sluice_error *err);
 void mrg_drop_schema(mrg_job *job);
 
 /* merge_conflict.c */
+#define MRG_ALIKE_REMEDY "to unite such rows, pass the --pair that the conflict names; to keep both, pass --keep-apart"
 static inline bool mrg_lists_conflicts(const mrg_job *job) /* the next one, rather than only counting it */
 {
     return job->result->conflicts_found < CO_CONFLICTS_MAX;
