@@ -25,7 +25,8 @@ typedef enum co_conflict_kind {
     CO_CONFLICT_CARDINALITY, /* a node would have too many edges */
     CO_CONFLICT_VALUE,       /* the merged row breaks a rule */
     CO_CONFLICT_SCHEMA,      /* the schemas differ in a way that is not merged */
-    CO_CONFLICT_REPLACED     /* both replaced a type without a key, with other rows */
+    CO_CONFLICT_REPLACED,    /* both replaced a type without a key, with other rows */
+    CO_CONFLICT_ALIKE        /* both added rows that may be one thing or two */
 } co_conflict_kind;
 const char *co_conflict_kind_name(co_conflict_kind kind); /* static storage */
 
@@ -56,7 +57,7 @@ typedef struct co_merge_options {
     bool by_property;         /* the rule decides only the properties that conflict, not their row */
     const char *const *pairs; /* patterns by which new rows are twins (merge_named.h) */
     size_t pair_count;
-    bool keeps_apart;                  /* equal new rows that are no twins cause no warning (merge_alike.c) */
+    bool keeps_apart;                  /* equal new rows that are no twins stay two (merge_alike.c) */
     const char *const *property_rules; /* each as SUBJECT=RULE (store/schema/property_rules.h) */
     size_t property_rule_count;
     bool sums_assignments; /* the rule `sum` adds all changes, also those that are not known to be increments */
@@ -66,7 +67,7 @@ typedef struct co_merge_options {
     pf_id if_head;
     const char *message;
     ad_review review;     /* reads the warnings in the result */
-    bool refuses_similar; /* the review does, so their advice need not assume a commit */
+    bool refuses_similar; /* without keeps_apart, such rows are a conflict; else only a warning */
     st_watch watch;
     co_caller pool;
     struct mrg_undo *undo; /* set only by co_undo (undo.h) */

@@ -1,11 +1,11 @@
 /*
- * The warnings about new rows that stay apart although they may be the same (merge_match.h). These are the rows that are too
+ * The conflicts about new rows that stay apart although they may be the same (merge_match.h). These are the rows that are too
  * wide to be searched for a pattern, and equal rows: they have no unique value, and share a label or relationship type, all
  * their properties and, for edges, their endpoints. Equal nodes must have some property. Rows that are merely alike are two.
  *
- * There is one warning for each label. It suggests the properties in which all its look-alikes agree, so that this `--pair`
+ * There is one conflict for each label. It suggests the properties in which all its look-alikes agree, so that this `--pair`
  * unites them all. Nodes that agree in none of those begin another suggestion. A property with a merge rule is expected to
- * differ, so it never counts as agreeing.
+ * differ, so it never counts as agreeing. A caller that accepts look-alikes gets warnings instead.
  */
 #include "adapters/merge/merge_match.h"
 #include "adapters/merge/merge_ruled.h"
@@ -17,7 +17,8 @@
 #define EXAMPLES_MAX    16384u /* look-alikes of one type that shape its suggestions */
 
 typedef struct suggestion {
-    mrg_named pair; /* without a property, it is of no use for nodes */
+    mrg_named pair;              /* without a property, it is of no use for nodes */
+    mrg_ref rows[MRG_ANCESTORS]; /* its first look-alikes */
     mrg_obstacle obstacle;
     bool is_fallback; /* its pattern is of no use, so it yields to another for its label */
 } suggestion;
@@ -150,7 +151,7 @@ sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_
         if (!advice->suggestions.items[i].is_fallback &&
             widen_pair(&advice->suggestions.items[i].pair, &common, m->edges))
             return SLUICE_OK;
-    suggestion added = {name_agreement(&common, m->edges), obstacle, false};
+    suggestion added = {name_agreement(&common, m->edges), {rows[MRG_TARGET], rows[MRG_SOURCE]}, obstacle, false};
     added.is_fallback = !is_usable(&added.pair, m->edges);
     if (added.is_fallback && suggests_label(advice, added.pair.names[0], true))
         return SLUICE_OK;
@@ -158,7 +159,7 @@ sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_
     return advice->has_more ? SLUICE_OK : PF_ARRAY_PUSH(&advice->suggestions, err, added);
 }
 
-/* ---- warnings ---- */
+/* ---- reporting ---- */
 
 static sluice_status describe_suggestion(const mrg_matcher *m, const suggestion *each, pf_buffer *out,
                                          sluice_error *err)
@@ -183,17 +184,39 @@ static sluice_status describe_suggestion(const mrg_matcher *m, const suggestion 
     return mrg_named_format(&each->pair, out, err);
 }
 
-static sluice_status put_warning(const mrg_matcher *m, const suggestion *each, ad_warnings *out, sluice_error *err)
+/* Lists a conflict that names the source's row, and the commits that have added both. */
+static sluice_status put_conflict(mrg_twins *all, const mrg_ref rows[MRG_ANCESTORS], const char *text,
+                                  sluice_error *err)
 {
+    st_table_reader *readers[MRG_ANCESTORS] = {0};
+    pf_id commits[MRG_ANCESTORS];
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
+        PF_TRY(mrg_twin_reader(all, rows[side], &readers[side], err));
+        PF_TRY(mrg_row_commit(readers[side], rows[side].place, &commits[side], err));
+    }
+    return mrg_conflict(all->job, CO_CONFLICT_ALIKE, readers[MRG_SOURCE], rows[MRG_SOURCE].place, NULL,
+                        &commits[MRG_TARGET], &commits[MRG_SOURCE], text, err);
+}
+
+/* Adds the suggestion to the merge's result, as a conflict or a warning. */
+static sluice_status put_suggestion(const mrg_matcher *m, const suggestion *each, sluice_error *err)
+{
+    const mrg_job *job = m->all->job;
     pf_buffer text = {0};
-    sluice_status status = describe_suggestion(m, each, &text, err);
-    if (status == SLUICE_OK)
-        status = ad_warn(out, AD_WARN_ROWS_SIMILAR, err, "%.*s", (int)text.length, (const char *)text.data);
+    sluice_status status;
+    PF_GOTO(status, done, describe_suggestion(m, each, &text, err));
+    PF_GOTO(status, done, pf_buffer_append(&text, "", 1, err));
+    if (job->options->refuses_similar)
+        status = put_conflict(m->all, each->rows, (const char *)text.data, err);
+    else
+        status = ad_warn(&job->result->similar, AD_WARN_ROWS_SIMILAR, err, "%s", (const char *)text.data);
+done:
     pf_buffer_free(&text);
     return status;
 }
 
-static sluice_status put_warnings(const mrg_matcher *m, sluice_error *err)
+/* Adds all suggestions, except a fallback whose label has a better one. */
+static sluice_status put_suggestions(const mrg_matcher *m, sluice_error *err)
 {
     const mrg_advice *advice = m->advice;
     ad_warnings *out = &m->all->job->result->similar;
@@ -201,7 +224,7 @@ static sluice_status put_warnings(const mrg_matcher *m, sluice_error *err)
         const suggestion *each = &advice->suggestions.items[i];
         if (each->is_fallback && suggests_label(advice, each->pair.names[0], false))
             continue;
-        PF_TRY(put_warning(m, each, out, err));
+        PF_TRY(put_suggestion(m, each, err));
     }
     static const char more[] = "both branches added further similar rows, which are listed once those above are paired";
     return advice->has_more ? ad_warn(out, AD_WARN_ROWS_SIMILAR, err, "%s", more) : SLUICE_OK;
@@ -301,7 +324,7 @@ static sluice_status find_alike(mrg_matcher *m, st_row_set **identified, st_row_
     return mrg_tally_run(m->all, &plan, err);
 }
 
-sluice_status mrg_warn_of_alike(mrg_matcher *m, sluice_error *err)
+sluice_status mrg_report_alike(mrg_matcher *m, sluice_error *err)
 {
     st_row_set **identified = NULL, **sifted = NULL;
     PF_TRY(begin_advice(m, err));
@@ -319,5 +342,5 @@ sluice_status mrg_warn_of_alike(mrg_matcher *m, sluice_error *err)
     mrg_free_side_sets(m->all, sifted);
     mrg_free_side_sets(m->all, identified);
     PF_TRY(status);
-    return put_warnings(m, err);
+    return put_suggestions(m, err);
 }

@@ -32,6 +32,8 @@ const char *co_conflict_kind_name(co_conflict_kind kind)
         return "schema";
     case CO_CONFLICT_REPLACED:
         return "divergent-replace";
+    case CO_CONFLICT_ALIKE:
+        return "look-alike";
     }
     return "unknown";
 }
@@ -335,6 +337,8 @@ static const char *remedy(const co_conflict *conflict)
         return "to keep the changes of both branches, repeat the source's load on the target; --on-conflict ours or "
                "theirs discards the other branch's changes to the whole node type, or to the edges between those "
                "nodes, also outside --where";
+    case CO_CONFLICT_ALIKE:
+        return MRG_ALIKE_REMEDY;
     case CO_CONFLICT_SCHEMA:
         return conflict->key ? "to keep the values, copy them to a new property; then drop the old one on both "
                                "branches with `schema apply` and merge again"

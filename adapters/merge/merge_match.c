@@ -351,7 +351,7 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     PF_TRY(mrg_match_patterns(m, err));
     if (!m->edges)
         PF_TRY(mrg_match_embedded_paths(m, err));
-    return options->keeps_apart ? SLUICE_OK : mrg_warn_of_alike(m, err);
+    return options->keeps_apart ? SLUICE_OK : mrg_report_alike(m, err);
 }
 
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)

@@ -13,7 +13,7 @@
  * | 7    | likewise, where that pattern is a path                                        | merge_embedded.c |
  *
  * Steps 6 and 7 only **propose** pairs. A proposal is fused if the MERGEs match in both orders (merge_orders.c), unless another
- * gives one of its rows a different twin. Equal rows that stay apart cause a warning (merge_alike.c).
+ * gives one of its rows a different twin. Equal rows that stay apart are a conflict (merge_alike.c).
  */
 #ifndef ADAPTERS_MERGE_MERGE_MATCH_H
 #define ADAPTERS_MERGE_MERGE_MATCH_H
@@ -111,8 +111,8 @@ sluice_status mrg_judge_order(mrg_matcher *m, const mrg_proposal *proposal, bool
 /* merge_alike.c */
 /* Notes that two new rows stay apart. */
 sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle obstacle, sluice_error *err);
-/* After the last step: finds the equal rows that remain, and appends all warnings to the merge's result. */
-sluice_status mrg_warn_of_alike(mrg_matcher *m, sluice_error *err);
+/* After the last step: finds the equal rows that remain, and adds all that were noted to the merge's result. */
+sluice_status mrg_report_alike(mrg_matcher *m, sluice_error *err);
 void mrg_advice_free(struct mrg_advice *advice); /* NULL allowed */
 
 #endif

@@ -268,6 +268,7 @@ static const struct {
     [CO_CONFLICT_DELETE] = {"a later commit has changed a row that the commit added, or deleted one that it changed",
                             NULL},
     [CO_CONFLICT_REPLACED] = {"the commit and a later one have both changed these rows without a key", NULL},
+    [CO_CONFLICT_ALIKE] = {NULL, MRG_ALIKE_REMEDY},
     [CO_CONFLICT_EDGE] = {NULL, "an edge would lack an endpoint: if a later commit added the edge, first delete it; if "
                                 "a later commit deleted the node, first add it again; or first undo that commit"},
     [CO_CONFLICT_SCHEMA] = {NULL, "later commits depend on the commit's change of the schema: undo those first, or "

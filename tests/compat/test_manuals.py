@@ -47,8 +47,8 @@ CHANGED = {
         "`scan --where` may show other rows than the sync covers",
     ): "new: 0, updated: 0, removed: 1",
 }
-# Examples that 0.7.0 refuses, by release, page and command, with the warning that its changelog names for them.
-REFUSED = {("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "rows-similar"}
+# Examples that 0.7.0 refuses, by release, page and command, with the error that its changelog names for them.
+REFUSED = {("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "MERGE_CONFLICT"}
 
 
 def documents(lines: list[str]) -> list[Any]:
@@ -108,7 +108,7 @@ class Manuals(unittest.TestCase):
                         with self.subTest(release=release.name, page=page.name):
                             report = "\n".join([f"\n$ {command}", *shown, f"now, with status {status}:", output])
                             if code := REFUSED.get((release.name, page.name, command)):
-                                self.assertIn(f"refuses the warning {code}", output)
+                                self.assertIn(f"({code})", output)
                             else:
                                 self.assertTrue(agrees(command, shown, output, status), report)
 

@@ -281,7 +281,7 @@ class Spellings(TwinsTest):
             return "name\n" + "".join(f"n{i}\n" for i in range(first, first + 70_000))
 
         a, b = self.load(self.fork("main"), ":T", rows(0)), self.load(self.fork("main"), ":T", rows(69_999))
-        said = self.refused(4, "merge", "g", b, "--into", a, "--dry-run", "--memory", "64M").err
+        said = self.refused(3, "merge", "g", b, "--into", a, "--dry-run", "--memory", "64M").out
         self.assertIn("--pair T.name ", said)
         a, b = (self.fork("main", f"UNWIND range({first}, {first + 29_999}) AS k MERGE {pattern}")
                 for first, pattern in ((0, "(u:U {k: k}) SET u.x = 1"), (29_000, "(:U {k: k, x: 1})")))

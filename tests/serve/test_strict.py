@@ -104,6 +104,9 @@ class Strict(ApiTest):
                 for each in value if isinstance(value, list) else [value]:
                     words += [each] if name == "inputs" else [flag] if each is True else [flag, each]
             done = self.finish(self.start(*words, "--json", env=env))
+            if done.code == 3:  # look-alikes are a conflict unless their code is allowed
+                self.assertIn("--keep-apart", done.err)
+                raise Refused("rows-similar")
             if done.code != 0:
                 self.assertEqual((done.code, done.error["code"], done.error["committed"]),
                                  (4, "CONSTRAINT_CHECK", False), done.err)
@@ -138,6 +141,9 @@ class Strict(ApiTest):
         def run(write: Write, branch: str, **options: Any) -> Any:
             try:
                 done = call(write, branch, {**write.fields, **options})
+            except sluice.MergeConflict as error:
+                self.assertEqual([each.kind for each in error.conflicts], ["look-alike"])
+                raise Refused("rows-similar") from None
             except sluice.SluiceError as error:
                 self.assertEqual((error.code, error.reason, error.committed),
                                  ("CONSTRAINT_CHECK", "strict", False), error)
