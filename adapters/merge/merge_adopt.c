@@ -8,8 +8,8 @@
  * The edit names all that it needs, so the source's own log may go.
  */
 #include "adapters/common/unique_ids.h"
-#include "adapters/merge/merge_job.h"
 #include "adapters/merge/merge_pairs.h"
+#include "adapters/merge/merge_rows.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,8 @@
 /* See merge_align.h. */
 #include "adapters/merge/merge_align.h"
 #include "adapters/merge/merge_named.h"
+#include "adapters/merge/merge_rows.h"
+#include "adapters/merge/merge_schema.h"
 #include "store/fragment/row_block.h"
 #include "store/labels/extra_scan.h"
 #include "store/schema/equality.h"
@@ -11,12 +13,6 @@
 
 #define FRAGMENT_ROWS  65536u
 #define FRAGMENT_BYTES (UINT64_C(8) << 20)
-
-sluice_status mrg_side_reader(const mrg_job *job, uint32_t side, uint32_t type, st_table_reader **ret_reader,
-                              sluice_error *err)
-{
-    return st_table_reader_get(mrg_shown_side(job, side), mrg_schema(job)->types[type].table, ret_reader, err);
-}
 
 /* ---- rewriting rows ---- */
 

@@ -11,6 +11,7 @@
 #include "adapters/common/record_limits.h"
 #include "adapters/common/unique_ids.h"
 #include "adapters/merge/merge_convert.h"
+#include "adapters/merge/merge_rows.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/fragment/row_block.h"

@@ -18,8 +18,8 @@
  * side is trusted only for the counters whose rule the merge bases already stored.
  */
 #include "adapters/merge/merge_audit.h"
+#include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_ruled.h"
-#include "adapters/merge/merge_twins.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/log/horizon.h"

@@ -6,6 +6,7 @@
  * has changed, and many changes are first joined with those rows rather than with entire tables.
  */
 #include "adapters/common/deletes.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "store/read/key_text.h"

@@ -17,8 +17,6 @@
 #include "adapters/merge/merge_job.h"
 #include "store/schema/convert.h"
 
-/* ---- merge_convert.c: values ---- */
-
 /* The cell is not null. Its value in `type` if that is exact, and else as it is stored. *ret_value is valid until the
  * converter's next use. */
 sluice_status mrg_convert_cell(st_converter *converter, const st_column *column, uint64_t row, st_type type,
@@ -38,17 +36,5 @@ typedef struct mrg_converted_row { /* zeroed at first */
 sluice_status mrg_convert_row(st_converter *converter, const mrg_table *table, const st_row_cursor *stored,
                               mrg_converted_row *row, const st_row_cursor **values, sluice_error *err);
 void mrg_converted_row_free(mrg_converted_row *row);
-
-/* ---- merge_retyped.c: tables ---- */
-
-/* Prepares the sides for the types that have a flag, or lists conflicts, or sets job->grown. Call it before the target's
- * tables are read. */
-sluice_status mrg_convert_tables(mrg_job *job, const bool *converts, sluice_error *err);
-/* Lists the conflict of a row whose value does not convert to the type of its property. `value` must outlive reads. */
-sluice_status mrg_report_inexact(mrg_job *job, st_table_reader *reader, uint64_t place, const char *property,
-                                 st_type type, st_datum value, sluice_error *err);
-/* Makes a cast of the target show the tables that the plan has rewritten. */
-sluice_status mrg_show_rewritten(mrg_job *job, st_snapshot *cast, sluice_error *err);
-void mrg_forget_rewrite(mrg_job *job); /* at the end of the job */
 
 #endif

@@ -2,7 +2,7 @@
 #include "adapters/merge/merge_counters.h"
 #include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_ruled.h"
-#include "adapters/merge/undo_job.h"
+#include "adapters/merge/undo_marks.h"
 #include "adapters/registry.h"
 #include "platform/digest.h"
 #include "store/read/place.h"

@@ -24,6 +24,7 @@
 #include "adapters/merge/merge_counters.h"
 #include "adapters/merge/merge_floats.h"
 #include "adapters/merge/merge_increments.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"

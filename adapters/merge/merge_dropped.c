@@ -11,6 +11,7 @@
  */
 #include "adapters/merge/merge_align.h"
 #include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_schema.h"
 #include "store/feed/row_json.h"
 #include "store/labels/element_text.h"
 #include "store/labels/extra_scan.h"

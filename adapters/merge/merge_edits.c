@@ -9,7 +9,7 @@
  */
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/registry.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"

@@ -96,4 +96,10 @@ sluice_status mrg_item_fits(mrg_room *room, const mrg_item *item, const st_schem
                             bool *ret_fits, sluice_error *err);
 sluice_status mrg_item_term(mrg_room *room, const mrg_item *item, uint64_t *ret_term, sluice_error *err);
 
+/* The token of a row (merge_twins.h). `id` is its `_id`; else its row id, or the hash of its key. */
+static inline uint64_t mrg_token_of(const st_type_def *type, uint64_t id)
+{
+    return st_mix(st_mix(type->table) + id);
+}
+
 #endif

@@ -9,6 +9,7 @@
  * (store/schema/pattern_ids.h) has relationships that the search cannot see, so its embedding unites nothing.
  */
 #include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_rows.h"
 
 #define ANY_NODE  0u    /* in place of an endpoint's name */
 #define TRIES_MAX 4096u /* candidates for one path, after which it counts as ambiguous */

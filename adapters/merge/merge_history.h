@@ -8,6 +8,8 @@
 
 /* Is it certain that the source, or else the target, has replaced the table by an overwrite or a sync? */
 sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_has, sluice_error *err);
+/* Have both sides replaced it? False for a type with a key. */
+sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);
 /* Was the last replacement of the table a sync, on both sides? */
 sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err);
 /* Has the source, or else the target, a revert after which no `schema apply` can have retyped the table? */

@@ -1,40 +1,24 @@
 /*
- * The inside of merges.
+ * The inside of merges. merge.c has the job: source, histories, what kind of merge it is; the plan as a whole.
+ * Each subdirectory uses only those above it in this list:
  *
- *   merge.c           the job: source, histories, what kind of merge it is; the plan as a whole
+ *   base/    what all others need: the files below
+ *   sums/    whether the changes of a counter can be added (merge_counters.h, merge_increments.h, merge_audit.h)
+ *   rows/    comparing the tables, and writing the result (merge_rows.h)
+ *   twins/   rows with different keys that are one element (merge_twins.h, merge_match.h)
+ *   schema/  the merged schema, and showing each side under it (merge_schema.h)
+ *   undo/    a merge whose source is the parent of a commit (undo_job.h)
+ *
  *   merge_base.c      the common ancestors, and the virtual base where there are several
- *   merge_dropped.c   data written to a type or property that the other side dropped
- *   merge_remaining.c values that keep the name of a dropped or renamed property
- *   merge_adopt.c     tables that a fast-forward takes over as they are
- *   merge_restored.c  a type or property that one side restored by a revert
- *   merge_revived.c   the types and columns of an open graph that a revert dropped
- *   merge_rewritten.c tables whose key, or the type of a property, has changed
- *   merge_retyped.c   those of them whose rows merge after a conversion
- *   merge_convert.c   the converted values
- *   merge_schema.c    schemas that went apart
- *   merge_types.c     the type of a property that the sides store differently
- *   merge_align.c     the other sides of an open graph, with the target's keys and columns
- *   merge_twins.c     rows with different keys that are one element
- *   merge_match.c     which new rows are such twins, with the files that merge_match.h lists
- *   merge_named.c     patterns of twins that the caller names
- *   merge_tables.c    all tables, in this process or in workers
- *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
- *   merge_redo.c      after a conflict, the decisions that still hold
- *   merge_replaced.c  which tables without a key both sides have replaced
- *   merge_values.c    such a table, by the values of its rows
- *   merge_successors.c rows without a key that one side has replaced and the other has edited
- *   merge_decide.c    what comes of a row that both sides may have changed
- *   merge_element.c   such a row as labels and properties, which merge one by one
+ *   merge_sides.c     the sides under the merged schema
+ *   merge_replaced.c  what the sides' commits show, such as which tables both have replaced
+ *   merge_convert.c   values of a property whose type has changed
+ *   merge_element.c   a row as labels and properties, which merge one by one
  *   merge_floats.c    a float32 that the sides store in columns of different widths
- *   merge_ruled.c     which rule applies to such a property
+ *   merge_ruled.c     which rule applies to a property that both sides have changed
  *   merge_settle.c    the value that the rule gives
- *   merge_audit.c     counters that earlier merges on both sides have not summed
- *   merge_counters.c  counters that earlier commits have set instead of incremented
- *   merge_increments.c equal values that may be two increments
- *   merge_apply.c     a decided block: fragments are adopted, or rows copied
- *   merge_check.c     the constraints, on the result
- *   merge_edits.c     the edits, change sets, reads and gates of the commit
  *   merge_conflict.c  the list of conflicts
+ *   undo_marks.c      which commit an undo has undone
  *
  * Rows stay in their fragments and are named by place or row id. Memory holds one block, and a few bits per changed row.
  */
@@ -71,7 +55,8 @@ typedef struct mrg_virtual { /* a three-way merge of ancestors */
     mrg_operand base, left, right;
 } mrg_virtual;
 
-#define MRG_MANY_ROWS 4096u /* changed rows beyond which fragments are adopted */
+#define MRG_MANY_ROWS 4096u      /* changed rows beyond which fragments are adopted */
+#define MRG_ALIGNED   "aligned-" /* begins the names of aligned fragments (merge_align.h) */
 
 typedef struct mrg_finding { /* about one counter (merge_counters.h) */
     char obstacle[200];      /* why no row's changes can be added; or empty */
@@ -235,181 +220,21 @@ typedef struct mrg_change {        /* one key */
     const mrg_blend *blends; /* of MRG_COMBINE */
 } mrg_change;
 
-typedef struct mrg_block { /* changes from one base: all deletions in that base's order, or none in the source's */
-    mrg_table *table;
-    uint32_t from; /* the base */
-    st_table_reader *base;
-    bool from_target; /* the base is the target itself, so no change is contested */
-    bool deletes;
-    mrg_change *changes;
-    uint32_t count, room;
-    uint8_t *marks; /* per change, a bit for each property that takes the source's value */
-    size_t stride;
-    pf_arena blends;
-} mrg_block;
-
-static inline uint8_t *mrg_marks(const mrg_block *block, const mrg_change *change)
-{
-    return block->marks + change->marks * block->stride;
-}
-
-/* Where to read the target's row. Each reader decompresses and verifies for itself, and that of the base has already done so. */
-static inline st_element mrg_target_row(const mrg_block *block, const mrg_change *change)
-{
-    return change->is_shared ? (st_element){block->base, change->base}
-                             : (st_element){block->table->target, change->target};
-}
-
-/* The side that has the keys of all changes, and the place of one there. */
-static inline st_join_side mrg_key_side(const mrg_block *block)
-{
-    return (st_join_side){.reader = block->deletes ? block->base : block->table->source, .use = ST_RUN_KEY};
-}
-static inline uint64_t mrg_key_place(const mrg_change *change)
-{
-    return change->source == ST_NOWHERE ? change->base : change->source;
-}
-
 /* merge_base.c: opens and pins the ancestors, and sets job->base. The job owns them, also on failure. */
 sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error *err);
 /* Whether a branch of some history still has its log. gc removes the entire log of a deleted branch. */
 sluice_status mrg_log_exists(st_graph *graph, uint64_t incarnation, bool *ret_exists, sluice_error *err);
 
-/* merge_dropped.c: lists the conflicts of a step that drops a type or property of `side`. */
-sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
-
-/* merge_restored.c: likewise for a step that adds one. */
-sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
-
-/* merge_names.c: adds to result->remaining. */
-sluice_status mrg_warn_of_names(mrg_job *job, sluice_error *err);
-
-/* merge_remaining.c: fills result->remaining, once the rows are merged. */
-sluice_status mrg_warn_of_remaining(mrg_job *job, sluice_error *err);
-
-/* merge_revived.c */
-sluice_status mrg_revive(mrg_job *job, sluice_error *err); /* after mrg_merge_schema, which it may repeat */
-bool mrg_has_remains(const mrg_job *job, uint32_t side, const st_type_def *type);
-sluice_status mrg_hide_remains(mrg_job *job, sluice_error *err); /* before the cast sides are read */
-
-/* merge_rewritten.c: after mrg_merge_schema, takes each such table from one side, converts it, or lists a conflict. */
-sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err);
-sluice_status mrg_adopt_rewritten(mrg_job *job, sluice_error *err); /* adds the edits for those of the source */
-
-#define MRG_ANY_CHANGE (1u << ST_INSERTED | 1u << ST_UPDATED | 1u << ST_DELETED)
-/* Sets *found if the diff of the table has a change of these kinds: a bit for each st_difference. */
-sluice_status mrg_seek_change(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, unsigned kinds,
-                              bool *found, sluice_error *err);
-/* Has the side such a change since any merge base? */
-sluice_status mrg_has_changed(const mrg_job *job, st_snapshot *side, uint64_t table, unsigned kinds, bool *ret_has,
+/* merge_sides.c */
+sluice_status mrg_side_reader(const mrg_job *job, uint32_t side, uint32_t type, st_table_reader **ret_reader,
                               sluice_error *err);
-/* Has `side` a row of the table that a merge base lacks? */
-sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_has, sluice_error *err);
-
-/* merge_tables.c: only this adopts fragments. */
-sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err);
-uint64_t mrg_count_changes(const st_diff_rows *rows); /* at least */
-/* The sets that merge_apply.c fills, from 0; NULL after the last. Those of the copied rows come first. */
-st_row_set *mrg_set_of(const mrg_table *table, uint32_t number);
-#define MRG_FIRST_DECISIONS 3u
-
-/* merge_redo.c */
-void mrg_keep_lost(mrg_job *job); /* before a plan is dropped */
-void mrg_forget_lost(mrg_job *job);
-/* After mrg_settle_successors, and before mrg_merge_table. It may open the table. */
-sluice_status mrg_reuse_decisions(mrg_job *job, mrg_table *table, sluice_error *err);
-
-/* merge_rows.c */
-/* st_semi_join, which looks up the values of `build` instead if they are few. On either route, a place of `build` matches
- * nothing if its reader hides the row, as a merged table does with the target's deleted and replaced rows. */
-sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side build, st_row_set *matches,
-                            sluice_error *err);
-uint64_t mrg_many_rows(void); /* MRG_MANY_ROWS, but for tests */
-/* As in mrg_table. The caller frees them with st_type_columns_free, also on failure. */
-sluice_status mrg_copy_specs(const mrg_job *job, const st_type_def *type, st_column_spec **ret_specs,
-                             uint32_t *ret_count, sluice_error *err);
-sluice_status mrg_open_tables(mrg_job *job, sluice_error *err);
-void mrg_free_tables(mrg_table *tables, uint32_t count);
-void mrg_drop_tables(mrg_job *job);
-sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err); /* one that the source has changed */
-sluice_status mrg_find_theirs(mrg_job *job, mrg_table *table, uint32_t base, sluice_error *err);
-/* Lists the table's conflicts; while the merge has none, also fills its sets and copies its rows. */
-sluice_status mrg_compare_table(mrg_job *job, mrg_table *table, sluice_error *err);
-sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err); /* that, and mrg_apply_table */
-/* Replaces the target's rows `from` by the source's rows `to`, and applies the open table. */
-sluice_status mrg_take_rows(mrg_job *job, mrg_table *table, const st_diff_rows *rows, sluice_error *err);
-/* Sets table->ours, once. Only with a single base. */
-sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err);
-/* For places of the target: if all are stored rows of the base too, replaces both by the base's, as mrg_target_row does. */
-sluice_status mrg_prefer_base(const mrg_job *job, st_table_reader **reader, st_row_set **places, sluice_error *err);
-
-/* merge_replaced.c: false for a type with a key. */
-sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);
-
-/* merge_values.c: takes the place of mrg_merge_table, after mrg_find_theirs of the first base. */
-sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err);
-uint64_t mrg_hash_endpoints(const st_row_cursor *at);
-sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch, uint64_t *ret_hash,
-                              sluice_error *err);
-uint64_t mrg_count_passes(uint64_t bytes); /* so that each holds its part of them within the memory limit */
-
-/* merge_successors.c: after mrg_find_theirs of the first base, and before mrg_merge_table. It may open the table. */
-sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err);
-
-/* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
-sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);
-
-/* merge_apply.c */
-/* Can the target list the source's fragments of this type as they are? */
-bool mrg_keeps_unique_ids(const mrg_job *job, const st_type_def *merged);
-/* Is a fragment of the source adopted, if so many of its rows are taken? */
-bool mrg_adopts(const mrg_table *table, uint32_t fragment, uint64_t rows);
-sluice_status mrg_apply_block(mrg_job *job, mrg_block *block, sluice_error *err); /* reorders it */
-sluice_status mrg_apply_table(mrg_job *job, mrg_table *table, sluice_error *err); /* after its last block */
-/* New sets of places, which the caller frees, also on failure. The first is in table->merged: the inserted rows, and
- * those that get another value in one of these properties. The second is in table->target, and has the deleted rows
- * instead of the inserted ones. */
-sluice_status mrg_new_rows(const mrg_table *table, const uint32_t *properties, uint32_t count, st_row_set **ret_places,
-                           sluice_error *err);
-sluice_status mrg_old_rows(const mrg_table *table, const uint32_t *properties, uint32_t count, st_row_set **ret_places,
-                           sluice_error *err);
-
-/* merge_check.c: lists the merged rows that violate a constraint. */
-sluice_status mrg_check_rows(mrg_job *job, sluice_error *err);
-
-/* merge_align.c: after mrg_merge_schema. It calls mrg_choose_rewritten. */
-#define MRG_ALIGNED "aligned-" /* begins the names of its fragments */
-sluice_status mrg_align(mrg_job *job, sluice_error *err);
-/* Adds the places of the rows that have a value in the property's column. */
-sluice_status mrg_find_values(const mrg_job *job, st_table_reader *reader, uint32_t property, st_row_set *places,
-                              sluice_error *err);
-
-/* merge_edits.c */
-sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err); /* the write arms, and has an attempt */
-/* Adds the edits and change sets of the merged tables to the delta, and declares all gates. */
-sluice_status mrg_put_rows(mrg_job *job, sluice_error *err);
-/* Declares the read set, once the delta is complete. */
-sluice_status mrg_put_reads(mrg_job *job, sluice_error *err);
-
-/* merge_adopt.c */
-/* Of a fast-forward: has the source changed so many rows of the table that its list is taken over as it is? */
-sluice_status mrg_is_adopted(mrg_job *job, const st_type_def *type, bool *ret_adopted, sluice_error *err);
-sluice_status mrg_adopt_table(mrg_job *job, uint64_t table, sluice_error *err);
-/* Of a fast-forward over a change of the schema: the source's schema, and every table as it is there. */
-sluice_status mrg_adopt_all(mrg_job *job, sluice_error *err);
-
-/* merge_schema.c */
-/* The schema of a merge of two that both went on, before its rows are compared: where it is another than the target's it
- * goes into job->schema, and every side is seen under it. Conflicts are listed. */
-sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err);
-sluice_status mrg_cast_side(mrg_job *job, uint32_t side, sluice_error *err); /* so that its readers may be changed */
-sluice_status mrg_begin_growth(mrg_job *job, sluice_error *err);             /* sets job->grown, once */
-sluice_status mrg_take_growth(mrg_job *job, sluice_error *err); /* that becomes the schema; all sides are cast again */
-/* Once the rows are merged: those that the merge leaves as they are, under what the schema newly demands of them. */
-sluice_status mrg_check_schema(mrg_job *job, sluice_error *err);
-/* Makes it part of the delta. */
-sluice_status mrg_put_schema(mrg_job *job, sluice_error *err);
+sluice_status mrg_begin_growth(mrg_job *job, sluice_error *err); /* sets job->grown, once */
 void mrg_drop_schema(mrg_job *job);
+/* The files that a side still lists for a type that it has dropped; or NULL. */
+const st_table_entry *mrg_find_remains(const mrg_job *job, uint32_t side, const st_type_def *type);
+bool mrg_has_remains(const mrg_job *job, uint32_t side, const st_type_def *type);
+/* Makes a cast of the target show the tables that the plan has rewritten. */
+sluice_status mrg_show_rewritten(mrg_job *job, st_snapshot *cast, sluice_error *err);
 
 /* merge_conflict.c */
 #define MRG_ALIKE_REMEDY "to unite such rows, pass the --pair that the conflict names; to keep both, pass --keep-apart"

@@ -13,6 +13,7 @@
  * touched are judged. If several columns fill one edge type, their values count as one.
  */
 #include "adapters/merge/merge_links.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_ruled.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"

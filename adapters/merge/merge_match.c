@@ -6,6 +6,7 @@
  * edges between nodes that it has added no edge between.
  */
 #include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_sieve.h"
 #include "store/labels/rule_values.h"
 

@@ -2,7 +2,7 @@
  * The warning about names that both branches have given to terms of RDF, but to different ones (docs/internals/format.md
  * "Notes"). Their rows merge under that one name, and the target's note stays.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_schema.h"
 #include "store/state/notes.h"
 #include <string.h>
 

@@ -9,6 +9,7 @@
  * share of memory.
  */
 #include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_rows.h"
 
 #define IDS_PER_PATH_MAX 256u /* that one MERGE is assumed to take between two of its links */
 

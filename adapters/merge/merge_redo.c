@@ -13,6 +13,7 @@
  * Crash rule: they are in memory only, and refer to no staged file.
  */
 #include "adapters/common/deletes.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 

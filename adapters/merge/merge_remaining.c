@@ -5,7 +5,7 @@
  * gets a warning if it has more such values after the merge than on the side that made the change. That side's own values
  * were reported by the schema change, or written after it.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_schema.h"
 #include "adapters/schema/schema_members.h"
 #include <inttypes.h>
 

@@ -5,7 +5,7 @@
  * right if the side has left the remains as each base has them. Otherwise their differences would count as the side's
  * changes, or its edges would lack endpoints, so it is a conflict.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_schema.h"
 #include "store/read/key_pass.h"
 #include "store/schema/merge.h"
 #include "store/state/page.h"

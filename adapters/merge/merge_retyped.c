@@ -1,6 +1,7 @@
 /* The tables whose rows merge although a property has changed its type (merge_convert.h). */
-#include "adapters/common/recast.h"
 #include "adapters/merge/merge_convert.h"
+#include "adapters/merge/merge_rows.h"
+#include "adapters/merge/merge_schema.h"
 #include "adapters/merge/merge_types.h"
 #include "adapters/schema/schema_rewrite.h"
 #include "platform/check.h"
@@ -215,14 +216,6 @@ static sluice_status rewrite_target(mrg_job *job, st_schema *newer, sluice_error
     PF_TRY(status);
     job->write->plan_number++; /* the second edit of a table needs other file names */
     job->rewrite_count = job->write->delta.edit_count;
-    return SLUICE_OK;
-}
-
-sluice_status mrg_show_rewritten(mrg_job *job, st_snapshot *cast, sluice_error *err)
-{
-    co_write *write = job->write;
-    for (uint32_t i = 0; i < job->rewrite_count; i++)
-        PF_TRY(ad_recast_edit(cast, &write->delta.edits[i].edit, write->base, &write->arena, err));
     return SLUICE_OK;
 }
 

@@ -19,6 +19,7 @@
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_element.h"
 #include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_schema.h"
 #include "store/read/reader.h"
 #include "store/schema/grow.h"
 #include "store/schema/merge.h"
@@ -237,18 +238,6 @@ sluice_status mrg_revive(mrg_job *job, sluice_error *err)
     return merge_again(job, err);
 }
 
-static const st_table_entry *find_remains(const mrg_job *job, uint32_t side, const st_type_def *type)
-{
-    const st_view *view = st_snapshot_view(mrg_stored_side(job, side));
-    const st_table_entry *entry = st_type_is_revivable(type) ? st_view_table(view, type->table) : NULL;
-    return entry && !st_schema_find_table(view->schema, type->table) ? entry : NULL;
-}
-
-bool mrg_has_remains(const mrg_job *job, uint32_t side, const st_type_def *type)
-{
-    return job->revives && find_remains(job, side, type);
-}
-
 static sluice_status count_deleted(void *count, const st_row_change *change, sluice_error *err)
 {
     (void)err;
@@ -260,7 +249,7 @@ static sluice_status count_deleted(void *count, const st_row_change *change, slu
  * because the other side may have restored them. If both have restored them, they serve as the base. */
 static sluice_status was_revived(mrg_job *job, uint32_t base, const st_type_def *type, bool *ret_was, sluice_error *err)
 {
-    const st_table_entry *remains = find_remains(job, base, type);
+    const st_table_entry *remains = mrg_find_remains(job, base, type);
     const st_diff_options options = {.watch = job->options->watch, .by_id = true};
     *ret_was = false;
     if (!remains || remains->rows == 0)

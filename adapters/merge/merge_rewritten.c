@@ -15,7 +15,9 @@
 #include "adapters/common/recast.h"
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_convert.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_ruled.h"
+#include "adapters/merge/merge_schema.h"
 
 #define REMEDY                                                                                                         \
     "apply the same schema on both branches; if both have changed these rows, repeat one's changes on the other"

@@ -6,6 +6,7 @@
  * fragment lists first show which rows the target may have changed. Only those are joined with the blocks; every other
  * change of the source is taken unread.
  */
+#include "adapters/merge/merge_rows.h"
 #include "adapters/common/deletes.h"
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_convert.h"

@@ -7,6 +7,7 @@
  * the source demands more of them than the target did. What one side dropped stays dropped unless the other has changed
  * it since: its definition, or its data (merge_dropped.c).
  */
+#include "adapters/merge/merge_schema.h"
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_element.h"
 #include "adapters/merge/merge_types.h"
@@ -26,22 +27,6 @@
 
 #define IN_EXTRA                                                                                                       \
     "one branch renamed or dropped it, the other one has values of it in _extra: make the same change there"
-
-void mrg_drop_schema(mrg_job *job)
-{
-    st_evolution_free(&job->changes);
-    st_snapshot_close(job->cast);
-    job->cast = NULL;
-    st_snapshot_close(job->source.cast);
-    job->source.cast = NULL;
-    for (uint32_t i = 0; i < job->ancestor_count; i++) {
-        st_snapshot_close(job->bases[i].cast);
-        job->bases[i].cast = NULL;
-    }
-    st_schema_free(job->schema);
-    st_schema_free(job->grown);
-    job->schema = job->grown = NULL;
-}
 
 static sluice_status note_clash(void *context, const char *type, const char *property, const char *text, bool same_name,
                                 sluice_error *err)
@@ -310,11 +295,6 @@ sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
     PF_TRY(job->options->undo ? warn_of_restored_maps(job, err) : check_source_maps(job, err));
     PF_TRY(merge_by_ids(job, err));
     return job->schema ? use_schema(job, err) : SLUICE_OK;
-}
-
-sluice_status mrg_begin_growth(mrg_job *job, sluice_error *err)
-{
-    return job->grown ? SLUICE_OK : st_schema_copy(mrg_schema(job), &job->grown, err);
 }
 
 sluice_status mrg_take_growth(mrg_job *job, sluice_error *err)

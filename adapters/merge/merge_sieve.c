@@ -1,5 +1,6 @@
 /* See merge_sieve.h. */
 #include "adapters/merge/merge_sieve.h"
+#include "adapters/merge/merge_rows.h"
 #include "store/read/cell.h"
 
 #define BITS_PER_HASH 32u /* of a filter, if memory allows */

@@ -20,6 +20,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/merge/merge_endpoints.h"
 #include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_rows.h"
 #include "platform/check.h"
 
 #define KINDS 3 /* of st_difference */

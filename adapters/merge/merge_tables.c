@@ -7,7 +7,9 @@
  *
  * The edges of a link come last, because they follow the merged nodes (merge_links.h).
  */
+#include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_links.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include <stdlib.h>

@@ -1,5 +1,6 @@
 /* See merge_tally.h. */
 #include "adapters/merge/merge_tally.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_sieve.h"
 
 #define MEETING_BYTES (2 * sizeof(mrg_meeting) + 64) /* with its slot in the map, while both grow */

@@ -2,6 +2,7 @@
 #include "adapters/merge/merge_twins.h"
 #include "adapters/common/deletes.h"
 #include "adapters/merge/merge_pairs.h"
+#include "adapters/merge/merge_rows.h"
 #include "store/arrow/list.h"
 #include "store/labels/element_text.h"
 #include "store/schema/placement.h"

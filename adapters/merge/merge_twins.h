@@ -21,8 +21,8 @@
 #ifndef ADAPTERS_MERGE_MERGE_TWINS_H
 #define ADAPTERS_MERGE_MERGE_TWINS_H
 
-#include "adapters/merge/merge_align.h"
 #include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_moves.h"
 #include "platform/number_map.h"
 
 typedef struct mrg_ref { /* a row */
@@ -37,11 +37,6 @@ typedef struct mrg_identity {
     uint64_t ends[2];  /* the names of the endpoints' leaders; 0 for a node */
     size_t leaders[2]; /* these, as members, where they are other rows than the endpoints; else PF_NO_POSITION */
 } mrg_identity;
-
-static inline uint64_t mrg_token_of(const st_type_def *type, uint64_t id) /* `id` as in mrg_identity */
-{
-    return st_mix(st_mix(type->table) + id);
-}
 
 typedef struct mrg_set { /* a name; at a root, also its class */
     size_t parent;

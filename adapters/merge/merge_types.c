@@ -1,7 +1,8 @@
 /* See merge_types.h. */
 #include "adapters/merge/merge_types.h"
 #include "adapters/merge/merge_history.h"
-#include "adapters/merge/undo_job.h"
+#include "adapters/merge/merge_schema.h"
+#include "adapters/merge/undo_marks.h"
 #include "store/labels/first_value.h"
 #include "store/labels/spilled_vectors.h"
 #include "store/schema/constant.h"

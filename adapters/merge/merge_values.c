@@ -17,6 +17,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/merge/merge_endpoints.h"
 #include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"

@@ -8,6 +8,8 @@
  * Only types with `_twins` are read, and there only the rows that both the commit and a later one may have changed.
  */
 #include "adapters/merge/merge_element.h"
+#include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_rows.h"
 #include "adapters/merge/undo_job.h"
 #include "store/labels/element_text.h"
 

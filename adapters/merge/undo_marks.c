@@ -1,11 +1,11 @@
 /*
- * The mark of an undo (undo_job.h): the text "undo COMMIT". It is the commit's message or, if the user gave another, its
+ * The mark of an undo (undo_marks.h): the text "undo COMMIT". It is the commit's message or, if the user gave another, its
  * trailer (store/state/trailer.h).
  *
  * Marks only keep a sum from being reduced twice. An undo that has lost its trailer to gc, or to recovery by a release up to
  * 0.4.0, counts as a plain revert.
  */
-#include "adapters/merge/undo_job.h"
+#include "adapters/merge/undo_marks.h"
 #include "store/log/horizon.h"
 #include "store/state/trailer.h"
 #include <stdio.h>

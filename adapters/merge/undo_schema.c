@@ -16,6 +16,8 @@
  * The source is the parent's rows: under the commit's schema if the growth stays, and else under the schema that a revert
  * would restore.
  */
+#include "adapters/merge/merge_rows.h"
+#include "adapters/merge/merge_schema.h"
 #include "adapters/merge/merge_types.h"
 #include "adapters/merge/undo_job.h"
 #include "platform/check.h"
