@@ -18,7 +18,7 @@
  * | confirmed | not                       | met by others | discard; the winners and the source are untouched      |
  * | any       | branch incarnation gone   | -             | discard                                                |
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/base/merge_job.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
 

@@ -6,14 +6,14 @@
  * one commit with two parents, also when no row changes: so that the next merge begins there. Contents decide nothing
  * of this.
  */
-#include "adapters/merge/merge_audit.h"
-#include "adapters/merge/merge_convert.h"
-#include "adapters/merge/merge_counters.h"
+#include "adapters/merge/base/merge_convert.h"
+#include "adapters/merge/base/merge_ruled.h"
 #include "adapters/merge/merge_pairs.h"
-#include "adapters/merge/merge_rows.h"
-#include "adapters/merge/merge_ruled.h"
-#include "adapters/merge/merge_schema.h"
-#include "adapters/merge/undo_job.h"
+#include "adapters/merge/rows/merge_rows.h"
+#include "adapters/merge/schema/merge_schema.h"
+#include "adapters/merge/sums/merge_audit.h"
+#include "adapters/merge/sums/merge_counters.h"
+#include "adapters/merge/undo/undo_job.h"
 #include "adapters/registry.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"

@@ -2,7 +2,7 @@
  * What gc must know about merges before it drops metadata (gc_metadata.c) or forgets branches (gc_forget.c).
  *
  * A merge searches the commits that only one side has, and judges an expired one only by its class
- * (adapters/merge/merge_replaced.c). A class is a kind of commit, for all tables or for one to which the commit adds rows.
+ * (adapters/merge/base/merge_replaced.c). A class is a kind of commit, for all tables or for one to which the commit adds rows.
  */
 #ifndef COORD_GC_GC_MERGES_H
 #define COORD_GC_GC_MERGES_H

@@ -5,7 +5,7 @@
  *
  * A commit that drops a property moves the table's rows from the log into a file, which still has the column. Compaction
  * leaves such files alone, whereas a later fold would discard the values. So whether a merge can restore the property
- * (adapters/merge/merge_restored.c) does not depend on when the table is compacted. Like any fold, this one is omitted if
+ * (adapters/merge/schema/merge_restored.c) does not depend on when the table is compacted. Like any fold, this one is omitted if
  * resources are short, and by recovery. It is also omitted if it would itself change which rows have dropped columns,
  * because the merge takes that for a conflict.
  */

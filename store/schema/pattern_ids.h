@@ -1,6 +1,6 @@
 /*
  * The `_id` of an element that MERGE creates. It records the pattern, so that a merge of branches can recognize twins
- * (adapters/merge/merge_twins.h). Keys stay random: a node that was renamed or deleted never passes its key on to another.
+ * (adapters/merge/twins/merge_twins.h). Keys stay random: a node that was renamed or deleted never passes its key on to another.
  *
  * A **term** is the hash of one label, relationship type or property of a pattern. A row still matches its pattern if some
  * of its own terms have a sum with the fingerprint of its id.

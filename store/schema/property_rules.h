@@ -1,6 +1,6 @@
 /*
  * Property rules: how a merge settles a property that both branches have changed (docs/reference/merge-rules.md). A schema
- * stores them as `merge_rules`, and one merge can bring its own. adapters/merge/merge_settle.c applies them.
+ * stores them as `merge_rules`, and one merge can bring its own. adapters/merge/base/merge_settle.c applies them.
  *
  * The **subject** of a rule is PROPERTY or LABEL.PROPERTY. The first dot ends the label, unless it stands in backticks,
  * which quote a name as in openCypher. Rules name no ids, so in an open schema one can precede its column.

@@ -6,7 +6,7 @@
  * No change set names the *first values*, which are those of new rows. So the mark has a Bloom filter of the assigned ones.
  *
  * gc removes both with their segment. So a lineage keeps a *summary* of each commit, in place of the number of its change
- * set: a Bloom filter of all that it has assigned, or for a merge the hash of its own mark (adapters/merge/merge_counters.h).
+ * set: a Bloom filter of all that it has assigned, or for a merge the hash of its own mark (adapters/merge/sums/merge_counters.h).
  *
  * Invariant: whatever is missing, damaged or unknown counts as an assignment.
  */

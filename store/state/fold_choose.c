@@ -27,7 +27,7 @@
  * A file without a live row is dropped, unless it is the only record of the table's compression (compression.h).
  *
  * A file with the column of a dropped property always stays. Another branch may restore the property by a revert, and
- * a merge with that branch then needs the column (adapters/merge/merge_restored.c). No write adds such files.
+ * a merge with that branch then needs the column (adapters/merge/schema/merge_restored.c). No write adds such files.
  */
 #include "platform/array.h"
 #include "platform/check.h"

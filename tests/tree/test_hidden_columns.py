@@ -13,8 +13,8 @@ from tree.test_rules import TOKEN, files, text_of
 NAMES = r"\b(_extra|_labels|ST_PROPERTY_EXTRA|ST_PROPERTY_LABELS)\b"
 # Outside store/, mostly because the names occur in input, output or messages.
 USE_NAMES = """
-    adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
-    adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/load/sync/load_sync_keep.c
+    adapters/common/schema_cost.c adapters/merge/rows/merge_decide.c adapters/merge/base/merge_element.c
+    adapters/merge/schema/merge_schema.c adapters/mutate/mutate_json.c adapters/load/sync/load_sync_keep.c
     adapters/schema/schema_convert.c lib/scan.c ops/input/bind/bound_rows.c ops/input/bind/fields.c
     ops/input/bind/headings.c ops/input/import/names.c ops/read/label_warning.c ops/read/traverse.c
     store/labels/extra_scan.c

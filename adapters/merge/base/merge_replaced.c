@@ -1,0 +1,320 @@
+/*
+ * Which tables without a key both sides have replaced since they met, by an overwrite or a sync. Their row ids then say
+ * nothing about which rows are the same, so merge_values.c compares them.
+ *
+ * | Commit that adds rows to the table        | Evidence                                            |
+ * |-------------------------------------------|-----------------------------------------------------|
+ * | a sync, or a load that also deleted rows  | certain: kind and counts outlive gc                 |
+ * | another load, whose record is retained    | certain if its change set has the entire table      |
+ * | another load, whose record has expired    | possible if the table was empty at a base           |
+ * | any, on a branch that gc has removed      | possible                                            |
+ *
+ * One side must be certain, and the other at least possible. Logs are read only for a table to which both sides may have
+ * added rows, and the target's only if the source's gives evidence.
+ *
+ * The source of an undo counts as a revert. It has replaced what the undone commit has, and possibly anything else: it may
+ * bring back rows that a later sync has loaded again.
+ *
+ * The same search answers the other questions of merge_history.h.
+ *
+ * Of the expired commits, gc may keep only the newest of each class (coord/gc/gc_merges.h). A judge that tells other
+ * commits apart needs a class there.
+ */
+#include "adapters/merge/base/merge_history.h"
+#include "platform/check.h"
+#include "store/log/horizon.h"
+#include <string.h>
+
+typedef enum evidence { NONE, POSSIBLE, CERTAIN } evidence;
+
+typedef struct search {
+    mrg_job *job;
+    uint64_t table;
+    sluice_status (*judge)(struct search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                           sluice_error *err);
+    st_log *log; /* of the commit that is judged */
+    uint64_t generation;
+    mrg_commits *parents;
+    mrg_commit_fn *each;
+    void *context;
+    evidence found;
+    bool was_empty;        /* at a base */
+    bool synced, reverted; /* the kind of the commit that is certain */
+    bool applied;          /* a schema */
+    bool has_gaps;         /* gc has dropped the records of some commits */
+} search;
+
+static bool adds_rows(const st_commit *commit, uint64_t table)
+{
+    for (uint32_t i = 0; i < commit->edit_count; i++)
+        if (commit->edits[i].table == table && commit->edits[i].rows > 0)
+            return true;
+    return false;
+}
+
+/* A change of type leaves no edit in an empty table, so there any change of the schema may have been one. */
+static sluice_status judge_retyping(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                    sluice_error *err)
+{
+    (void)record, (void)index, (void)err;
+    s->reverted = strcmp(commit->kind, "revert") == 0;
+    if (s->reverted || (strcmp(commit->kind, "schema") == 0 && (s->was_empty || adds_rows(commit, s->table))))
+        s->found = CERTAIN;
+    return SLUICE_OK;
+}
+
+static sluice_status find_parent(const search *s, uint32_t index, st_reach *ret_parent, sluice_error *err)
+{
+    *ret_parent = (st_reach){st_log_incarnation(s->log), s->generation, index > 0 ? index - 1 : 0};
+    return index > 0 ? SLUICE_OK : st_commit_place(s->job->graph, s->log, s->generation - 1, ret_parent, err);
+}
+
+static sluice_status judge_dropping(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                    sluice_error *err)
+{
+    (void)record, (void)index, (void)err;
+    s->applied |= strcmp(commit->kind, "schema") == 0;
+    if (strcmp(commit->kind, "revert") == 0)
+        s->found = CERTAIN;
+    return SLUICE_OK;
+}
+
+static sluice_status judge_applying(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                    sluice_error *err)
+{
+    (void)record, (void)index, (void)err;
+    /* A load that rewrites a table has this kind too, but only a load inserts or updates rows. */
+    if (strcmp(commit->kind, "schema") == 0 && commit->inserted + commit->updated == 0)
+        s->found = CERTAIN;
+    return SLUICE_OK;
+}
+
+/* An overwrite of an empty table differs from an insert only by its change set. */
+static sluice_status judge_replacing(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                     sluice_error *err)
+{
+    const bool loads = strcmp(commit->kind, "load") == 0;
+    st_changes changes = {0};
+    if (!adds_rows(commit, s->table))
+        return SLUICE_OK;
+    s->synced = strcmp(commit->kind, "sync") == 0;
+    if (s->synced || (loads && commit->deleted > 0))
+        s->found = CERTAIN;
+    if (!loads || s->found == CERTAIN)
+        return SLUICE_OK;
+    if (record->collected) {
+        s->found = s->was_empty ? POSSIBLE : s->found;
+        return SLUICE_OK;
+    }
+    PF_TRY(st_generation_changes(s->job->graph, record, index, &changes, err));
+    if (ad_changes_have_table(&changes, s->table))
+        s->found = CERTAIN;
+    st_changes_free(&changes);
+    return SLUICE_OK;
+}
+
+static sluice_status collect_reverted(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                      sluice_error *err)
+{
+    st_reach parent;
+    if (record->collected || strcmp(commit->kind, "revert") != 0)
+        return SLUICE_OK;
+    if (index == 0 && st_log_known_until(s->log, s->generation - 1) != s->generation - 1)
+        return SLUICE_OK; /* the parent has expired */
+    PF_TRY(find_parent(s, index, &parent, err));
+    return PF_ARRAY_PUSH(s->parents, err, parent);
+}
+
+static sluice_status judge_by_caller(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                     sluice_error *err)
+{
+    bool stop = false;
+    const st_reach place = {st_log_incarnation(s->log), s->generation, index};
+    PF_TRY(s->each(s->context, &place, record, commit, &stop, err));
+    s->found = stop ? CERTAIN : s->found;
+    return SLUICE_OK;
+}
+
+/* Has gc dropped this generation of the log, which `other` lacks? */
+static bool is_gap(const st_log *log, uint64_t number, const st_history *other)
+{
+    return number >= st_log_first(log) && st_log_known_until(log, number) != number &&
+           !st_history_has(other, &(st_reach){st_log_incarnation(log), number, 0});
+}
+
+static sluice_status search_generation(search *s, st_log *log, uint64_t number, const st_history *own,
+                                       const st_history *other, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    s->log = log;
+    s->generation = number;
+    sluice_status status = st_generation_read_unless_dropped(log, number, &record, &generation, err);
+    for (uint32_t i = 0; status == SLUICE_OK && s->found != CERTAIN && i < generation.commit_count; i++) {
+        const st_commit *commit = &generation.commits[i];
+        const st_reach at = {st_log_incarnation(log), number, i};
+        if (st_history_has(own, &at) && !st_history_has(other, &at))
+            status = s->judge(s, &record, commit, i, err);
+    }
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+/* The commits of one log that `own` has and `other` lacks, newest first. */
+static sluice_status search_log(search *s, const st_reach *reach, const st_history *own, const st_history *other,
+                                sluice_error *err)
+{
+    st_graph *graph = s->job->graph;
+    st_log *log = NULL;
+    bool exists = false;
+    sluice_error cause = {0};
+    sluice_status status;
+    PF_GOTO(status, failed, st_graph_log(graph, reach->incarnation, &log, &cause));
+    PF_GOTO(status, failed, st_log_refresh(log, &cause));
+    for (uint64_t number = reach->generation; number >= st_log_first(log) && s->found != CERTAIN;
+         number = st_log_known_until(log, number - 1)) {
+        PF_GOTO(status, failed, search_generation(s, log, number, own, other, &cause));
+        if (st_history_has(other, &(st_reach){reach->incarnation, number, 0}))
+            break;
+        s->has_gaps |= is_gap(log, number, other) || is_gap(log, number - 1, other);
+    }
+    return SLUICE_OK;
+failed:
+    PF_TRY(mrg_log_exists(graph, reach->incarnation, &exists, err));
+    if (exists && err)
+        *err = cause;
+    if (s->found == NONE)
+        s->found = POSSIBLE;
+    return exists ? status : SLUICE_OK;
+}
+
+static sluice_status search_history(search *s, const st_history *own, const st_history *other, sluice_error *err)
+{
+    for (uint32_t i = 0; i < own->count && s->found != CERTAIN; i++)
+        if (!st_history_has(other, &own->items[i]))
+            PF_TRY(search_log(s, &own->items[i], own, other, err));
+    return SLUICE_OK;
+}
+
+sluice_status mrg_visit_commits(mrg_job *job, const st_history *own, const st_history *other, mrg_commit_fn *each,
+                                void *context, bool *has_gaps, sluice_error *err)
+{
+    search s = {.job = job, .judge = judge_by_caller, .each = each, .context = context};
+    PF_TRY(search_history(&s, own, other, err));
+    *has_gaps |= s.has_gaps;
+    return SLUICE_OK;
+}
+
+static sluice_status search_side(search *s, bool source, sluice_error *err)
+{
+    mrg_job *job = s->job;
+    const st_view *theirs = st_snapshot_view(job->source.snapshot), *ours = st_snapshot_view(job->write->base);
+    st_history own = {0}, other = {0};
+    for (uint32_t i = 0; i < job->base_count; i++) {
+        const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), s->table);
+        s->was_empty |= !entry || entry->rows == 0;
+    }
+    if (job->options->undo && source && s->judge != judge_replacing) {
+        s->reverted = true;
+        s->found = CERTAIN;
+        return SLUICE_OK;
+    }
+    if (job->options->undo) { /* both sides are searched as a target is */
+        const st_view *undone = st_snapshot_view(job->bases[0].snapshot);
+        s->found = source ? POSSIBLE : s->found;
+        ours = source ? undone : ours;
+        theirs = source ? theirs : undone;
+        source = false;
+    }
+    sluice_status status = source ? st_histories_for_merge(job->graph, theirs, ours, &own, &other, err)
+                                  : st_history_of(job->graph, ours, &own, err);
+    if (status == SLUICE_OK && !source)
+        status = st_history_of(job->graph, theirs, &other, err);
+    if (status == SLUICE_OK)
+        status = search_history(s, &own, &other, err);
+    st_history_free(&own);
+    st_history_free(&other);
+    return status;
+}
+
+sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_has, sluice_error *err)
+{
+    search s = {.job = job, .table = table, .judge = judge_replacing};
+    PF_TRY(search_side(&s, source, err));
+    *ret_has = s.found == CERTAIN;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err)
+{
+    search theirs = {.job = job, .table = table, .judge = judge_replacing}, ours = theirs;
+    PF_TRY(search_side(&theirs, true, err));
+    PF_TRY(search_side(&ours, false, err));
+    /* A sync of a merged branch that gc has removed is only possible. */
+    *ret_both = (theirs.synced || ours.synced) && (theirs.synced || theirs.found == POSSIBLE) &&
+                (ours.synced || ours.found == POSSIBLE);
+    return SLUICE_OK;
+}
+
+sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *ret_was, sluice_error *err)
+{
+    search s = {.job = job, .table = table, .judge = judge_retyping};
+    PF_TRY(search_side(&s, source, err));
+    *ret_was = s.reverted;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_drops_by_revert(mrg_job *job, bool *ret_may, sluice_error *err)
+{
+    search s = {.job = job, .judge = judge_dropping};
+    PF_TRY(search_side(&s, false, err));
+    PF_TRY(search_side(&s, true, err));
+    *ret_may = s.found != NONE || !s.applied;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_may_have_applied(mrg_job *job, bool source, bool *ret_may, sluice_error *err)
+{
+    search s = {.job = job, .judge = judge_applying};
+    PF_TRY(search_side(&s, source, err));
+    *ret_may = s.found != NONE || s.has_gaps;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_find_reverted(mrg_job *job, bool source, mrg_commits *parents, sluice_error *err)
+{
+    return search_side(&(search){.job = job, .judge = collect_reverted, .parents = parents}, source, err);
+}
+
+static sluice_status may_have_added(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_may,
+                                    sluice_error *err)
+{
+    *ret_may = false;
+    for (uint32_t i = 0; i < job->base_count && !*ret_may; i++) {
+        st_diff_rows rows = {0};
+        sluice_status status = st_diff_candidates(mrg_rows(&job->bases[i]), side, table, &rows, err);
+        *ret_may = st_row_set_count(rows.to) > 0;
+        st_diff_rows_free(&rows);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err)
+{
+    search theirs = {.job = job, .table = type->table, .judge = judge_replacing}, ours = theirs;
+    bool added = mrg_is_keyless(type);
+    *ret_both = false;
+    if (added)
+        PF_TRY(may_have_added(job, mrg_rows(&job->source), type->table, &added, err));
+    if (added)
+        PF_TRY(may_have_added(job, mrg_target(job), type->table, &added, err));
+    if (!added)
+        return SLUICE_OK;
+    PF_TRY(search_side(&theirs, true, err));
+    if (theirs.found != NONE)
+        PF_TRY(search_side(&ours, false, err));
+    *ret_both = ours.found != NONE && (ours.found == CERTAIN || theirs.found == CERTAIN);
+    return SLUICE_OK;
+}

@@ -1,0 +1,175 @@
+/*
+ * The mark of an undo (undo_marks.h): the text "undo COMMIT". It is the commit's message or, if the user gave another, its
+ * trailer (store/state/trailer.h).
+ *
+ * Marks only keep a sum from being reduced twice. An undo that has lost its trailer to gc, or to recovery by a release up to
+ * 0.4.0, counts as a plain revert.
+ */
+#include "adapters/merge/base/undo_marks.h"
+#include "store/log/horizon.h"
+#include "store/state/trailer.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MARK       "undo "
+#define MARK_BYTES (sizeof MARK - 1 + PF_ID_TEXT - 1)
+
+sluice_status mrg_mark_undo(co_write *write, const pf_id *undone, sluice_error *err)
+{
+    char id[PF_ID_TEXT], mark[MARK_BYTES + sizeof "\n"];
+    char **message = &write->delta.commit.message;
+    pf_id_text(undone, id);
+    (void)snprintf(mark, sizeof mark, MARK "%s%s", id, *message ? "\n" : "");
+    if (*message)
+        return st_trailer_put(&write->delta, mark, err);
+    return (*message = strdup(mark)) ? SLUICE_OK : pf_fail_memory(err);
+}
+
+/* ---- reading ---- */
+
+static sluice_status parse_mark(const st_record *record, const st_attachments *attachments, const st_commit *commit,
+                                pf_id *ret_undone, sluice_error *err)
+{
+    char id[PF_ID_TEXT] = "";
+    const void *mark = NULL;
+    size_t length = 0;
+    PF_TRY(st_trailer_find(record, attachments, commit, MARK, &mark, &length, err));
+    if (length == 0 && commit->message) {
+        mark = commit->message;
+        length = strlen(commit->message);
+    }
+    if (length >= MARK_BYTES && memcmp(mark, MARK, strlen(MARK)) == 0)
+        memcpy(id, (const char *)mark + strlen(MARK), sizeof id - 1);
+    if (!pf_id_parse(id, ret_undone))
+        *ret_undone = (pf_id){{0}};
+    return SLUICE_OK;
+}
+
+/* Appends the reverts and undos of a generation, unless gc has dropped it. */
+static sluice_status read_generation(st_log *log, uint64_t number, mrg_undoings *found, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    st_attachments attachments = {0};
+    sluice_status status = st_log_read_lineage(log, number, &record, err);
+    if (status == SLUICE_NOT_FOUND && st_log_known_until(log, number) != number) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    if (status == SLUICE_OK)
+        status = st_manifest_decode(&record, &generation, &attachments, err);
+    for (uint32_t i = 0; i < generation.commit_count && status == SLUICE_OK; i++) {
+        const st_commit *commit = &generation.commits[i];
+        mrg_undoing one = {commit->time_us, {st_log_incarnation(log), number, i}, .commit = commit->id};
+        if (strcmp(commit->kind, MRG_UNDO_KIND) != 0)
+            continue;
+        one.is_empty = commit->inserted + commit->updated + commit->deleted == 0;
+        PF_GOTO(status, done, parse_mark(&record, &attachments, commit, &one.undone, err));
+        status = PF_ARRAY_PUSH(found, err, one);
+    }
+done:
+    st_attachments_free(&attachments);
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+sluice_status mrg_open_log_if_kept(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err)
+{
+    bool exists = false;
+    *ret_log = NULL;
+    PF_TRY(mrg_log_exists(graph, incarnation, &exists, err));
+    if (!exists)
+        return SLUICE_OK;
+    PF_TRY(st_graph_log(graph, incarnation, ret_log, err));
+    return st_log_refresh(*ret_log, err);
+}
+
+sluice_status mrg_read_undo_mark(st_graph *graph, const st_reach *commit, pf_id *ret_undone, sluice_error *err)
+{
+    st_log *log = NULL;
+    mrg_undoings found = {0};
+    *ret_undone = (pf_id){{0}};
+    PF_TRY(st_graph_log(graph, commit->incarnation, &log, err));
+    const sluice_status status = read_generation(log, commit->generation, &found, err);
+    for (size_t i = 0; i < found.count; i++)
+        if (found.items[i].place.index == commit->index)
+            *ret_undone = found.items[i].undone;
+    PF_ARRAY_FREE(&found);
+    return status;
+}
+
+/* ---- is the commit undone? ---- */
+
+/* Reads each generation of the target that the earlier history lacks in whole or in part. */
+static sluice_status read_later(mrg_job *job, const st_history *target, const st_history *earlier, mrg_undoings *found,
+                                sluice_error *err)
+{
+    uint64_t steps = 0;
+    for (const st_reach *reach = target->items; reach < target->items + target->count; reach++) {
+        st_log *log = NULL;
+        if (!st_history_has(earlier, reach))
+            PF_TRY(mrg_open_log_if_kept(job->graph, reach->incarnation, &log, err));
+        for (uint64_t number = reach->generation; log && number >= st_log_first(log);
+             number = st_log_known_until(log, number - 1)) {
+            PF_TRY(read_generation(log, number, found, err));
+            PF_TRY(mrg_step(job, steps++, err));
+            if (st_history_has(earlier, &(st_reach){reach->incarnation, number, 0}))
+                break;
+        }
+    }
+    return SLUICE_OK;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const mrg_undoing *one = a, *two = b;
+    if (one->time_us != two->time_us)
+        return one->time_us > two->time_us ? -1 : 1;
+    return pf_compare_u64(&two->place.generation, &one->place.generation);
+}
+
+/* An undo is in effect unless a newer one that is in effect has undone it. A plain revert may have cancelled any before it.
+ * Either has no effect if it changed no row, as when it was made only for its receipt. */
+static void keep_effective(mrg_undoings *found, const st_history *history, const st_history *earlier)
+{
+    size_t effective = 0;
+    PF_ARRAY_SORT(found, newest_first);
+    for (size_t i = 0; i < found->count; i++) {
+        const mrg_undoing one = found->items[i];
+        bool holds = !one.is_empty && st_history_has(history, &one.place) && !st_history_has(earlier, &one.place);
+        for (size_t k = 0; k < effective && holds; k++)
+            holds = !pf_id_equal(&found->items[k].undone, &one.commit);
+        if (holds && pf_id_is_nil(&one.undone))
+            break;
+        if (holds)
+            found->items[effective++] = one;
+    }
+    found->count = effective;
+}
+
+sluice_status mrg_list_undos(mrg_job *job, const st_history *history, const st_history *earlier,
+                             mrg_undoings *ret_undos, sluice_error *err)
+{
+    PF_TRY(read_later(job, history, earlier, ret_undos, err));
+    keep_effective(ret_undos, history, earlier);
+    return SLUICE_OK;
+}
+
+sluice_status mrg_find_earlier_undo(mrg_job *job, const st_history *target, pf_id *ret_commit, sluice_error *err)
+{
+    const st_view *commit = st_snapshot_view(job->options->undo->commit);
+    st_history earlier = {0};
+    mrg_undoings undos = {0};
+    sluice_status status = st_history_of(job->graph, commit, &earlier, err);
+    if (status == SLUICE_OK)
+        status = mrg_list_undos(job, target, &earlier, &undos, err);
+    *ret_commit = (pf_id){{0}};
+    for (size_t i = 0; i < undos.count; i++)
+        if (pf_id_equal(&undos.items[i].undone, &commit->head))
+            *ret_commit = undos.items[i].commit;
+    PF_ARRAY_FREE(&undos);
+    st_history_free(&earlier);
+    return status;
+}

@@ -1,0 +1,289 @@
+/*
+ * Merging the edges of a link (merge_links.h). By row id alone, a node whose column both sides have changed would get the
+ * edges of both. So each edge that a side has inserted or deleted is judged by the merged value of its node's column. A
+ * node that is absent counts as having a value of its own.
+ *
+ * | The merged value is that of | Outcome                                                                |
+ * |-----------------------------|------------------------------------------------------------------------|
+ * | one side                    | its new edges stay; the other's insertions and deletions are discarded |
+ * | both sides                  | the source's new edge is skipped if the target has an equal new one    |
+ * | neither side                | a warning                                                              |
+ *
+ * All other changes merge as usual, so an update of an edge is never discarded here. Only the nodes that both sides have
+ * touched are judged. If several columns fill one edge type, their values count as one.
+ */
+#include "adapters/merge/rows/merge_links.h"
+#include "adapters/merge/base/merge_ruled.h"
+#include "adapters/merge/rows/merge_rows.h"
+#include "store/format/json.h"
+#include "store/format/tree.h"
+#include "store/labels/rule_values.h"
+#include "store/state/notes.h"
+
+#define SIDE(side) (1u << (side))
+#define BOTH_SIDES (SIDE(MRG_TARGET) | SIDE(MRG_SOURCE))
+
+/* ---- the links ---- */
+
+static sluice_status read_edge_type(const st_schema *schema, const st_note *note, const st_type_def **ret_edges,
+                                    sluice_error *err)
+{
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0, table = 0;
+    PF_TRY(st_tree_parse(note->text, strlen(note->text), UINT32_MAX, &tree, &problem, &line, err));
+    const st_node *root = st_tree_root(tree), *id = root->kind == ST_NODE_OBJECT ? st_node_member(root, "edges") : NULL;
+    const bool has_id = id && id->kind == ST_NODE_NUMBER && st_json_text_is_u64(id->text, &table);
+    *ret_edges = has_id ? st_schema_find_table(schema, table) : NULL;
+    st_tree_free(tree);
+    return SLUICE_OK;
+}
+
+static sluice_status find_changing_sides(const mrg_job *job, const st_type_def *type, unsigned *sides,
+                                         sluice_error *err)
+{
+    for (uint32_t i = 0; i < job->base_count; i++)
+        for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++) {
+            st_diff_rows rows = {0};
+            const sluice_status status =
+                st_diff_candidates(mrg_rows(&job->bases[i]), mrg_shown_side(job, side), type->table, &rows, err);
+            *sides |= status == SLUICE_OK && mrg_count_changes(&rows) > 0 ? SIDE(side) : 0;
+            st_diff_rows_free(&rows);
+            PF_TRY(status);
+        }
+    return SLUICE_OK;
+}
+
+static sluice_status add_link(const mrg_job *job, const st_note *note, mrg_links *links, sluice_error *err)
+{
+    const st_schema *schema = mrg_schema(job);
+    mrg_link link = {.node = st_schema_find_table(schema, note->table)};
+    unsigned sides = 0;
+    PF_TRY(read_edge_type(schema, note, &link.edges, err));
+    if (!link.edges || !link.edges->edge || &schema->types[link.edges->from] != link.node)
+        return SLUICE_OK;
+    if (job->rewritten && (job->rewritten[link.edges->from] || job->rewritten[link.edges - schema->types]))
+        return SLUICE_OK; /* such a table is taken from one side as it is */
+    link.column = (uint32_t)st_type_find_property_id(link.node, note->property);
+    PF_TRY(find_changing_sides(job, link.node, &sides, err));
+    PF_TRY(find_changing_sides(job, link.edges, &sides, err));
+    link.is_contested = sides == BOTH_SIDES;
+    return PF_ARRAY_PUSH(links, err, link);
+}
+
+sluice_status mrg_find_links(const mrg_job *job, mrg_links *links, sluice_error *err)
+{
+    st_notes notes;
+    sluice_status status = st_notes_read(st_snapshot_view(job->write->base), mrg_schema(job), &notes, err);
+    for (size_t i = 0; i < notes.count && status == SLUICE_OK; i++)
+        if (notes.items[i].property && strcmp(notes.items[i].key, ST_NOTE_LINK) == 0)
+            status = add_link(job, &notes.items[i], links, err);
+    st_notes_free(&notes);
+    return status;
+}
+
+bool mrg_follows_links(const mrg_links *links, const mrg_table *table)
+{
+    for (size_t i = 0; i < links->count; i++)
+        if (links->items[i].edges == table->type && links->items[i].is_contested)
+            return true;
+    return false;
+}
+
+void mrg_narrow_disputes(const mrg_links *links, co_merge_result *result)
+{
+    for (size_t i = 0; i < links->count; i++)
+        for (uint32_t k = 0; k < result->dispute_count; k++)
+            if (strcmp(result->disputes[k].property, links->items[i].node->properties[links->items[i].column].name) ==
+                0)
+                result->disputes[k].suitable &= MRG_SETTLEMENT(ST_SETTLE_OURS) | MRG_SETTLEMENT(ST_SETTLE_THEIRS);
+}
+
+/* ---- one edge ---- */
+
+typedef struct following {
+    mrg_job *job;
+    const mrg_links *links;
+    mrg_table *table;
+    const st_type_def *node;
+    st_row_set *decided[MRG_ANCESTORS]; /* ids of the edges that become as on that side, present or absent */
+    pf_number_map added; /* the target's new edges where both sides have the merged value: hash -> position in: */
+    PF_ARRAY(uint64_t) added_ids;
+    pf_buffer text;
+    bool has_third_value;
+} following;
+
+static sluice_status find_node(const following *all, st_snapshot *snapshot, st_element edge, st_element *ret_node,
+                               sluice_error *err)
+{
+    PF_TRY(st_table_reader_get(snapshot, all->node->table, &ret_node->reader, err));
+    return st_join_first(&(st_join_side){.reader = edge.reader, .use = ST_RUN_FROM}, edge.place,
+                         &(st_join_side){.reader = ret_node->reader, .use = ST_RUN_KEY}, &ret_node->place, err);
+}
+
+static sluice_status compare_references(const following *all, st_element a, st_element b, bool *ret_same,
+                                        sluice_error *err)
+{
+    *ret_same = (a.place == ST_NOWHERE) == (b.place == ST_NOWHERE);
+    for (size_t i = 0; i < all->links->count && *ret_same && a.place != ST_NOWHERE; i++) {
+        st_row_key one, two;
+        if (all->links->items[i].edges != all->table->type)
+            continue;
+        PF_TRY(mrg_read_cell(a.reader, a.place, all->links->items[i].column, &one, err));
+        PF_TRY(mrg_read_cell(b.reader, b.place, all->links->items[i].column, &two, err));
+        PF_TRY(mrg_same_converted(&one, &two, ret_same, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Keeps the target's copy of an edge that both sides have inserted. The target's edges come first. */
+static sluice_status pair_edge(following *all, uint32_t side, st_element edge, uint64_t id, sluice_error *err)
+{
+    st_row_cursor at = {.reader = edge.reader};
+    uint64_t hash = 0;
+    sluice_status status = st_row_cursor_move(&at, edge.place, err);
+    if (status == SLUICE_OK)
+        status = mrg_hash_values(all->table, &at, &all->text, &hash, err);
+    st_row_cursor_close(&at);
+    PF_TRY(status);
+    const size_t equal = pf_number_map_find(&all->added, hash);
+    if (side == MRG_TARGET && equal == PF_NO_POSITION) {
+        PF_TRY(pf_number_map_add(&all->added, hash, all->added_ids.count, err));
+        return PF_ARRAY_PUSH(&all->added_ids, err, id);
+    }
+    if (side == MRG_TARGET || equal == PF_NO_POSITION)
+        return SLUICE_OK;
+    PF_TRY(st_row_set_add(all->decided[MRG_TARGET], all->added_ids.items[equal], err));
+    return st_row_set_add(all->decided[MRG_TARGET], id, err);
+}
+
+static sluice_status judge_edge(following *all, uint32_t side, st_element edge, bool is_new, sluice_error *err)
+{
+    st_element merged, own;
+    bool agrees[MRG_ANCESTORS];
+    uint64_t id;
+    PF_TRY(st_place_row_id(edge.reader, edge.place, &id, err));
+    PF_TRY(find_node(all, all->job->merged, edge, &merged, err));
+    if (merged.place == ST_NOWHERE && all->job->options->rule == CO_MERGE_FAIL)
+        return SLUICE_OK; /* a new edge is a conflict, since nobody chose to discard it */
+    for (uint32_t each = MRG_TARGET; each <= MRG_SOURCE; each++) {
+        PF_TRY(find_node(all, mrg_shown_side(all->job, each), edge, &own, err));
+        PF_TRY(compare_references(all, merged, own, &agrees[each], err));
+    }
+    if (agrees[MRG_TARGET] != agrees[MRG_SOURCE])
+        return is_new || !agrees[side]
+                   ? st_row_set_add(all->decided[agrees[MRG_SOURCE] ? MRG_SOURCE : MRG_TARGET], id, err)
+                   : SLUICE_OK;
+    all->has_third_value |= !agrees[MRG_TARGET];
+    return is_new && mrg_is_keyless(all->table->type) && !all->table->by_value ? pair_edge(all, side, edge, id, err)
+                                                                               : SLUICE_OK;
+}
+
+/* ---- the edges of one side ---- */
+
+static sluice_status new_sets(st_diff_rows *rows, sluice_error *err)
+{
+    PF_TRY(st_row_set_new(&rows->from, err));
+    return st_row_set_new(&rows->to, err);
+}
+
+/* Adds to `touched` those of `edges` whose node the side may have changed, in the table of the nodes or of the edges. */
+static sluice_status find_touched(const following *all, st_snapshot *base, uint32_t side, const st_type_def *type,
+                                  st_join_side edges, st_row_set *touched, sluice_error *err)
+{
+    st_snapshot *const states[] = {base, mrg_shown_side(all->job, side)};
+    st_diff_rows rows = {0};
+    sluice_status status = st_diff_candidates(base, states[1], type->table, &rows, err);
+    for (unsigned i = 0; i < 2 && status == SLUICE_OK; i++) {
+        st_join_side changed = {.rows = i ? rows.to : rows.from, .use = type->edge ? ST_RUN_FROM : ST_RUN_KEY};
+        status = st_table_reader_get(states[i], type->table, &changed.reader, err);
+        if (status == SLUICE_OK && st_row_set_count(changed.rows) > 0 && st_row_set_count(edges.rows) > 0)
+            status = mrg_semi_join(all->job, edges, changed, touched, err);
+    }
+    st_diff_rows_free(&rows);
+    return status;
+}
+
+static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    const st_diff_rows *changes = context;
+    if (change->kind == ST_INSERTED)
+        return st_row_set_add(changes->to, ST_PLACE(change->to.fragment, change->to.position), err);
+    return change->kind == ST_DELETED
+               ? st_row_set_add(changes->from, ST_PLACE(change->from.fragment, change->from.position), err)
+               : SLUICE_OK;
+}
+
+static sluice_status judge_side(following *all, st_snapshot *base, uint32_t side, sluice_error *err)
+{
+    const st_type_def *type = all->table->type;
+    const uint32_t other = side == MRG_TARGET ? MRG_SOURCE : MRG_TARGET;
+    st_snapshot *const states[] = {base, mrg_shown_side(all->job, side)};
+    st_table_reader *readers[2];
+    st_diff_rows candidates = {0}, touched = {0}, changes = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_diff_candidates(base, states[1], type->table, &candidates, err));
+    PF_GOTO(status, done, new_sets(&touched, err));
+    PF_GOTO(status, done, new_sets(&changes, err));
+    for (unsigned i = 0; i < 2; i++) {
+        PF_GOTO(status, done, st_table_reader_get(states[i], type->table, &readers[i], err));
+        const st_join_side edges = {readers[i], i ? candidates.to : candidates.from, ST_RUN_FROM, 0};
+        PF_GOTO(status, done, find_touched(all, base, other, all->node, edges, i ? touched.to : touched.from, err));
+        PF_GOTO(status, done, find_touched(all, base, other, type, edges, i ? touched.to : touched.from, err));
+    }
+    const st_diff_options options = {
+        .from_rows = touched.from, .to_rows = touched.to, .watch = all->job->options->watch};
+    PF_GOTO(status, done, st_diff_table_with(base, states[1], type->table, &options, note_change, &changes, err));
+    for (unsigned i = 0; i < 2; i++) {
+        st_row_iterator rows = {.set = i ? changes.to : changes.from};
+        for (uint64_t place, step = 0; st_row_next(&rows, &place); step++) {
+            PF_GOTO(status, done, judge_edge(all, side, (st_element){readers[i], place}, i == 1, err));
+            PF_GOTO(status, done, mrg_step(all->job, step, err));
+        }
+    }
+done:
+    st_diff_rows_free(&candidates);
+    st_diff_rows_free(&touched);
+    st_diff_rows_free(&changes);
+    return status;
+}
+
+/* ---- a table ---- */
+
+static sluice_status settle_edges(following *all, sluice_error *err)
+{
+    mrg_table *table = all->table;
+    if (!table->source)
+        PF_TRY(mrg_open_table(all->job, table, err));
+    for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)
+        PF_TRY(st_row_set_new(&all->decided[side], err));
+    for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)
+        for (uint32_t i = 0; i < all->job->base_count; i++)
+            PF_TRY(judge_side(all, mrg_rows(&all->job->bases[i]), side, err));
+    if (!table->settled) {
+        PF_TRY(st_row_set_new(&table->settled, err));
+        PF_TRY(st_row_set_new(&table->conceded, err));
+    }
+    for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)
+        PF_TRY(st_row_set_add_set(table->settled, all->decided[side], err));
+    PF_TRY(st_row_set_remove_set(table->conceded, all->decided[MRG_TARGET], err));
+    PF_TRY(st_row_set_add_set(table->conceded, all->decided[MRG_SOURCE], err));
+    if (!all->has_third_value)
+        return SLUICE_OK;
+    return ad_warn(&all->job->result->remaining, AD_WARN_LINK_MIXED, err,
+                   "some rows of %s now have references that neither side had, so their edges %s may be "
+                   "wrong; `sluice import --as-before` with those rows updates both",
+                   all->node->name, table->type->name);
+}
+
+sluice_status mrg_settle_links(mrg_job *job, const mrg_links *links, mrg_table *table, sluice_error *err)
+{
+    following all = {.job = job, .links = links, .table = table, .node = &mrg_schema(job)->types[table->type->from]};
+    const sluice_status status = job->result->conflicts_found > 0 ? SLUICE_OK : settle_edges(&all, err);
+    for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)
+        st_row_set_free(all.decided[side]);
+    pf_number_map_free(&all.added);
+    PF_ARRAY_FREE(&all.added_ids);
+    pf_buffer_free(&all.text);
+    return status;
+}

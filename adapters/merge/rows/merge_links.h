@@ -1,0 +1,25 @@
+/*
+ * The edges that an import made from a column (docs/reference/import-rules.md#what-an-import-remembers) follow that column in a merge.
+ */
+#ifndef ADAPTERS_MERGE_ROWS_MERGE_LINKS_H
+#define ADAPTERS_MERGE_ROWS_MERGE_LINKS_H
+
+#include "adapters/merge/base/merge_job.h"
+
+typedef struct mrg_link {
+    const st_type_def *node, *edges; /* in the merged schema */
+    uint32_t column;                 /* of `node` */
+    bool is_contested;               /* both sides may have changed the nodes or the edges */
+} mrg_link;
+typedef PF_ARRAY(mrg_link) mrg_links;
+
+/* Appends the links that the target remembers. The caller frees the array, also on failure. */
+sluice_status mrg_find_links(const mrg_job *job, mrg_links *links, sluice_error *err);
+/* Must the table be merged after the nodes? */
+bool mrg_follows_links(const mrg_links *links, const mrg_table *table);
+/* Of such a table, once the nodes are merged: corrects table->settled and table->conceded. It may open the table. */
+sluice_status mrg_settle_links(mrg_job *job, const mrg_links *links, mrg_table *table, sluice_error *err);
+/* Leaves only `ours` and `theirs` as the rules that a conflict report suggests for a linked column. */
+void mrg_narrow_disputes(const mrg_links *links, co_merge_result *result);
+
+#endif
