@@ -49,10 +49,10 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(VALUE_UNFIT, "value-unfit", MISREAD, "A value does not fit its declared type.") \
     /* Names and identities */ \
     X(NAME_SIMILAR, "name-similar", MISREAD, "A new name resembles one that the graph has.") \
-    X(NAME_AMBIGUOUS, "name-ambiguous", MISREAD, "A name could mean a type or a label, and the choice affects other rows.") \
-    X(NAME_RESOLVED, "name-resolved", ADVICE, "A name was taken for a label or a relationship type.") \
+    X(NAME_AMBIGUOUS, "name-ambiguous", MISREAD, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
+    X(NAME_RESOLVED, "name-resolved", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(PROPERTY_NEW, "property-new", ADVICE, "A column becomes a new property.") \
-    X(IDENTITY_DOUBTFUL, "identity-doubtful", UNITED, "A row was matched with a node although another unique value differs.") \
+    X(IDENTITY_DOUBTFUL, "identity-doubtful", UNITED, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(KEYS_RESPELLED, "keys-respelled", MISREAD, "A new key differs only in spelling from a stored key that the input lacks, or only in its Unicode normalization from another key.") \
     X(ROWS_MAY_REPEAT, "rows-may-repeat", ADVICE, "Rows are added to a type in which no key detects duplicates.") \
     /* Stored rows */ \

@@ -29,8 +29,6 @@
 #include "store/rules/rule_check.h"
 #include "store/state/notes.h"
 
-#define REQUEST_NOTE "request"
-
 static sluice_status stage_rows(load_job *job, co_write *write, sluice_error *err)
 {
     PF_TRY(load_payload_begin(job, write->base, err));
@@ -51,35 +49,18 @@ static sluice_status digest_request(load_job *job, sluice_error *err)
 
 /* ---- with a binder (load_bound.h) ---- */
 
-/* The digest depends on whether the inputs were bound. The first one stays, so that a new leader finds its predecessor's commit
- * before it binds to a base that has those rows. */
-static sluice_status recall_request(load_job *job, co_write *write, bool *ret_known, bool *ret_done, sluice_error *err)
-{
-    const load_binder *binder = job->given->spec->options->binder;
-
-    job->request = *binder->request;
-    *ret_known = !binder->is_optional || binder->declines;
-    if (!*ret_known)
-        PF_TRY(co_note_get(&job->runner.spool, REQUEST_NOTE, 0, &job->request, sizeof job->request, ret_known, err));
-    return *ret_known ? co_write_set_request(write, &job->request, ret_done, err) : SLUICE_OK;
-}
-
 static sluice_status bind_and_stage(load_job *job, co_write *write, sluice_error *err)
 {
-    bool known = false, done = false;
+    bool done = false;
 
     PF_TRY(load_boundaries_run(job->given, err));
-    PF_TRY(recall_request(job, write, &known, &done, err));
+    job->request = *job->given->spec->options->binder->request;
+    PF_TRY(co_write_set_request(write, &job->request, &done, err));
     if (done)
         return SLUICE_OK;
     load_wide_drop(job);
     PF_TRY(load_bind(job, write, err));
-    if (!known) {
-        PF_TRY(digest_request(job, err));
-        PF_TRY(co_note_put(&job->runner.spool, REQUEST_NOTE, 0, &job->request, sizeof job->request, NULL, err));
-        PF_TRY(co_write_set_request(write, &job->request, &done, err));
-    }
-    if (done || load_is_idle(job))
+    if (load_is_idle(job))
         return SLUICE_OK;
     if (job->layout)
         PF_TRY(load_wide_open(job, write->base, err));

@@ -4,7 +4,7 @@
  *
  * The result of binding the inputs to one base is a *layout*. It replaces the given inputs by *routes*, each of which has the rows
  * of one input for one table, and may bring a grown schema. From there on the load is like any other: job->spec is that of the
- * routes, while job->given keeps the files. If no row needs the binder, the layout is empty and the given inputs are staged.
+ * routes, while job->given keeps the files. If no input needs the binder, the layout is empty and the given inputs are staged.
  *
  *   payload    bind to the base  ->  enter the layout  ->  stage
  *   each plan  does the binding still hold? If not, as for the payload  ->  add the binder's reads  ->  check the rows
@@ -59,7 +59,7 @@ typedef struct load_layout {
 
 typedef struct load_binder {
     const co_task_phase *const *phases; /* with ids from 110 to 127; ends with NULL */
-    const pf_sha256 *request;           /* the digest of a load that it binds */
+    const pf_sha256 *request;           /* the digest of the load */
     bool is_optional;                   /* the layout may be empty */
     bool declines; /* an empty layout ends the load without a commit, for another reader of the inputs */
 

@@ -33,7 +33,6 @@ static sluice_status bind_record(mut_binder *binder, mut_draft *draft, sluice_er
     binder->reads_points = given->points || st_schema_has_points(job->schema);
     draft->binding = (mut_binding){.table = draft->name->type ? draft->name->type->table : 0,
                                    .op = (uint8_t)given->op,
-                                   .writer = (uint8_t)draft->name->writer,
                                    .reads_points = binder->reads_points,
                                    .detach = given->detach,
                                    .absent = given->absent,
@@ -46,8 +45,6 @@ static sluice_status bind_record(mut_binder *binder, mut_draft *draft, sluice_er
         if (member->kind != ST_NODE_NULL)
             PF_TRY(mut_make_room(binder, &draft->binding, member, err));
     PF_TRY(keep_binding(binder, draft, err));
-    if (draft->outsider)
-        PF_TRY(mut_survey_add(binder, draft, err));
     return binder->known.follows[given->is_edge] ? mut_follow(binder, job->record, given, values, err) : SLUICE_OK;
 }
 
@@ -63,10 +60,7 @@ static sluice_status bind_records(mut_binder *binder, mut_text *text, sluice_err
         if (!binder->bound->parsed)
             pf_arena_reset(binder->arena);
         PF_TRY(bind_record(binder, &draft, err));
-        if (mut_failed(job) && binder->survey->state == MUT_SURVEY_RUNNING)
-            job->fault = (wk_fault){0}; /* the second pass reports it, unless the duplicate was its cause */
-        else
-            text->count += mut_failed(job) || !draft.is_void;
+        text->count += mut_failed(job) || !draft.is_void;
         if (line % ST_WATCH_ROWS == 0)
             PF_TRY(st_watch_step(job->watch, 0, err));
     }
@@ -77,13 +71,10 @@ static sluice_status bind_records(mut_binder *binder, mut_text *text, sluice_err
     return SLUICE_OK;
 }
 
-static sluice_status run_pass(mut_job *job, mut_text *text, mut_bound *bound, mut_survey *survey, sluice_error *err)
+static sluice_status run_pass(mut_job *job, mut_text *text, mut_bound *bound, sluice_error *err)
 {
-    mut_binder binder = {job, bound, job->schema, .arena = bound->parsed ? &job->write->arena : &job->scratch,
-                         .survey = survey};
-    sluice_status status = bind_records(&binder, text, err);
-    if (status == SLUICE_OK && survey->state == MUT_SURVEY_RUNNING)
-        status = mut_survey_decide(&binder, err);
+    mut_binder binder = {job, bound, job->schema, .arena = bound->parsed ? &job->write->arena : &job->scratch};
+    const sluice_status status = bind_records(&binder, text, err);
     for (size_t i = 0; i < binder.names.count; i++)
         st_source_close(binder.names.items[i]->source);
     free(binder.names.items);
@@ -94,35 +85,18 @@ static sluice_status run_pass(mut_job *job, mut_text *text, mut_bound *bound, mu
     return status;
 }
 
-/* The survey's reads stay, since its decisions depend on them. */
-static sluice_status bind_after_survey(mut_job *job, mut_text *text, mut_bound *bound, mut_survey *survey,
-                                       sluice_error *err)
-{
-    bound->identities.length = 0;
-    st_schema_free(bound->grown);
-    bound->grown = NULL;
-    bound->point_map_line = 0;
-    PF_TRY(mut_split(text, err)); /* the survey has removed lines */
-    return run_pass(job, text, bound, survey, err);
-}
-
 sluice_status mut_bind(mut_job *job, mut_text *text, mut_bound *bound, sluice_error *err)
 {
     pf_arena *lasting = &job->write->arena;
-    mut_survey survey = {0};
     PF_ASSERT(job->text == text && !mut_failed(job));
     text->source = &mut_json_source;
     text->bound = bound;
     PF_TRY(PF_ARENA_NEW(lasting, bound->records, (size_t)text->count + 1, err));
     if (text->length <= PARSED_ONCE_BYTES)
         PF_TRY(PF_ARENA_NEW(lasting, bound->parsed, (size_t)text->count + 1, err));
-    sluice_status status = run_pass(job, text, bound, &survey, err);
-    if (status == SLUICE_OK && survey.state == MUT_SURVEY_DONE)
-        status = bind_after_survey(job, text, bound, &survey, err);
+    const sluice_status status = run_pass(job, text, bound, err);
     if (bound->grown && st_schema_has_points(bound->grown))
         bound->point_map_line = 0;
-    free(survey.duplicates.items);
-    pf_number_map_free(&survey.type_lines);
     return status;
 }
 

@@ -11,7 +11,6 @@
  *   mutate_schema.c     what a name means, and the growth of the schema
  *   mutate_identify.c   the element that a record names, or the table and key of a new one
  *   mutate_known.c      searches the base, corrected by the earlier records
- *   mutate_outsiders.c  whether an upsert means a type or its label; only that needs a second pass
  *   mutate_keys.c       keys as values
  *   mutate_fit.c        values: their types, and where they belong
  *   mutate_json.c       the model's source: values and conditions
@@ -44,9 +43,7 @@ typedef struct mut_binding {
     size_t identity;        /* its offset in mut_bound.identities */
     const st_scope *labels; /* that the row stores; NULL: the record leaves them as they are, or as the type has them */
     const char *named_property; /* see `keeps_name`; NULL if "key" is an object */
-    uint32_t previous;          /* the record before it with the same element, or 0; set by mut_follow */
     uint8_t op;                 /* mut_op; a search may have turned an upsert into an insert or update */
-    uint8_t writer;             /* st_writer */
     bool keeps_name : 1;        /* "key" is a unique value that no element had, so the new one gets it */
     bool may_recreate : 1;      /* an upsert by value, of a node that a condition may have deleted */
     bool reads_points : 1;      /* $point is a tag in its values (store/schema/points.h) */
@@ -72,11 +69,11 @@ void mut_bound_free(mut_bound *bound);
 
 typedef struct mut_name { /* the meaning of a value of "node" or "edge" */
     const char *text;
-    const st_type_def *type; /* of the base's schema, if the name is a type's */
+    const st_type_def *type; /* of the base's schema, if the name means a table */
     st_scope scope;
-    st_source *source; /* NULL for a type, and for labels that the base does not know */
-    st_writer writer;
-    struct { /* the last answer of mut_route */
+    st_source *source;         /* NULL for a type, and for labels that the base does not know */
+    const st_type_def *direct; /* of a label: the table that has exactly its elements, or NULL */
+    struct {                   /* the last answer of mut_route */
         uint64_t table, ends[2];
         uint32_t growth;
     } route;
@@ -89,17 +86,6 @@ typedef struct mut_known { /* mutate_known.c */
     pf_buffer scratch;
     st_elements rows;
 } mut_known;
-
-typedef struct mut_duplicate { /* an upsert that inserts a node although an outsider has its unique value */
-    uint32_t line;
-    struct mut_element *inserted, *outsider; /* the first is NULL in a type without a key */
-} mut_duplicate;
-
-typedef struct mut_survey { /* mutate_outsiders.c */
-    enum { MUT_SURVEY_UNNEEDED, MUT_SURVEY_RUNNING, MUT_SURVEY_DONE } state;
-    PF_ARRAY(mut_duplicate) duplicates; /* valid while it runs */
-    pf_number_map type_lines;           /* its result: the lines of those that mean the type */
-} mut_survey;
 
 typedef struct mut_binder {
     mut_job *job; /* its schema is the base's, and its record is the one at hand */
@@ -114,7 +100,6 @@ typedef struct mut_binder {
     bool reads_points;            /* as in the binding of the record at hand */
     pf_number_map filled_vectors; /* the ids of vector columns that are known to have a value */
     mut_known known;
-    mut_survey *survey;
 } mut_binder;
 
 enum { MUT_FROM, MUT_TO, MUT_OWN, MUT_KEY_PARTS }; /* of an identity; a node has only its own key */
@@ -125,7 +110,6 @@ typedef struct mut_draft { /* the record at hand */
     mut_binding binding;          /* its table is 0 until one is known */
     st_datum keys[MUT_KEY_PARTS]; /* packed; without bytes until they are known */
     bool is_void;                 /* it asserts the absence of an element that no search has found */
-    struct mut_element *outsider; /* in a survey: the record is a mut_duplicate of this node */
 } mut_draft;
 
 static inline bool mut_op_creates(mut_op op)
@@ -161,8 +145,8 @@ sluice_status mut_find_name(mut_binder *binder, const st_node *text, bool edges,
                             sluice_error *err);
 /* The same for the draft's own name, which must have a meaning; otherwise that is a fault. */
 sluice_status mut_find_own_name(mut_binder *binder, mut_draft *draft, sluice_error *err);
-/* Replaces the draft's name, which is a type's, by the label that is spelled alike, and clears its table and keys. */
-sluice_status mut_take_label(mut_binder *binder, mut_draft *draft, sluice_error *err);
+/* Has an endpoint, which may be NULL, the form {"node": ..., "key": ...}? */
+bool mut_end_has_name(const st_node *end);
 /* Sets the draft's table to the one for new elements of its labels; for a relationship, between the tables `ends`. If there is none,
  * a record that creates grows an open schema, and for any other the table is 0. */
 sluice_status mut_route(mut_binder *binder, mut_draft *draft, const uint64_t ends[2], sluice_error *err);
@@ -190,21 +174,19 @@ typedef struct mut_element { /* a node, or an edge with `_id`, as the records so
     st_element row;           /* in the base */
     const st_scope *labels;   /* that records gave it; NULL: those of `row`, or of a created one's type */
     struct mut_held *held;    /* the unique values that records have set in this life */
-    struct mut_final *finals; /* the unique values that it has at the end of a survey */
     struct mut_element *next; /* between the same endpoints */
 } mut_element;
 
 typedef struct mut_match {
-    mut_element *element;  /* NULL if there is none; several are a fault */
-    mut_element *outsider; /* one that matches but is not in the scope, or NULL */
-    const st_rule *rule;   /* the only constraint in which it was sought, or NULL */
-    bool by_value;         /* it was sought in some */
+    mut_element *element; /* NULL if there is none; several are a fault */
+    const st_rule *rule;  /* the only constraint in which it was sought, or NULL */
+    bool by_value;        /* it was sought in some */
 } mut_match;
 
 /* The element of the scope with this key, or else this unique value, as in st_node_find. */
 sluice_status mut_find_by_name(mut_binder *binder, const st_scope *scope, const st_node *name, mut_match *ret_match,
                                sluice_error *err);
-/* By any constraint whose properties the object has. `values` may be NULL. */
+/* By the constraints whose properties the object has. It is a fault if they disagree. `values` may be NULL. */
 sluice_status mut_find_by_values(mut_binder *binder, const st_scope *scope, const st_node *values, mut_match *ret_match,
                                  sluice_error *err);
 /* The edge of the scope and table with the endpoints in `keys`, and with its `_id` if that is given. */
@@ -212,22 +194,10 @@ sluice_status mut_find_between(mut_binder *binder, const st_scope *scope, uint64
                                const st_datum keys[MUT_KEY_PARTS], mut_match *ret_match, sluice_error *err);
 void mut_refuse_doubt(mut_job *job); /* notes the fault of a record whose meaning depends on an earlier condition */
 sluice_status mut_element_labels(mut_binder *binder, const mut_element *node, st_labels *labels, sluice_error *err);
-sluice_status mut_is_in_scope(const mut_binder *binder, const mut_element *element, const st_scope *scope, bool *ret_in,
-                              sluice_error *err);
-/* The element of a bound record; NULL for a row that no search can find. */
-sluice_status mut_target_of(mut_binder *binder, uint32_t record, mut_element **ret_element, sluice_error *err);
 /* Takes note of what a bound record does, for later searches. */
 sluice_status mut_follow(mut_binder *binder, uint32_t record, const mut_written *given, const st_node *values,
                          sluice_error *err);
 void mut_known_free(mut_known *known);
-
-/* ---- mutate_outsiders.c ---- */
-
-/* For an upsert whose search of the type found only an outsider. In the first pass, it starts the survey and returns false. */
-bool mut_upsert_means_label(mut_binder *binder, mut_draft *draft, const mut_match *match);
-sluice_status mut_survey_add(mut_binder *binder, const mut_draft *draft,
-                             sluice_error *err);                        /* once that upsert is bound */
-sluice_status mut_survey_decide(mut_binder *binder, sluice_error *err); /* after the last record */
 
 /* ---- mutate_keys.c ---- */
 

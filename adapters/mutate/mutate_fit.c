@@ -113,7 +113,7 @@ bool mut_is_property_value(const st_node *json)
 st_fit mut_fit(const st_schema *schema, const st_type_def *type, const mut_binding *binding, const st_node *member,
                st_offer *ret_offer)
 {
-    const st_policy *policy = &st_policies[binding->writer];
+    const st_policy *policy = &st_policies[ST_MUTATION];
     const int property = st_type_find_property(type, member->name);
     PF_ASSERT(!policy->adds_columns && policy->retypes == ST_RETYPES_NONE);
     *ret_offer = (st_offer){member->name, member->name_length, .property = property,
@@ -125,7 +125,7 @@ st_fit mut_fit(const st_schema *schema, const st_type_def *type, const mut_bindi
         return (st_fit){.kind = property >= 0 ? ST_FIT_COLUMN : ST_FIT_NO_PROPERTY};
     if (property >= 0)
         ret_offer->match = match_column(&type->properties[property], member);
-    /* A json column would make a map of a point, which only a type's name asks for. */
+    /* A json column would make a map of a point. */
     if (property >= 0 && ret_offer->has_point && ret_offer->match == ST_MATCH_EXACT)
         ret_offer->match = ST_MATCH_CONVERTED;
     return st_fit_decide(policy, schema, type, ret_offer);

@@ -5,13 +5,14 @@
  * |---------------------------------------|-------------------------------------------------------------------|
  * | a type and a key of that type         | that one, without a search; the model finds out whether it exists |
  * | another "key"                         | the element with that key in any type, or with that unique value  |
- * | no "key", in an upsert                | the element with a unique value of "set"                          |
+ * | no "key", in an upsert                | the element with the key in "set", or else with its unique values |
  * | the endpoints of an edge with `_id`   | the only such edge, if nothing above applies                      |
  *
  * If a search finds nothing, an insert or upsert creates the element, and any other record misses it. The steps for nodes and for
  * relationships fill in what they find. The last step reads the remaining keys from the record, and refuses one that lacks them.
  */
 #include "adapters/mutate/mutate_bind.h"
+#include "store/element/declared.h"
 #include "store/format/tokens.h"
 #include "store/fragment/fragment_format.h"
 #include "store/schema/open_hint.h"
@@ -34,17 +35,14 @@ static bool must_be_key(const mut_binder *binder, const mut_draft *draft, const 
     return draft->name->type && !binder->schema->open && (!name || name->kind != ST_NODE_OBJECT);
 }
 
-static st_outsider_rule outsider_rule(const mut_binder *binder, const mut_name *name, bool upserts)
+static bool is_alias(const mut_name *name)
 {
-    return st_outsider_decide(&st_policies[name->writer], binder->schema, name->type,
-                              name->source && name->source->alias, upserts);
+    return name->source && name->source->alias;
 }
 
-/* May this name of the record mean its label? An assertion about a type has an answer even if the element is in another. */
-static bool may_mean_label(const mut_binder *binder, const mut_draft *draft, const mut_name *name)
+static bool is_label(const mut_name *name)
 {
-    return draft->given.op != MUT_ASSERT &&
-           outsider_rule(binder, name, is_upsert(draft)) == ST_OUTSIDER_TAKEN_IF_REFUSED;
+    return !name->type && !is_alias(name);
 }
 
 static st_node text_node(const char *text)
@@ -130,8 +128,9 @@ static sluice_status find_node(mut_binder *binder, mut_draft *draft, const st_no
 {
     st_scope scope = draft->name->scope;
     PF_TRY(find_among(binder, draft, &scope, name, match, err));
-    if (match->element || scope.count < 2 ||
-        outsider_rule(binder, draft->name, is_upsert(draft)) != ST_OUTSIDER_GAINS_LABELS)
+    const st_outsider_rule rule = st_outsider_decide(&st_policies[ST_MUTATION], binder->schema, draft->name->type,
+                                                     is_alias(draft->name), is_upsert(draft));
+    if (match->element || scope.count < 2 || rule != ST_OUTSIDER_GAINS_LABELS)
         return SLUICE_OK;
     scope.any = true;
     PF_TRY(find_among(binder, draft, &scope, name, match, err));
@@ -143,7 +142,7 @@ static sluice_status choose_node_key(mut_binder *binder, mut_draft *draft, const
 {
     const st_type_def *type = mut_type_of(binder, draft->binding.table);
     const unsigned forms = (draft->name->type ? 0 : MUT_KEY_ANY_KIND) | (match->by_value ? 0 : MUT_KEY_SPELLED);
-    const bool is_value = st_has_generated_key(type) && match->by_value && draft->name->text[0] == ':';
+    const bool is_value = st_has_generated_key(type) && match->by_value && is_label(draft->name);
     st_datum *key = &draft->keys[MUT_OWN];
     if (!draft->given.key)
         return mut_key_read(binder, type, draft->given.set, MUT_KEY_AMONG_OTHERS | MUT_KEY_SPELLED, key, err);
@@ -191,21 +190,6 @@ static sluice_status allow_recreation(mut_binder *binder, mut_draft *draft, cons
     return SLUICE_OK;
 }
 
-/* For a record whose search of the type by a unique value has found nothing. An insert is refused under the label too. */
-static sluice_status find_under_label(mut_binder *binder, mut_draft *draft, const st_node *name, mut_match *match,
-                                      sluice_error *err)
-{
-    const st_scope label = {.count = 1, .labels = &draft->name->text};
-    mut_match wider = {0};
-    if (creates(draft) && !(is_upsert(draft) && match->outsider && mut_upsert_means_label(binder, draft, match)))
-        return SLUICE_OK;
-    PF_TRY(find_among(binder, draft, &label, name, &wider, err));
-    if (!wider.element)
-        return SLUICE_OK;
-    *match = wider;
-    return mut_take_label(binder, draft, err);
-}
-
 static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_error *err)
 {
     const st_type_def *type = draft->name->type;
@@ -218,9 +202,10 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
                             &draft->keys[MUT_OWN], err));
     if (draft->keys[MUT_OWN].bytes)
         return SLUICE_OK;
+    const st_node *id = draft->given.set ? st_node_member(draft->given.set, ST_PROPERTY_ID) : NULL;
+    if (!name && id && is_upsert(draft))
+        PF_TRY(mut_with_member(binder->arena, ST_PROPERTY_ID, id, &name, err));
     PF_TRY(find_node(binder, draft, name, &match, err));
-    if (!match.element && match.by_value && may_mean_label(binder, draft, draft->name))
-        PF_TRY(find_under_label(binder, draft, name, &match, err));
     if (match.element) {
         take_element(draft, match.element);
         if (creates(draft) && match.by_value && match.element->may_be_deleted)
@@ -239,26 +224,16 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
 /* An endpoint under a label may give its own, as in {"node": ":City", "key": "Paris"}. */
 static sluice_status narrow_end(mut_binder *binder, const st_node **name, mut_name **ret_among, sluice_error *err)
 {
-    const bool is_pair = (*name)->kind == ST_NODE_OBJECT && (*name)->count == 2;
-    const st_node *key = is_pair ? st_node_member(*name, "key") : NULL;
-    const st_node *text = key ? st_node_member(*name, "node") : NULL;
+    const st_node *text = mut_end_has_name(*name) ? st_node_member(*name, "node") : NULL;
     *ret_among = NULL;
     if (text && text->kind == ST_NODE_STRING)
         PF_TRY(mut_find_name(binder, text, false, false, ret_among, err));
     if (*ret_among)
-        *name = key;
+        *name = st_node_member(*name, "key");
     return SLUICE_OK;
 }
 
-/* Only a label takes such an endpoint. For a type with a property `node`, the object may be a key instead. */
-static bool gives_own_name(const st_type_def *end_type, const st_node *name)
-{
-    return end_type && name->kind == ST_NODE_OBJECT && st_node_member(name, "node") && st_node_member(name, "key") &&
-           st_type_find_property(end_type, "node") < 0;
-}
-
-/* Sets the endpoint's key and *ret_table, unless the record lacks it or it is invalid. If the relationship's type cannot
- * have that node but its label can, the draft takes the label instead. */
+/* Sets the endpoint's key and *ret_table, unless the record lacks it or it is invalid. */
 static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned end, uint64_t *ret_table,
                                   sluice_error *err)
 {
@@ -285,11 +260,13 @@ static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned
     mut_name *among = NULL;
     if (!type)
         PF_TRY(narrow_end(binder, &name, &among, err));
-    PF_TRY(mut_find_by_name(binder, among ? &among->scope : scope, name, &match, err));
-    if (!match.element && may_mean_label(binder, draft, draft->name) && (match.outsider || gives_own_name(type, name)))
-        return mut_take_label(binder, draft, err);
-    if (!match.element && match.outsider && among && may_mean_label(binder, draft, among))
-        PF_TRY(mut_find_by_name(binder, &(st_scope){.count = 1, .labels = &among->text}, name, &match, err));
+    const st_type_def *declared = NULL;
+    if (is_label(draft->name) && draft->name->source && binder->schema->open && !among)
+        declared = st_declared_end(draft->name->source, end == MUT_TO);
+    if (declared)
+        kind = st_type_label(declared, 0);
+    const st_scope declared_label = {.count = 1, .labels = &kind};
+    PF_TRY(mut_find_by_name(binder, among ? &among->scope : declared ? &declared_label : scope, name, &match, err));
     if (!match.element)
         return match.by_value || !edge ? miss(binder, draft, among ? among->text : kind, name, err) : SLUICE_OK;
     *ret_table = match.element->table;
@@ -323,7 +300,7 @@ static sluice_status find_edge(mut_binder *binder, const mut_draft *draft, st_da
     const bool may_match_ends = has_ends(draft) && draft->given.op != MUT_INSERT;
     if (id.bytes && may_match_ends)
         PF_TRY(mut_find_between(binder, scope, table, keys, match, err));
-    if (match->element || (id.bytes && (!key || draft->name->writer != ST_MUTATION_BY_LABEL)))
+    if (match->element || (id.bytes && (!key || !is_label(draft->name))))
         return SLUICE_OK;
     if (key)
         PF_TRY(mut_find_by_name(binder, scope, key, match, err));
@@ -350,7 +327,7 @@ static sluice_status create_edge(mut_binder *binder, mut_draft *draft, st_datum 
         return SLUICE_OK;
     }
     const char *label = !name->type ? name->scope.labels[0] : name->type->shared ? NULL : st_type_label(name->type, 0);
-    const st_edge_ids ids = st_edge_ids_decide(&st_policies[name->writer], binder->schema, label, !is_upsert(draft));
+    const st_edge_ids ids = st_edge_ids_decide(&st_policies[ST_MUTATION], binder->schema, label, !is_upsert(draft));
     const uint64_t number = st_edge_id(ids, (uint64_t)mut_generated_id(binder->job), match->by_value);
     return mut_key_of_id(binder, (int64_t)number, &draft->keys[MUT_OWN], err);
 }
@@ -384,9 +361,6 @@ static sluice_status search_edge(mut_binder *binder, mut_draft *draft, sluice_er
             mut_refuse_doubt(binder->job);
         return SLUICE_OK;
     }
-    if (match.outsider && !has_ends(draft) && draft->given.op != MUT_INSERT &&
-        may_mean_label(binder, draft, draft->name))
-        return mut_take_label(binder, draft, err);
     const bool was_named =
         has_ends(draft) ? !draft->given.key || has_id || match.by_value : match.by_value && !creates(draft);
     if (!was_named)
@@ -396,14 +370,13 @@ static sluice_status search_edge(mut_binder *binder, mut_draft *draft, sluice_er
                : miss(binder, draft, "such relationship of the type", (st_node[]){text_node(draft->name->text)}, err);
 }
 
-/* It stops if the draft takes its label. */
-static sluice_status identify_under_name(mut_binder *binder, mut_draft *draft, sluice_error *err)
+static sluice_status identify_edge(mut_binder *binder, mut_draft *draft, sluice_error *err)
 {
     const mut_name *name = draft->name;
     uint64_t ends[2] = {0};
-    for (unsigned end = MUT_FROM; end <= MUT_TO && draft->name == name; end++)
+    for (unsigned end = MUT_FROM; end <= MUT_TO; end++)
         PF_TRY(identify_end(binder, draft, end, &ends[end], err));
-    if (draft->name != name || draft->is_void || mut_failed(binder->job))
+    if (draft->is_void || mut_failed(binder->job))
         return SLUICE_OK;
     if (!name->type && ends[MUT_FROM] && ends[MUT_TO]) {
         PF_TRY(mut_route(binder, draft, ends, err));
@@ -413,26 +386,37 @@ static sluice_status identify_under_name(mut_binder *binder, mut_draft *draft, s
         if (creates(draft) && mut_type_of(binder, draft->binding.table)->shared)
             draft->binding.labels = &name->scope;
     }
-    const bool lacks_ends = !draft->given.from && !draft->given.to && !(name->source && name->source->alias);
+    const bool lacks_ends = !draft->given.from && !draft->given.to && !is_alias(name);
     return has_ends(draft) || lacks_ends ? search_edge(binder, draft, err) : SLUICE_OK;
-}
-
-static sluice_status identify_edge(mut_binder *binder, mut_draft *draft, sluice_error *err)
-{
-    const mut_name *written = draft->name;
-    PF_TRY(identify_under_name(binder, draft, err));
-    return draft->name == written ? SLUICE_OK : identify_under_name(binder, draft, err);
 }
 
 /* ---- what no search has found ---- */
 
-/* A row id names a row only if the label has a single type. Any other record lacks a member, which any of the types can tell. */
+/* The only table of a label whose rows have no key, or NULL. */
+static const st_type_def *find_keyless_part(const st_source *label)
+{
+    const st_type_def *found = NULL;
+    for (uint32_t i = 0; label && i < label->part_count; i++) {
+        if (!mut_is_keyless(label->parts[i].type))
+            continue;
+        if (found || !label->parts[i].whole)
+            return NULL;
+        found = label->parts[i].type;
+    }
+    return found;
+}
+
+/* A row id names a row only if the label has one table without a key. Any other record lacks a member, which any of the tables
+ * can tell. */
 static void choose_table(mut_job *job, mut_draft *draft)
 {
     const st_source *source = draft->name->source;
     const bool is_new_node = creates(draft) && !draft->given.is_edge;
-    if (source && source->part_count > 0 && !is_new_node &&
-        ((source->part_count == 1 && source->parts[0].whole) || (!draft->given.row_id && !draft->given.key))) {
+    const st_type_def *keyless = draft->given.row_id ? find_keyless_part(source) : NULL;
+    if (keyless) {
+        draft->binding.table = keyless->table;
+    } else if (source && source->part_count > 0 && !is_new_node &&
+               ((source->part_count == 1 && source->parts[0].whole) || (!draft->given.row_id && !draft->given.key))) {
         draft->binding.table = source->parts[0].type->table;
     } else if (is_new_node) {
         mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the schema has no type for a new node of %s",

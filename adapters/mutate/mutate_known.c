@@ -203,8 +203,8 @@ static sluice_status list_edges(mut_binder *binder, uint64_t table, st_datum fro
 
 /* ---- following records ---- */
 
-sluice_status mut_is_in_scope(const mut_binder *binder, const mut_element *element, const st_scope *scope, bool *ret_in,
-                              sluice_error *err)
+static sluice_status is_in_scope(const mut_binder *binder, const mut_element *element, const st_scope *scope,
+                                 bool *ret_in, sluice_error *err)
 {
     const st_type_def *type = mut_type_of(binder, element->table);
     *ret_in = element->exists && st_scope_extent(scope, type) != ST_NO_ROWS;
@@ -279,7 +279,7 @@ static sluice_status follow_values(mut_binder *binder, mut_element *element, con
     for (uint32_t i = 0; (i = next_rule(binder, element, i)) < schema->rule_count; i++) {
         bool is_in = false;
         if (st_rule_is_constraint(&schema->rules[i]))
-            PF_TRY(mut_is_in_scope(binder, element, &schema->rules[i].scope, &is_in, err));
+            PF_TRY(is_in_scope(binder, element, &schema->rules[i].scope, &is_in, err));
         if (is_in)
             PF_TRY(follow_value(binder, element, &schema->rules[i], values, is_conditional, err));
     }
@@ -307,8 +307,9 @@ static sluice_status follow_labels(mut_binder *binder, mut_element *node, const 
     return SLUICE_OK;
 }
 
-/* The base is not asked about an insert: if it has the key, the plan fails. */
-sluice_status mut_target_of(mut_binder *binder, uint32_t record, mut_element **ret_element, sluice_error *err)
+/* Finds the element of a bound record, or NULL for a row that no search can find. The base is not asked about an insert: if it has
+ * the key, the plan fails. */
+static sluice_status find_target(mut_binder *binder, uint32_t record, mut_element **ret_element, sluice_error *err)
 {
     const mut_binding *binding = &binder->bound->records[record];
     const st_type_def *type = mut_type_of(binder, binding->table);
@@ -333,10 +334,9 @@ sluice_status mut_follow(mut_binder *binder, uint32_t record, const mut_written 
     const bool is_conditional = given->condition && given->op != MUT_ASSERT;
     const st_node *labels = given->is_edge ? NULL : mut_given_labels(values);
     mut_element *element = NULL;
-    PF_TRY(mut_target_of(binder, record, &element, err));
+    PF_TRY(find_target(binder, record, &element, err));
     if (!element)
         return SLUICE_OK;
-    binding->previous = element->last;
     element->last = record;
     if (mut_op_creates(given->op) && !element->exists) {
         element->exists = true;
@@ -405,6 +405,8 @@ typedef struct search {
     mut_binder *binder;
     const st_scope *scope;
     mut_match *match;
+    bool has_key;                        /* among the sought values, so that the others identify nothing */
+    const st_rule *agreeing, *differing; /* see check_agreement */
 } search;
 
 static sluice_status consider(const search *sought, mut_element *element, sluice_error *err)
@@ -412,7 +414,7 @@ static sluice_status consider(const search *sought, mut_element *element, sluice
     mut_job *job = sought->binder->job;
     const bool edges = sought->scope->edges;
     bool is_in = false;
-    PF_TRY(mut_is_in_scope(sought->binder, element, sought->scope, &is_in, err));
+    PF_TRY(is_in_scope(sought->binder, element, sought->scope, &is_in, err));
     if (is_in && sought->match->element && sought->match->element != element) {
         mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the name matches several %s",
                   edges ? "relationships" : "nodes");
@@ -423,8 +425,6 @@ static sluice_status consider(const search *sought, mut_element *element, sluice
     }
     if (is_in)
         sought->match->element = element;
-    else if (element->exists)
-        sought->match->outsider = element;
     return SLUICE_OK;
 }
 
@@ -477,6 +477,8 @@ static sluice_status search_value(void *context, const st_rule *rule, st_datum v
     const search *sought = context;
     mut_match *match = sought->match;
     mut_fact *fact = NULL;
+    if (sought->has_key && rule->kind != ST_RULE_KEY)
+        return SLUICE_OK;
     match->rule =
         !match->by_value || (match->rule && strcmp(match->rule->properties[0], rule->properties[0]) == 0) ? rule : NULL;
     match->by_value = true;
@@ -491,11 +493,12 @@ static sluice_status search_value(void *context, const st_rule *rule, st_datum v
     return SLUICE_OK;
 }
 
-static sluice_status search_values(search *sought, const st_node *json, st_name_form form, sluice_error *err)
+static sluice_status each_value(search *sought, const st_node *json, st_name_form form, st_name_value_fn *each,
+                                sluice_error *err)
 {
     mut_job *job = sought->binder->job;
     const sluice_status status =
-        st_name_values(job->schema, sought->scope, json, form, sought->binder->reads_points, search_value, sought, err);
+        st_name_values(job->schema, sought->scope, json, form, sought->binder->reads_points, each, sought, err);
     if (status != SLUICE_CONSTRAINT_TYPE)
         return status;
     pf_error_clear(err);
@@ -527,15 +530,52 @@ static sluice_status search_keys(const search *sought, const st_node *name, unsi
 sluice_status mut_find_by_name(mut_binder *binder, const st_scope *scope, const st_node *name, mut_match *ret_match,
                                sluice_error *err)
 {
-    search sought = {binder, scope, ret_match};
+    search sought = {binder, scope, .match = ret_match};
     *ret_match = (mut_match){0};
     PF_TRY(begin_following(binder, scope->edges, err));
     PF_TRY(search_keys(&sought, name, MUT_KEY_ANY_KIND, err));
     if (!ret_match->element)
-        PF_TRY(search_values(&sought, name, ST_NAME_JSON, err));
+        PF_TRY(each_value(&sought, name, ST_NAME_JSON, search_value, err));
     return ret_match->element || ret_match->by_value
                ? SLUICE_OK
                : search_keys(&sought, name, MUT_KEY_ANY_KIND | MUT_KEY_SPELLED, err);
+}
+
+static sluice_status detect_key(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
+{
+    search *sought = context;
+    (void)value, (void)found, (void)err;
+    sought->has_key |= rule->kind == ST_RULE_KEY;
+    return SLUICE_OK;
+}
+
+/* Sets `differing` if the matched element has another value under this constraint, in every reading of the record's. */
+static sluice_status check_agreement(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
+{
+    search *sought = context;
+    const mut_element *element = sought->match->element;
+    const mut_held *held = find_held(element, rule);
+    pf_buffer stored = {0};
+    sluice_status status = SLUICE_OK;
+
+    *found = false;
+    if (!held && element->life == 0 && st_rule_reaches(rule, element->row.reader->type))
+        status = st_rule_value(rule, element->row, &stored, err);
+    const st_datum own = held && held->value ? held->value->subject : st_bytes_of(&stored);
+    if (own.length == 0 || st_canonical_equal(own, value))
+        sought->agreeing = rule;
+    if (!sought->differing || sought->differing == rule)
+        sought->differing = sought->agreeing == rule ? NULL : rule;
+    pf_buffer_free(&stored);
+    return status;
+}
+
+/* The record may correct the value that differs, or be a new element that has taken over the one that matched. */
+static void refuse_disagreement(mut_job *job, const st_rule *differing)
+{
+    mut_fault(job, job->record, SLUICE_KEY_CONFLICT, "one unique value matches an element that has another %s",
+              differing->properties[0]);
+    mut_hint(job, "give the value that identifies the element in \"key\", as in {\"id\": 7}");
 }
 
 sluice_status mut_find_by_values(mut_binder *binder, const st_scope *scope, const st_node *values, mut_match *ret_match,
@@ -545,7 +585,15 @@ sluice_status mut_find_by_values(mut_binder *binder, const st_scope *scope, cons
     if (!values)
         return SLUICE_OK;
     PF_TRY(begin_following(binder, scope->edges, err));
-    return search_values(&(search){binder, scope, ret_match}, values, ST_NAME_PROPERTIES, err);
+    search sought = {binder, scope, .match = ret_match};
+    PF_TRY(each_value(&sought, values, ST_NAME_PROPERTIES, detect_key, err));
+    PF_TRY(each_value(&sought, values, ST_NAME_PROPERTIES, search_value, err));
+    if (!ret_match->element || sought.has_key || mut_failed(binder->job))
+        return SLUICE_OK;
+    PF_TRY(each_value(&sought, values, ST_NAME_PROPERTIES, check_agreement, err));
+    if (sought.differing)
+        refuse_disagreement(binder->job, sought.differing);
+    return SLUICE_OK;
 }
 
 sluice_status mut_find_between(mut_binder *binder, const st_scope *scope, uint64_t table,
@@ -557,6 +605,6 @@ sluice_status mut_find_between(mut_binder *binder, const st_scope *scope, uint64
     PF_TRY(list_edges(binder, table, keys[MUT_FROM], err));
     PF_TRY(get_edge_fact(&binder->known, table, keys, keys[MUT_OWN], &fact, err));
     for (mut_element *edge = fact->element; edge; edge = keys[MUT_OWN].bytes ? NULL : edge->next)
-        PF_TRY(consider(&(search){binder, scope, ret_match}, edge, err));
+        PF_TRY(consider(&(search){binder, scope, .match = ret_match}, edge, err));
     return SLUICE_OK;
 }

@@ -3,6 +3,7 @@
  * Names are looked up in the base's schema, so the growth changes the meaning of none.
  */
 #include "adapters/mutate/mutate_bind.h"
+#include "store/element/declared.h"
 #include "store/element/route.h"
 #include "store/labels/first_value.h"
 #include "store/labels/source_impl.h"
@@ -12,7 +13,6 @@
 #include "store/schema/nearest.h"
 #include "store/schema/open_hint.h"
 #include "store/value/point.h"
-#include <stdio.h>
 
 /* ---- names ---- */
 
@@ -34,15 +34,16 @@ static st_scope scope_of(const st_labels *labels, bool edges)
     return (st_scope){edges, .count = labels->count, .labels = (const char *const *)labels->names};
 }
 
-/* Reads :A:B or [:R]. The scope stays without labels if the text is neither. */
+/* Reads A, :A:B or [:R]. The scope stays without labels if the text is none of those. */
 static sluice_status parse_labels(const mut_binder *binder, mut_name *name, sluice_error *err)
 {
     const size_t length = strlen(name->text);
     const bool edges = name->scope.edges;
     const bool bracketed = edges && strncmp(name->text, "[:", 2) == 0 && name->text[length - 1] == ']';
-    if (!bracketed && name->text[0] != ':')
+    const size_t skipped = bracketed ? 2 : name->text[0] == ':';
+    if (skipped == 0 && !st_name_is_valid(name->text, length, false))
         return SLUICE_OK;
-    char *rest = pf_arena_copy(binder->arena, name->text + (bracketed ? 2 : 1), length - (bracketed ? 3 : 1));
+    char *rest = pf_arena_copy(binder->arena, name->text + skipped, length - skipped - bracketed);
     sluice_status status = rest ? SLUICE_OK : pf_fail_memory(err);
     st_labels labels = {0};
     bool is_valid = true;
@@ -61,7 +62,9 @@ static sluice_status parse_labels(const mut_binder *binder, mut_name *name, slui
 static sluice_status find_source(const st_schema *schema, const mut_name *name, st_source **ret_source,
                                  sluice_error *err)
 {
-    PF_TRY(st_source_find(schema, name->text, name->scope.edges ? ST_WANT_EDGES : ST_WANT_NODES, ret_source, err));
+    const st_wanted wanted = name->scope.edges ? ST_WANT_EDGES : ST_WANT_NODES;
+    char label[ST_LABEL_NAME_BYTES];
+    PF_TRY(st_source_find(schema, st_resolve_written_name(schema, name->text, wanted, label), wanted, ret_source, err));
     if (*ret_source && (*ret_source)->scope.edges != name->scope.edges) {
         st_source_close(*ret_source);
         *ret_source = NULL;
@@ -69,27 +72,31 @@ static sluice_status find_source(const st_schema *schema, const mut_name *name, 
     return SLUICE_OK;
 }
 
+static mut_name name_of_type(const st_type_def *type)
+{
+    return (mut_name){type->name, type, .scope = {type->edge, .type = type->name}};
+}
+
 /* A label that the base lacks needs a record that creates it, so that a misspelled one is refused wherever it can be. */
 static sluice_status define_name(const mut_binder *binder, mut_name *name, bool creates, sluice_error *err)
 {
-    st_source *grown = NULL;
-    PF_TRY(find_source(binder->job->schema, name, &name->source, err));
-    if (name->source) {
-        const bool is_label = name->text[0] == ':' || (name->scope.edges && !name->source->alias);
-        name->writer = is_label ? ST_MUTATION_BY_LABEL : ST_MUTATION_BY_TYPE;
-        return keep_labels(binder, &name->source->scope, &name->scope, err);
+    st_source *source = NULL;
+    PF_TRY(find_source(binder->job->schema, name, &source, err));
+    if (source && source->type) {
+        *name = name_of_type(source->type);
+        st_source_close(source);
+        return SLUICE_OK;
+    }
+    if (source) {
+        name->source = source;
+        name->direct = st_label_is_table(source) ? source->parts->type : NULL;
+        return keep_labels(binder, &source->scope, &name->scope, err);
     }
     if (!creates && binder->bound->grown)
-        PF_TRY(find_source(binder->schema, name, &grown, err));
-    const bool is_known = grown != NULL;
-    st_source_close(grown);
-    name->writer = ST_MUTATION_BY_LABEL;
+        PF_TRY(find_source(binder->schema, name, &source, err));
+    const bool is_known = source != NULL;
+    st_source_close(source);
     return binder->schema->open && (creates || is_known) ? parse_labels(binder, name, err) : SLUICE_OK;
-}
-
-static mut_name name_of_type(const st_type_def *type)
-{
-    return (mut_name){type->name, type, {type->edge, .type = type->name}, .writer = ST_MUTATION_BY_TYPE};
 }
 
 sluice_status mut_find_name(mut_binder *binder, const st_node *text, bool edges, bool creates, mut_name **ret_name,
@@ -102,7 +109,6 @@ sluice_status mut_find_name(mut_binder *binder, const st_node *text, bool edges,
         if ((*ret_name)->scope.edges == edges && strcmp((*ret_name)->text, text->text) == 0)
             return SLUICE_OK;
     }
-    const st_type_def *type = st_schema_find(binder->job->schema, text->text);
     mut_name *name;
     *ret_name = NULL;
     PF_TRY(PF_ARENA_NEW(arena, name, 1, err));
@@ -110,29 +116,39 @@ sluice_status mut_find_name(mut_binder *binder, const st_node *text, bool edges,
     if (!name->text)
         return pf_fail_memory(err);
     PF_TRY(PF_ARRAY_PUSH(&binder->names, err, name));
-    if (type && type->edge == edges)
-        *name = name_of_type(type);
-    else
-        PF_TRY(define_name(binder, name, creates, err));
+    PF_TRY(define_name(binder, name, creates, err));
     if (!name->type && !name->source && name->scope.count == 0)
         return SLUICE_OK;
     *ret_name = name;
     return pf_number_map_add(&binder->name_map, hash, binder->names.count - 1, err);
 }
 
-/* A type needs no entry among the names, which spares a small mutation their allocations. */
+bool mut_end_has_name(const st_node *end)
+{
+    const bool is_pair = end && end->kind == ST_NODE_OBJECT && end->count == 2;
+    return is_pair && st_node_member(end, "key") && st_node_member(end, "node");
+}
+
+static void name_type(mut_binder *binder, mut_draft *draft, const st_type_def *type)
+{
+    binder->type_name = name_of_type(type);
+    draft->name = &binder->type_name;
+}
+
+/* A type of a closed schema needs no entry among the names, which spares a small mutation their allocations. */
 sluice_status mut_find_own_name(mut_binder *binder, mut_draft *draft, sluice_error *err)
 {
     const mut_written *given = &draft->given;
     mut_job *job = binder->job;
     char shown[WK_SHOWN_ROOM];
-    const st_type_def *type = binder->names.count == 0 ? st_schema_find(job->schema, given->name->text) : NULL;
+    const st_type_def *type = job->schema->open ? NULL : st_schema_find(job->schema, given->name->text);
     if (type && type->edge == given->is_edge) {
-        binder->type_name = name_of_type(type);
-        draft->name = &binder->type_name;
+        name_type(binder, draft, type);
         return SLUICE_OK;
     }
     PF_TRY(mut_find_name(binder, given->name, given->is_edge, mut_op_creates(given->op), &draft->name, err));
+    if (draft->name && draft->name->direct && !mut_end_has_name(given->from) && !mut_end_has_name(given->to))
+        name_type(binder, draft, draft->name->direct);
     if (draft->name)
         return SLUICE_OK;
     const char *nearest = st_schema_nearest(job->schema, given->name->text);
@@ -143,20 +159,6 @@ sluice_status mut_find_own_name(mut_binder *binder, mut_draft *draft, sluice_err
         mut_hint(job, "did you mean %s?%s", nearest, may_open ? " If not, " ST_OPEN_HINT : "");
     else if (may_open)
         mut_hint(job, ST_OPEN_HINT);
-    return SLUICE_OK;
-}
-
-sluice_status mut_take_label(mut_binder *binder, mut_draft *draft, sluice_error *err)
-{
-    char label[ST_LABEL_NAME_BYTES];
-    const int length = snprintf(label, sizeof label, ":%s", draft->name->type->name);
-    PF_ALWAYS(length < ST_LABEL_NAME_BYTES);
-    PF_TRY(mut_find_name(binder, &(st_node){ST_NODE_STRING, .text = label, .length = (size_t)length},
-                         draft->given.is_edge, false, &draft->name, err));
-    PF_ALWAYS(draft->name && !draft->name->type);
-    draft->binding.table = 0;
-    draft->binding.writer = (uint8_t)draft->name->writer;
-    memset(draft->keys, 0, sizeof draft->keys);
     return SLUICE_OK;
 }
 
@@ -176,7 +178,7 @@ static sluice_status begin_growth(mut_binder *binder, sluice_error *err)
 static sluice_status find_route(mut_binder *binder, const mut_name *name, const uint64_t ends[2], bool creates,
                                 uint64_t *ret_table, sluice_error *err)
 {
-    const st_policy *policy = &st_policies[name->writer];
+    const st_policy *policy = &st_policies[ST_MUTATION];
     const st_scope *scope = &name->scope;
     const st_type_def *type = scope->edges ? st_edge_type_for(binder->schema, scope->labels[0], ends[0], ends[1])
                                            : st_node_type_for(binder->schema, scope->labels, scope->count);
@@ -211,7 +213,7 @@ sluice_status mut_relabel(mut_binder *binder, mut_draft *draft, const st_labels 
     if (st_type_takes_labels(binder->schema, mut_type_of(binder, draft->binding.table), scope))
         return SLUICE_OK;
     PF_TRY(begin_growth(binder, err));
-    return st_route_labels(&st_policies[draft->name->writer], binder->bound->grown, draft->binding.table, scope, err);
+    return st_route_labels(&st_policies[ST_MUTATION], binder->bound->grown, draft->binding.table, scope, err);
 }
 
 /* ---- growth for values ---- */

@@ -47,8 +47,6 @@ static sluice_status bind_and_load(imp_job *job, bind_need need, imp_load_fn *by
                                    sluice_error *err)
 {
     PF_TRY(imp_open_for_loader(job, err));
-    if (need == BIND_IF_REFUSED)
-        return imp_load_as_type_or_label(job, by_type, result, err);
     imp_choose_record(job, imp_remember_bound);
     PF_TRY(bind_load(job, need, result, err));
     if (!result->declined)
@@ -57,21 +55,23 @@ static sluice_status bind_and_load(imp_job *job, bind_need need, imp_load_fn *by
     return by_type(job, result, err);
 }
 
-sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
+static sluice_status load_as_needed(imp_job *job, bind_need need, imp_load_fn *by_type, co_load_result *result,
+                                    sluice_error *err)
 {
     pf_sha256 first;
-    bind_need need;
 
-    PF_TRY(bind_find_need(job, &need, err));
-    if (need == BIND_NEVER)
+    if (!job->base || (need == BIND_NEVER && !job->base->open))
         return by_type(job, result, err);
     PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
     if (job->repeats)
         return imp_repeat_by_name(job, &first, by_type, result, err);
+    PF_TRY(bind_check_names(job, need, err));
+    if (need == BIND_NEVER)
+        return by_type(job, result, err);
     const sluice_status status = bind_and_load(job, need, by_type, result, err);
-    /* The first attempt may have committed meanwhile, also through the recovery that this one has run. Its digest depends on
-     * whether it was bound. */
-    if (need == BIND_ALWAYS || pf_id_is_nil(&job->options.operation) ||
+    /* The first attempt may have committed meanwhile, also through the recovery that this one has run. Its receipt may
+     * have either digest. */
+    if (pf_id_is_nil(&job->options.operation) ||
         (status != SLUICE_IDEMPOTENCY_CONFLICT && status != SLUICE_NOT_FOUND && !imp_blames_input(status, err)))
         return status;
     PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
@@ -80,6 +80,27 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
         return status;
     imp_forget_failure(job, result, err);
     return imp_repeat_by_name(job, &first, by_type, result, err);
+}
+
+/* The loader has counted a label's rows under the name of its table. */
+static void restore_names(const imp_job *job, co_load_result *result)
+{
+    for (uint32_t i = 0; i < job->options.input_count; i++) {
+        const co_load_input *input = &job->options.inputs[i];
+        for (uint32_t t = 0; input->given_name && t < result->type_count; t++)
+            if (strcmp(result->types[t].name, input->type) == 0)
+                result->types[t].name = input->given_name;
+    }
+}
+
+sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
+{
+    bind_need need;
+
+    PF_TRY(bind_find_need(job, &need, err));
+    PF_TRY(load_as_needed(job, need, by_type, result, err));
+    restore_names(job, result);
+    return SLUICE_OK;
 }
 
 /* Opens the graph, and reads the schema that decides whether the names of the inputs mean types or labels. */

@@ -4,10 +4,9 @@
  *   - Receipts have one of two digests, and a retry must find its first commit by either:
  *
  *       | the first attempt                        | its receipt has                          |
- *       | `load --evolve` without a plan           | the load's digest                        |
- *       | any other, and a load by label           | the import's digest (import/retry.c)     |
+ *       | a load that had no binder                | the load's digest                        |
+ *       | an import, and a load with a binder      | the import's digest (import/retry.c)     |
  *
- *   - The bare name of a label adds a type of that name, and means the label only if that fails.
  *   - `load --evolve` accepts every input that `load` does, even one that inference would refuse.
  */
 #include "ops/input/import/record.h"
@@ -45,27 +44,6 @@ sluice_status imp_repeat_by_name(imp_job *job, const pf_sha256 *first, imp_load_
         return imp_repeat(job, result, err);
     job->options.request = NULL;
     return by_type(job, result, err);
-}
-
-/* ---- the bare name of a label ---- */
-
-/* The one choice that follows a refusal, because the manual promises both of its outcomes (BIND_IF_REFUSED). */
-sluice_status imp_load_as_type_or_label(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
-{
-    job->has_fallback = true;
-    const sluice_status status = by_type(job, result, err);
-
-    if (!imp_blames_input(status, err))
-        return status;
-    const char *refusal = imp_format(job, "%s", err ? err->text : sluice_status_name(status));
-    imp_forget_failure(job, result, err);
-    imp_choose_record(job, imp_remember_bound);
-    PF_TRY(bind_load(job, BIND_IF_REFUSED, result, err));
-    op_warn(job->call, OP_WARN_NAME_RESOLVED,
-            "warning: the name means the label, since no new type could take the rows (%s); write a colon before the "
-            "label, as in :NAME=FILE, to get the same meaning in every run and to skip that attempt",
-            refusal);
-    return SLUICE_OK;
 }
 
 /* ---- load --evolve ---- */

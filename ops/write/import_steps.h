@@ -44,7 +44,7 @@ bool imp_names_label(const imp_job *job);
 sluice_status imp_open_for_loader(imp_job *job, sluice_error *err); /* opens the tables, unless they are open */
 /* A stream has been read, and a compressed file unpacked: the loader gets those copies. */
 void imp_use_copies(imp_job *job);
-/* Binds the inputs if their names or rows need that, and otherwise calls `by_type`. */
+/* Binds the inputs if their names or columns need that, and otherwise calls `by_type`. */
 sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err);
 
 /* ---- import_released.c ---- */
@@ -54,7 +54,6 @@ sluice_status imp_identify(imp_job *job, sluice_error *err);
 /* A retry of a load that may have been bound. `first` is the digest in its receipt. */
 sluice_status imp_repeat_by_name(imp_job *job, const pf_sha256 *first, imp_load_fn *by_type, co_load_result *result,
                                  sluice_error *err);
-sluice_status imp_load_as_type_or_label(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err);
 /* The decision of `load --evolve` without a plan. *ret_is_done: it has loaded the inputs as they are. */
 sluice_status imp_decide_growth(imp_job *job, bool samples, co_load_result *result, bool *ret_is_done,
                                 sluice_error *err);

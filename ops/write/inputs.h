@@ -35,9 +35,10 @@
      "every file has a header row, or only a type's first file (default: each for load; import and init detect it)", 0}
 #define OP_POINTS_FIELD \
     {"points", 0, OP_FLAG, NULL, "read $point in JSON as a point, even if the open graph has no points yet", 0}
-#define OP_IDENTIFY_BY_FIELD \
+#define OP_NAMING_FIELDS \
     {"identify-by", 0, OP_LIST, "PROPERTY", \
-     "in a load by label: only these unique properties identify a row's node (repeatable)", OP_ONE_OR_MORE}
+     "in a load by label: only these unique properties identify a row's element (repeatable)", OP_ONE_OR_MORE}, \
+    {"tables", 0, OP_FLAG, NULL, "in an open graph: names mean tables, not labels, as those of an export's files do", 0}
 #define OP_LOAD_FIELDS OP_LOAD_FIELDS_WITH("insert|upsert|overwrite|sync", \
     "insert (default) fails on existing keys, upsert updates them, overwrite replaces all rows, sync writes the differences")
 #define OP_SYNC_FIELDS \
@@ -49,7 +50,7 @@
     {"plan", 0, OP_TEXT, "FILE", "read the inputs as this plan says (see import --plan-out)", OP_INPUT}, \
     {"mode", 0, OP_CHOICE, modes, modes_help, 0}, \
     OP_SYNC_FIELDS, \
-    OP_IDENTIFY_BY_FIELD, \
+    OP_NAMING_FIELDS, \
     {"detach", 0, OP_FLAG, NULL, "also delete the edges of deleted nodes", 0}, \
     {"evolve", 0, OP_FLAG, NULL, "add types and columns, allow nulls and widen types as the inputs need", 0}, \
     OP_WRITE_BRANCH_FIELD, \

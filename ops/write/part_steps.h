@@ -27,6 +27,7 @@
     {"parts", 0, OP_NUMBER, "N", "the number of parts, if the load began without one", 0}, \
     OP_PARTS_MODE_FIELDS, \
     OP_SYNC_FIELDS, \
+    OP_NAMING_FIELDS, \
     OP_STRICT_FIELDS, \
     {"detach", 0, OP_FLAG, NULL, "also delete the edges of the deleted nodes", 0}, \
     {"compress", 0, OP_FLAG, NULL, "compress the rows that an upsert completes (zstd)", 0}, \

@@ -165,6 +165,8 @@ def load(
     memory: int | str | None = None,
     strict: bool = False,
     allow: str | Sequence[str] = (),
+    identify_by: str | Sequence[str] = (),
+    tables: bool = False,
     **flags: Any,
 ) -> Receipt:
     """Loads rows as one commit. Each name has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
@@ -218,6 +220,8 @@ def load(
             memory=memory,
             strict=strict,
             allow=allow,
+            identify_by=identify_by,
+            tables=tables,
             **shared,
         )
         try:

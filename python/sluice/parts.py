@@ -169,6 +169,8 @@ class DistributedLoad:
         memory: int | str | None = None,
         strict: bool = False,
         allow: str | Iterable[str] = (),
+        identify_by: str | Iterable[str] = (),
+        tables: bool = False,
     ) -> Receipt:
         """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
 
@@ -195,7 +197,8 @@ class DistributedLoad:
             **strict_fields(strict, allow),
         }
         request.update(detach=bool(detach), compress=bool(compress), no_compress=bool(no_compress),
-                       where=where, max_deleted=max_deleted, keep=names_field(keep))
+                       where=where, max_deleted=max_deleted, keep=names_field(keep),
+                       identify_by=names_field(identify_by), tables=bool(tables))
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
         self._driver.check_open()
         if self._committed:
@@ -220,7 +223,8 @@ class DistributedLoad:
 
 def check_flags(flags: dict[str, Any]) -> None:
     """Refuses the arguments of Graph.load that staging lacks, and removes those that ask for nothing."""
-    of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory", "strict", "allow")
+    of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory", "strict", "allow", "identify_by",
+                 "tables")
     for name in ("evolve", "schema_changes", "create_branch", "start", "dry_run", "if_same", *of_commit):
         value = flags.pop(name, None)
         if value is None or value is False:

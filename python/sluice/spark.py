@@ -52,7 +52,7 @@ _READ: _Parsers = {**_COMMON, "at": str, "columns": _names, "where": str, "param
 _WRITE: _Parsers = {**_COMMON, **dict.fromkeys(("mode", "operation", "message", "actor", "if_head", "on_error"), str),
                     **dict.fromkeys(("index", "detach", "compress", "no_compress", "ignore_unknown"), _boolean),
                     "max_errors": int, "where": str, "max_deleted": str, "keep": _names, "workers": int,
-                    "memory": str, "strict": _boolean, "allow": _names}
+                    "memory": str, "strict": _boolean, "allow": _names, "identify_by": _names, "tables": _boolean}
 
 
 def _parse(options: Mapping[str, str], parsers: _Parsers) -> dict[str, Any]:
@@ -177,7 +177,7 @@ def _spread(spark: SparkSession, function: Callable[[str], str], tasks: Sequence
 
 _OF_COMMIT: dict[str, tuple[str, ...]] = {  # each with the modes that take it; none: all
     **dict.fromkeys(("index", "message", "actor", "if_head", "rejects", "emptied", "workers", "memory"), ()),
-    **dict.fromkeys(("strict", "allow"), ()),
+    **dict.fromkeys(("strict", "allow", "identify_by", "tables"), ()),
     **dict.fromkeys(("where", "max_deleted", "keep"), ("sync",)), "detach": ("delete", "sync")}
 
 
@@ -216,7 +216,8 @@ def load(graph: Graph, data: Mapping[str, DataFrame], **options: Any) -> Receipt
 
     The options are these arguments of Graph.load: `mode`, `branch`, `operation`, `message`, `actor`, `if_head`,
     `index`, `on_error`, `max_errors`, `rejects`, `detach`, `compress`, `no_compress`, `ignore_unknown`, `where`,
-    `max_deleted`, `keep`, `emptied`, `strict` and `allow`. `workers` and `memory` are those of DistributedLoad.commit.
+    `max_deleted`, `keep`, `emptied`, `identify_by`, `tables`, `strict` and `allow`.
+    `workers` and `memory` are those of DistributedLoad.commit.
     With a graph from `connect`, executors upload their rows to its host, and get its token with their tasks.
     """
     if not data or not all(isinstance(frame, DataFrame) for frame in data.values()):

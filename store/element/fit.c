@@ -98,7 +98,7 @@ bool st_fit_keeps_kinds(const st_policy *policy, const st_schema *schema, const 
 {
     if (property < 0)
         return schema->open;
-    return !policy->converts && st_vector_length(type->properties[property].type) == 0 &&
+    return st_vector_length(type->properties[property].type) == 0 &&
            may_spill(policy, schema, type, (uint32_t)property);
 }
 

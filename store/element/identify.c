@@ -31,9 +31,9 @@ st_outsider_rule st_outsider_decide(const st_policy *policy, const st_schema *sc
     if (!type)
         return upserts && !is_alias && (schema->open || policy->relabels_closed) ? ST_OUTSIDER_GAINS_LABELS
                                                                                  : ST_OUTSIDER_IGNORED;
-    if (upserts && policy->upserts_across)
-        return st_type_label_count(type) == 1 && st_has_generated_key(type) ? ST_OUTSIDER_TAKEN : ST_OUTSIDER_IGNORED;
-    return schema->open && st_type_has_label(type, type->name) ? ST_OUTSIDER_TAKEN_IF_REFUSED : ST_OUTSIDER_IGNORED;
+    if (upserts && policy->upserts_across && st_type_label_count(type) == 1 && st_has_generated_key(type))
+        return ST_OUTSIDER_TAKEN;
+    return ST_OUTSIDER_IGNORED;
 }
 
 st_edge_ids st_edge_ids_decide(const st_policy *policy, const st_schema *schema, const char *label, bool inserts)

@@ -31,9 +31,8 @@ uint32_t st_scopes_shared(const st_scope *a, const st_scope *b); /* the number o
 /* An *outsider* has the unique value that a writer seeks, but not the type, or not all the labels, that the writer names. */
 typedef enum st_outsider_rule {
     ST_OUTSIDER_IGNORED,
-    ST_OUTSIDER_GAINS_LABELS,    /* the upsert updates it, and adds the labels that it lacks */
-    ST_OUTSIDER_TAKEN,           /* the upsert updates it */
-    ST_OUTSIDER_TAKEN_IF_REFUSED /* the type's name means its label if the write would otherwise be refused */
+    ST_OUTSIDER_GAINS_LABELS, /* the upsert updates it, and adds the labels that it lacks */
+    ST_OUTSIDER_TAKEN         /* the upsert updates it */
 } st_outsider_rule;
 
 /* `type` is NULL if the name is not a type's. */

@@ -11,14 +11,7 @@
 
 #include <stdbool.h>
 
-typedef enum st_writer {
-    ST_STATEMENT,
-    ST_LOAD_BY_LABEL,
-    ST_LOAD_BY_TYPE,
-    ST_MUTATION_BY_LABEL,
-    ST_MUTATION_BY_TYPE, /* also by an alias, or by a node label without a colon */
-    ST_WRITER_COUNT
-} st_writer;
+typedef enum st_writer { ST_STATEMENT, ST_LOAD, ST_MUTATION, ST_WRITER_COUNT } st_writer;
 
 /* Which empty, inferred string columns take the type of their first value. */
 typedef enum st_retyping {
@@ -34,13 +27,11 @@ typedef struct st_policy {
     bool adds_columns; /* a new property gets a column, if the type has room for one; otherwise it spills */
     st_retyping retypes;
     bool retypes_vectors; /* vector columns too; under ST_RETYPES_RULED they become list<float64> */
-    bool converts;        /* an inferred column converts the values that it can; otherwise it spills them unchanged */
     bool
         spills_defaulted; /* an inferred column that has a default spills like any other; otherwise it counts as declared */
-    bool spills_vectors; /* an inferred vector column spills a value that it cannot hold */
-    bool spills_closed;  /* a column spills in a closed schema too, if its type has `_extra` */
-    bool
-        upserts_across; /* an upsert of a type takes its label's node in another type, even if the write frees the value */
+    bool spills_vectors;  /* an inferred vector column spills a value that it cannot hold */
+    bool spills_closed;   /* a column spills in a closed schema too, if its type has `_extra` */
+    bool upserts_across;  /* an upsert of a table takes the node with its unique value in another table */
     bool relabels_closed; /* an upsert adds the labels that a node lacks in a closed schema too */
     bool twins_closed; /* a relationship that its endpoints identify gets the `_id` of MERGE in a closed schema too */
     bool evolves; /* a new property gets a column in a closed schema too. A load with --evolve sets it in its copy */

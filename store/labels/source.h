@@ -162,6 +162,7 @@ sluice_status st_source_fragments(st_source *source, uint32_t *ret_count, sluice
 /* The list that has a fragment, and its index there. Call st_source_fragments first. */
 sluice_status st_source_fragment(st_source *source, uint32_t number, const st_table_list **ret_list,
                                  uint32_t *ret_index, sluice_error *err);
+sluice_status st_source_count_part(st_source *source, const st_part *part, uint64_t *ret_rows, sluice_error *err);
 sluice_status st_source_count(st_source *source, uint64_t *ret_rows, sluice_error *err);
 
 /* The text is empty, unless the source names a type and the label of that name has other rows. Operations call

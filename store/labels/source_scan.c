@@ -194,7 +194,7 @@ sluice_status st_part_scan(st_source *source, const st_part *part, const uint32_
 
 /* ---- counts ---- */
 
-static sluice_status count_part(st_source *source, const st_part *part, uint64_t *ret_rows, sluice_error *err)
+sluice_status st_source_count_part(st_source *source, const st_part *part, uint64_t *ret_rows, sluice_error *err)
 {
     st_scan *scan = NULL;
     const st_batch *batch = NULL;
@@ -214,7 +214,7 @@ sluice_status st_source_count(st_source *source, uint64_t *ret_rows, sluice_erro
     *ret_rows = 0;
     for (uint32_t i = 0; i < source->part_count; i++) {
         uint64_t rows = 0;
-        PF_TRY(count_part(source, &source->parts[i], &rows, err));
+        PF_TRY(st_source_count_part(source, &source->parts[i], &rows, err));
         *ret_rows += rows;
     }
     return SLUICE_OK;

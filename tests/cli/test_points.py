@@ -66,7 +66,8 @@ class Points(ProgramTest):
         for file, name in ("label.jsonl", ":P"), ("type.jsonl", "P"):
             self.write(file, json.dumps({"op": "insert", "node": name, "set": row}))
         spilling = ("mutate", "label.jsonl"), ("mutate", "type.jsonl"), ("load", ":P=p.jsonl"), ("import", ":P=p.jsonl")
-        by_type = ("load", "P=p.jsonl"), ("load", "P=p.jsonl", "--evolve"), ("import", "P=p.jsonl")
+        spilling += ("load", "P=p.jsonl"), ("load", "P=p.jsonl", "--evolve"), ("import", "P=p.jsonl")
+        by_type = (("load", "P=p.jsonl", "--tables"),)
         for number, (command, *words) in enumerate(spilling + by_type):
             with self.subTest(command, words=words):
                 self.create(graph := f"map{number}")
@@ -284,7 +285,7 @@ class Points(ProgramTest):
         self.done("schema", "open", "G", "--points")
         self.write("first.jsonl", json.dumps({"id": 9, "at": {"a": 1}}))
         self.done("load", "G", ":P=first.jsonl")
-        self.assertEqual(self.store_two_spellings("G", "load", "P=p.jsonl").code, 0)
+        self.assertEqual(self.store_two_spellings("G", "load", "P=p.jsonl", "--tables").code, 0)
         self.assertEqual(self.done("get", "G", ":P", json.dumps({"at": RESPELLED}), "--json").document["id"], 2)
         self.mutate({"op": "assert", "node": ":P", "key": 2, "equals": {"at": RESPELLED}})
         self.clean("G")

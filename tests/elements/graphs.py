@@ -122,6 +122,8 @@ class Graphs(contextlib.ExitStack):
     def empty(self, schema: dict[str, Any], mode: Mode) -> Iterator[tuple[sluice.Graph, Path]]:
         """The graph, and a directory for its inputs. The mode's switches are set meanwhile."""
         initial = {"open": True, "nodes": {}} if mode.is_open else schema
+        if mode.naming.startswith("opened"):
+            initial = {**schema, "open": True}
         is_hosted = mode.route == "hosted"
         with (
             mock.patch.dict(os.environ, mode.switches, SLUICE_CHECK_READS="1"),

@@ -18,9 +18,12 @@ TINY_TASKS = {
 AXES: dict[str, dict[str, dict[str, str]]] = {
     "naming": {
         "label": {},  # :P and :KNOWS, in an open graph with unique constraints
-        "type": {},  # P and P_KNOWS_P, in the same graph; with new values KNOWS, which means the label
+        "bare": {},  # P and KNOWS, in the same graph
+        "type": {},  # P, and the table P_KNOWS_P if it has the columns
         "declared": {},  # P and KNOWS, in a closed schema with keys
         "declared-label": {},  # :P and :KNOWS, in that schema
+        "opened": {},  # P and KNOWS, in that schema once it is open. Writers take the route by type if they can
+        "opened-label": {"SLUICE_TEST_BY_LABEL": "1"},  # :P and :KNOWS in the same, by the other route
     },
     "values": {
         "columns": {},  # each property has a column of its type
@@ -57,7 +60,8 @@ class Mode(NamedTuple):
 
     @property
     def is_open(self) -> bool:
-        return self.naming in ("label", "type")
+        """Have statements made its types?"""
+        return self.naming in ("label", "bare", "type")
 
     @property
     def switches(self) -> dict[str, str]:
@@ -77,20 +81,21 @@ DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     # schema.md: a closed schema gains no labels or properties, and a column there has values of one kind.
     "an open graph": lambda mode: mode.is_open,
     # open-graphs.md: a label covers several types, and the input decides a value's type.
-    # A type's name converts values.
-    "labels": lambda mode: mode.naming == "label",
-    "a type's name": lambda mode: mode.naming in ("type", "declared"),
-    # open-graphs.md: the name of a type covers only some nodes of its label if the constraints come last.
+    "labels": lambda mode: mode.naming in ("label", "bare"),
+    # schema.md: a declared column converts values.
+    "declared columns": lambda mode: mode.naming in ("declared", "opened", "opened-label"),
+    "a type's name": lambda mode: mode.naming == "declared",
+    # open-graphs.md: a label lies in several types if the constraints come last.
     "a type for each set of labels": lambda mode: mode.is_open and mode.layout in ("apart", "wide"),
     "typed columns": lambda mode: mode.values == "columns",
     # open-graphs.md: an alias converts no JSON string. loading.md: an overwrite of part of a type skips no row.
     "types of their own": lambda mode: mode.layout != "shared",
     # loading.md: an open graph adds a label's unknown columns, where a closed schema refuses, ignores or evolves.
-    "a closed schema": lambda mode: not mode.is_open,
+    "a closed schema": lambda mode: mode.naming.startswith("declared"),
     # open-graphs.md: a schema lists, and so can drop or rename, only the properties that have a column.
     "columns": lambda mode: mode.values in ("columns", "extra"),
     # search.md: embed takes a label only if its keys are generated.
-    "embed": lambda mode: mode.naming != "declared-label",
+    "embed": lambda mode: mode.naming not in ("declared-label", "opened-label"),
 }
 # open-graphs.md: what identifies a node in an open graph is a unique value, not a key.
 CODES_OF_OPEN_GRAPHS = {"CONSTRAINT_UNIQUE": "KEY_CONFLICT"}

@@ -1,14 +1,13 @@
 """Runs a case in its modes, and compares what each step did with the case's text and with the other modes."""
 
-import collections
 import contextlib
 import dataclasses
-import json
 import logging
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
+from unittest import mock
 from warnings import catch_warnings, simplefilter
 
 import support.package  # noqa: F401
@@ -23,7 +22,6 @@ from elements.modes import CODES_OF_OPEN_GRAPHS, NET_COUNT_ONLY, NOT_IN_PARTS, M
 COUNTS = ("inserted", "updated", "deleted", "skipped")
 OPTIONS_OF_STAGE = ("ignore_unknown", "decimal_comma")  # in a distributed load
 OPTIONS_OF_BOTH = ("mode", "on_error", "max_errors", "compress")  # of its stages and its commit
-Spilled = collections.Counter[tuple[str, str, str]]  # by type, property and value
 
 
 @dataclasses.dataclass
@@ -78,14 +76,15 @@ class Run:
     def __init__(self, case: Case, mode: Mode, graph: sluice.Graph, directory: Path) -> None:
         self.schema, self.mode, self.graph, self.directory = case.schema, mode, graph, directory
         self.branch = "main"
+        self.writes_colons = mode.naming.endswith("label")
         self.workers = 3 if mode.route == "workers" else None
 
     def name_of(self, label: str) -> str:
         """What this mode calls the elements that a case names as :P."""
-        if self.mode.naming in ("label", "declared-label"):
+        if self.writes_colons or label.count(":") > 1:
             return label
         edge = self.schema["edges"].get(label[1:])
-        if edge and self.mode.is_open and self.mode.values != "new":
+        if edge and self.mode.naming == "type" and self.mode.values != "new":
             return f"{edge['from']}_{label[1:]}_{edge['to']}"
         return label[1:]
 
@@ -119,6 +118,17 @@ class Run:
         outcome.rejects = sorted(self.code_of(reject.code) for reject in rejects)
         return receipt
 
+    def load_or_add_colons(self, step: Step, outcome: Outcome) -> sluice.Receipt:
+        """open-graphs.md: without its colon, a label that lies in other tables too is not synced or overwritten."""
+        try:
+            return self.load(step, outcome)
+        except sluice.SluiceError as error:
+            if self.writes_colons or "which no input names" not in error.text:
+                raise
+            assert step.options["mode"] in ("sync", "overwrite") and self.mode.layout != "shared"
+        with mock.patch.object(self, "writes_colons", True):
+            return self.load(step, outcome)
+
     def mutate(self, step: Step) -> sluice.Receipt:
         text = re.sub(r'(?<=")(:\w+)+(?=")', lambda label: self.name_of(label[0]), "\n".join(step.records))
         if not self.mode.is_open:  # an object tells a number from an _id, but a key of one property takes none
@@ -144,7 +154,7 @@ class Run:
 
     def execute(self, step: Step, outcome: Outcome) -> None:
         if step.kind in ("load", "mutate"):
-            receipt = self.load(step, outcome) if step.kind == "load" else self.mutate(step)
+            receipt = self.load_or_add_colons(step, outcome) if step.kind == "load" else self.mutate(step)
             outcome.changes = {name: getattr(receipt, name) for name in COUNTS if getattr(receipt, name)}
             if step.kind == "load" and step.options["mode"] in NET_COUNT_ONLY:
                 outcome.changes = {"net": receipt.inserted - receipt.deleted, "skipped": receipt.skipped}
@@ -179,29 +189,6 @@ class Run:
             if isinstance(each, sluice.Relationship)
         )
 
-    def is_about_naming(self, step: Step, warning: str) -> bool:
-        """open-graphs.md: with `evolve`, an unknown name is tried as a new type before it means the label."""
-        tries_new_type = (self.mode.naming, self.mode.values) == ("type", "new") and step.options.get("evolve", False)
-        return tries_new_type and warning.startswith("the name means the label, since no new type could take the rows")
-
-    def spilled_values(self, step: Step) -> Spilled:
-        """The members of `_extra`, if this step can move them into columns that their types have gained."""
-        values: Spilled = collections.Counter()
-        if is_committing_load(step) and (self.mode.naming, self.mode.values) == ("type", "new"):
-            for name, definition in self.graph.schema(branch=self.branch)["nodes"].items():
-                if "_extra" in definition.get("properties", {}):
-                    cells = self.graph.scan(name, columns=["_extra"], branch=self.branch).read_all()["_extra"]
-                    members = (member for cell in cells.drop_null() for member in json.loads(cell.as_py()).items())
-                    values.update((name, member, repr(value)) for member, value in members)
-        return values
-
-    def count_moves(self, step: Step, before: Spilled) -> int:
-        """The values that have left `_extra` although their property has a column. Under a type's name, such a move
-        updates the row, because the type's scan changes."""
-        types = self.graph.schema(branch=self.branch)["nodes"] if before else {}
-        lost = before - self.spilled_values(step) if before else before
-        return sum(count for (name, member, _), count in lost.items() if member in types[name]["properties"])
-
     def check_step(self, step: Step) -> Outcome:
         outcome, expected = Outcome(), step.expected
         commits_nothing = "error" in expected or expected.get("changes") == ["{}"]
@@ -209,7 +196,6 @@ class Run:
         head = self.graph.log(branch=self.branch, limit=1) if commits_nothing else None
         may_add_columns = commits_nothing and self.mode.values == "new" and may_supersede_rows(step)
         schema = self.graph.schema(branch=self.branch) if may_add_columns else None
-        spilled = self.spilled_values(step)
         try:
             with recorded_warnings() as warnings:
                 self.execute(step, outcome)
@@ -219,9 +205,7 @@ class Run:
             assert outcome.error == self.code_of(code) and words in said, said
         else:
             assert "error" not in expected, f"it succeeded with {outcome.changes}, expected an error"
-            check_warnings(step, [text for text in warnings if not self.is_about_naming(step, text)])
-            if discount_updates(step, outcome, self.count_moves(step, spilled)):
-                commits_nothing = False
+            check_warnings(step, warnings)
             # In an open graph, even a row that a later one supersedes gives its new properties their columns.
             commits_nothing &= not (may_add_columns and self.graph.schema(branch=self.branch) != schema)
         if commits_nothing:
@@ -239,16 +223,6 @@ def may_supersede_rows(step: Step) -> bool:
     """Is it an upsert in which two rows begin with the same key or endpoint?"""
     keys = [(each.name, repr(row[0])) for each in step.inputs if not each.format for row in each.rows]
     return is_committing_load(step) and step.options["mode"] == "upsert" and len(set(keys)) < len(keys)
-
-
-def discount_updates(step: Step, outcome: Outcome, most: int) -> bool:
-    """Removes up to `most` updates that the step does not expect. Returns whether it did."""
-    expected = [parse(counts).get("updated", 0) for counts in step.expected.get("changes", [])]
-    surplus = outcome.changes.get("updated", 0) - expected[0] if expected else 0
-    if not 0 < surplus <= most:
-        return False
-    outcome.changes = dict(collections.Counter(outcome.changes) - collections.Counter(updated=surplus))
-    return True
 
 
 def check_warnings(step: Step, warnings: list[str]) -> None:

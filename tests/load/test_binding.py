@@ -136,13 +136,11 @@ class Binding(ProgramTest):
         self.assertEqual(self.finish(process).code, 0)
         self.assertEqual(self.edges(), ["7,2,3,x"])
 
-    def test_an_import_means_the_label_if_no_type_of_that_name_takes_the_rows(self):
-        imported = self.done("import", "G", "R=" + self.write("r.csv", "from,to,e\n2,1,5\n"))
-        evolved = self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
+    def test_an_import_adds_no_type_for_a_label_that_the_graph_has(self):
+        self.done("import", "G", "R=" + self.write("r.csv", "from,to,e\n2,1,5\n"))
+        self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
         self.assertEqual(self.edges(), ["1,2,1,", "2,1,5,", "2,2,,6"])
-        with_colon = self.done("import", "G", ":R=r.csv")
-        warnings = [result.err.count("no new type could take") for result in (imported, evolved, with_colon)]
-        self.assertEqual(warnings, [1, 1, 0])
+        self.assertNotIn("R", self.done("schema", "show", "G").document["edges"])
 
     def test_evolve_replaces_relationships_whose_bare_name_gets_no_type(self):
         self.done("import", "H", "N=" + self.write("n.csv", "k,v\na,1\nb,2\n"), "--key", "N=k", "--open")
@@ -153,28 +151,26 @@ class Binding(ProgramTest):
 
     def test_a_number_for_a_declared_string_gets_a_hint_that_works(self):
         self.init({"open": True, "nodes": {"P": {"key": "k", "properties": {"k": "int64", "v": "string"}}}}, "H")
-        refused = self.refused(4, "load", "H", ":P=" + self.write("p.jsonl", {"k": 1, "v": 12}))
+        refused = self.refused(4, "load", "H", ":P=" + self.write("p.jsonl", {"k": 1, "v": 12, "new": 1}))
         self.assertIn("in double quotes", refused.err)
         self.done("load", "H", ":P=" + self.write("p.jsonl", {"k": 1, "v": "12"}))
         self.assertEqual(self.nodes("H"), ["1,12,1"])
 
-    def test_the_name_of_a_type_means_its_label_if_a_row_is_in_another_type(self):
+    def test_a_sync_under_a_bare_name_does_not_delete_from_other_tables(self):
         self.ask("CREATE (z:Z {k: 3, v: 3}) SET z:A CREATE (y:Z {k: 4, v: 4}) SET y:A")
-        self.done("load", "G", "A=" + self.write("a.csv", "k,v\n1,1\n2,5\n"), "--mode", "sync")
+        for rows in "k,v\n1,1\n2,5\n3,6\n", "k,v\n1,1\n2,5\n":
+            for mode in "sync", "overwrite":
+                self.assertIn(":A=FILE", self.refused(2, "load", "G", "A=" + self.write("a.csv", rows), "--mode", mode).err)
+        self.done("load", "G", "A=a.csv", "--mode", "sync", "--tables")
         self.assertEqual(self.nodes(), ["1,1,1", "2,5,1", "3,3,2", "4,4,2"])
         self.write("a.csv", "k,v\n1,1\n2,5\n3,6\n")
         self.write("d.csv", "k\n3\n")
         for graph, division in self.copies():
             killed = {**division, "SLUICE_FAILPOINT": "load.after_binding=kill"}
-            self.assertIn("means the label", self.done("load", graph, "A=a.csv", "--mode", "sync", env=killed).err)
+            self.done("load", graph, ":A=a.csv", "--mode", "sync", env=killed)
             self.assertEqual(self.nodes(graph), ["1,1,1", "2,5,1", "3,6,2"])
             self.done("load", graph, "A=d.csv", "--mode", "delete", env=division)
             self.assertEqual(self.nodes(graph), ["1,1,1", "2,5,1"])
-
-    def test_the_name_of_a_type_stays_if_a_cell_also_matches_one_of_its_rows(self):
-        self.ask("CREATE (z:Z {k: 3, v: 3}) SET z:A CREATE (:A {k: '3', v: 4})")
-        self.done("load", "G", "A=" + self.write("a.csv", "k\n3\n"), "--mode", "delete")
-        self.assertEqual(self.nodes(), ["1,1,1", "2,2,1", "3,3,2"])
 
     def test_directories_tell_parallel_relationships_apart(self):
         self.ask("MATCH (a {k: 1})-[r]->(b) SET r.w = 1 CREATE (a)-[:R {e: 2, w: 0.5, f: 'x'}]->(b)")
@@ -223,8 +219,8 @@ class Binding(ProgramTest):
             self.assertIn("another key", self.refused(4, "load", "keyed", f"{name}=other", "--mode", "upsert").err)
         inputs = ":P=" + self.write("first.csv", "id,u\n3,c\n"), ":P=changed"
         self.assertIn("another key", self.refused(4, "load", "keyed", *inputs, "--mode", "upsert").err)
-        self.assertIn("by their type", self.refused(4, "load", "keyed", ":P=changed", "--mode", "upsert").err)
-        self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.u, p.x ORDER BY p.id", "keyed"), ["1,a,8", "2,b,"])
+        self.done("load", "keyed", ":P=changed", "--mode", "upsert")
+        self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.u, p.x ORDER BY p.id", "keyed"), ["1,a,8", "2,c,9"])
 
     def test_a_conflict_shows_the_key_that_a_directory_gives(self):
         self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "x": "int64"}}}}, "keyed")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A load by label warns if it may unite two nodes or misread a column, and a stated choice settles the doubt."""
+"""A load by label unites no nodes by a guess, and warns if it may misread a column. A stated choice settles both."""
 
 import json
 from typing import Any
@@ -25,18 +25,19 @@ class Doubts(ProgramTest):
         said: str = self.done("load", "G", *inputs, *flags.split(), env=SMALL_TASKS).err
         return [line for line in said.splitlines() if "warning" in line]
 
-    def test_one_warning_counts_the_rows_that_a_later_unique_value_matches(self) -> None:
-        def staff(desks: range, renumbered: set[int]) -> str:
-            return "id,desk\n" + "".join(f"{i + 5000 * (i in renumbered)},D{i}\n" for i in desks)
+    def test_the_first_row_whose_unique_values_disagree_is_refused(self) -> None:
+        def staff(renumbered: set[int]) -> str:
+            return "id,desk\n" + "".join(f"{i + 5000 * (i in renumbered)},D{i}\n" for i in range(1500))
 
-        self.warnings(staff(range(1500), set()))
-        self.assertEqual(self.warnings(staff(range(1501), set()).replace("D7\n", "X\n"), flags="--mode sync"), [])
-        [said] = self.warnings(staff(range(1000), {600, 999}), staff(range(1000, 1500), {1001}), flags="--mode sync")
-        self.assertRegex(said, r'0.csv:602: no node of :P has id "5600", .* with desk "D600", .*\(3 in all\)')
+        self.warnings(staff(set()))
+        for mode in "upsert", "sync", "overwrite", "delete":
+            words = "load", "G", ":P=" + self.write("p.csv", staff({600, 1499})), "--mode", mode
+            self.assertRegex(self.refused(4, *words, env=SMALL_TASKS).err, r"p.csv:602: .*\n.*--identify-by id or")
 
-    def test_a_value_that_a_remaining_node_gives_up_raises_no_doubt(self) -> None:
-        self.warnings("id,desk\n1,D1\n")
-        self.assertEqual(self.warnings("id,desk\n2,D1\n1,D2\n", flags="--mode sync"), [])
+    def test_a_second_choice_takes_no_node_that_another_row_names(self) -> None:
+        self.warnings("id,desk,name\n1,D1,Ann\n")
+        self.warnings("id,desk\n2,D1\n1,D2\n", flags="--mode sync --identify-by id --identify-by desk --keep name")
+        self.assertEqual(self.ask("MATCH (p) RETURN p.name ORDER BY p.id"), ["Ann", None])
 
     def test_the_chosen_properties_identify_in_their_own_order(self) -> None:
         self.warnings("id,desk,name\n1,D1,Ann\n2,D2,Bo\n")

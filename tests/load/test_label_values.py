@@ -101,6 +101,9 @@ class OwnTypes(ProgramTest):
     def test_a_label_column_overwrites_its_label_sets(self) -> None:
         self.ask("CREATE (:A {k: 'a'}), (:A:X {k: 'ax'}), (:B {k: 'b', v: 1})")
         file, operation = self.write("n.csv", "k:ID,:LABEL,v\n1,A,\n2,B,02\n3,A,\n"), str(uuid.uuid4())
+        if self.own_types != "0":
+            self.assertIn("leading zeros", self.refused(4, "import", "G", file, "--mode", "overwrite").err)
+            self.write("n.csv", "k:ID,:LABEL,v\n1,A,\n2,B,2\n3,A,\n")
         for _ in range(2):
             self.done("import", "G", file, "--mode", "overwrite", "--op-id", operation)
         self.assertEqual(

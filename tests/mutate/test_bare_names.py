@@ -1,5 +1,6 @@
-"""In an open graph, a type's name means its label where the type would refuse the write."""
+"""In an open graph, a name means its label, and a declared table says how its rows are read."""
 
+import itertools
 import json
 
 from support.program import ProgramTest, main
@@ -46,23 +47,17 @@ class BareNames(ProgramTest):
             ("sync", "a,a,1 a,b,6", "a,a,1 a,b,6"),
             ("overwrite", "c,b,7", "c,b,7"),
         ):
-            done = self.done(*self.load_relationships("\n".join(["from,to,v", *rows.split()]), "--mode", mode))
-            self.assertEqual(done.err.count("R means [:R]"), 1)
-            self.assertEqual("warning: R means" in done.err, mode in ("sync", "overwrite"))
+            command, graph, source, *flags = self.load_relationships("\n".join(["from,to,v", *rows.split()]), "--mode", mode)
+            if mode in ("sync", "overwrite"):
+                self.assertIn("[:R]=FILE", self.refused(2, command, graph, source, *flags).err)
+                source = "[:R]" + source.removeprefix("R")
+            self.done(command, graph, source, *flags)
             self.assertEqual(self.relationships(), expected.split())
 
     def test_an_endpoint_of_another_type_may_be_in_the_same_load(self):
         self.declare_relationship()
         self.done(*self.load_relationships("from,to\na,e\n", "P_X=" + self.write("p.csv", "k\ne\n")))
         self.assertEqual(self.relationships(), ["a,e,"])
-
-    def test_a_load_that_the_relationship_type_takes_keeps_the_type(self):
-        self.declare_relationship()
-        self.done("query", "G", "MATCH (n {k: 'c'}) SET n.k = 7")
-        self.done(*self.load_relationships("from,to,_id\n7,7,1\n"))
-        self.done(*self.load_relationships("from,to\na,a\n", "--mode", "sync"))
-        self.done(*self.load_relationships("from,to\na,a\na,b\n", "--on-error", "skip"))
-        self.assertEqual(self.relationships(), ["7,7,", "a,a,", "a,a,"])
 
     def test_a_relationship_type_means_its_label(self):
         self.declare_relationship()
@@ -72,7 +67,7 @@ class BareNames(ProgramTest):
             {"op": "upsert", "from": "b", "to": "c", "set": {"ref": "y"}},
             {"op": "update", "key": "x", "set": {"v": 1}},
             {"op": "upsert", "key": "x", "set": {"w": 2}},
-            {"op": "assert", "key": "x", "absent": True},
+            {"op": "assert", "key": "x", "present": True},
             {"op": "delete", "from": "b", "to": "c"},
         ):
             self.done("mutate", "G", self.write("m.jsonl", json.dumps({"edge": "R", **record})))
@@ -85,23 +80,6 @@ class BareNames(ProgramTest):
             record = {"op": op, "edge": "R", "from": "a", "to": {"node": "P", "key": "a"}, "set": {"v": value}}
             self.done("mutate", "G", self.write("m.jsonl", record))
             self.assertEqual(self.relationships(), [f"a,a,{value}"])
-
-    def test_an_upsert_inserts_a_value_that_its_type_converts(self):
-        self.done("query", "G", "CREATE (:Q {k: 1}), (:Q:X {k: '7'})")
-        self.done("query", "G", "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.k IS UNIQUE")
-        self.done(*self.mutation("upsert", {"k": "7"}, node="Q", set={"v": 5}))
-        self.assertLessEqual({"7,", "7,5"}, set(self.nodes()))
-
-    def test_a_large_mutation_decides_for_each_upsert(self):
-        self.done("query", "G", "CREATE (:Q {k: 0}) WITH 1 AS one UNWIND range(1, 12000) AS k CREATE (:Q:X {k: k})")
-        self.done("query", "G", "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.k IS UNIQUE")
-        records = [{"op": "upsert", "node": "Q", "set": {"k": k, "v": 1}} for k in range(1, 12001)]
-        records += [{"op": "delete", "node": "Q_X", "key": {"k": k}} for k in range(1, 5001)]
-        self.done("mutate", "G", self.write("m.jsonl", "\n".join(map(json.dumps, records))))
-        found = self.done(
-            "query", "G", "MATCH (q:Q {v: 1}) RETURN q:X AS x, count(*) AS n ORDER BY n", "--format", "csv"
-        )
-        self.assertEqual(found.out.split()[1:], ["false,5000", "true,7000"])
 
     def test_an_import_adds_a_column_as_the_label_would(self):
         operation = "--op-id", "01890000-0000-7000-8000-000000000001"
@@ -132,15 +110,71 @@ class BareNames(ProgramTest):
             self.done(command, "G", "P=" + self.write("p.csv", f"k,empty\n{name}0,\n"))
             done = self.done(command, "G", "P=" + self.write("p.csv", f'k,{name} \n{name}1,"1,5"\n'))
             self.assertIn(f'P.{name} is a string because of "1,5"', done.err)
-        self.assertIn("P.y is a new property", done.err)
 
-    def test_an_assertion_keeps_the_type(self):
-        self.done(*self.mutation("assert", "b", absent=True))
+    def ask(self, graph, text):
+        return sorted(self.done("query", graph, text, "--format", "csv").out.split()[1:])
 
-    def test_a_sync_warns_that_the_label_covers_more_nodes(self):
-        done = self.done("load", "G", "P=" + self.write("p.csv", "k,v\na,1\nb,2\n"), "--mode", "sync")
-        self.assertRegex(done.err, "warning: P means the label .* also deletes .* write :P")
-        self.assertEqual(self.nodes(), ["a,1", "b,2", "d,"])
+    def test_a_retry_of_a_sync_is_not_refused_for_later_rows(self):
+        words = "load", "G", "X=" + self.write("x.csv", "k\nd\n"), "--mode", "overwrite", "--op-id", "night"
+        self.done("query", "G", "MATCH (p:P:X) DELETE p")
+        self.done(*words)
+        self.done("query", "G", "CREATE (:P:X {k: 'e'})")
+        self.assertIn("done before", self.done(*words).out)
+
+    def test_an_upsert_finds_the_id_among_its_values(self):
+        row = next(row for row in self.rows(":P") if row["k"] == "b")
+        record = {"op": "upsert", "node": "P", "set": {"_id": row["_id"], "v": 9}}
+        self.done("mutate", "G", self.write("m.jsonl", record))
+        self.assertEqual(self.nodes(), ["a,1", "b,9", "c,3", "d,"])
+
+    def test_a_type_with_further_labels_gives_them_to_its_rows(self):
+        admin = {"labels": ["Admin", "User"], "key": "k", "properties": {"k": "string"}}
+        self.init({"open": True, "nodes": {"Admin": admin}}, "H")
+        self.done("load", "H", "Admin=" + self.write("a.csv", "k\na\n"))
+        self.done("mutate", "H", self.write("m.jsonl", {"op": "insert", "node": "Admin", "key": "b"}))
+        self.assertEqual(self.ask("H", "MATCH (n:Admin:User) RETURN n.k"), ["a", "b"])
+
+    def import_people_and_cities(self, graph):
+        self.write("Person.csv", "id,First Name\n1,Ann\n2,Bo\n")
+        self.write("City.csv", "id,name\n1,Rome\n2,Oslo\n3,Bern\n")
+        self.write("LIVES.csv", "from,to\n1,2\n")
+        self.done("import", graph, "Person.csv", "City.csv", "LIVES.csv", "--endpoints", "LIVES=Person,City", "--open")
+
+    def test_the_endpoints_of_a_declared_type_have_its_labels_on_both_routes(self):
+        for number, (name, forced) in enumerate(itertools.product(("LIVES", "[:LIVES]"), "01")):
+            self.import_people_and_cities(graph := f"H{number}")
+            env = {"SLUICE_TEST_BY_LABEL": forced}
+            self.done("load", graph, f"{name}=" + self.write("l.csv", "from,to\n2,1\n"), env=env)
+            self.done("mutate", graph, self.write("m.jsonl", {"op": "insert", "edge": name, "from": 2, "to": 3}), env=env)
+            self.refused(4, "load", graph, f"{name}=" + self.write("l.csv", "from,to\n3,1\n"), env=env)
+            self.refused(4, "mutate", graph, self.write("m.jsonl", {"op": "insert", "edge": name, "from": 3, "to": 1}), env=env)
+            self.done("load", graph, f"{name}=" + self.write("l.csv", ":START_ID(City),to\n3,1\n"), env=env)
+            found = self.ask(graph, "MATCH (a)-[:LIVES]->(b:City) RETURN labels(a)[0], a.id, b.id")
+            self.assertEqual(found, ["City,3,1", "Person,1,2", "Person,2,1", "Person,2,3"])
+
+    def test_a_nightly_import_spares_a_node_that_has_lost_the_label(self):
+        self.import_people_and_cities("H")
+        self.done("query", "H", "MATCH (p:Person {id: 2}) REMOVE p:Person SET p:Former")
+        self.write("Person.csv", "id,First Name\n1,Anna\n")
+        self.done("import", "H", "Person.csv", "--mode", "sync")
+        found = self.ask("H", "MATCH (p) WHERE NOT p:City RETURN labels(p)[0], size(keys(p)), p.`First Name` AS name")
+        self.assertEqual(found, ["Former,2,Bo", "Person,2,Anna"])
+
+    def test_the_files_of_an_export_name_their_tables_in_every_mode(self):
+        self.done("query", "G", "MATCH (a {k: 'a'}), (b {k: 'b'}) CREATE (a)-[:R {at: date('2026-01-31')}]->(b)")
+        self.done("query", "G", "CREATE (p:P {k: 'e', day: date('2026-01-31'), v: '007'}) REMOVE p:P SET p:Former")
+        everything = "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) RETURN n, r, m.k ORDER BY n.k"
+        expected = self.done("query", "G", everything, "--format", "jsonl").out
+        schema = self.done("schema", "show", "G").document
+        for form in "csv", "jsonl", "parquet":
+            self.done("export", "G", form, "--format", form)
+            self.init(schema, graph := f"copy-{form}")
+            inputs = [f"{name}={form}/{name}.{form}" for name in [*schema["nodes"], *schema["edges"]]]
+            for mode in "insert", "upsert", "sync", "overwrite":
+                self.done("load", graph, *inputs, "--mode", mode)
+                self.assertEqual(self.done("query", graph, everything, "--format", "jsonl").out, expected)
+            self.done("load", graph, *inputs, "--mode", "delete")
+            self.assertEqual(self.ask(graph, "MATCH (n) RETURN count(*)"), ["0"])
 
 
 if __name__ == "__main__":

@@ -80,12 +80,12 @@ static const char two_types[] =
 
 #define RECORD(op, name, members) "{\"op\":\"" op "\",\"node\":\"" name "\"," members "}\n"
 
-/* The new label grows the schema in both passes. */
+/* The new label grows the schema in both plans. */
 static void a_bare_upsert_follows_a_value_that_moves_to_its_type(void **state)
 {
     (void)state;
     static const char move[] =
-        RECORD("delete", "P_X", "\"key\":1") RECORD("insert", "P", "\"key\":2,\"set\":{\"k\":\"b\"}");
+        RECORD("delete", "P_X", "\"key\":1") RECORD("insert", "P", "\"key\":{\"_id\":2},\"set\":{\"k\":\"b\"}");
     static const char upsert[] =
         RECORD("insert", ":N", "\"set\":{\"v\":1}") RECORD("upsert", "P", "\"key\":\"b\",\"set\":{\"v\":1}");
     pf_sim_disk *disk = mutate_disk_with(1, two_types);

@@ -83,7 +83,7 @@ class OwnTypes(ProgramTest):
         self.fails("KEY_CONFLICT", node("insert", "Bob"))
         self.fails("CONSTRAINT_UNIQUE", node("insert", set={"name": "Bob"}))
         self.fails("INPUT_SYNTAX", node("delete", "Bob", **{"if": {"age": 0}}), node("upsert", "Bob"))
-        self.fails("INPUT_SYNTAX", node("insert", None, "Persno"))
+        self.fails("INPUT_SYNTAX", node("update", "Bob", "Persno", set={"age": 1}))
         self.fails("INPUT_SYNTAX", node("delete", "Bob", ":Persno"))
         self.fails("INPUT_SYNTAX", node("upsert", set={"age": 1}))
         self.clean()

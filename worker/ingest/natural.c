@@ -334,7 +334,7 @@ static void check_code(const wk_target *target, st_type type, const char *text, 
     (void)snprintf(message, sizeof message, "%s would lose its leading zeros as %s", wk_shown(text, length, shown),
                    st_type_name(type));
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
-    wk_hint(fault, "make the property a string with `schema apply`; without --evolve, the value is read as a number");
+    wk_hint(fault, "make the property a string with `schema apply`, or remove the zeros");
     fault->reason = PF_REASON_UNFIT_PROPERTY;
 }
 

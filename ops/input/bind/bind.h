@@ -31,17 +31,17 @@
 #include "ops/input/formats/job.h"
 
 typedef enum bind_need {
-    BIND_NEVER, /* the names and the schema show that each input has rows of one type */
-    /* An import or --evolve gives the bare name of a label. Programs rely on its adding a type of that name, so the label is only
-     * meant if the rows cannot be loaded that way. */
-    BIND_IF_REFUSED,
-    BIND_IF_NEEDED, /* the inputs name types. They are bound only if some row needs it */
+    BIND_NEVER, /* the loader, or an import's own steps, take the inputs as rows of tables */
+    BIND_IF_NEEDED, /* each name covers one table. The inputs are bound unless the survey shows that it takes them as they are */
     BIND_ALWAYS
 } bind_need;
 
-/* From the names of the inputs and job->base. It reads no input. */
+/* From the names of the inputs and job->base. It reads no input. A label that has a declared table gets the name of that table
+ * in job->options.inputs and job->tables, and keeps its own as `given_name`. */
 sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *err);
-/* Loads job->tables, which are open. If no row needs the binder, a plain `load` stages its inputs as they are. An import, or a load
+/* USAGE if a name could mean less than the load would cover, or covers more than it can reach (names.c). */
+sluice_status bind_check_names(imp_job *job, bind_need need, sluice_error *err);
+/* Loads job->tables, which are open. If no input needs the binder, a plain `load` stages them as they are. An import, or a load
  * with --evolve, then loads nothing and sets result->declined. */
 sluice_status bind_load(imp_job *job, bind_need need, co_load_result *result, sluice_error *err);
 

@@ -12,6 +12,7 @@
 #include "ops/input/bind/exchange.h"
 #include "ops/input/import/survey.h"
 #include "platform/number_map.h"
+#include "store/element/declared.h"
 #include "store/element/fit.h"
 #include "store/element/identify.h"
 #include "store/element/route.h"
@@ -87,7 +88,6 @@ typedef struct bind_field { /* a column of an input */
     bool is_new;                   /* no stored relationship of the name has it; set only in a sync or overwrite */
     bool unread;                   /* the survey found its values irrelevant, by the schema at the start of the load */
     bool warned;                   /* in this task */
-    bool has_namesake;             /* likewise, warned that a stored node has its value as another kind */
     bool has_rounded;              /* likewise, warned of a number that may have lost digits */
     bool has_padding;              /* likewise, warned of a padded key */
     bool is_discarded;             /* in this task, by a later input of an upsert */
@@ -98,7 +98,6 @@ typedef struct bind_field { /* a column of an input */
     imp_values values;
     bind_value value; /* in the current row */
     st_datum_room room;
-    bool needs_label; /* its input names a type, whose loader would refuse it as unknown */
 } bind_field;
 
 static inline bool bind_has_options(const bind_field *field) /* for its values, such as {format:%d.%m.%Y} */
@@ -110,6 +109,8 @@ typedef struct bind_end {
     st_source *source; /* NULL: the loader finds this endpoint */
     uint32_t column;   /* the only one that names it; IMP_NONE: several do */
     bool *rules;       /* per rule of the base: its one property names the nodes. NULL: there is no quick search */
+    bool is_stated;    /* its heading names a label or a property that the declared endpoint does not imply */
+    const char *key;   /* the property that a plain heading means; NULL: a key or any unique value */
 } bind_end;
 
 typedef enum bind_identity { /* of a relationship, besides its endpoints */
@@ -135,15 +136,17 @@ typedef struct bind_input {
     uint32_t label_column;
     uint64_t rows;
     st_source *source;
+    const st_type_def *declared; /* the table that its name means, or else its label's declared table; or NULL */
     bind_end ends[2];
     st_policy policy;
     bool edge;
+    bool as_stored;   /* it has the layout of its table, so the columns decide the types of its values */
     bool from_scan;   /* it has the hidden columns of a label's scan */
     bool warned;      /* in this task, of such a row that is not stored */
     st_labels labels; /* of each row */
     PF_ARRAY(bind_field) fields;
     uint32_t columns[BIND_PROPERTY]; /* the first with each role; IMP_NONE */
-    PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; a key first, then by column */
+    PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; by bind_rank_of */
     size_t identifying_rules;        /* so many of the first of them may identify a row's node */
     const op_value *identify_by;     /* the properties that the request has chosen for that; NULL: any */
     uint64_t columns_hash;           /* of its source and the names of its properties */
@@ -159,6 +162,12 @@ typedef struct bind_input {
     bool starts_name; /* the input before it has another name */
     bool may_repeat;  /* in an upsert: another input can name the same elements */
 } bind_input;
+
+/* Can the loader itself find the stored row with a key? Otherwise that row may lie in another table, or lack the label. */
+static inline bool bind_covers_table(const bind_input *input)
+{
+    return input->declared && input->source->part_count == 1 && input->source->parts[0].whole;
+}
 
 /* May some of its rows lack a column that others have? */
 static inline bool bind_may_lack_cells(const bind_input *input)
@@ -250,12 +259,10 @@ typedef struct bind_id_range { /* of `_id`s; empty unless `any` */
 } bind_id_range;
 
 typedef struct bind_summary { /* of a task, or of all so far */
-    bool needed;              /* the loader could not take some row as it is given */
     bool names_by_value;      /* an endpoint was sought by something other than its `_id` */
     bool checks_values;       /* a skipping load has sought duplicates */
     bool has_log;             /* of a task: it has logged sought values */
-    uint32_t wants_label; /* the first input, plus 1, that names a type but has a row that needs its label; else 0 */
-    bind_id_range ids;    /* of the listed nodes, and those that rows give */
+    bind_id_range ids;        /* of the listed nodes, and those that rows give */
     uint64_t listed[BIND_LISTS];
 } bind_summary;
 
@@ -284,8 +291,7 @@ typedef struct bind_state {
     st_snapshot *snapshot; /* NULL: none is open */
     const st_schema *base;
     uint64_t generation;
-    PF_ARRAY(uint32_t) as_labels; /* inputs whose names stand for the label although a type has them */
-    st_table_reader **readers;    /* per type of the base; opened on first use */
+    st_table_reader **readers; /* per type of the base; opened on first use */
     bind_input *inputs;
     PF_ARRAY(st_source *) sources; /* of the inputs and their endpoints, each once */
     pf_number_map source_numbers;
@@ -295,7 +301,7 @@ typedef struct bind_state {
     uint32_t node_tasks;
     uint64_t rows[2], first_id; /* of nodes and edges; the `_id` of row 0 */
     uint64_t claim_count;       /* of the rows of nodes (verdicts.h) */
-    bool names_labels;          /* some input names no type */
+    bool has_shared_labels;     /* a shared type may have nodes of the label sets that an import overwrites */
     bool limits_shares;
     pf_buffer notes; /* of opening the inputs */
 
@@ -351,7 +357,6 @@ typedef enum bind_fact {
     BIND_IS_PROVISIONAL,  /* a column */
     BIND_FIRST_VALUE,     /* of a property in a source */
     BIND_IN_SOURCE,       /* rows with some labels */
-    BIND_HAS_NO_EDGES,    /* a table of nodes */
     BIND_GROUP_EXAMINED,  /* parallel relationships */
     BIND_TABLE_OF_VALUES, /* among those */
     BIND_DISCARDED_COLUMN
@@ -438,15 +443,25 @@ sluice_status bind_texts_take(co_result *result, bind_texts *texts,
                               sluice_error *err); /* into a zeroed one, to be read */
 void bind_texts_free(bind_texts *texts);
 
-/* ---- choice.c ---- */
+/* ---- names.c ---- */
 
-/* Does the survey show that the loader can take this input as it is? */
+const char *bind_name_of(const imp_job *job, uint32_t input); /* as it was given */
+/* As st_source_find, for a name that was given to this job. */
+sluice_status bind_find_source(const imp_job *job, const st_schema *schema, const char *name, st_wanted wanted,
+                               st_source **ret_source, sluice_error *err);
+/* Has a table of the label other rows than those that the inputs reach as rows of tables? */
+sluice_status bind_label_differs(imp_job *job, const st_source *label, bool *ret_differs, sluice_error *err);
+/* bind_check_names for a later base of a load that is bound. */
+sluice_status bind_check_covered(const imp_job *job, st_snapshot *base, bind_need need, sluice_error *err);
+
+/* ---- plain.c ---- */
+
+/* Does the survey show that the loader would store the same rows as the binder, if it took this input as it is? */
 sluice_status bind_is_plain(bind_state *binder, const bind_input *input, bool *ret_plain, sluice_error *err);
 
 /* ---- survey.c ---- */
 
 extern const co_task_phase bind_survey_phase;
-const char *bind_name_of(const imp_job *job, uint32_t input);
 bool bind_names_end(const wk_heading *heading, bind_role end, bool by_synonym);
 /* Sets columns[BIND_FROM] and columns[BIND_TO], or IMP_NONE. True if the table has both. */
 bool bind_find_ends(const imp_table *table, uint32_t columns[2]);
@@ -457,9 +472,7 @@ sluice_status bind_read_survey(bind_state *binder, sluice_error *err);
 
 sluice_status bind_open_inputs(bind_state *binder, sluice_error *err); /* after bind_read_survey; divides the tasks */
 void bind_close_inputs(bind_state *binder);
-/* The rows with the labels of the current input, which names a type. The binder owns the source. */
-sluice_status bind_open_own_labels(bind_state *binder, st_source **ret_source, sluice_error *err);
-/* 0 for a key, else by its leftmost column or its place in --identify-by; IMP_NONE if the input lacks a column. */
+/* 0 for a key, else 1 or its place in --identify-by, plus 1. IMP_NONE if the input lacks a column. */
 uint32_t bind_rank_of(const bind_input *input, const st_rule *rule);
 
 /* ---- fields.c ---- */
@@ -543,7 +556,7 @@ typedef struct bind_search {
     bind_element *result;
     bool among_loaded; /* also among the nodes of this load */
     bool by_value, ambiguous;
-    bool has_outsider; /* a node outside `among` matches */
+    uint64_t matches; /* so far; one element can match several times */
 } bind_search;
 
 sluice_status bind_set_text(pf_buffer *buffer, const void *text, size_t length, sluice_error *err);
@@ -581,7 +594,7 @@ sluice_status bind_try_readings(bind_state *binder, const st_rule *rule, bind_re
 /* A process logs a name only when it first seeks it. So it must forget them all if a log is discarded. */
 void bind_forget_searches(bind_state *binder);
 sluice_status bind_open_end(bind_state *binder, bind_role end, sluice_error *err); /* once the fields are open */
-/* Sets binder->ends[end], or else `wants_label` in the task's summary. */
+/* Sets binder->ends[end], or refuses the row. */
 sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err);
 
 /* ---- nodes.c, seek.c, edges.c, pairs.c ---- */

@@ -316,40 +316,6 @@ static sluice_status put_offer(const bind_state *binder, segment *own, uint32_t 
     return has_text ? put_bytes(out, (st_datum){cell->text, cell->length}, err) : SLUICE_OK;
 }
 
-/* For a type with a declared key. An import gives an invalid name a valid one. */
-static bool evolving_adds_column(const bind_state *binder, const st_type_def *type, uint32_t column)
-{
-    const char *name = binder->input->fields.items[column].name;
-
-    return type->property_count < ST_SCHEMA_PROPERTIES_MAX &&
-           (!binder->job->as_loaded || st_name_is_valid(name, strlen(name), type->edge));
-}
-
-/* Would a load of the type's rows fail for this offer, or store it otherwise? With --evolve it adds columns, and also widens and retypes
- * those of a type with a declared key. An empty string column without an index takes any value as its text. */
-static bool needs_binder(bind_state *binder, const target *place, uint32_t column)
-{
-    const st_type_def *type = binder->element.type;
-    const bind_value *value = &binder->input->fields.items[column].value;
-    const imp_table *table = binder->input->table;
-    const bool evolves = binder->input->policy.evolves, loosens = evolves && type && !st_has_generated_key(type);
-
-    if (value->tagged && value->type == ST_JSON)
-        return true;
-    if (!type || place->at < 0)
-        return !evolves || !type || (place->has_no_room && !(loosens && evolving_adds_column(binder, type, column)));
-    const st_type of = type->properties[place->at].type;
-    if (place->is_provisional)
-        return value->type != of && !loosens && (evolves || st_property_has_index_or_tuple(type, (uint32_t)place->at));
-    if (!loosens)
-        return true;
-    const wk_cell *cell = &table->cells[column];
-    const bool is_plain =
-        bind_kind_fits(table, column, of) && st_datum_parse(of, (st_text_style){0}, cell->text, cell->length,
-                                                            &binder->job->datum, &(st_datum){0}, NULL) == SLUICE_OK;
-    return !is_plain && wk_widened_type(&table->dialect.spelling, of, cell->text, cell->length, &binder->scratch) == of;
-}
-
 /* ---- properties ---- */
 
 /* For a value of another kind. A string's usual hint is about invalid UTF-8, the only way in which text can fail to be one. */
@@ -485,7 +451,6 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
         return put_converted(binder, &own->pending, column, of, err);
     if (has_column && binder->extra.length > 0) /* a type's scan prints such a number in both places */
         PF_TRY(bind_has_member(st_bytes_of(&binder->extra), field->name, &repeated, err));
-    binder->task->summary.needed |= repeated;
     if (repeated)
         return put_tag(&own->pending, BIND_TAG_NULL, err);
     if (has_column && bind_fits_column(binder, input, field, binder->verdicts->schema, type, place->at,
@@ -494,8 +459,6 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     if (place->at < 0 && !binder->base->open && !input->policy.evolves)
         return BIND_REFUSE(binder, SLUICE_INPUT_SYNTAX, "--evolve adds such columns; or " ST_OPEN_HINT,
                            "column \"%s\": type %s has no such property", field->name, type->name);
-    if (!binder->task->summary.needed)
-        binder->task->summary.needed = needs_binder(binder, place, column);
     if (value->type == ST_FLOAT64)
         warn_of_rounding(binder, column, of);
     if (field->options && !value->datum.bytes && imp_is_null_word(cell))
@@ -560,7 +523,6 @@ static sluice_status put_twins(bind_state *binder, pf_buffer *out, sluice_error 
     if (binder->mode != CO_LOAD_OVERWRITE || !binder->exists)
         return put_tag(out, BIND_TAG_NULL, err);
     PF_TRY(st_element_cell(row, st_hidden_column(row.reader->type, ST_PROPERTY_TWINS), &twins, err));
-    binder->task->summary.needed |= twins.bytes && bind_cell(binder->input, BIND_ID);
     PF_TRY(put_value(out, ST_LIST_OF(ST_INT64), twins, err));
     st_reader_limit_unpacked(row.reader, (uint32_t)(row.place >> 32), &binder->row_bytes);
     return SLUICE_OK;

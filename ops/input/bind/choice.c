@@ -1,10 +1,9 @@
 /*
- * Which loads have a binder, and the start of such a load (bind.h). The names and the schema decide first. Where the inputs name
- * types, the survey may then show that the loader can take them as they are.
+ * Which loads have a binder, and the start of such a load (bind.h). The names and the schema decide first. Where each name
+ * covers one table, the survey may then show that the loader can take the inputs as they are (plain.c).
  */
 #include "ops/input/bind/leader.h"
 #include "ops/write/inputs.h"
-#include "store/schema/pattern_ids.h"
 
 /* ---- imports ---- */
 
@@ -58,24 +57,73 @@ static bool is_plain_load(const imp_job *job)
     return job->as_loaded && !imp_evolves(job);
 }
 
-/* An import and --evolve add a type for a bare name, unless a shared type has taken that type's place. */
-static sluice_status need_of_label(const imp_job *job, const char *name, bind_need *ret_need, sluice_error *err)
+/* An import divides a relationship type among one declared table for each pair of node types, and does so again the next time. */
+static bool is_divided_by_import(const st_source *source)
 {
-    st_source *source = NULL;
+    bool is_divided = source->scope.edges && source->part_count > 0;
 
-    PF_TRY(st_source_find(job->base, name, ST_WANT_ANY, &source, err));
-    bool is_label = imp_is_label_name(name) || (is_plain_load(job) && (source || job->base->open));
+    for (uint32_t i = 0; i < source->part_count; i++)
+        is_divided &= !st_has_generated_key(source->parts[i].type);
+    return is_divided;
+}
+
+/* For a name without a table of its own. An import and --evolve add a type for one that is new to the graph. */
+static bind_need need_of_other_name(const imp_job *job, const char *name, const st_source *source)
+{
+    bool means_label = imp_is_label_name(name) || (is_plain_load(job) && (source || job->base->open));
+
+    means_label |= job->base->open && source && !is_divided_by_import(source);
     for (uint32_t i = 0; source && i < source->part_count; i++)
-        is_label |= source->parts[i].type->shared;
-    *ret_need = is_label ? BIND_ALWAYS : source && job->base->open ? BIND_IF_REFUSED : BIND_NEVER;
-    st_source_close(source);
+        means_label |= source->parts[i].type->shared;
+    return means_label ? BIND_ALWAYS : BIND_NEVER;
+}
+
+/* An import keeps its own steps as long as the declared table has exactly the label's rows. */
+static sluice_status need_of_source(imp_job *job, const char *name, const st_source *source, bind_need *ret_need,
+                                    sluice_error *err)
+{
+    const wk_dialect *dialect = &job->options.dialect;
+    const bool has_names = !dialect->no_header || dialect->columns;
+    bool differs = false;
+
+    if (!source || (!source->type && !st_declared_table(source))) {
+        *ret_need = need_of_other_name(job, name, source);
+        return SLUICE_OK;
+    }
+    if (!source->type && !st_label_is_table(source)) {
+        differs = true;
+        if (!is_plain_load(job) || !has_names)
+            PF_TRY(bind_label_differs(job, source, &differs, err));
+    }
+    if (differs)
+        *ret_need = BIND_ALWAYS;
+    else if (has_names && (job->base->open || st_type_spills(source->type)))
+        *ret_need = BIND_IF_NEEDED;
+    else
+        *ret_need = BIND_NEVER;
     return SLUICE_OK;
 }
 
-static bool identifies_nodes(const st_schema *schema, const char *property)
+/* The loader and an import's own steps know only the names of tables. */
+static void name_table(imp_job *job, uint32_t input, const st_source *label)
+{
+    co_load_input *given = (co_load_input *)(void *)job->inputs.data + input;
+    const st_type_def *type = st_schema_find(job->base, label->scope.labels[0]);
+
+    if (!type || type->edge != label->scope.edges || (!st_declared_table(label) && job->options.if_same_count == 0))
+        return;
+    given->given_name = given->type;
+    given->type = type->name;
+    if (!job->tables)
+        return;
+    job->tables[input].given.given_name = given->given_name;
+    job->tables[input].given.type = given->type;
+}
+
+static bool identifies_elements(const st_schema *schema, const char *property)
 {
     for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
-        for (uint32_t i = 0; st_rule_is_constraint(rule) && !rule->scope.edges && i < rule->count; i++)
+        for (uint32_t i = 0; st_rule_is_constraint(rule) && i < rule->count; i++)
             if (strcmp(rule->properties[i], property) == 0)
                 return true;
     return false;
@@ -86,132 +134,53 @@ static sluice_status check_identify_by(const imp_job *job, sluice_error *err)
     const op_value *chosen = imp_option(job, "identify-by");
 
     for (uint64_t i = 0; job->base && i < chosen->number; i++) {
-        if (identifies_nodes(job->base, chosen->items[i]))
+        if (identifies_elements(job->base, chosen->items[i]))
             continue;
-        (void)pf_fail_private(err, SLUICE_USAGE, "a property that is to identify nodes is not unique",
-                              "--identify-by: no key or unique constraint of nodes has the property \"%s\"",
-                              chosen->items[i]);
+        (void)pf_fail_private(err, SLUICE_USAGE, "a property that is to identify elements is not unique",
+                              "--identify-by: no key or unique constraint has the property \"%s\"", chosen->items[i]);
         pf_hint(err, "correct its name (case matters), or add a constraint with CREATE CONSTRAINT");
         return SLUICE_USAGE;
     }
     return SLUICE_OK;
 }
 
+/* Decides for the inputs that have the name of `*input`, and moves on to the next name. */
+static sluice_status take_name(imp_job *job, uint32_t *input, bind_need *ret_need, bool *ret_is_new, sluice_error *err)
+{
+    const char *name = bind_name_of(job, *input);
+    st_source *source = NULL;
+
+    PF_TRY(bind_find_source(job, job->base, name, ST_WANT_ANY, &source, err));
+    const sluice_status status = need_of_source(job, name, source, ret_need, err);
+    const bool may_be_table = job->base->open && source && source->scope.count == 1 && imp_is_label_name(name);
+    *ret_is_new = *ret_need == BIND_NEVER && !imp_is_label_name(name) && !st_schema_find(job->base, name);
+    for (; *input < job->options.input_count && strcmp(bind_name_of(job, *input), name) == 0; ++*input)
+        if (may_be_table)
+            name_table(job, *input, source);
+    st_source_close(source);
+    return status;
+}
+
 sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *err)
 {
-    bool adds_type = false, may_add_type = false, binds_first = false;
+    bool adds_type = false;
 
     *ret_need = BIND_NEVER;
     PF_TRY(check_identify_by(job, err));
-    if (job->options.if_same_count > 0) /* it adds no element, and names types, keys and columns */
-        return SLUICE_OK;
-    for (uint32_t i = 0; job->base && i < job->options.input_count; i++) {
-        if (i > 0 && strcmp(bind_name_of(job, i), bind_name_of(job, i - 1)) == 0)
-            continue;
-        const st_type_def *type = st_schema_find(job->base, bind_name_of(job, i));
-        bind_need need = type && (job->base->open || st_type_spills(type)) ? BIND_IF_NEEDED : BIND_NEVER;
-        if (!type)
-            PF_TRY(need_of_label(job, bind_name_of(job, i), &need, err));
-        adds_type |= !type && need == BIND_NEVER;
-        may_add_type |= need == BIND_IF_REFUSED;
-        binds_first |=
-            need == BIND_IF_NEEDED && st_has_generated_key(type) && (imp_evolves(job) || job->options.skip_bad_rows);
+    for (uint32_t input = 0; job->base && input < job->options.input_count;) {
+        bind_need need = BIND_NEVER;
+        bool is_new = false;
+        PF_TRY(take_name(job, &input, &need, &is_new, err));
+        adds_type |= is_new;
         *ret_need = need > *ret_need ? need : *ret_need;
     }
     if (*ret_need != BIND_NEVER && ((adds_type && *ret_need != BIND_ALWAYS) || !has_plain_inputs(job)))
         *ret_need = BIND_NEVER;
-    if (*ret_need == BIND_IF_NEEDED && may_add_type)
-        *ret_need = binds_first ? BIND_ALWAYS : BIND_IF_REFUSED;
+    if (job->options.if_same_count > 0) /* it adds no element, and names keys and columns */
+        *ret_need = BIND_NEVER;
     if (overwrites_label_sets(job))
         *ret_need = BIND_IF_NEEDED;
     return SLUICE_OK;
-}
-
-/* ---- by the survey ---- */
-
-/* Does the column take every value of the field as it is? */
-static bool takes_all_values(const bind_input *input, uint32_t column, st_type type)
-{
-    const bind_field *field = &input->fields.items[column];
-    const st_type typed = input->table->columns[column].stored;
-    const unsigned kinds = field->values.kinds;
-
-    if (field->options && !bind_options_fit(field, type))
-        return false;
-    if (typed != WK_UNTYPED)
-        return typed == type;
-    if (type == ST_STRING)
-        return kinds < 1u << WK_CELL_NUMBER;
-    return !field->unread && type < ST_KINDS && !(kinds >> WK_CELL_LIST) && !(kinds & 1u << WK_CELL_STRING) &&
-           (st_type_is_number(type) || type == ST_BOOL || type == ST_DATE) && !(field->values.impossible >> type & 1);
-}
-
-static sluice_status fits_columns(bind_state *binder, const bind_input *input, bool *ret_fits, sluice_error *err)
-{
-    const st_type_def *type = input->source->type;
-
-    *ret_fits = true;
-    for (uint32_t i = 0; *ret_fits && i < input->fields.count; i++) {
-        const bind_field *field = &input->fields.items[i];
-        const int at = field->role == BIND_PROPERTY ? st_type_find_property(type, field->name) : -1;
-        bool provisional = false;
-        if (at >= 0)
-            PF_TRY(bind_is_provisional(binder, input, type, at, &provisional, err));
-        if (field->role == BIND_PROPERTY)
-            *ret_fits =
-                at >= 0 && !provisional && (!field->loose || takes_all_values(input, i, type->properties[at].type));
-    }
-    return SLUICE_OK;
-}
-
-static bool gives_key(const bind_input *input)
-{
-    const st_type_def *type = input->source->type;
-
-    if (st_has_generated_key(type))
-        return input->columns[BIND_ID] != IMP_NONE;
-    for (uint32_t i = 0; i < type->key_count; i++)
-        if (bind_find_field(input, type->properties[type->key[i]].name) == IMP_NONE)
-            return false;
-    return type->key_count > 0 || input->rules.count == 0;
-}
-
-static bool has_spread_rule(const bind_state *binder, const bind_input *input)
-{
-    for (size_t i = 0; i < input->rules.count; i++)
-        if (st_rule_is_spread(binder->base, input->rules.items[i]))
-            return true;
-    return false;
-}
-
-/* The loader would give each row a new `_id`, although twins or relationships may refer to the old one. */
-static bool may_need_stored_ids(const bind_input *input)
-{
-    const st_type_def *type = input->source->type;
-
-    return st_has_generated_key(type) &&
-           (st_hidden_column(type, ST_PROPERTY_TWINS) >= 0 ||
-            (!type->edge && input->rules.count > 0 && input->columns[BIND_ID] == IMP_NONE));
-}
-
-/* The loader cannot skip a duplicate in another table, nor a row that lacks its `_id`. */
-static bool may_skip_more(const bind_state *binder, const bind_input *input)
-{
-    return binder->job->options.skip_bad_rows &&
-           (has_spread_rule(binder, input) ||
-            (binder->mode == CO_LOAD_UPSERT && st_has_generated_key(input->source->type)));
-}
-
-sluice_status bind_is_plain(bind_state *binder, const bind_input *input, bool *ret_plain, sluice_error *err)
-{
-    *ret_plain = false;
-    if (!input->source->type || input->ends[BIND_FROM].source || input->ends[BIND_TO].source ||
-        may_skip_more(binder, input))
-        return SLUICE_OK;
-    if (binder->mode == CO_LOAD_OVERWRITE ? may_need_stored_ids(input)
-                                          : binder->mode != CO_LOAD_INSERT && !gives_key(input))
-        return SLUICE_OK;
-    return fits_columns(binder, input, ret_plain, err);
 }
 
 /* ---- the load ---- */

@@ -1,7 +1,7 @@
 /*
  * The phase `edges`: each row of relationships becomes a bound row (binder.h).
  *
- * Its endpoints identify a relationship, together with its `_id` or else its first unique value, if the input has either. The
+ * Its endpoints identify a relationship, together with its `_id` or else a unique value, if the input has either. The
  * stored relationships with that identity are the row's *group*. The loader itself identifies those of a type without `_id`.
  *
  *   | mode            | empty group | one             | several                        |
@@ -202,7 +202,6 @@ static sluice_status put_unmatched(const edge_group *group, sluice_error *err)
         PF_TRY(keep_loader_values(binder, err));
         return bind_put_row(binder, err);
     }
-    binder->task->summary.needed |= !by_id && binder->mode != CO_LOAD_OVERWRITE;
     binder->element.id = by_id ? (uint64_t)group->id : binder->element.id;
     binder->group = binder->mode == CO_LOAD_UPSERT ? group->sought.hash : 0;
     PF_TRY(bind_put_row(binder, err));
@@ -292,7 +291,6 @@ static sluice_status match_edge(bind_state *binder, sluice_error *err)
                            "several edges of %s join these nodes", binder->input->name);
     if (group.stored.count == 0)
         return put_unmatched(&group, err);
-    binder->task->summary.needed |= binder->input->matching.identity != BIND_BY_ID && binder->mode != CO_LOAD_OVERWRITE;
     if (binder->mode != CO_LOAD_DELETE)
         return (group.stored.count == 1 ? put_the_only : put_one_of_several)(&group, err);
     return put_deleted(&group, err);
@@ -309,12 +307,9 @@ static sluice_status take_edge(bind_state *binder, sluice_error *err)
         return BIND_REFUSE(binder, SLUICE_CONSTRAINT_CHECK, "give each relationship type its own input",
                            "%s is not the relationship type %s", wk_shown(label->text, label->length, shown),
                            input->labels.names[0]);
-    for (bind_role end = BIND_FROM; end <= BIND_TO; end++) {
+    for (bind_role end = BIND_FROM; end <= BIND_TO; end++)
         if (input->ends[end].source)
             PF_TRY(bind_find_end(binder, end, err));
-        if (binder->task->summary.wants_label) /* the type has no place for this row */
-            return SLUICE_OK;
-    }
     if (binder->mode == CO_LOAD_INSERT || (named && !st_has_generated_key(named))) {
         PF_TRY(make_new_edge(binder, false, err));
         return bind_put_row(binder, err);

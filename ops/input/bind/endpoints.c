@@ -229,25 +229,22 @@ static sluice_status take_match(bind_state *binder, bind_role role, const bind_p
     binder->ends[role].type = type;
     binder->ends[role].id = probe->match->key;
     binder->ends[role].key.length = 0;
-    binder->task->summary.needed = binder->task->summary.names_by_value = *ret_found = true;
+    binder->task->summary.names_by_value = *ret_found = true;
     return log_match(binder, probe, err);
 }
 
 /* ---- the full search ---- */
 
-/* A remembered endpoint has its type in `table`, its id or the place of its key in `row_hash`, and these flags in `line`. A later task
- * of the process needs them for its own summary. */
-enum { WAS_NEEDED = 1, WAS_BY_VALUE = 2 };
-
-static sluice_status remember(bind_state *binder, imp_key key, const bind_element *node, unsigned flags,
-                              sluice_error *err)
+/* A remembered endpoint has its type in `table`, its id or the place of its key in `row_hash`, and in `line` whether it was
+ * sought by a value. A later task of the process needs that for its own summary. */
+static sluice_status remember(bind_state *binder, imp_key key, const bind_element *node, sluice_error *err)
 {
     const st_schema *schema = binder->verdicts->schema;
     imp_key *entry;
 
     PF_TRY(imp_key_insert(binder->job, key, &entry, err));
     entry->table = (uint64_t)(node->type - schema->types) & 0xFFFFFF;
-    entry->line = flags;
+    entry->line = binder->task->summary.names_by_value;
     entry->row_hash = bind_has_id(node->type) ? node->id : binder->keys.length;
     if (bind_has_id(node->type))
         return SLUICE_OK;
@@ -257,11 +254,9 @@ static sluice_status remember(bind_state *binder, imp_key key, const bind_elemen
 
 static sluice_status recall(bind_state *binder, const imp_key *entry, bind_element *node, sluice_error *err)
 {
-    bind_summary *summary = &binder->task->summary;
     size_t length;
 
-    summary->needed |= (entry->line & WAS_NEEDED) != 0;
-    summary->names_by_value |= (entry->line & WAS_BY_VALUE) != 0;
+    binder->task->summary.names_by_value |= entry->line != 0;
     node->type = &binder->verdicts->schema->types[entry->table];
     node->id = bind_has_id(node->type) ? entry->row_hash : 0;
     node->key.length = 0;
@@ -304,25 +299,10 @@ static sluice_status refuse_misspelled_key(bind_state *binder, bind_role end, co
                        wk_shown(cell->text, cell->length, shown));
 }
 
-/* Is the load certain to fail if the input's type cannot have an endpoint? A skipping load only skips the row. An import, or a load
- * with --evolve, goes on without the binder if the name may be an id rather than a unique value. */
-static bool is_refusal_final(const bind_state *binder, bool is_value)
-{
-    return !binder->job->options.skip_bad_rows && (is_value || !binder->request->binder.declines);
-}
-
-/* Under a type's name, a declared key always refers to the endpoint's type. */
-static bool wants_label(const bind_search *search, bool is_value)
-{
-    return search->has_outsider && search->binder->input->outsiders == ST_OUTSIDER_TAKEN_IF_REFUSED &&
-           st_has_generated_key(search->among->type) && is_refusal_final(search->binder, is_value);
-}
-
 static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error *err)
 {
     bind_element *node = &binder->ends[end];
     bind_search search = {binder, binder->input->ends[end].source, node, .among_loaded = true};
-    bind_summary *summary = &binder->task->summary;
     bind_end_name name;
 
     PF_TRY(bind_read_end_name(binder, end, &name, err));
@@ -334,19 +314,12 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
         return recall(binder, known, node, err);
     node->type = NULL;
     PF_TRY(bind_search_end_name(&search, &name, err));
-    const bool needed = search.by_value &&
-                        (node->type || st_parse_i64(name.cell->text, name.cell->length, &(int64_t){0}) != ST_PARSE_OK);
-    summary->needed |= needed;
-    if (!node->type && wants_label(&search, needed)) {
-        summary->wants_label = (uint32_t)(binder->input - binder->inputs) + 1;
-        return SLUICE_OK;
-    }
     if (search.ambiguous || !node->type)
         return refuse_end(&search, end, &name, err);
     if (bind_has_misspelled_key(binder, &name, node))
         return refuse_misspelled_key(binder, end, name.cell, err);
     node->type = st_schema_find_table(binder->verdicts->schema, node->type->table);
-    return remember(binder, key, node, (needed ? WAS_NEEDED : 0) | (summary->names_by_value ? WAS_BY_VALUE : 0), err);
+    return remember(binder, key, node, err);
 }
 
 sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err)

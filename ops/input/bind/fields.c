@@ -11,8 +11,8 @@
  *
  *   | a field is | if                                                     | so                                          |
  *   | loose      | its property may have values of any type               | a value that does not fit goes to `_extra`  |
- *   | exact      | no declared column and no type's name decides its type | the JSON 3 stays an integer, and "3" text   |
- *   | literal    | it is loose, and its input is given as :LABEL          | the JSON "2020-01-01" is no date either     |
+ *   | exact      | neither a declared nor a stored column gives its type  | the JSON 3 stays an integer, and "3" text   |
+ *   | literal    | it is loose, and its input is no scan and no export    | the JSON "2020-01-01" is no date either     |
  *   | by_cell    | it is loose and in CSV, under a label or as a key      | 12 is a number and 007 text, cell by cell   |
  */
 #include "ops/input/bind/binder.h"
@@ -76,7 +76,8 @@ static sluice_status find_stored_type(bind_state *binder, bind_field *field, boo
         found = own ? !provisional : first.found;
         if (own ? found : first.in_column || first.type == ST_STRING)
             field->type = own ? type->properties[at].type : first.type;
-        field->exact = provisional || (!source->type && (at < 0 || st_property_is_inferred(&type->properties[at])));
+        field->exact =
+            provisional || (!binder->input->as_stored && (at < 0 || st_property_is_inferred(&type->properties[at])));
         field->loose = provisional || st_fit_keeps_kinds(&binder->input->policy, binder->base, type, at);
         *ret_known |= own || found;
     }
@@ -118,10 +119,10 @@ static const char *find_renamed(const bind_state *binder, const st_type_def *typ
     return NULL;
 }
 
-/* With a type's name, a heading means what it does to the loader (worker/ingest/header.c). */
+/* With a declared table, a heading means what it does to the loader (worker/ingest/header.c). */
 static const char *property_of(const bind_state *binder, const bind_field *field)
 {
-    const st_type_def *type = binder->input->source->type;
+    const st_type_def *type = binder->input->declared;
     const char *name = imp_format(binder->job, "%.*s", (int)field->parts.name.length, field->parts.name.text);
     const bool is_id = imp_has_word(&field->parts, "ID");
 
@@ -154,7 +155,7 @@ static bind_role role_of(const bind_state *binder, uint32_t column, bind_field *
 
     for (bind_role end = BIND_FROM; input->edge && end <= BIND_TO; end++)
         if (column == input->columns[end] || bind_names_end(&field->parts, end, false)) {
-            field->name = strchr(name, '.') ? strchr(name, '.') + 1 : NULL;
+            field->name = strchr(name, '.') ? strchr(name, '.') + 1 : input->ends[end].key;
             return input->ends[end].source ? end : BIND_PASSED;
         }
     if (imp_has_word(&field->parts, "LABEL TYPE") || (input->only && column == input->label_column) ||
@@ -181,7 +182,7 @@ static bool has_rule(const bind_state *binder, const char *name)
     return false;
 }
 
-/* Under a label, names are exact. So a column CODE would silently escape a constraint on `code`. */
+/* Without a declared table, names are exact. So a column CODE would silently escape a constraint on `code`. */
 static void warn_of_similar_rule(const bind_state *binder, const bind_field *field)
 {
     const bind_input *input = binder->input;
@@ -219,11 +220,10 @@ static void warn_of_similar_names(const bind_state *binder, const bind_field *fi
     warn_of_similar_property(binder, field);
 }
 
-/* Other names stand for types, which convert. The output of `scan` has no tags. */
+/* The output of `scan` and `export` has no tags. */
 static bool is_literal(const bind_input *input)
 {
-    return !input->source->type && !input->source->alias && !input->only &&
-           (input->edge || imp_is_label_name(input->name)) && !input->from_scan;
+    return !input->as_stored && !input->only && !input->from_scan;
 }
 
 /* Would inference find this type in a text, if all its cells have it? */
@@ -233,19 +233,9 @@ static bool is_inferable(st_type type)
            type == ST_BOOL;
 }
 
-/* Under a type's name, only a rule's values, which may identify elements: the loader infers the others by column. */
-static bool reads_by_cell(const bind_state *binder, const bind_field *field)
+static bool reads_by_cell(const bind_input *input, const bind_field *field)
 {
-    const bind_input *input = binder->input;
-
-    if (input->table->format != WK_FORMAT_CSV || !field->loose || input->only)
-        return false;
-    if (field->literal || imp_is_label_name(input->name))
-        return true;
-    return (binder->mode == CO_LOAD_UPSERT || binder->mode == CO_LOAD_SYNC) &&
-           imp_column_find(input->table, ST_PROPERTY_ID, 0) == IMP_NONE &&
-           (input->source->type ? field->exact && st_has_generated_key(input->source->type)
-                                : has_rule(binder, field->name));
+    return input->table->format == WK_FORMAT_CSV && field->loose && !input->only && !input->as_stored;
 }
 
 static void report_column(const bind_state *binder, const bind_field *field)
@@ -277,31 +267,16 @@ static bool import_refuses_column(const bind_state *binder, const bind_input *in
     if ((input->edge && !bind_find_ends(input->table, (uint32_t[2]){0})) ||
         (input->table->json && binder->job->options.skip_bad_rows))
         return false;
-    return imp_is_new_column(binder->job, input->table, input->source->type, column, input->fields.items[column].name);
+    return imp_is_new_column(binder->job, input->table, input->declared, column, input->fields.items[column].name);
 }
 
-/* In an open graph, a type's name also stands for its label if the type lacks a property. */
+/* An import has its own uses for some columns that a declared table lacks. */
 static bool adds_property(const bind_state *binder, const bind_input *input, uint32_t column)
 {
-    const st_type_def *type = input->source->type;
-
-    if (imp_evolves(binder->job) || (binder->base->open && !type))
+    if (imp_evolves(binder->job))
         return true;
-    return binder->base->open && st_type_has_label(type, type->name) &&
-           (binder->job->as_loaded || import_refuses_column(binder, input, column));
-}
-
-/* A type's own source shows only its columns, so this asks that of its labels. */
-static sluice_status has_other_than_text(bind_state *binder, const char *name, bool *ret_has, sluice_error *err)
-{
-    st_source *labels = NULL;
-    uint32_t column = 0;
-
-    PF_TRY(bind_open_own_labels(binder, &labels, err));
-    PF_TRY(st_source_describe(labels, err));
-    *ret_has = st_source_column(labels, name, strlen(name), &column, NULL) != SLUICE_OK ||
-               labels->specs[column].type != ST_STRING;
-    return SLUICE_OK;
+    return binder->base->open &&
+           (binder->job->as_loaded || !input->declared || import_refuses_column(binder, input, column));
 }
 
 sluice_status bind_find_any_value(bind_state *binder, const char *name, st_first_value *ret_first, sluice_error *err)
@@ -318,7 +293,6 @@ sluice_status bind_find_any_value(bind_state *binder, const char *name, st_first
 static sluice_status find_usual_type(bind_state *binder, bind_field *field, sluice_error *err)
 {
     const bind_input *input = binder->input;
-    const st_source *source = input->source;
     st_first_value first = {0};
 
     field->usual_type = WK_UNTYPED;
@@ -328,9 +302,7 @@ static sluice_status find_usual_type(bind_state *binder, bind_field *field, slui
     if (!first.found)
         return SLUICE_OK;
     PF_TRY(bind_find_scanned(input, field, field->name, err));
-    bool is_mixed = field->scanned && field->scanned->type == ST_JSON;
-    if (source->type && first.type == ST_STRING && !first.in_column)
-        PF_TRY(has_other_than_text(binder, field->name, &is_mixed, err));
+    const bool is_mixed = field->scanned && field->scanned->type == ST_JSON;
     field->usual_type = is_mixed ? WK_UNTYPED : first.type;
     return SLUICE_OK;
 }
@@ -346,7 +318,7 @@ static sluice_status consult_graph(bind_state *binder, bind_field *field, bool *
     const bind_input *input = binder->input;
 
     *ret_known = has_rule(binder, field->name);
-    field->exact = !input->source->type;
+    field->exact = !input->as_stored;
     field->loose = binder->base->open;
     PF_TRY(find_stored_type(binder, field, ret_known, err));
     if (!input->only && binder->mode != CO_LOAD_INSERT)
@@ -387,9 +359,8 @@ static sluice_status infer_type(bind_state *binder, uint32_t column, bind_field 
     if (field->type == WK_UNTYPED || (field->type == ST_JSON && typed == WK_UNTYPED &&
                                       (field->literal || mixed || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;
-    field->by_cell = reads_by_cell(binder, field) || (mixed && field->loose && is_csv);
-    if ((binder->names_labels || field->needs_label) && !mixed && !input->only && is_csv &&
-        binder->mode != CO_LOAD_DELETE)
+    field->by_cell = reads_by_cell(input, field) || (mixed && field->loose && is_csv);
+    if (!input->as_stored && !mixed && !input->only && is_csv && binder->mode != CO_LOAD_DELETE)
         report_column(binder, field);
     return SLUICE_OK;
 }
@@ -415,9 +386,8 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
         field->role = BIND_PASSED;
     else if (!known && !input->source->type)
         warn_of_similar_names(binder, field);
-    else
-        field->needs_label = !known && !imp_evolves(binder->job) && binder->mode != CO_LOAD_DELETE;
-    if (field->needs_label && !binder->job->as_loaded) /* an import reports its decisions */
+    const bool is_added = !known && field->role == BIND_PROPERTY && input->declared && !imp_evolves(binder->job);
+    if (is_added && !binder->job->as_loaded) /* an import reports its decisions */
         op_warn(binder->job->call, OP_WARN_PROPERTY_NEW, "%s.%s is a new property; --ignore-unknown skips such columns",
                 input->name, field->name);
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));

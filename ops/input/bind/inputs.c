@@ -34,20 +34,7 @@ static sluice_status keep_source(bind_state *binder, uint64_t hash, st_source *s
     return pf_number_map_add(&binder->source_numbers, hash, binder->sources.count - 1, err);
 }
 
-enum { OF_NODES, OF_EDGES, OF_END_TYPE, OF_END_LABEL, OF_OWN_LABELS };
-
-sluice_status bind_open_own_labels(bind_state *binder, st_source **ret_source, sluice_error *err)
-{
-    const bind_input *input = binder->input;
-    const st_scope scope = {input->edge, .count = input->labels.count,
-                            .labels = (const char *const *)input->labels.names};
-    const uint64_t hash = hash_name(input->name, OF_OWN_LABELS);
-
-    if ((*ret_source = recall_source(binder, hash)))
-        return SLUICE_OK;
-    PF_TRY(st_source_open_scope(binder->snapshot, &scope, ret_source, err));
-    return keep_source(binder, hash, *ret_source, err);
-}
+enum { OF_NODES, OF_EDGES, OF_END_TYPE, OF_END_LABEL };
 
 /* Of labels that the graph does not have yet. */
 static sluice_status open_new_source(bind_state *binder, bind_input *input, sluice_error *err)
@@ -84,47 +71,93 @@ static sluice_status open_new_source(bind_state *binder, bind_input *input, slui
     return st_source_open_scope(binder->snapshot, &scope, &input->source, err);
 }
 
-/* *ret_source stays NULL if the name means nothing. */
-static sluice_status try_source(bind_state *binder, const char *name, st_wanted wanted, st_source **ret_source,
-                                sluice_error *err)
+/* Opens a source that was found in the base's schema for reading, and closes `known`. *ret_source stays NULL if that is NULL. */
+static sluice_status reopen_source(bind_state *binder, st_source *known, st_source **ret_source, sluice_error *err)
 {
-    st_source *known = NULL;
+    sluice_status status = SLUICE_OK;
 
-    PF_TRY(st_source_find(binder->base, name, wanted, &known, err));
-    if (!known)
-        return SLUICE_OK;
+    if (known && known->type)
+        status = st_source_open_scope(binder->snapshot, &known->scope, ret_source, err);
+    else if (known)
+        status = st_source_open(binder->snapshot, known->name, known->scope.edges ? ST_WANT_EDGES : ST_WANT_NODES,
+                                ret_source, err);
     st_source_close(known);
-    return st_source_open(binder->snapshot, name, wanted, ret_source, err);
+    return status;
+}
+
+/* The node type at this end of all tables of the source, or NULL. */
+static const st_type_def *find_common_end(const bind_state *binder, const st_source *source, bind_role end)
+{
+    const st_type_def *node = NULL;
+
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        const st_type_def *edge = source->parts[i].type;
+        const st_type_def *own = &binder->base->types[end == BIND_TO ? edge->to : edge->from];
+        if (node && node != own)
+            return NULL;
+        node = own;
+    }
+    return node;
+}
+
+/* Does the heading of an endpoint name another label of the graph than that of `node`? */
+static bool states_other_label(const bind_state *binder, const char *space, const st_type_def *node)
+{
+    char label[ST_LABEL_NAME_BYTES];
+
+    return space[0] && !st_type_has_label(node, space) && st_spell_label(binder->base, space, ST_WANT_NODES, label);
+}
+
+/* The label of the nodes that an endpoint under a label may name, or "" for all nodes. Where a declared type has that endpoint, a
+ * plain heading means its key, as it does to the loader. */
+static const char *find_end_label(bind_state *binder, bind_input *input, bind_role end)
+{
+    const wk_heading none = {0};
+    const wk_heading *heading =
+        input->columns[end] == IMP_NONE ? &none : &input->fields.items[input->columns[end]].parts;
+    const char *space =
+        imp_format(binder->job, "%.*s", (int)heading->space.length, heading->space.length ? heading->space.text : "");
+    const char *dot = heading->name.length ? memchr(heading->name.text, '.', heading->name.length) : NULL;
+    const st_type_def *node = binder->base->open ? st_declared_end(input->source, end == BIND_TO) : NULL;
+
+    input->ends[end].is_stated = dot || (node && states_other_label(binder, space, node));
+    if (!node || states_other_label(binder, space, node))
+        return space;
+    if (dot) {
+        const char *property =
+            imp_format(binder->job, "%.*s", (int)(heading->name.text + heading->name.length - dot - 1), dot + 1);
+        return st_type_find_property(node, property) >= 0 ? st_type_label(node, 0) : space;
+    }
+    if (node->key_count == 1)
+        input->ends[end].key = node->properties[node->key[0]].name;
+    return st_type_label(node, 0);
 }
 
 static sluice_status open_end(bind_state *binder, bind_input *input, bind_role end, sluice_error *err)
 {
     const st_source *source = input->source;
-    const wk_name none = {0};
-    const wk_name space = input->columns[end] == IMP_NONE ? none : input->fields.items[input->columns[end]].parts.space;
-    const st_type_def *node = NULL;
-    bool fixed = source->type || !binder->base->open;
+    const st_type_def *node = source->type || !binder->base->open ? find_common_end(binder, source, end) : NULL;
+    st_source **own = &input->ends[end].source, *known = NULL;
+    const char *name;
 
-    for (uint32_t i = 0; i < source->part_count; i++) {
-        const st_type_def *edge = source->parts[i].type,
-                          *other = &binder->base->types[end == BIND_TO ? edge->to : edge->from];
-        fixed &= !node || node == other;
-        node = other;
-    }
-    if (source->type && node && !st_has_generated_key(node) &&
+    if (source->type && !st_has_generated_key(node) &&
         (binder->mode == CO_LOAD_INSERT || !st_has_generated_key(source->type)))
         return SLUICE_OK;
-    const bool by_type = source->alias || (fixed && node);
-    const char *name = source->alias ? source->ends[end]->name
-                       : by_type     ? node->name
-                                 : imp_format(binder->job, "%.*s", (int)space.length, space.length ? space.text : "");
+    if (source->alias)
+        name = source->ends[end]->name;
+    else
+        name = node ? node->name : find_end_label(binder, input, end);
+    const bool by_type = source->alias || node;
     const uint64_t hash = hash_name(name, by_type ? OF_END_TYPE : OF_END_LABEL);
-    st_source **own = &input->ends[end].source;
     if ((*own = recall_source(binder, hash)))
         return SLUICE_OK;
-    PF_TRY(by_type ? try_source(binder, name, ST_WANT_NODES, own, err)
-                   : st_source_open_scope(binder->snapshot, &(st_scope){.count = name[0] != '\0', .labels = &name}, own,
-                                          err));
+    if (by_type) {
+        PF_TRY(st_source_find(binder->base, name, ST_WANT_NODES, &known, err));
+        PF_TRY(reopen_source(binder, known, own, err));
+    } else {
+        PF_TRY(
+            st_source_open_scope(binder->snapshot, &(st_scope){.count = name[0] != '\0', .labels = &name}, own, err));
+    }
     return keep_source(binder, hash, *own, err);
 }
 
@@ -149,55 +182,19 @@ static void report_new_name(bind_state *binder, const bind_input *input)
                 input->name, input->table->given.path, label);
 }
 
-static bool stands_for_label(const bind_state *binder, const bind_input *input)
-{
-    for (size_t i = 0; i < binder->as_labels.count; i++)
-        if (strcmp(binder->inputs[binder->as_labels.items[i]].name, input->name) == 0)
-            return true;
-    return false;
-}
-
-static void report_edge_label(bind_state *binder, const char *name)
-{
-    if (bind_replaces(binder))
-        op_warn(binder->job->call, OP_WARN_NAME_AMBIGUOUS,
-                "warning: %s means [:%s] here, since the input has endpoints in other types; so the load also deletes "
-                "such relationships between nodes of any type if the input lacks them; write [:%s] to cover the same "
-                "relationships in every run",
-                name, name, name);
-    else
-        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED,
-                "%s means [:%s] here, since the input has endpoints in other types", name, name);
-}
-
-static void report_node_label(bind_state *binder, const char *name)
-{
-    if (bind_replaces(binder))
-        op_warn(binder->job->call, OP_WARN_NAME_AMBIGUOUS,
-                "warning: %s means the label here, since the input has nodes of that label in other types; so the load "
-                "also deletes the label's nodes in those types if the input lacks them; write :%s to cover the same "
-                "nodes in every run",
-                name, name);
-    else
-        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED,
-                "%s means the label here, since the input has nodes of that label in other types", name);
-}
-
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)
 {
     const uint64_t hash = hash_name(input->name, input->edge ? OF_EDGES : OF_NODES);
+    const imp_job *owner = binder->request->job;
+    st_source *known = NULL;
 
     if ((input->source = recall_source(binder, hash)))
         return SLUICE_OK;
-    if (stands_for_label(binder, input)) {
-        const st_scope label = {st_schema_find(binder->base, input->name)->edge, .count = 1, .labels = &input->name};
-        PF_TRY(st_source_open_scope(binder->snapshot, &label, &input->source, err));
-        (label.edges ? report_edge_label : report_node_label)(binder, input->name);
-    }
-    if (input->edge && !input->source)
-        PF_TRY(try_source(binder, input->name, ST_WANT_EDGES, &input->source, err));
-    if (!input->source)
-        PF_TRY(try_source(binder, input->name, ST_WANT_ANY, &input->source, err));
+    if (input->edge)
+        PF_TRY(bind_find_source(owner, binder->base, input->name, ST_WANT_EDGES, &known, err));
+    if (!known)
+        PF_TRY(bind_find_source(owner, binder->base, input->name, ST_WANT_ANY, &known, err));
+    PF_TRY(reopen_source(binder, known, &input->source, err));
     *ret_is_new = !input->source;
     if (!input->source)
         PF_TRY(open_new_source(binder, input, err));
@@ -222,10 +219,9 @@ uint32_t bind_rank_of(const bind_input *input, const st_rule *rule)
     bool is_chosen = true;
 
     for (uint32_t i = 0; i < rule->count; i++) {
-        const uint32_t column = bind_find_field(input, rule->properties[i]);
-        if (column == IMP_NONE)
+        if (bind_find_field(input, rule->properties[i]) == IMP_NONE)
             return IMP_NONE;
-        const uint32_t place = input->identify_by ? find_choice(input->identify_by, rule->properties[i]) : column;
+        const uint32_t place = input->identify_by ? find_choice(input->identify_by, rule->properties[i]) : 0;
         is_chosen &= place != IMP_NONE;
         first = place < first ? place : first;
     }
@@ -271,7 +267,7 @@ static sluice_status list_rules(const bind_state *binder, bind_input *input, slu
 static sluice_status check_identifying_rules(const bind_state *binder, const bind_input *input, sluice_error *err)
 {
     if (input->identifying_rules > 0 || input->rules.count == 0 || input->columns[BIND_ID] != IMP_NONE ||
-        binder->mode == CO_LOAD_INSERT)
+        binder->mode == CO_LOAD_INSERT || input->edge)
         return SLUICE_OK;
     return imp_fail(
         input->table, 0, SLUICE_USAGE,
@@ -279,7 +275,31 @@ static sluice_status check_identifying_rules(const bind_state *binder, const bin
         "the input has no unique value of %s that was chosen to identify its nodes", input->name);
 }
 
+/* One unique value identifies a relationship, together with its endpoints. Nothing tells which of several. */
+static sluice_status check_edge_rules(const bind_state *binder, const bind_input *input, sluice_error *err)
+{
+    const st_rule *const *rules = input->rules.items;
+    const bool has_ids = !input->declared || st_has_generated_key(input->declared);
+
+    if (input->rules.count < 2 || bind_rank_of(input, rules[0]) < bind_rank_of(input, rules[1]) || !has_ids ||
+        input->columns[BIND_ID] != IMP_NONE || binder->mode == CO_LOAD_INSERT)
+        return SLUICE_OK;
+    return imp_fail(input->table, 0, SLUICE_USAGE,
+                    imp_format(binder->job, "choose one: --identify-by %s, or --identify-by %s",
+                               rules[0]->properties[0], rules[1]->properties[0]),
+                    err, "several unique values could identify the relationships of %s", input->name);
+}
+
 /* ---- one input ---- */
+
+/* Was the input written from its table? Then it has no tags, and the stored columns decide the types of its values. */
+static bool has_stored_layout(const bind_state *binder, const bind_input *input)
+{
+    if (!input->source->type)
+        return false;
+    return !binder->base->open || imp_option(binder->job, "tables")->given ||
+           imp_column_find(input->table, ST_PROPERTY_ID, 0) != IMP_NONE;
+}
 
 static void choose_matching(const bind_state *binder, bind_input *input)
 {
@@ -316,9 +336,11 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     PF_TRY(open_source(binder, input, &is_new, err));
     const st_source *source = input->source;
     input->edge = source->scope.edges;
-    input->policy = st_policies[source->type ? ST_LOAD_BY_TYPE : ST_LOAD_BY_LABEL];
+    input->declared = source->type ? source->type : st_declared_table(source);
+    input->as_stored = has_stored_layout(binder, input);
+    input->policy = st_policies[ST_LOAD];
     input->policy.evolves = imp_evolves(binder->job);
-    input->policy.spills_vectors &= imp_is_label_name(input->name);
+    input->policy.retypes_vectors = input->policy.spills_vectors = !input->as_stored;
     const bool upserts_nodes = binder->mode == CO_LOAD_UPSERT && !input->edge;
     input->outsiders = st_outsider_decide(&input->policy, binder->base, source->type, source->alias, upserts_nodes);
     for (uint32_t i = 0; i < (source->type ? st_type_label_count(source->type) : source->scope.count); i++)
@@ -331,13 +353,14 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     PF_TRY(bind_open_fields(binder, err));
     for (bind_role end = BIND_FROM; input->edge && end <= BIND_TO; end++)
         PF_TRY(bind_open_end(binder, end, err));
-    if (!input->edge && imp_option(binder->job, "identify-by")->given)
+    if (imp_option(binder->job, "identify-by")->given)
         input->identify_by = imp_option(binder->job, "identify-by");
     PF_TRY(list_rules(binder, input, err));
     PF_TRY(check_identifying_rules(binder, input, err));
-    if (input->edge)
-        choose_matching(binder, input);
-    return SLUICE_OK;
+    if (!input->edge)
+        return SLUICE_OK;
+    choose_matching(binder, input);
+    return check_edge_rules(binder, input, err);
 }
 
 /* ---- tasks ---- */

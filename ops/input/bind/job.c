@@ -180,7 +180,6 @@ static void close_binding(bind_state *binder)
     pf_arena_free(&job->arena);
     pf_buffer_free(&binder->notes);
     free(binder->readers);
-    free(binder->as_labels.items);
     st_snapshot_close(binder->snapshot);
     *binder = (bind_state){binder->request, binder->load, job, binder->mode, .note_sink = &binder->notes};
 }
@@ -220,15 +219,11 @@ static sluice_status open_binding(void *context, uint32_t number, co_result *byt
     bind_base base;
 
     co_take_copy(bytes, &base, sizeof base);
-    const co_result as_labels = co_take(bytes);
     PF_TRY(bind_state_get(context, &binder, err));
     close_binding(binder);
     binder->number = number;
     binder->generation = base.generation;
-    sluice_status status = PF_ARRAY_EXTEND(&binder->as_labels, (const uint32_t *)(const void *)as_labels.data,
-                                           as_labels.length / sizeof(uint32_t), err);
-    if (status == SLUICE_OK)
-        status = read_base(binder, &base.head, err);
+    const sluice_status status = read_base(binder, &base.head, err);
     if (status != SLUICE_OK)
         close_binding(binder); /* a later task must not find it open */
     return status;

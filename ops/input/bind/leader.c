@@ -3,7 +3,6 @@
  * first fault and the warnings do not depend on which task finishes first.
  */
 #include "ops/input/bind/leader.h"
-#include "ops/input/bind/points.h"
 #include "ops/input/bind/verdicts.h"
 
 void bind_leader_free(bind_leader *leader)
@@ -43,10 +42,8 @@ static sluice_status take_own_notes(bind_state *binder, sluice_error *err)
 
 static void add_summary(bind_summary *total, const bind_summary *own)
 {
-    total->needed |= own->needed;
     total->names_by_value |= own->names_by_value;
     total->checks_values |= own->checks_values;
-    total->wants_label = total->wants_label ? total->wants_label : own->wants_label;
     if (own->ids.any) {
         bind_note_id(&total->ids, own->ids.least);
         bind_note_id(&total->ids, own->ids.greatest);
@@ -75,7 +72,7 @@ static sluice_status take_result(bind_state *binder, bind_log task, co_result *r
     return take_notes(leader, notes, err);
 }
 
-/* `first` is the number of its first task. The results after one that wants a label are void, since the inputs are bound again. */
+/* `first` is the number of its first task. */
 static sluice_status run_phase(bind_state *binder, const co_task_phase *phase, uint32_t first, uint32_t count,
                                sluice_error *err)
 {
@@ -83,7 +80,7 @@ static sluice_status run_phase(bind_state *binder, const co_task_phase *phase, u
     pf_buffer buffer = {0};
 
     sluice_status status = co_phase_run(runner, phase, count, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < count && !binder->leader->total.wants_label; i++) {
+    for (uint32_t i = 0; status == SLUICE_OK && i < count; i++) {
         co_result result;
         buffer.length = 0;
         status = co_result_read(runner, phase, i, &buffer, &result, err);
@@ -118,8 +115,6 @@ static sluice_status bind_rows(bind_state *binder, sluice_error *err)
     PF_TRY(run_phase(binder, &bind_seek_phase, nodes, binder->seek_tasks, err));
     PF_TRY(bind_index_build(binder, BIND_STORED_EDGES, &leader->total, err));
     PF_TRY(run_phase(binder, &bind_edges_phase, nodes, edges, err));
-    if (leader->total.wants_label)
-        return SLUICE_OK;
     if (leader->total.listed[BIND_CLAIMS] > 0) {
         const bind_exchange claims = bind_lists_of(binder, BIND_CLAIMS);
         PF_TRY(run_phase(binder, &bind_pair_phase, 0, binder->partitions[BIND_CLAIMS], err));
@@ -132,53 +127,19 @@ static sluice_status bind_rows(bind_state *binder, sluice_error *err)
 /* An import of label sets needs the binder only if a shared type has some of them. */
 static sluice_status takes_inputs_as_given(bind_state *binder, bool *ret_takes, sluice_error *err)
 {
-    *ret_takes = !binder->leader->total.needed;
+    *ret_takes = binder->request->binder.is_optional && !binder->has_shared_labels;
     for (uint32_t i = 0; *ret_takes && !binder->request->label_columns && i < binder->input_count; i++)
         PF_TRY(bind_is_plain(binder, &binder->inputs[i], ret_takes, err));
     return SLUICE_OK;
 }
 
-/* The loader would insist on its `_id`, although no row lacks one. */
-static bool has_empty_input(const bind_state *binder)
-{
-    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
-        if (input->rows == 0 && binder->mode != CO_LOAD_INSERT && binder->mode != CO_LOAD_OVERWRITE &&
-            input->columns[BIND_ID] == IMP_NONE && st_has_generated_key(input->source->type))
-            return true;
-    return false;
-}
-
-/* Even if no row has a value in it. */
-static bool has_unknown_column(const bind_state *binder)
-{
-    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
-        for (size_t i = 0; i < input->fields.count; i++)
-            if (input->fields.items[i].needs_label)
-                return true;
-    return false;
-}
-
-/* The loader would store them alike, but without the warning. An import has its own. */
-static bool warns_of_point_maps(const bind_state *binder)
-{
-    if (binder->request->binder.declines)
-        return false;
-    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
-        for (size_t i = 0; i < input->fields.count; i++)
-            if (bind_has_point_maps(binder, input, &input->fields.items[i]))
-                return true;
-    return false;
-}
-
-static sluice_status add_binding(const bind_state *binder, const st_view *base, const pf_buffer *as_labels,
-                                 uint32_t *ret_number, sluice_error *err)
+static sluice_status add_binding(const bind_state *binder, const st_view *base, uint32_t *ret_number, sluice_error *err)
 {
     const bind_base head = {base->head, base->generation};
     pf_buffer bytes = {0};
     sluice_status status;
 
     PF_GOTO(status, done, co_put(&bytes, &head, sizeof head, err));
-    PF_GOTO(status, done, co_put(&bytes, as_labels->data, as_labels->length, err));
     status = co_input_add(&binder->load->runner, &bind_binding_input, bytes.data, bytes.length, ret_number, err);
 done:
     pf_buffer_free(&bytes);
@@ -186,8 +147,7 @@ done:
 }
 
 /* The files of a binding to an earlier base are of no more use, since a base never returns. */
-static sluice_status open_binding(bind_state *binder, const st_view *base, const pf_buffer *as_labels,
-                                  sluice_error *err)
+static sluice_status open_binding(bind_state *binder, const st_view *base, sluice_error *err)
 {
     const co_runner *runner = &binder->load->runner;
     const uint32_t last =
@@ -196,76 +156,28 @@ static sluice_status open_binding(bind_state *binder, const st_view *base, const
 
     bind_leader_free(binder->leader);
     binder->leader = NULL;
-    PF_TRY(add_binding(binder, base, as_labels, &number, err));
+    PF_TRY(add_binding(binder, base, &number, err));
     PF_TRY(co_input_open(runner, &bind_binding_input, number, err));
     if (last != CO_NO_INPUT)
         PF_TRY(bind_files_remove(&runner->spool, last, err));
     PF_TRY(PF_NEW(binder->leader, 1, err));
-    binder->leader->total.needed = !binder->request->binder.is_optional || binder->names_labels ||
-                                   as_labels->length > 0 || warns_of_point_maps(binder);
     PF_TRY(PF_NEW(binder->leader->remaining, binder->input_count, err));
     PF_TRY(bind_check_placeholders(binder, err));
     return take_own_notes(binder, err);
 }
 
-/* It stops after the phase in which an input wants its label. */
-static sluice_status run_phases(bind_state *binder, sluice_error *err)
+sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layout, sluice_error *err)
 {
-    PF_TRY(identify_nodes(binder, err));
-    return binder->leader->total.wants_label ? SLUICE_OK : bind_rows(binder, err);
-}
-
-static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buffer *as_labels, pf_buffer *layout,
-                                 sluice_error *err)
-{
+    bind_state *binder;
     bool as_given = false;
 
-    PF_TRY(co_phase_run(&binder->load->runner, &bind_survey_phase, binder->load->given->scan_count, err));
-    PF_TRY(open_binding(binder, base, as_labels, err));
+    PF_TRY(bind_state_get(job, &binder, err));
+    PF_TRY(co_phase_run(&job->runner, &bind_survey_phase, job->given->scan_count, err));
+    PF_TRY(open_binding(binder, st_snapshot_view(base), err));
     PF_TRY(takes_inputs_as_given(binder, &as_given, err));
     if (as_given)
         return SLUICE_OK;
-    PF_TRY(run_phases(binder, err));
-    while (binder->leader->total.wants_label) { /* each round turns one name into its label */
-        const uint32_t input = binder->leader->total.wants_label - 1;
-        PF_TRY(pf_buffer_append(as_labels, &input, sizeof input, err));
-        PF_TRY(open_binding(binder, base, as_labels, err));
-        PF_TRY(run_phases(binder, err));
-    }
-    binder->leader->total.needed =
-        binder->leader->total.needed || has_empty_input(binder) || has_unknown_column(binder);
-    return binder->leader->total.needed ? bind_write_layout(binder, layout, err) : SLUICE_OK;
-}
-
-/* The loader would refuse such a header row before it reads any other. */
-static bool has_header_without_id(const bind_state *binder)
-{
-    const imp_job *owner = binder->request->job;
-
-    for (uint32_t i = 0; binder->mode != CO_LOAD_INSERT && binder->mode != CO_LOAD_OVERWRITE && i < owner->table_count;
-         i++) {
-        const st_type_def *type = st_schema_find(owner->base, bind_name_of(owner, i));
-        if (type && st_has_generated_key(type) && imp_column_find(&owner->tables[i], ST_PROPERTY_ID, 0) == IMP_NONE)
-            return true;
-    }
-    return false;
-}
-
-/* If a row is at fault before any needs the binder, the inputs are loaded as they are, and the loader reports that fault in its own
- * terms, unless it would not get as far as a malformed row. */
-sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layout, sluice_error *err)
-{
-    pf_buffer as_labels = {0};
-    bind_state *binder;
-
-    PF_TRY(bind_state_get(job, &binder, err));
-    const sluice_status status = bind_inputs(binder, st_snapshot_view(base), &as_labels, layout, err);
-    pf_buffer_free(&as_labels);
-    const bool needed = binder->leader ? binder->leader->total.needed : !binder->request->binder.is_optional;
-    const bool is_unknown_to_loader = status == SLUICE_USAGE && imp_option(binder->job, "identify-by")->given;
-    if (status == SLUICE_OK || needed || is_unknown_to_loader || !bind_blames_input(status) ||
-        (status == SLUICE_INPUT_SYNTAX && has_header_without_id(binder)))
-        return status;
-    pf_error_clear(err);
-    return SLUICE_OK;
+    PF_TRY(identify_nodes(binder, err));
+    PF_TRY(bind_rows(binder, err));
+    return bind_write_layout(binder, layout, err);
 }

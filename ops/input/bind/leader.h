@@ -7,7 +7,7 @@
 #include "adapters/load/sync/load_sync.h"
 #include "ops/input/bind/bound_rows.h"
 
-typedef struct bind_base { /* the first item of a binding; the second is bind_state.as_labels */
+typedef struct bind_base { /* the bytes of a binding */
     pf_id head;
     uint64_t generation;
 } bind_base;

@@ -1,9 +1,9 @@
 /*
  * The phase `identify`: the stored node that each row names, and the names by which other rows can mean the same (verdicts.h).
  *
- * A node is identified by its `_id`; else by its key; else by the unique value that starts in the leftmost column. If that finds no
- * node, a sync tries the row's other unique values, since it would otherwise delete a node and create it again.
- * With --identify-by, only the chosen unique values count, in the order of that option.
+ * A node is identified by its `_id`; else by its key; else by all its unique values, whatever the order of their columns. A row is
+ * refused if one of them finds a node that has another value for a second: it may correct that value, or be a new node.
+ * With --identify-by, only the first chosen value counts. If that finds no node, a sync tries the others in the order of the option.
  *
  * The task's file has the claims. Its result is the number of second choices, and the texts.
  */
@@ -38,6 +38,30 @@ sluice_status bind_refuse_several_nodes(bind_state *binder, sluice_error *err)
 {
     return BIND_REFUSE(binder, SLUICE_KEY_CONFLICT, "give _id, or under :LABEL the column's type, as in code:string",
                        "the row matches several nodes of %s", binder->input->name);
+}
+
+bool bind_has_rival_rules(const bind_input *input)
+{
+    return !input->identify_by && input->rules.count > 1 && input->rules.items[0]->kind != ST_RULE_KEY;
+}
+
+static const char *list_choice(const bind_state *binder, const st_rule *rule)
+{
+    const char *flags = "";
+
+    for (uint32_t i = 0; i < rule->count; i++)
+        flags = imp_format(binder->job, "%s --identify-by %s", flags, rule->properties[i]);
+    return flags;
+}
+
+sluice_status bind_refuse_disagreement(bind_state *binder, sluice_error *err)
+{
+    const st_rule *const *rules = binder->input->rules.items;
+    const char *hint = imp_format(binder->job, "state which one identifies a node, with%s or with%s",
+                                  list_choice(binder, rules[0]), list_choice(binder, rules[1]));
+
+    return BIND_REFUSE(binder, SLUICE_KEY_CONFLICT, hint,
+                       "the unique values of the row do not find the same node of %s", binder->input->name);
 }
 
 sluice_status bind_keep_refusal(bind_state *binder, bind_texts *texts, uint32_t *ret_number, sluice_error *err)
@@ -115,51 +139,22 @@ static st_source *find_searched(const bind_state *binder, const st_rule *rule)
     return input->outsiders == ST_OUTSIDER_TAKEN ? NULL : input->source;
 }
 
-/* Would an outsider under this rule make the type refuse the load? A skipping load only skips the row. */
-static bool may_want_label(const bind_state *binder, const st_rule *rule)
-{
-    const bind_input *input = binder->input;
-
-    return input->outsiders == ST_OUTSIDER_TAKEN_IF_REFUSED && !binder->job->options.skip_bad_rows &&
-           !binder->task->summary.wants_label && !rule->scope.type && rule->scope.count == 1 &&
-           strcmp(rule->scope.labels[0], input->name) == 0;
-}
-
-/* Another input that covers the node may free its value. */
-static sluice_status search_other_types(bind_state *binder, const st_rule *rule, sluice_error *err)
-{
-    bind_element other = {0};
-    bind_search search = {binder, .result = &other};
-    bool is_covered = false;
-
-    sluice_status status = bind_search_value(&search, rule, st_bytes_of(&binder->value), &(bool){0}, err);
-    pf_buffer_free(&other.key);
-    for (uint32_t i = 0; status == SLUICE_OK && other.type && !is_covered && i < binder->input_count; i++)
-        if (!binder->inputs[i].edge)
-            status = bind_has_row(binder, binder->inputs[i].source, other.stored, &is_covered, err);
-    if (status == SLUICE_OK && other.type && !is_covered)
-        binder->task->summary.wants_label = (uint32_t)(binder->input - binder->inputs) + 1;
-    return status;
-}
-
 static sluice_status has_node(void *context, const st_rule *rule, uint32_t choice, bool *ret_found, sluice_error *err)
 {
     bind_claimant *own = context;
     bind_state *binder = own->search.binder;
     const bool had = binder->element.type != NULL;
+    const uint64_t matches = own->search.matches;
     const uint32_t number = bind_rule_number(binder, rule);
     bind_node_name name = name_of(bind_value_entry(rule, st_bytes_of(&binder->value)), number, choice);
 
-    binder->task->summary.needed |= rule->kind != ST_RULE_KEY && binder->mode != CO_LOAD_OVERWRITE;
     own->search.among = find_searched(binder, rule);
     PF_TRY(bind_search_value(&own->search, rule, st_bytes_of(&binder->value), ret_found, err));
-    *ret_found &= !had;
-    if (*ret_found) {
+    *ret_found = own->search.matches > matches;
+    if (*ret_found && !had) {
         own->claim.stored.rule = number;
         own->claim.stored.choice = (uint16_t)choice;
     }
-    if (!binder->element.type && may_want_label(binder, rule))
-        PF_TRY(search_other_types(binder, rule, err));
     name.sought = true;
     return own->claim.is_second_choice ? SLUICE_OK : add_name(own, name, err);
 }
@@ -181,20 +176,41 @@ static sluice_status search_by_id(bind_state *binder, const wk_cell *cell, sluic
     return binder->element.type ? SLUICE_OK : add_name(own, name, err);
 }
 
+/* Refuses the row if the node that some of its unique values have found has another value under one of the input's rules. */
+static sluice_status check_agreement(bind_state *binder, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const st_element row = binder->element.stored;
+
+    for (size_t i = 0; i < input->rules.count; i++) {
+        const st_rule *rule = input->rules.items[i];
+        if (!st_rule_reaches(rule, row.reader->type))
+            continue;
+        PF_TRY(bind_read_unique(binder, rule, err));
+        PF_TRY(st_rule_value(rule, row, &binder->bytes, err));
+        if (binder->value.length > 0 && binder->bytes.length > 0 &&
+            !st_canonical_equal(st_bytes_of(&binder->value), st_bytes_of(&binder->bytes)))
+            return bind_refuse_disagreement(binder, err);
+    }
+    st_reader_limit_unpacked(row.reader, (uint32_t)(row.place >> 32), &binder->row_bytes);
+    return SLUICE_OK;
+}
+
 static sluice_status search_by_values(bind_state *binder, sluice_error *err)
 {
     bind_claimant *own = binder->task->claimant;
     const bind_input *input = binder->input;
     const st_rule *const *rules = input->rules.items;
-    const uint32_t wanted_label = binder->task->summary.wants_label;
     size_t i = 0;
 
     for (; i < input->identifying_rules &&
            (!own->search.by_value || bind_rank_of(input, rules[i]) == bind_rank_of(input, rules[i - 1]));
          i++)
         PF_TRY(bind_try_readings(binder, rules[i], has_node, own, err));
-    if (binder->element.type) /* a later reading has found a node of the type itself */
-        binder->task->summary.wants_label = wanted_label;
+    if (binder->element.type && bind_has_rival_rules(input))
+        PF_TRY(check_agreement(binder, err));
+    if (own->search.ambiguous && bind_has_rival_rules(input))
+        return bind_refuse_disagreement(binder, err);
     if (own->search.ambiguous)
         return bind_refuse_several_nodes(binder, err);
     if (binder->element.type || binder->mode != CO_LOAD_SYNC || i == input->identifying_rules ||
@@ -230,35 +246,34 @@ static sluice_status respell_integer(bind_state *binder, const bind_field *field
                : SLUICE_OK;
 }
 
-/* The number 7 and the string "7" are two nodes. A feed that changes its format rarely means that. */
-static sluice_status warn_of_namesake(bind_state *binder, const st_rule *rule, sluice_error *err)
+/* Refuses the string "7" if a node has the number 7, and the reverse. A feed that changes its format means no second node. */
+static sluice_status refuse_namesake(bind_state *binder, const st_rule *rule, sluice_error *err)
 {
     const bind_input *input = binder->input;
     const uint32_t column = bind_find_field(input, rule->properties[0]);
-    bind_field *field = &input->fields.items[column];
+    const bind_field *field = &input->fields.items[column];
     const bool was_read_as_both = input->table->format == WK_FORMAT_CSV && !(field->literal && field->parts.typed);
     const wk_cell *cell = &input->table->cells[column];
     bind_element other = {0};
     bind_search search = {binder, find_searched(binder, rule), .result = &other};
     char shown[WK_SHOWN_ROOM];
 
-    if (rule->count > 1 || !field->loose || field->has_namesake || was_read_as_both || !field->value.datum.bytes)
+    if (rule->count > 1 || !field->loose || was_read_as_both || !field->value.datum.bytes)
         return SLUICE_OK;
     PF_TRY(respell_integer(binder, field, err));
     if (binder->value.length == 0)
         return SLUICE_OK;
     const sluice_status status = bind_search_value(&search, rule, st_bytes_of(&binder->value), &(bool){0}, err);
     pf_buffer_free(&other.key);
-    field->has_namesake = other.type != NULL;
-    if (field->has_namesake)
-        BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "namesake", field->name),
-                  "warning: %s:%" PRIu64
-                  ": %s of %s.%s is a %s here, so it does not match the node that has it as a %s; "
-                  "give it in the stored kind, or convert the stored values with a statement",
-                  input->table->given.path, input->table->line, wk_shown(cell->text, cell->length, shown), input->name,
-                  field->name, field->value.type == ST_STRING ? "string" : "number",
-                  field->value.type == ST_STRING ? "number" : "string");
-    return status;
+    if (status != SLUICE_OK || !other.type)
+        return status;
+    const bool is_text = field->value.type == ST_STRING;
+    return BIND_REFUSE(
+        binder, SLUICE_CONSTRAINT_TYPE,
+        "give it in the stored kind, or convert the stored values with a statement; --mode insert adds a second node",
+        "column %s: %s is a %s here, but a node of %s has it as a %s", field->name,
+        wk_shown(cell->text, cell->length, shown), is_text ? "string" : "number", input->name,
+        is_text ? "number" : "string");
 }
 
 /* Under a label, names are exact, and the warning of a similar name does not outlast a refusal. */
@@ -288,16 +303,16 @@ static sluice_status search_base(bind_state *binder, sluice_error *err)
 {
     bind_claimant *own = binder->task->claimant;
     const bind_input *input = binder->input;
-    const st_type_def *named = input->source->type;
+    const bool has_loader_key = bind_covers_table(input) && !st_has_generated_key(input->declared);
 
     if (bind_cell(input, BIND_ID))
         return search_by_id(binder, bind_cell(input, BIND_ID), err);
     if (binder->mode == CO_LOAD_INSERT)
         return SLUICE_OK;
     PF_TRY(search_by_values(binder, err));
-    if (own->search.by_value && !binder->element.type)
-        PF_TRY(warn_of_namesake(binder, input->rules.items[0], err));
-    if (own->search.by_value || binder->mode == CO_LOAD_OVERWRITE || (named && !st_has_generated_key(named)))
+    for (size_t i = 0; !binder->element.type && i < input->identifying_rules; i++)
+        PF_TRY(refuse_namesake(binder, input->rules.items[i], err));
+    if (own->search.by_value || binder->mode == CO_LOAD_OVERWRITE || has_loader_key)
         return SLUICE_OK;
     char hint[sizeof binder->fault.hint];
     return BIND_REFUSE(binder, SLUICE_CONSTRAINT_NULL, suggest_identity(binder, hint, sizeof hint),
@@ -305,22 +320,6 @@ static sluice_status search_base(bind_state *binder, sluice_error *err)
 }
 
 /* ---- the claim ---- */
-
-/* An overwrite of the type's rows would give them new ids, which their relationships lack. */
-static sluice_status has_edges(bind_state *binder, const st_type_def *node, bool *ret_has, sluice_error *err)
-{
-    const st_schema *base = binder->base;
-    const uint64_t question = bind_question(BIND_HAS_NO_EDGES, node->table, 0);
-    uint64_t rows = 0;
-
-    if (!st_has_generated_key(node) || pf_number_map_find(&binder->facts, question) != PF_NO_POSITION)
-        return SLUICE_OK;
-    for (const st_type_def *type = base->types; rows == 0 && type < base->types + base->type_count; type++)
-        if (type->edge && (base->types[type->from].table == node->table || base->types[type->to].table == node->table))
-            PF_TRY(st_snapshot_count(binder->snapshot, type, &rows, err));
-    *ret_has = rows > 0;
-    return *ret_has ? SLUICE_OK : pf_number_map_add(&binder->facts, question, 0, err);
-}
 
 static sluice_status describe_stored(bind_state *binder, sluice_error *err)
 {
@@ -330,8 +329,6 @@ static sluice_status describe_stored(bind_state *binder, sluice_error *err)
     st_datum labels;
 
     stored->exists = stored->is_known = true;
-    if (binder->mode == CO_LOAD_OVERWRITE && !own->claim.has_id && !binder->task->summary.needed)
-        PF_TRY(has_edges(binder, node->type, &binder->task->summary.needed, err));
     stored->type = (uint16_t)(st_schema_find_table(binder->base, node->type->table) - binder->base->types);
     stored->place = node->stored.place;
     stored->key = node->id;
@@ -424,7 +421,7 @@ static sluice_status make_claim(bind_state *binder, sluice_error *err)
     PF_TRY(search_base(binder, err));
     for (size_t i = 0; binder->mode != CO_LOAD_INSERT && i < input->fields.count; i++)
         own->claim.stored.is_restored |= input->fields.items[i].identifies && input->fields.items[i].value.kept;
-    own->claim.must_exist = binder->mode == CO_LOAD_DELETE && (!input->source->type || own->search.by_value);
+    own->claim.must_exist = binder->mode == CO_LOAD_DELETE && (!bind_covers_table(input) || own->search.by_value);
     if (binder->element.type)
         PF_TRY(describe_stored(binder, err));
     else if (input->may_repeat)

@@ -4,7 +4,7 @@
  * An upsert may name one node in several inputs. The node gets all their labels, but the loader takes only its last row. So a row
  * that would discard a value is refused if that was given under another name, and gets a warning if it came from another file.
  *
- * The verdicts of the rows are one file. Another has the grown schema, the texts, and the doubts and verdicts of the inputs.
+ * The verdicts of the rows are one file. Another has the grown schema, the texts, and the verdicts of the inputs.
  */
 #include "ops/input/bind/verdicts.h"
 #include "platform/files/spill.h"
@@ -32,7 +32,6 @@ typedef struct replay {
     st_schema *schema;
     bind_texts texts;
     bind_verdict *verdicts, *of_inputs;
-    bind_doubt *doubts;
     pf_number_map questions; /* positions in `answers` */
     PF_ARRAY(placed) answers;
     /* Of the current task: */
@@ -131,15 +130,28 @@ static bool may_mean(const replay *all, const bind_node_name *name, const bind_v
                                                    source->type && st_has_generated_key(source->type));
 }
 
+static uint16_t bit_of_rule(const bind_node_name *name)
+{
+    return name->rule == BIND_NO_RULE ? 0 : (uint16_t)(1u << name->rule % 16);
+}
+
+/* Finds the node of an earlier row that gave one of the row's names. The row is refused if that node has another value for one of
+ * the others, as it is for a stored node. */
 static sluice_status find_earlier(replay *all, const bind_node_claim *claim, bind_verdict *node, sluice_error *err)
 {
+    const bool has_rivals = bind_has_rival_rules(all->binder->input);
+    const bool is_stored = node->type != BIND_NO_TYPE;
+    uint16_t sought = 0, matched = 0;
+
     for (const bind_node_name *name = names_of(claim); name < names_of(claim) + claim->name_count; name++) {
         const imp_key key = key_of_name(name), *entry = name->sought ? imp_key_lookup(all->binder->job, &key) : NULL;
         const bind_verdict *earlier = entry ? &all->verdicts[entry->row_hash] : NULL;
+        sought |= name->sought ? bit_of_rule(name) : 0;
         if (!earlier || !may_mean(all, name, earlier))
             continue;
+        matched |= bit_of_rule(name);
         if (node->type != BIND_NO_TYPE && !is_same_node(node, earlier))
-            return bind_refuse_several_nodes(all->binder, err);
+            return (has_rivals ? bind_refuse_disagreement : bind_refuse_several_nodes)(all->binder, err);
         if (node->type != BIND_NO_TYPE)
             continue;
         *node = *earlier;
@@ -147,6 +159,10 @@ static sluice_status find_earlier(replay *all, const bind_node_claim *claim, bin
         node->choice = name->choice;
         node->is_known = false;
     }
+    if (has_rivals && !is_stored && (sought & ~matched & node->given))
+        return bind_refuse_disagreement(all->binder, err);
+    for (const bind_node_name *name = names_of(claim); name < names_of(claim) + claim->name_count; name++)
+        node->given |= bit_of_rule(name);
     return SLUICE_OK;
 }
 
@@ -159,9 +175,6 @@ static sluice_status take_second_choice(replay *all, const bind_node_claim *clai
     if (all->binder->job->key_count == before)
         return SLUICE_OK;
     *node = claim->stored;
-    bind_doubt *doubt = &all->doubts[all->binder->input - all->binder->inputs];
-    if (!all->binder->input->identify_by && doubt->rows++ == 0)
-        doubt->first_row = all->binder->row;
     return adopt_text(all, claim->stored.text, &node->text, err);
 }
 
@@ -403,28 +416,12 @@ static sluice_status list_named_nodes(replay *all, sluice_error *err)
     return SLUICE_OK;
 }
 
-static void join_doubts(replay *all)
-{
-    bind_doubt *first = all->doubts;
-
-    for (uint32_t i = 1; i < all->binder->input_count; i++) {
-        bind_doubt *own = &all->doubts[i];
-        if (all->binder->inputs[i].starts_name || first->rows == 0) {
-            first = own;
-            continue;
-        }
-        first->rows += own->rows;
-        own->rows = 0;
-    }
-}
-
 static sluice_status put_head(const replay *all, pf_buffer *head, sluice_error *err)
 {
     const bind_state *binder = all->binder;
 
     PF_TRY(bind_put_schema(binder, all->schema, head, err));
     PF_TRY(bind_texts_put(&all->texts, head, err));
-    PF_TRY(co_put(head, all->doubts, binder->input_count * sizeof *all->doubts, err));
     return co_put(head, all->of_inputs, binder->input_count * sizeof *all->of_inputs, err);
 }
 
@@ -442,7 +439,6 @@ static sluice_status replay_all(replay *all, pf_buffer *head, sluice_error *err)
     bind_state *binder = all->binder;
 
     PF_TRY(PF_NEW(all->of_inputs, binder->input_count, err));
-    PF_TRY(PF_NEW(all->doubts, binder->input_count, err));
     PF_TRY(list_named_nodes(all, err));
     for (uint32_t task = 0; task < binder->node_tasks; task++) {
         if (binder->claim_count > 0)
@@ -450,7 +446,6 @@ static sluice_status replay_all(replay *all, pf_buffer *head, sluice_error *err)
         PF_TRY(replay_task(all, task, err));
     }
     PF_TRY(write_file(binder, "verdicts", all->verdicts, binder->claim_count * sizeof *all->verdicts, err));
-    join_doubts(all);
     PF_TRY(put_head(all, head, err));
     return write_file(binder, "placed", head->data, head->length, err);
 }
@@ -474,7 +469,6 @@ sluice_status bind_resolve_nodes(bind_state *binder, st_schema *schema, sluice_e
     bind_texts_free(&all.texts);
     pf_work_area_free(block, bytes);
     free(all.of_inputs);
-    free(all.doubts);
     pf_number_map_free(&all.questions);
     free(all.answers.items);
     return status;
@@ -486,8 +480,6 @@ static sluice_status take_head(const bind_state *binder, co_result head, bind_ve
 {
     PF_TRY(bind_take_schema(&head, &verdicts->grown, err));
     PF_TRY(bind_texts_take(&head, &verdicts->texts, err));
-    PF_TRY(PF_NEW(verdicts->doubts, binder->input_count, err));
-    co_take_copy(&head, verdicts->doubts, binder->input_count * sizeof *verdicts->doubts);
     PF_TRY(PF_NEW(verdicts->of_inputs, binder->input_count, err));
     co_take_copy(&head, verdicts->of_inputs, binder->input_count * sizeof *verdicts->of_inputs);
     if (binder->claim_count == 0)
@@ -528,7 +520,6 @@ void bind_verdicts_free(bind_verdicts *verdicts)
     st_schema_free(verdicts->grown);
     bind_texts_free(&verdicts->texts);
     free(verdicts->of_inputs);
-    free(verdicts->doubts);
     pf_unmap(&verdicts->rows);
     free(verdicts);
 }

@@ -7,7 +7,6 @@
 #include "ops/input/bind/bound_rows.h"
 #include "ops/input/bind/verdicts.h"
 #include "store/value/scalar.h"
-#include <inttypes.h>
 
 /* ---- keys ---- */
 
@@ -95,14 +94,14 @@ static sluice_status check_key_is_free(bind_state *binder, sluice_error *err)
     const bind_element *node = &binder->element;
     st_element other = {0};
 
-    if (binder->input->source->type || binder->mode == CO_LOAD_INSERT || node->type->key_count == 0)
+    if (bind_covers_table(binder->input) || binder->mode == CO_LOAD_INSERT || node->type->key_count == 0)
         return SLUICE_OK;
     if (!st_has_generated_key(node->type))
         PF_TRY(bind_find_key(binder, node->type, st_bytes_of(&node->key), &other, err));
     else if (has_chosen_id(binder))
         PF_TRY(bind_find_id(binder, node->type, (int64_t)node->id, &other, err));
     if (other.reader && binder->directory_key)
-        return BIND_REFUSE(binder, SLUICE_KEY_CONFLICT, "load the rows by their type, or give the key as a column",
+        return BIND_REFUSE(binder, SLUICE_KEY_CONFLICT, "give the key as a column",
                            "the directory's key exists, but in a load by label a directory identifies no stored node");
     return other.reader ? bind_refuse_taken(binder, err) : SLUICE_OK;
 }
@@ -200,56 +199,11 @@ static const bind_verdict *find_verdict(const bind_state *binder)
            (binder->row - piece->first_row);
 }
 
-typedef struct rule_texts {
-    const char *cells; /* of the row, as in: a "1", b "2" */
-    const char *flags; /* that choose the rule */
-} rule_texts;
-
-static rule_texts describe_rule(const bind_state *binder, const st_rule *rule)
-{
-    rule_texts texts = {"", ""};
-    char shown[WK_SHOWN_ROOM];
-
-    for (uint32_t i = 0; i < rule->count; i++) {
-        const char *name = rule->properties[i];
-        const wk_cell *cell = &binder->input->table->cells[bind_find_field(binder->input, name)];
-        texts.cells = imp_format(binder->job, "%s%s%s %s", texts.cells, i ? ", " : "", name,
-                                 wk_shown(cell->text, cell->length, shown));
-        texts.flags = imp_format(binder->job, "%s --identify-by %s", texts.flags, name);
-    }
-    return texts;
-}
-
-/* The row may correct a node's first unique value, or be a new node that reuses another. Nothing in the data tells which. */
-static sluice_status warn_of_second_choice(bind_state *binder, const bind_verdict *verdict, uint64_t rows,
-                                           sluice_error *err)
-{
-    const bind_input *input = binder->input;
-    const st_rule *const *first = input->rules.items;
-
-    for (; first + 1 < input->rules.items + input->rules.count; first++) { /* the first for which the row has a value */
-        PF_TRY(bind_read_unique(binder, *first, err));
-        if (binder->value.length > 0)
-            break;
-    }
-    const rule_texts missed = describe_rule(binder, *first);
-    const rule_texts matched = describe_rule(binder, &binder->base->rules[verdict->rule]);
-    op_warn(binder->job->call, OP_WARN_IDENTITY_DOUBTFUL,
-            "warning: %s:%" PRIu64 ": no node of %s has %s, so the row updates the node with %s, which keeps its "
-            "relationships (%" PRIu64 " in all); if such rows are new nodes, add:%s; if they are the same, add:%s%s",
-            input->table->given.path, input->table->line, input->name, missed.cells, matched.cells, rows, missed.flags,
-            missed.flags, matched.flags);
-    return SLUICE_OK;
-}
-
 static sluice_status take_node(bind_state *binder, sluice_error *err)
 {
     const bind_verdicts *verdicts = binder->verdicts;
     const bind_verdict *verdict = find_verdict(binder);
-    const bind_doubt *doubt = &verdicts->doubts[binder->piece->input];
 
-    if (doubt->rows > 0 && doubt->first_row == binder->row)
-        PF_TRY(warn_of_second_choice(binder, verdict, doubt->rows, err));
     if (verdict->refused)
         return bind_repeat_refusal(binder, bind_texts_get(&verdicts->texts, verdict->text), err);
     if (verdict->choice != 0)

@@ -55,7 +55,6 @@ sluice_status bind_refuse_stored_duplicate(bind_state *binder, sluice_error *err
         PF_TRY(status);
         if (!is_other)
             continue;
-        binder->task->summary.needed = true;
         const sluice_status code = st_fail_duplicate(rule, st_bytes_of(&binder->value), &cause);
         return BIND_REFUSE(binder, code, cause.hint, "%s", cause.text);
     }
@@ -111,10 +110,8 @@ static bind_input *input_of(const bind_state *binder, const bind_entry *claim)
 static sluice_status reject_duplicates(bind_state *binder, bind_entries claims, sluice_error *err)
 {
     for (const bind_entry *claim = claims.items + 1; claim < claims.items + claims.count; claim++)
-        if (claim->key != claims.items->key) {
-            binder->task->summary.needed = true;
+        if (claim->key != claims.items->key)
             PF_TRY(add_correction(binder, claim, BIND_FIX_DUPLICATE, (bind_entry){.rule = claim->rule}, err));
-        }
     return SLUICE_OK;
 }
 

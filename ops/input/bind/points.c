@@ -15,7 +15,7 @@ static bool import_refuses_text(const bind_state *binder, const st_type_def *typ
 bool bind_takes_points(const bind_state *binder, const bind_field *field)
 {
     const bind_input *input = binder->input;
-    const st_type_def *type = input->source->type;
+    const st_type_def *type = input->declared;
 
     if (!binder->base->open || input->only)
         return false;
@@ -33,7 +33,7 @@ bool bind_reads_point_tags(const bind_state *binder)
 
 bool bind_keeps_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field)
 {
-    return !field->loose || (input->source->type &&
+    return !field->loose || (input->as_stored &&
                              (field->stored_type == ST_JSON || field->parts.typed || !bind_reads_point_tags(binder)));
 }
 

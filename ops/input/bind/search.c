@@ -190,6 +190,7 @@ static void take_candidate(bind_search *search)
     bind_element *candidate = &search->binder->candidate;
     const bind_element other = *search->result;
 
+    search->matches++;
     search->ambiguous |= other.type && !bind_is_same(&other, candidate);
     if (other.type)
         return;
@@ -207,7 +208,6 @@ static sluice_status offer_stored(bind_search *search, st_element row, const bin
 
     if (search->among)
         PF_TRY(bind_has_row(binder, search->among, row, &belongs, err));
-    search->has_outsider |= !belongs;
     if (!belongs)
         return SLUICE_OK;
     if (listed && bind_has_id(row.reader->type)) {
@@ -254,10 +254,8 @@ static sluice_status offer_loaded(bind_search *search, const bind_entry *sought,
         const st_type_def *type = &binder->verdicts->schema->types[entry->type];
         if (entry->rule != sought->rule || entry->kind != sought->kind || (only && only->table != type->table))
             continue;
-        if (among && (among->type || among->alias) && !st_source_part(among, type->table)) {
-            search->has_outsider = true;
+        if (among && (among->type || among->alias) && !st_source_part(among, type->table))
             return SLUICE_OK;
-        }
         binder->candidate = (bind_element){type, entry->key, .key = binder->candidate.key};
         binder->candidate.key.length = 0;
         if (!bind_has_id(type))

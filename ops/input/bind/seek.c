@@ -261,13 +261,11 @@ static bool is_sought(const bind_state *binder, const st_type_def *type)
 
 static sluice_status find_ends(bind_state *binder, bool *ret_found, sluice_error *err)
 {
-    bind_summary *summary = &binder->task->summary;
     sluice_status status = SLUICE_OK;
 
-    for (bind_role end = BIND_FROM; status == SLUICE_OK && !summary->wants_label && end <= BIND_TO; end++)
+    for (bind_role end = BIND_FROM; status == SLUICE_OK && end <= BIND_TO; end++)
         status = bind_find_end(binder, end, err);
-    *ret_found = status == SLUICE_OK && !summary->wants_label;
-    summary->wants_label = 0;
+    *ret_found = status == SLUICE_OK;
     if (!bind_blames_input(status))
         return status;
     pf_error_clear(err);
@@ -308,7 +306,6 @@ static sluice_status find_candidates(bind_state *binder, sluice_error *err)
     PF_TRY(bind_index_get(binder, BIND_LOADED_NODES, err));
     PF_TRY(bind_verdicts_get(binder, err));
     const sluice_status status = bind_each_row(binder, (bind_walk){has_sought_type, bind_probe_ends, seek_row}, err);
-    binder->task->summary.needed = false;
     if (!bind_blames_input(status))
         return status;
     pf_error_clear(err);

@@ -11,13 +11,6 @@
 
 /* ---- columns ---- */
 
-const char *bind_name_of(const imp_job *job, uint32_t input)
-{
-    if (!job->tables)
-        return job->options.inputs[input].type;
-    return job->tables[input].given.type[0] ? job->tables[input].given.type : job->tables[input].stem;
-}
-
 static wk_name without_blanks(wk_name name)
 {
     while (name.length > 0 && (name.text[0] == ' ' || name.text[0] == '\t'))
@@ -58,7 +51,7 @@ bool bind_find_ends(const imp_table *table, uint32_t columns[2])
 
 /* What the schema at the start of the load says about a table. */
 typedef struct expectation {
-    const st_type_def *type; /* if the table's name is a type's */
+    const st_type_def *type; /* as bind_input.declared */
     bool edges;              /* its name is one of relationships */
 } expectation;
 
@@ -72,8 +65,9 @@ static sluice_status find_expectation(const bind_state *binder, const imp_table 
     *ret_expected = (expectation){0};
     if (binder->request->label_columns)
         return SLUICE_OK;
-    PF_TRY(st_source_find(owner->base, name, ST_WANT_ANY, &source, err));
-    ret_expected->type = source ? source->type : NULL;
+    PF_TRY(bind_find_source(owner, owner->base, name, ST_WANT_ANY, &source, err));
+    if (source)
+        ret_expected->type = source->type ? source->type : st_declared_table(source);
     /* A new label is a relationship type if its file has endpoints, which the header row of a CSV file shows. */
     ret_expected->edges =
         source ? source->scope.edges
@@ -175,7 +169,7 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
     own->rows++;
     for (uint32_t i = 0; i < table->count; i++)
         if (survey->unread.items[i])
-            imp_values_detect_point(&own->values.items[i], &table->cells[i]);
+            imp_values_detect_tags(&own->values.items[i], &table->cells[i]);
         else
             imp_values_add(survey->binder->job, &own->values.items[i], table, &table->cells[i]);
     return imp_has_value(table, survey->extra) ? list_members(&table->cells[survey->extra], &own->members, err)
@@ -296,7 +290,6 @@ static sluice_status run_survey(void *context, co_task *task, sluice_error *err)
 
 static sluice_status add_input(bind_state *binder, bind_input input, sluice_error *err)
 {
-    binder->names_labels |= !input.only && !st_schema_find(binder->base, input.name);
     return PF_APPEND(binder->inputs, binder->input_count, err, input);
 }
 
@@ -314,8 +307,8 @@ static sluice_status add_label_set(bind_state *binder, imp_table *table, const c
         input.name = imp_format(binder->job, "%s:%s", input.name, labels.names[i]);
         valid &= !strchr(labels.names[i], ':');
         for (const st_type_def *type = base->types; type < base->types + base->type_count; type++)
-            binder->names_labels |= type->shared && !type->edge && st_type_may_have_label(type, labels.names[i]) &&
-                                    !st_schema_find(base, labels.names[i]);
+            binder->has_shared_labels |= type->shared && !type->edge && st_type_may_have_label(type, labels.names[i]) &&
+                                         !st_schema_find(base, labels.names[i]);
     }
     st_labels_free(&labels);
     PF_TRY(status);

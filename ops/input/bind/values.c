@@ -68,11 +68,11 @@ static bool parse_as(const bind_input *input, uint32_t column, st_type type)
     return false;
 }
 
-/* Under a type's name, the loader reads 007 as 7. It has no say in a value that identifies an element. */
+/* In a file with its table's layout, the loader reads 007 as 7. It has no say in a value that identifies an element. */
 static bool keeps_codes(const bind_state *binder, const bind_field *field)
 {
     const bind_input *input = binder->input;
-    bool keeps = input->edge ? field->literal : imp_is_label_name(input->name) && !input->only;
+    bool keeps = input->edge ? field->literal : !input->as_stored && !input->only;
 
     if (binder->mode != CO_LOAD_INSERT && binder->mode != CO_LOAD_OVERWRITE && input->columns[BIND_ID] == IMP_NONE)
         for (size_t i = 0; i < input->rules.count && input->rules.items[0]->kind != ST_RULE_KEY; i++)
@@ -268,7 +268,6 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
         return SLUICE_OK;
     const bool among_text = field->by_cell && field->type == ST_STRING && type != ST_STRING &&
                             !is_same_kind(field->stored_type, type) && !is_same_kind(field->usual_type, type);
-    binder->task->summary.needed |= among_text;
     if (among_text && wk_nature_of(&table->dialect.spelling, cell).changes & wk_changes_of(type))
         return BIND_REFUSE(
             binder, SLUICE_CONSTRAINT_TYPE,
@@ -321,14 +320,14 @@ static sluice_status read_tagged(bind_state *binder, uint32_t column, sluice_err
     const st_datum json = field->value.datum;
     st_tree *tree = NULL;
 
-    if (binder->input->source->type && bind_keeps_point_maps(binder, binder->input, field))
+    if (binder->input->as_stored && bind_keeps_point_maps(binder, binder->input, field))
         return SLUICE_OK;
     if (field->value.type != ST_JSON || (field->type == ST_JSON && !field->loose) || !json.bytes ||
         !memchr(json.bytes, '$', json.length))
         return SLUICE_OK;
     PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
     const st_node *root = st_tree_root(tree);
-    const bool by_type = binder->input->source->type != NULL; /* then the only tag is that of a point */
+    const bool by_type = binder->input->as_stored; /* then the only tag is that of a point */
     const bool tagged = is_tagged(root) && (!by_type || st_node_holds_point(root));
     st_tree_free(tree);
     field->value.tagged |= tagged && field->loose;

@@ -17,9 +17,10 @@ typedef struct bind_verdict {
     uint32_t rule;   /* by which it was found, or BIND_NO_RULE */
     uint16_t choice; /* for bind_choose_reading with that rule */
     uint16_t type;   /* its position, or BIND_NO_TYPE */
-    bool exists, refused;
-    bool is_restored; /* bind_keep_unique has replaced a unique value of the row */
-    bool is_known;    /* the base alone finds this node by that rule, under all labels that it will have */
+    uint16_t given;  /* a bit, modulo 16, for each rule under which this or an earlier row has given the node a value */
+    bool exists : 1, refused : 1;
+    bool is_restored : 1; /* bind_keep_unique has replaced a unique value of the row */
+    bool is_known : 1;    /* the base alone finds this node by that rule, under all labels that it will have */
 } bind_verdict;
 
 typedef struct bind_node_claim { /* its names follow. Texts are numbered among those of its task */
@@ -29,8 +30,8 @@ typedef struct bind_node_claim { /* its names follow. Texts are numbered among t
     uint32_t absent;             /* a bit for each field that the row has no member for; 0: there are none */
     uint32_t name_count : 24;
     bool
-        is_second_choice : 1; /* it was found by a later unique value, which counts only if no other row names that node */
-    bool has_id : 1;          /* the row gives `stored.key` as its `_id` */
+        is_second_choice : 1; /* a later property of --identify-by has found it, which counts only if no other row names that node */
+    bool has_id : 1; /* the row gives `stored.key` as its `_id` */
     bool must_exist : 1;
 } bind_node_claim;
 
@@ -41,16 +42,11 @@ typedef struct bind_node_name { /* the hash of an `_id` or a unique value */
     uint64_t given : 1;
 } bind_node_name;
 
-typedef struct bind_doubt { /* the rows of one name that took their second choice */
-    uint64_t rows, first_row;
-} bind_doubt;
-
 typedef struct bind_verdicts {
     const st_schema *schema; /* the base's, or `grown` */
     st_schema *grown;        /* by the tables of the nodes */
     bind_texts texts;
     bind_verdict *of_inputs; /* for those without claims */
-    bind_doubt *doubts;      /* per input; only that of `first_row` has them */
     pf_map rows;
 } bind_verdicts;
 
@@ -58,6 +54,10 @@ typedef struct bind_verdicts {
 
 bool bind_needs_claims(const bind_state *binder, const bind_input *input);
 sluice_status bind_refuse_several_nodes(bind_state *binder, sluice_error *err);
+/* Do several unique values of the current input have an equal say in which node a row means? */
+bool bind_has_rival_rules(const bind_input *input);
+/* Refuses a row because those values do not find the same node. */
+sluice_status bind_refuse_disagreement(bind_state *binder, sluice_error *err);
 /* Moves the current row's refusal into the texts, and clears the error. */
 sluice_status bind_keep_refusal(bind_state *binder, bind_texts *texts, uint32_t *ret_number, sluice_error *err);
 sluice_status bind_repeat_refusal(bind_state *binder, st_datum text, sluice_error *err);

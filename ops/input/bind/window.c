@@ -34,8 +34,7 @@ static sluice_status take_row(const window *own, const bind_held_row *held, slui
     binder->exists = binder->is_doomed = binder->gives_id = binder->fault.present = false;
     binder->directory_key = NULL;
     binder->group = 0;
-    if (!binder->task->summary.wants_label) /* else the inputs will be bound again */
-        PF_TRY(own->walk.each(binder, err));
+    PF_TRY(own->walk.each(binder, err));
     binder->row++;
     return SLUICE_OK;
 }

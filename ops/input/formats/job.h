@@ -177,7 +177,6 @@ struct imp_job {
     co_load_options options; /* of the request; after imp_split, of the load */
     bool as_loaded;          /* a load without a plan: the inputs are named and read as by `load` */
     bool schema_only;        /* that, or --infer: the files are meant for a load without a plan */
-    bool has_fallback;       /* if the inferred types refuse the rows, those load by label (BIND_IF_REFUSED) */
     bool sampled;            /* the plan rests on the first rows of some table */
     bool retypes;            /* a column without values may get another type */
     bool remapped;           /* a load without the plan would read the files differently */

@@ -436,13 +436,16 @@ static sluice_status guard_input(imp_job *job, const st_schema *schema, co_load_
 
     if (job->as_loaded) /* an earlier attempt had the same inputs */
         input->remap.inferred = NULL;
-    if (!type || (known && !imp_evolves(job)))
+    const bool keeps_declared = known && !imp_evolves(job); /* only its inferred columns are guarded */
+    if (!type || (keeps_declared && (!job->base->open || job->exported)))
         return SLUICE_OK;
     const uint32_t first = type->edge ? 2 : 0, count = first + type->property_count;
     IMP_NEW(job, checks, count + 1);
-    if (known)
+    for (uint32_t i = 0; keeps_declared && i < known->property_count; i++)
+        checks[first + i] = st_property_is_inferred(&known->properties[i]) ? WK_NO_CODES : 0;
+    if (known && !keeps_declared)
         memset(checks, WK_NO_CODES, count);
-    else if (input->remap.inferred)
+    else if (!known && input->remap.inferred)
         memcpy(checks, input->remap.inferred, count);
     for (uint32_t i = 0; known && i < known->property_count; i++) /* new properties follow these */
         if (known->properties[i].type != type->properties[i].type)

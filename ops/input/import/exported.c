@@ -134,6 +134,36 @@ sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_e
     return SLUICE_OK;
 }
 
+/* Is the input TYPE=DIRECTORY/TYPE.EXTENSION, with the schema of such an export in that directory? */
+static sluice_status is_exported_table(imp_job *job, const co_load_input *input, bool *ret_is, sluice_error *err)
+{
+    const char *name = pf_path_name(input->path);
+
+    *ret_is = false;
+    for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
+        const size_t length = type_length(name, extensions[e]);
+        if (length == 0 || length != strlen(input->type) || memcmp(name, input->type, length) != 0)
+            continue;
+        return find_file(job,
+                         imp_format(job, "%.*s" OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, (int)(name - input->path),
+                                    input->path, extensions[e]),
+                         ret_is, err);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_detect_exported_tables(imp_job *job, sluice_error *err)
+{
+    const int field = op_field_index(job->call->op, "tables");
+    bool are_exported = field >= 0 && job->options.input_count > 0;
+
+    for (uint32_t i = 0; are_exported && i < job->options.input_count; i++)
+        PF_TRY(is_exported_table(job, &job->options.inputs[i], &are_exported, err));
+    if (are_exported)
+        job->call->values[field].given = true;
+    return SLUICE_OK;
+}
+
 static const st_type_def *type_of(imp_job *job, const char *path, const char *extension)
 {
     const char *name = pf_path_name(path), *stem = imp_format(job, "%.*s", (int)type_length(name, extension), name);

@@ -45,6 +45,8 @@ sluice_status imp_warn_of_apoc_export(imp_job *job, sluice_error *err); /* after
 /* Adds the schema file of an export to job->inputs, which holds the files of `given`, the request's first input. */
 sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_error *err);
 bool imp_has_inference_flag(const imp_job *job);
+/* Sets --tables in the call, and so also for a host, if each input is a file of an export under its own type's name. */
+sluice_status imp_detect_exported_tables(imp_job *job, sluice_error *err);
 /* Takes that file out again. If the other inputs are the export's, gives them their types and sets job->exported. */
 sluice_status imp_open_export(imp_job *job, sluice_error *err);
 sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err); /* job->plan, if it is an export */

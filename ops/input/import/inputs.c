@@ -419,6 +419,8 @@ sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_er
         PF_TRY(imp_refuse_table_formats(job, err));
     job->options.inputs = (const void *)job->inputs.data;
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof(co_load_input));
+    if (expand)
+        PF_TRY(imp_detect_exported_tables(job, err));
     imp_check_partitions(job);
     return imp_fetch_inputs(job, err);
 }

@@ -264,7 +264,7 @@ void imp_find_missing_elsewhere(imp_inference *in)
     const bool stores_every_row = !job->options.skip_bad_rows && job->options.mode != CO_LOAD_UPSERT;
 
     /* An import that might succeed with the required property keeps it, since programs rely on that schema. */
-    if (!is_open || !stores_every_row || job->has_fallback)
+    if (!is_open || !stores_every_row)
         return;
     IMP_EACH (const imp_group, group, in->groups)
         IMP_EACH (const imp_text, text, group->type->has_row_labels ? group->label_texts : NULL)

@@ -703,7 +703,9 @@ bool imp_recalls_inference(const imp_job *job)
 
 const char *imp_requested_type(const imp_job *job, const imp_table *table)
 {
-    return job->recall ? job->recall->inputs[table->number].type : table->given.type;
+    if (job->recall)
+        return job->recall->inputs[table->number].type;
+    return table->given.given_name ? table->given.given_name : table->given.type;
 }
 
 const char *imp_renamed_link(const imp_job *job, const imp_table *table, const st_type_def *type, const char *heading)

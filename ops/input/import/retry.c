@@ -51,7 +51,8 @@ static bool is_ignored(const op_field *field, const op_value *value)
         return true;
     if (field->kind == OP_CHOICE && value->number == 0)
         return true;
-    return imp_is_one_of(field->name, length, "inputs plan branch evolve compress no-compress index no-index dry-run");
+    return imp_is_one_of(field->name, length,
+                         "inputs plan branch evolve compress no-compress index no-index dry-run tables");
 }
 
 sluice_status imp_digest_request(imp_job *job, sluice_error *err)

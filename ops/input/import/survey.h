@@ -25,6 +25,7 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     unsigned kinds;                 /* bits by wk_cell_kind */
     uint64_t count, empty, null_words, typed;
     bool outlier;        /* of one Arrow column: a value exceeds int64, or has a null item */
+    bool has_tag;        /* some value begins with a tag, such as {"$date": ...} */
     bool has_point;      /* some value begins with the tag of a point */
     imp_example untyped; /* the first plain text */
     imp_example misfit;  /* the first value that left no type possible */
@@ -199,7 +200,7 @@ imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *
 bool imp_example_precedes(const imp_example *one, const imp_example *other); /* any precedes none */
 imp_merge_fn imp_merge_example;                                              /* keeps the one in the first row */
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell);
-void imp_values_detect_point(imp_values *values, const wk_cell *cell); /* only that part of imp_values_add */
+void imp_values_detect_tags(imp_values *values, const wk_cell *cell); /* only that part of imp_values_add */
 void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property); /* which has the type json */
 void imp_values_declare(imp_values *values, st_type stored);
 void imp_values_merge(imp_values *values, const imp_values *more); /* of another file or column */

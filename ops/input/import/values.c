@@ -93,20 +93,22 @@ static void add_nature(imp_job *job, imp_values *values, const imp_table *table,
     values->untyped = imp_example_of(job, table, cell);
 }
 
-void imp_values_detect_point(imp_values *values, const wk_cell *cell)
+void imp_values_detect_tags(imp_values *values, const wk_cell *cell)
 {
     static const char tag[] = "\"" ST_POINT_TAG "\"";
 
-    if (cell->kind >= WK_CELL_STORED && cell->length > 0 && (cell->text[0] == '{' || cell->text[0] == '['))
-        values->has_point |=
-            memmem(cell->text, cell->length < TAG_REACH ? cell->length : TAG_REACH, tag, strlen(tag)) != NULL;
+    if (cell->kind < WK_CELL_STORED || cell->length == 0 || (cell->text[0] != '{' && cell->text[0] != '['))
+        return;
+    const size_t length = cell->length < TAG_REACH ? cell->length : TAG_REACH;
+    values->has_tag |= cell->kind != WK_CELL_STRING && memmem(cell->text, length, "\"$", 2) != NULL;
+    values->has_point |= memmem(cell->text, length, tag, strlen(tag)) != NULL;
 }
 
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
 {
     if (cell->kind <= WK_CELL_NULL)
         return;
-    imp_values_detect_point(values, cell);
+    imp_values_detect_tags(values, cell);
     values->count++;
     values->empty += cell->length == 0;
     values->kinds |= BIT(cell->kind);
@@ -135,6 +137,7 @@ static void add_counts(imp_values *values, const imp_values *more)
     values->unnatural |= more->unnatural;
     values->impossible |= more->impossible;
     values->kinds |= more->kinds;
+    values->has_tag |= more->has_tag;
     values->has_point |= more->has_point;
     values->useless |= more->useless;
     values->word = join_words(values->word, more->word);

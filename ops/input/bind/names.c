@@ -1,0 +1,177 @@
+/*
+ * What the names of a load's inputs mean (binder.h).
+ *
+ * In an open graph, a name that is a label means that label, with or without a colon (st_resolve_name). The exceptions are a
+ * plan, the files of an export and --tables, which name tables.
+ *
+ * The table `Person` can have fewer nodes than the label. Somebody who syncs `Person` may have only that table in mind, so the
+ * load is refused rather than deleting the others. The test needs no row of the input.
+ */
+#include "ops/input/bind/binder.h"
+#include "ops/input/passes/stored.h"
+
+const char *bind_name_of(const imp_job *job, uint32_t input)
+{
+    const co_load_input *given = job->tables ? &job->tables[input].given : &job->options.inputs[input];
+
+    if (given->given_name)
+        return given->given_name;
+    return given->type[0] || !job->tables ? given->type : job->tables[input].stem;
+}
+
+static bool names_tables(const imp_job *job)
+{
+    return job->entries || job->exported || imp_option(job, "tables")->given;
+}
+
+sluice_status bind_find_source(const imp_job *job, const st_schema *schema, const char *name, st_wanted wanted,
+                               st_source **ret_source, sluice_error *err)
+{
+    char label[ST_LABEL_NAME_BYTES];
+
+    if (!names_tables(job))
+        name = st_resolve_written_name(schema, name, wanted, label);
+    return st_source_find(schema, name, wanted, ret_source, err);
+}
+
+/* ---- the rows that a label has outside the named tables ---- */
+
+static bool is_named(const imp_job *job, const st_type_def *type)
+{
+    for (uint32_t i = 0; i < job->options.input_count; i++)
+        if (strcmp(bind_name_of(job, i), type->name) == 0)
+            return true;
+    return false;
+}
+
+/* Counts the label's rows in one of its tables. */
+static sluice_status count_part(st_snapshot *snapshot, const st_source *label, const st_type_def *type,
+                                uint64_t *ret_rows, sluice_error *err)
+{
+    st_source *source = NULL;
+
+    PF_TRY(st_source_open_scope(snapshot, &label->scope, &source, err));
+    const sluice_status status = st_source_count_part(source, st_source_part(source, type->table), ret_rows, err);
+    st_source_close(source);
+    return status;
+}
+
+/* Finds a table that has rows of the label, although it has another name and no input names it. NULL if there is none. */
+static sluice_status find_unnamed_table(const imp_job *job, st_snapshot *snapshot, const st_source *label,
+                                        const st_type_def **ret_type, sluice_error *err)
+{
+    *ret_type = NULL;
+    for (uint32_t i = 0; i < label->part_count && !*ret_type; i++) {
+        const st_type_def *type = label->parts[i].type;
+        uint64_t rows = 0;
+        if (strcmp(type->name, label->scope.labels[0]) != 0 && !is_named(job, type))
+            PF_TRY(count_part(snapshot, label, type, &rows, err));
+        if (rows > 0)
+            *ret_type = type;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status compare_rows(const imp_job *job, st_snapshot *snapshot, const char *name, bool *ret_differs,
+                                  sluice_error *err)
+{
+    const st_type_def *unnamed = NULL;
+    st_source *label = NULL;
+    uint64_t labelled = 0, all = 0;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(st_source_find(st_snapshot_view(snapshot)->schema, name, ST_WANT_ANY, &label, err));
+    const st_type_def *declared = label ? st_declared_table(label) : NULL;
+    if (declared) {
+        PF_GOTO(status, done, find_unnamed_table(job, snapshot, label, &unnamed, err));
+        PF_GOTO(status, done, count_part(snapshot, label, declared, &labelled, err));
+        status = st_snapshot_count(snapshot, declared, &all, err);
+    }
+done:
+    *ret_differs = !declared || unnamed || labelled != all;
+    st_source_close(label);
+    return status;
+}
+
+sluice_status bind_label_differs(imp_job *job, const st_source *label, bool *ret_differs, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    const sluice_status status = compare_rows(job, snapshot, label->name, ret_differs, err);
+    imp_close_unread(snapshot);
+    return status;
+}
+
+/* ---- the refusal ---- */
+
+static sluice_status refuse_name(const imp_job *job, const char *name, const st_source *label, const st_type_def *other,
+                                 bind_need need, sluice_error *err)
+{
+    const char *own = label->scope.labels[0];
+    const char *open = label->scope.edges ? "[:" : ":", *close = label->scope.edges ? "]" : "";
+
+    (void)pf_fail_private(err, SLUICE_USAGE, "a label has rows in a table that no input names",
+                          "%s also has rows in the table %s, which no input names", name, other->name);
+    if (job->options.if_same_count > 0)
+        pf_hint(err, "a conditional update names tables: add an input %s=FILE, or add --tables to update only %s",
+                other->name, own);
+    else if (need == BIND_NEVER)
+        pf_hint(err, "to cover those rows too, load %s%s%s=FILE in a command of its own; to keep them, add --tables",
+                open, own, close);
+    else
+        pf_hint(err, "write %s%s%s=FILE to delete those rows too if the input lacks them; to keep them, add --tables",
+                open, own, close);
+    return SLUICE_USAGE;
+}
+
+/* With a colon, the user has asked for the whole label, which only the binder can reach. */
+static sluice_status check_name(const imp_job *job, st_snapshot *base, const char *name, bind_need need,
+                                sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(base)->schema;
+    const st_type_def *other = NULL;
+    st_source *label = NULL;
+    sluice_status status = SLUICE_OK;
+
+    if (imp_is_label_name(name) ? need != BIND_NEVER : !st_schema_find(schema, name))
+        return SLUICE_OK;
+    char spelling[ST_LABEL_NAME_BYTES];
+    PF_TRY(st_source_find(schema, st_resolve_name(schema, name, ST_WANT_ANY, spelling), ST_WANT_ANY, &label, err));
+    if (label && !label->type && label->scope.count == 1)
+        status = find_unnamed_table(job, base, label, &other, err);
+    if (status == SLUICE_OK && other)
+        status = refuse_name(job, name, label, other, need, err);
+    st_source_close(label);
+    return status;
+}
+
+static bool must_cover_labels(const imp_job *job, const st_schema *schema)
+{
+    const co_load_options *options = &job->options;
+
+    return schema && schema->open && !names_tables(job) &&
+           (options->mode == CO_LOAD_SYNC || options->mode == CO_LOAD_OVERWRITE || options->if_same_count > 0);
+}
+
+sluice_status bind_check_covered(const imp_job *job, st_snapshot *base, bind_need need, sluice_error *err)
+{
+    if (!must_cover_labels(job, st_snapshot_view(base)->schema))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < job->options.input_count; i++)
+        if (i == 0 || strcmp(bind_name_of(job, i), bind_name_of(job, i - 1)) != 0)
+            PF_TRY(check_name(job, base, bind_name_of(job, i), need, err));
+    return SLUICE_OK;
+}
+
+sluice_status bind_check_names(imp_job *job, bind_need need, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+
+    if (!must_cover_labels(job, job->base))
+        return SLUICE_OK;
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    const sluice_status status = bind_check_covered(job, snapshot, need, err);
+    imp_close_unread(snapshot);
+    return status;
+}

@@ -1,0 +1,30 @@
+/*
+ * What a declared table tells a writer that names its label.
+ *
+ * In an open graph, a name means a label (st_resolve_name), whose elements may lie in any number of tables. A *declared* table is
+ * one that a schema file or an import has made, and so has no generated key. These functions read only the schema.
+ */
+#ifndef STORE_ELEMENT_DECLARED_H
+#define STORE_ELEMENT_DECLARED_H
+
+#include "store/labels/source.h"
+
+/* st_resolve_name for a writer. A declared type with several labels keeps its name, even if that is one of them, since the label
+ * alone would create nodes that lack the others. */
+const char *st_resolve_written_name(const st_schema *schema, const char *name, st_wanted wanted,
+                                    char label[ST_LABEL_NAME_BYTES]);
+
+/* The declared table that has the source's only label, as its name and as its own only label. NULL if there is none, or if the
+ * schema is closed. */
+const st_type_def *st_declared_table(const st_source *label);
+
+/* The node type at one end of a relationship type that has a declared table, if all its tables agree on it. Otherwise NULL.
+ * An endpoint that states no label has the labels of that type. Keys are unique only within a label, so a search of all nodes
+ * would be ambiguous, and would connect a node of another label where the intended one is missing. */
+const st_type_def *st_declared_end(const st_source *label, bool is_target);
+
+/* Has the declared table exactly the elements of the label, and have its endpoints' tables those of theirs? A writer may then
+ * take the faster route by type, which gives the same rows. SLUICE_TEST_BY_LABEL=1 makes the answer false. */
+bool st_label_is_table(const st_source *label);
+
+#endif
