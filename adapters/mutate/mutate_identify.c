@@ -12,9 +12,9 @@
  * relationships fill in what they find. The last step reads the remaining keys from the record, and refuses one that lacks them.
  */
 #include "adapters/mutate/mutate_bind.h"
-#include "store/element/declared.h"
 #include "store/format/tokens.h"
 #include "store/fragment/fragment_format.h"
+#include "store/labels/declared.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
 #include "store/value/scalar.h"
@@ -190,6 +190,25 @@ static sluice_status allow_recreation(mut_binder *binder, mut_draft *draft, cons
     return SLUICE_OK;
 }
 
+/* Makes a name of the key among the values of an upsert: that of the label's declared table, or else `_id`. *ret_name stays NULL if
+ * the values lack it. */
+static sluice_status name_by_key(mut_binder *binder, const mut_draft *draft, const st_node **ret_name,
+                                 sluice_error *err)
+{
+    const st_type_def *declared = draft->name->source ? st_declared_table(draft->name->source) : NULL;
+    const uint32_t count = declared ? declared->key_count : 1;
+    const st_node *name = NULL;
+    for (uint32_t i = 0; i < count; i++) {
+        const char *property = declared ? declared->properties[declared->key[i]].name : ST_PROPERTY_ID;
+        const st_node *value = st_node_member(draft->given.set, property);
+        if (!value)
+            return SLUICE_OK;
+        PF_TRY(mut_with_member(binder->arena, property, value, &name, err));
+    }
+    *ret_name = name;
+    return SLUICE_OK;
+}
+
 static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_error *err)
 {
     const st_type_def *type = draft->name->type;
@@ -202,9 +221,8 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
                             &draft->keys[MUT_OWN], err));
     if (draft->keys[MUT_OWN].bytes)
         return SLUICE_OK;
-    const st_node *id = draft->given.set ? st_node_member(draft->given.set, ST_PROPERTY_ID) : NULL;
-    if (!name && id && is_upsert(draft))
-        PF_TRY(mut_with_member(binder->arena, ST_PROPERTY_ID, id, &name, err));
+    if (!name && is_upsert(draft) && draft->given.set)
+        PF_TRY(name_by_key(binder, draft, &name, err));
     PF_TRY(find_node(binder, draft, name, &match, err));
     if (match.element) {
         take_element(draft, match.element);

@@ -3,8 +3,8 @@
  * Names are looked up in the base's schema, so the growth changes the meaning of none.
  */
 #include "adapters/mutate/mutate_bind.h"
-#include "store/element/declared.h"
 #include "store/element/route.h"
+#include "store/labels/declared.h"
 #include "store/labels/first_value.h"
 #include "store/labels/source_impl.h"
 #include "store/labels/spilled_vectors.h"

@@ -2,6 +2,8 @@
 
 import itertools
 import json
+import os
+import signal
 
 from support.program import ProgramTest, main
 
@@ -144,7 +146,9 @@ class BareNames(ProgramTest):
         for number, (name, forced) in enumerate(itertools.product(("LIVES", "[:LIVES]"), "01")):
             self.import_people_and_cities(graph := f"H{number}")
             env = {"SLUICE_TEST_BY_LABEL": forced}
-            self.done("load", graph, f"{name}=" + self.write("l.csv", "from,to\n2,1\n"), env=env)
+            self.done("load", graph, f"{name}=" + self.write("l.jsonl", {"from": "2", "to": "01"}), env=env)
+            upsert = {"op": "upsert", "node": "Person", "set": {"id": "2", "First Name": "Bob"}}
+            self.assertIn("updated 1", self.done("mutate", graph, self.write("m.jsonl", upsert), env=env).out)
             self.done("mutate", graph, self.write("m.jsonl", {"op": "insert", "edge": name, "from": 2, "to": 3}), env=env)
             self.refused(4, "load", graph, f"{name}=" + self.write("l.csv", "from,to\n3,1\n"), env=env)
             self.refused(4, "mutate", graph, self.write("m.jsonl", {"op": "insert", "edge": name, "from": 3, "to": 1}), env=env)
@@ -159,6 +163,16 @@ class BareNames(ProgramTest):
         self.done("import", "H", "Person.csv", "--mode", "sync")
         found = self.ask("H", "MATCH (p) WHERE NOT p:City RETURN labels(p)[0], size(keys(p)), p.`First Name` AS name")
         self.assertEqual(found, ["Former,2,Bo", "Person,2,Anna"])
+
+    def test_a_sync_by_type_notices_that_a_node_loses_its_label_meanwhile(self):
+        self.import_people_and_cities("H")
+        words = "load", "H", "Person=" + self.write("Person.csv", "id,First Name\n1,Ann\n"), "--mode", "sync"
+        process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_TEST_BULK": "1"})
+        stopped = self.stopped_process(process)
+        self.done("query", "H", "MATCH (p:Person {id: 2}) REMOVE p:Person SET p:Former", alone=False)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertEqual(self.ask("H", "MATCH (p:Former) RETURN p.id"), ["2"])
 
     def test_the_files_of_an_export_name_their_tables_in_every_mode(self):
         self.done("query", "G", "MATCH (a {k: 'a'}), (b {k: 'b'}) CREATE (a)-[:R {at: date('2026-01-31')}]->(b)")

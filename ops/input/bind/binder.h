@@ -12,11 +12,11 @@
 #include "ops/input/bind/exchange.h"
 #include "ops/input/import/survey.h"
 #include "platform/number_map.h"
-#include "store/element/declared.h"
 #include "store/element/fit.h"
 #include "store/element/identify.h"
 #include "store/element/route.h"
 #include "store/format/mix.h"
+#include "store/labels/declared.h"
 #include "store/labels/first_value.h"
 #include "store/labels/rule_values.h"
 #include "store/labels/source.h"
@@ -446,6 +446,10 @@ void bind_texts_free(bind_texts *texts);
 /* ---- names.c ---- */
 
 const char *bind_name_of(const imp_job *job, uint32_t input); /* as it was given */
+bool bind_is_plain_load(const imp_job *job);                  /* neither an import nor --evolve */
+/* Does the job import a relationship type that an earlier import has divided among tables, one for each pair of node types? It
+ * divides the rows in the same way, and so reaches only those tables. */
+bool bind_is_divided(const imp_job *job, const st_source *label);
 /* As st_source_find, for a name that was given to this job. */
 sluice_status bind_find_source(const imp_job *job, const st_schema *schema, const char *name, st_wanted wanted,
                                st_source **ret_source, sluice_error *err);

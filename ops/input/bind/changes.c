@@ -198,14 +198,32 @@ static sluice_status compare_bases(comparison *all, st_snapshot *later, sluice_e
     return all->is_void || all->names.count == 0 ? SLUICE_OK : search_logs(all, err);
 }
 
+/* The inputs of a plain load were staged as they are, because each label lay in one table. Does it in this schema too? */
+static sluice_status keeps_tables(const bind_state *binder, const st_schema *schema, bool *ret_keeps, sluice_error *err)
+{
+    for (const bind_input *input = binder->inputs; *ret_keeps && input < binder->inputs + binder->input_count;
+         input++) {
+        st_source *label = NULL;
+        if (input->source->type || !input->starts_name)
+            continue;
+        PF_TRY(bind_find_source(binder->request->job, schema, input->name, ST_WANT_ANY, &label, err));
+        *ret_keeps = label && st_label_is_table(label);
+        st_source_close(label);
+    }
+    return SLUICE_OK;
+}
+
 sluice_status bind_holds(load_job *job, st_snapshot *base, bool *ret_holds, sluice_error *err)
 {
     bind_state *binder = job->binding;
     comparison all = {.binder = binder};
 
     *ret_holds = true;
-    if (!binder || !binder->leader || !binder->leader->is_complete)
+    if (!binder || !binder->leader)
         return SLUICE_OK;
+    if (!binder->leader->is_complete)
+        return binder->request->binder.declines ? SLUICE_OK
+                                                : keeps_tables(binder, st_snapshot_view(base)->schema, ret_holds, err);
     const st_view *earlier = st_snapshot_view(binder->snapshot), *later = st_snapshot_view(base);
     if (pf_id_equal(&earlier->head, &later->head))
         return SLUICE_OK;

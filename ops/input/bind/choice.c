@@ -52,27 +52,12 @@ static bool has_plain_inputs(const imp_job *job)
 
 /* ---- by the names ---- */
 
-static bool is_plain_load(const imp_job *job)
-{
-    return job->as_loaded && !imp_evolves(job);
-}
-
-/* An import divides a relationship type among one declared table for each pair of node types, and does so again the next time. */
-static bool is_divided_by_import(const st_source *source)
-{
-    bool is_divided = source->scope.edges && source->part_count > 0;
-
-    for (uint32_t i = 0; i < source->part_count; i++)
-        is_divided &= !st_has_generated_key(source->parts[i].type);
-    return is_divided;
-}
-
 /* For a name without a table of its own. An import and --evolve add a type for one that is new to the graph. */
 static bind_need need_of_other_name(const imp_job *job, const char *name, const st_source *source)
 {
-    bool means_label = imp_is_label_name(name) || (is_plain_load(job) && (source || job->base->open));
+    bool means_label = imp_is_label_name(name) || (bind_is_plain_load(job) && (source || job->base->open));
 
-    means_label |= job->base->open && source && !is_divided_by_import(source);
+    means_label |= job->base->open && source && !bind_is_divided(job, source);
     for (uint32_t i = 0; source && i < source->part_count; i++)
         means_label |= source->parts[i].type->shared;
     return means_label ? BIND_ALWAYS : BIND_NEVER;
@@ -92,7 +77,7 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
     }
     if (!source->type && !st_label_is_table(source)) {
         differs = true;
-        if (!is_plain_load(job) || !has_names)
+        if (!bind_is_plain_load(job) || !has_names)
             PF_TRY(bind_label_differs(job, source, &differs, err));
     }
     if (differs)
@@ -231,7 +216,7 @@ sluice_status bind_load(imp_job *job, bind_need need, co_load_result *result, sl
     bind_request request = {.binder = {.phases = phases,
                                        .request = &job->digest,
                                        .is_optional = need == BIND_IF_NEEDED,
-                                       .declines = !is_plain_load(job),
+                                       .declines = !bind_is_plain_load(job),
                                        .bind = bind_lead,
                                        .open = bind_layout_open,
                                        .close = bind_layout_close,

@@ -197,9 +197,16 @@ typedef sluice_status key_search_fn(bind_search *search, const bind_end_name *na
 static sluice_status search_written_key(bind_search *search, const bind_end_name *name, const st_type_def *type,
                                         sluice_error *err)
 {
+    const st_datum text = {name->cell->text, name->cell->length};
+    pf_buffer *key = &search->binder->value;
+
     if (is_misleading_as(name, 0, key_type_of(type)))
         return SLUICE_OK;
-    return bind_search_key(search, type, (st_datum){name->cell->text, name->cell->length}, err);
+    if (type->key_count != 1 || key_type_of(type) == ST_STRING)
+        return bind_search_key(search, type, text, err);
+    /* The nodes of this load are listed by the standard text of their keys, so 01 must become 1. */
+    PF_TRY(bind_respell_key(search->binder, &(bind_text_format){0}, type, text, key, &(bool){0}, err));
+    return bind_search_key(search, type, st_bytes_of(key), err);
 }
 
 static sluice_status search_respelled_key(bind_search *search, const bind_end_name *name, const st_type_def *type,
@@ -215,14 +222,20 @@ static sluice_status search_respelled_key(bind_search *search, const bind_end_na
     return is_valid ? bind_search_key(search, type, st_bytes_of(key), err) : SLUICE_OK;
 }
 
+static bool may_be_key_of(const bind_end_name *name, const st_type_def *type)
+{
+    if (st_has_generated_key(type))
+        return false;
+    return name->is_bare || (name->object.count == 1 && type->key_count == 1 &&
+                             strcmp(name->members->name, type->properties[type->key[0]].name) == 0);
+}
+
 static sluice_status search_keys(bind_search *search, const bind_end_name *name, key_search_fn *each, sluice_error *err)
 {
     const st_schema *schema = search->binder->verdicts->schema;
 
-    if (!name->is_bare)
-        return SLUICE_OK;
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count && !type->edge; type++)
-        if (!st_has_generated_key(type) && st_scope_extent(&search->among->scope, type) != ST_NO_ROWS)
+        if (may_be_key_of(name, type) && st_scope_extent(&search->among->scope, type) != ST_NO_ROWS)
             PF_TRY(each(search, name, type, err));
     return SLUICE_OK;
 }

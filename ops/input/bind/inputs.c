@@ -85,21 +85,6 @@ static sluice_status reopen_source(bind_state *binder, st_source *known, st_sour
     return status;
 }
 
-/* The node type at this end of all tables of the source, or NULL. */
-static const st_type_def *find_common_end(const bind_state *binder, const st_source *source, bind_role end)
-{
-    const st_type_def *node = NULL;
-
-    for (uint32_t i = 0; i < source->part_count; i++) {
-        const st_type_def *edge = source->parts[i].type;
-        const st_type_def *own = &binder->base->types[end == BIND_TO ? edge->to : edge->from];
-        if (node && node != own)
-            return NULL;
-        node = own;
-    }
-    return node;
-}
-
 /* Does the heading of an endpoint name another label of the graph than that of `node`? */
 static bool states_other_label(const bind_state *binder, const char *space, const st_type_def *node)
 {
@@ -136,7 +121,7 @@ static const char *find_end_label(bind_state *binder, bind_input *input, bind_ro
 static sluice_status open_end(bind_state *binder, bind_input *input, bind_role end, sluice_error *err)
 {
     const st_source *source = input->source;
-    const st_type_def *node = source->type || !binder->base->open ? find_common_end(binder, source, end) : NULL;
+    const st_type_def *node = source->type || !binder->base->open ? st_common_end(source, end == BIND_TO) : NULL;
     st_source **own = &input->ends[end].source, *known = NULL;
     const char *name;
 

@@ -9,6 +9,7 @@
  */
 #include "ops/input/bind/binder.h"
 #include "ops/input/passes/stored.h"
+#include "ops/write/inputs.h"
 
 const char *bind_name_of(const imp_job *job, uint32_t input)
 {
@@ -17,6 +18,22 @@ const char *bind_name_of(const imp_job *job, uint32_t input)
     if (given->given_name)
         return given->given_name;
     return given->type[0] || !job->tables ? given->type : job->tables[input].stem;
+}
+
+bool bind_is_plain_load(const imp_job *job)
+{
+    return job->as_loaded && !imp_evolves(job);
+}
+
+bool bind_is_divided(const imp_job *job, const st_source *label)
+{
+    if (bind_is_plain_load(job) || !label->scope.edges || label->type || label->alias ||
+        st_schema_find(label->schema, label->scope.labels[0]))
+        return false;
+    for (uint32_t i = 0; i < label->part_count; i++)
+        if (st_type_is_declared(label->parts[i].type))
+            return true;
+    return false;
 }
 
 static bool names_tables(const imp_job *job)
@@ -60,15 +77,32 @@ static sluice_status count_part(st_snapshot *snapshot, const st_source *label, c
 static sluice_status find_unnamed_table(const imp_job *job, st_snapshot *snapshot, const st_source *label,
                                         const st_type_def **ret_type, sluice_error *err)
 {
+    const bool is_divided = bind_is_divided(job, label);
+
     *ret_type = NULL;
     for (uint32_t i = 0; i < label->part_count && !*ret_type; i++) {
         const st_type_def *type = label->parts[i].type;
         uint64_t rows = 0;
-        if (strcmp(type->name, label->scope.labels[0]) != 0 && !is_named(job, type))
+        const bool is_own = is_divided ? st_type_is_declared(type) : strcmp(type->name, label->scope.labels[0]) == 0;
+        if (!is_own && !is_named(job, type))
             PF_TRY(count_part(snapshot, label, type, &rows, err));
         if (rows > 0)
             *ret_type = type;
     }
+    return SLUICE_OK;
+}
+
+/* Has the table of the label's name a row that has lost the label? */
+static sluice_status has_unlabelled_row(st_snapshot *snapshot, const st_source *label, bool *ret_has, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find(label->schema, label->scope.labels[0]);
+    uint64_t labelled = 0, all = 0;
+
+    if (type && st_source_part(label, type->table)) {
+        PF_TRY(count_part(snapshot, label, type, &labelled, err));
+        PF_TRY(st_snapshot_count(snapshot, type, &all, err));
+    }
+    *ret_has = labelled != all;
     return SLUICE_OK;
 }
 
@@ -77,18 +111,15 @@ static sluice_status compare_rows(const imp_job *job, st_snapshot *snapshot, con
 {
     const st_type_def *unnamed = NULL;
     st_source *label = NULL;
-    uint64_t labelled = 0, all = 0;
     sluice_status status = SLUICE_OK;
 
+    *ret_differs = true;
     PF_TRY(st_source_find(st_snapshot_view(snapshot)->schema, name, ST_WANT_ANY, &label, err));
-    const st_type_def *declared = label ? st_declared_table(label) : NULL;
-    if (declared) {
-        PF_GOTO(status, done, find_unnamed_table(job, snapshot, label, &unnamed, err));
-        PF_GOTO(status, done, count_part(snapshot, label, declared, &labelled, err));
-        status = st_snapshot_count(snapshot, declared, &all, err);
+    if (label && st_declared_table(label)) {
+        status = find_unnamed_table(job, snapshot, label, &unnamed, err);
+        if (status == SLUICE_OK && !unnamed)
+            status = has_unlabelled_row(snapshot, label, ret_differs, err);
     }
-done:
-    *ret_differs = !declared || unnamed || labelled != all;
     st_source_close(label);
     return status;
 }
@@ -125,23 +156,41 @@ static sluice_status refuse_name(const imp_job *job, const char *name, const st_
     return SLUICE_USAGE;
 }
 
+static sluice_status check_label(const imp_job *job, st_snapshot *base, const char *name, const st_source *label,
+                                 bind_need need, sluice_error *err)
+{
+    const st_type_def *other = NULL;
+    bool has_unlabelled = false;
+
+    PF_TRY(find_unnamed_table(job, base, label, &other, err));
+    if (other)
+        return refuse_name(job, name, label, other, need, err);
+    if (need == BIND_NEVER && job->options.if_same_count == 0)
+        PF_TRY(has_unlabelled_row(base, label, &has_unlabelled, err));
+    if (!has_unlabelled)
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_USAGE, "a table has rows without its label",
+                          "the table of %s also has nodes that have lost that label", name);
+    pf_hint(err, "to spare them, load :%s=FILE in a command of its own; to cover them too, add --tables",
+            label->scope.labels[0]);
+    return SLUICE_USAGE;
+}
+
 /* With a colon, the user has asked for the whole label, which only the binder can reach. */
 static sluice_status check_name(const imp_job *job, st_snapshot *base, const char *name, bind_need need,
                                 sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(base)->schema;
-    const st_type_def *other = NULL;
+    char spelling[ST_LABEL_NAME_BYTES];
     st_source *label = NULL;
     sluice_status status = SLUICE_OK;
 
-    if (imp_is_label_name(name) ? need != BIND_NEVER : !st_schema_find(schema, name))
+    if (imp_is_label_name(name) && need != BIND_NEVER)
         return SLUICE_OK;
-    char spelling[ST_LABEL_NAME_BYTES];
     PF_TRY(st_source_find(schema, st_resolve_name(schema, name, ST_WANT_ANY, spelling), ST_WANT_ANY, &label, err));
-    if (label && !label->type && label->scope.count == 1)
-        status = find_unnamed_table(job, base, label, &other, err);
-    if (status == SLUICE_OK && other)
-        status = refuse_name(job, name, label, other, need, err);
+    const bool is_one_label = label && !label->type && !label->alias && label->scope.count == 1;
+    if (is_one_label && (st_schema_find(schema, label->scope.labels[0]) || bind_is_divided(job, label)))
+        status = check_label(job, base, name, label, need, err);
     st_source_close(label);
     return status;
 }

@@ -1,9 +1,9 @@
 /* Declared tables of labels (declared.h). */
-#include "store/element/declared.h"
+#include "store/labels/declared.h"
 #include "platform/test_switch.h"
 #include "store/schema/placement.h"
 
-static bool is_declared(const st_type_def *type)
+bool st_type_is_declared(const st_type_def *type)
 {
     return !type->shared && !st_has_generated_key(type);
 }
@@ -23,34 +23,43 @@ const st_type_def *st_declared_table(const st_source *label)
     if (!label->schema->open || label->type || label->alias || label->scope.count != 1)
         return NULL;
     const st_type_def *type = st_schema_find(label->schema, label->scope.labels[0]);
-    if (!type || type->edge != label->scope.edges || !is_declared(type) || !st_type_is_exactly(type, &label->scope))
+    if (!type || type->edge != label->scope.edges || !st_type_is_declared(type) ||
+        !st_type_is_exactly(type, &label->scope))
         return NULL;
     return type;
 }
 
-const st_type_def *st_declared_end(const st_source *label, bool is_target)
+const st_type_def *st_common_end(const st_source *edges, bool is_target)
 {
     const st_type_def *node = NULL;
-    bool has_declared_part = false;
 
-    PF_ASSERT(label->scope.edges);
-    for (uint32_t i = 0; i < label->part_count; i++) {
-        const st_type_def *edge = label->parts[i].type;
-        const st_type_def *own = &label->schema->types[is_target ? edge->to : edge->from];
+    PF_ASSERT(edges->scope.edges);
+    for (uint32_t i = 0; i < edges->part_count; i++) {
+        const st_type_def *edge = edges->parts[i].type;
+        const st_type_def *own = &edges->schema->types[is_target ? edge->to : edge->from];
         if (node && node != own)
             return NULL;
         node = own;
-        has_declared_part |= is_declared(edge);
     }
-    if (!has_declared_part || !is_declared(node) || st_type_label_count(node) != 1)
-        return NULL;
     return node;
+}
+
+const st_type_def *st_declared_end(const st_source *label, bool is_target)
+{
+    const st_type_def *node = st_common_end(label, is_target);
+
+    if (!node || !st_type_is_declared(node) || st_type_label_count(node) != 1)
+        return NULL;
+    for (uint32_t i = 0; i < label->part_count; i++)
+        if (st_type_is_declared(label->parts[i].type))
+            return node;
+    return NULL;
 }
 
 /* Has this node type one label, and exactly the nodes with that label? */
 static bool holds_its_label(const st_schema *schema, const st_type_def *node)
 {
-    if (!is_declared(node) || st_type_label_count(node) != 1 || st_type_stores_labels(node))
+    if (!st_type_is_declared(node) || st_type_label_count(node) != 1 || st_type_stores_labels(node))
         return false;
     const char *label = st_type_label(node, 0);
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count && !type->edge; type++)

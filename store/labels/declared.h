@@ -4,10 +4,12 @@
  * In an open graph, a name means a label (st_resolve_name), whose elements may lie in any number of tables. A *declared* table is
  * one that a schema file or an import has made, and so has no generated key. These functions read only the schema.
  */
-#ifndef STORE_ELEMENT_DECLARED_H
-#define STORE_ELEMENT_DECLARED_H
+#ifndef STORE_LABELS_DECLARED_H
+#define STORE_LABELS_DECLARED_H
 
 #include "store/labels/source.h"
+
+bool st_type_is_declared(const st_type_def *type);
 
 /* st_resolve_name for a writer. A declared type with several labels keeps its name, even if that is one of them, since the label
  * alone would create nodes that lack the others. */
@@ -18,7 +20,9 @@ const char *st_resolve_written_name(const st_schema *schema, const char *name, s
  * schema is closed. */
 const st_type_def *st_declared_table(const st_source *label);
 
-/* The node type at one end of a relationship type that has a declared table, if all its tables agree on it. Otherwise NULL.
+/* The node type that all tables of a source have at one end, or NULL. */
+const st_type_def *st_common_end(const st_source *edges, bool is_target);
+/* The same, but only if that type and one of those tables are declared.
  * An endpoint that states no label has the labels of that type. Keys are unique only within a label, so a search of all nodes
  * would be ambiguous, and would connect a node of another label where the intended one is missing. */
 const st_type_def *st_declared_end(const st_source *label, bool is_target);
