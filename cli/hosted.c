@@ -282,7 +282,7 @@ static sluice_status run_without_access(op_call *call, sluice_error *err)
     return status;
 }
 
-sluice_status cli_dispatch(cli_run *run, sluice_error *err)
+static sluice_status dispatch_once(cli_run *run, sluice_error *err)
 {
     op_call *call = &run->call;
     cli_handover handover = {
@@ -314,6 +314,14 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
         status = op_run(call, err);
     }
     close_handover(&handover); /* not earlier: the writer of a named pipe would lose its reader */
+    return status;
+}
+
+sluice_status cli_dispatch(cli_run *run, sluice_error *err)
+{
+    const sluice_status status = dispatch_once(run, err);
+    if (op_retries_by_time(&run->call, status, err))
+        return dispatch_once(run, err);
     return status;
 }
 

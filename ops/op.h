@@ -45,6 +45,14 @@ typedef struct op_input { /* of a load, given by the program rather than in the 
 
 typedef sluice_status op_document_fn(void *context, const st_node *document, sluice_error *err);
 
+/* How an upsert orders files such as NAME.gz and NAME. Releases up to 0.6.0 did so by their times, and the digests in their
+ * receipts have that order. */
+typedef enum op_namesake_order {
+    OP_NAMESAKES_BY_NAME,
+    OP_NAMESAKES_DIFFER, /* by name, and their times would give another order */
+    OP_NAMESAKES_BY_TIME
+} op_namesake_order;
+
 /* Zero, except for `op`, is a valid call. Everything that the caller sets is borrowed. */
 struct op_call {
     const op_def *op;
@@ -54,15 +62,16 @@ struct op_call {
 
     /* Where it runs */
     const char *path;
-    st_graph *graph;            /* NULL: opened from `path` for this call */
-    st_snapshot *snapshot;      /* NULL: pinned by the request's branch and place */
-    wk_executor *executor;      /* of a host's long-lived runner; NULL: made for this call */
-    pf_id epoch;                /* of the writes through `graph`; nil: a new one */
-    const char *actor;          /* NULL: "cli" */
-    bool owns_process;          /* may fork workers, handle signals and limit the process's memory */
-    bool hosted;                /* in a runner, which has a memory limit already */
-    bool rerun;                 /* after an earlier runner of the job was lost */
-    bool has_generated_id;      /* the caller gave no "op-id", so a repeated request gets another */
+    st_graph *graph;       /* NULL: opened from `path` for this call */
+    st_snapshot *snapshot; /* NULL: pinned by the request's branch and place */
+    wk_executor *executor; /* of a host's long-lived runner; NULL: made for this call */
+    pf_id epoch;           /* of the writes through `graph`; nil: a new one */
+    const char *actor;     /* NULL: "cli" */
+    bool owns_process;     /* may fork workers, handle signals and limit the process's memory */
+    bool hosted;           /* in a runner, which has a memory limit already */
+    bool rerun;            /* after an earlier runner of the job was lost */
+    bool has_generated_id; /* the caller gave no "op-id", so a repeated request gets another */
+    op_namesake_order namesakes;
     unsigned stopped_seconds;   /* coord/pool/pool.h */
     struct op_hosting *hosting; /* ops/hosting.h; NULL outside a runner */
     /* Runs the tasks of optimize and index on a cluster (coord/pool/cluster.h); NULL: on this machine. */
@@ -99,6 +108,9 @@ struct op_call {
 
 /* Validates the request and runs it. An error after the commit point says so in `committed`. */
 sluice_status op_run(op_call *call, sluice_error *err);
+/* Might the failed call be the retry of an upsert that ordered its files by time? Then this prepares it to run again in that
+ * order. Its operation id is in use, so it cannot commit. */
+bool op_retries_by_time(op_call *call, sluice_status status, sluice_error *err);
 /* Marks an error that came after the call's write, such as one of printing, as committed. */
 void op_mark_committed(const op_call *call, sluice_error *err);
 

@@ -287,7 +287,7 @@ static sluice_status run_reporting_waits(op_call *call, sluice_error *err)
     return status;
 }
 
-sluice_status op_run(op_call *call, sluice_error *err)
+static sluice_status run_once(op_call *call, sluice_error *err)
 {
     st_graph *borrowed_graph = call->graph;
     st_snapshot *borrowed_snapshot = call->snapshot;
@@ -319,5 +319,24 @@ sluice_status op_run(op_call *call, sluice_error *err)
         st_graph_close(call->graph);
     call->snapshot = borrowed_snapshot;
     call->graph = borrowed_graph;
+    return status;
+}
+
+bool op_retries_by_time(op_call *call, sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_IDEMPOTENCY_CONFLICT || call->namesakes != OP_NAMESAKES_DIFFER)
+        return false;
+    if (err && err->committed == SLUICE_TRUE)
+        return false;
+    call->namesakes = OP_NAMESAKES_BY_TIME;
+    pf_error_clear(err);
+    return true;
+}
+
+sluice_status op_run(op_call *call, sluice_error *err)
+{
+    const sluice_status status = run_once(call, err);
+    if (op_retries_by_time(call, status, err))
+        return run_once(call, err);
     return status;
 }

@@ -78,8 +78,8 @@ def _refuse_if_strict(operation: Operation) -> None:
                        "operation_id": operation.request["op_id"] if may_be_retry else None})
 
 
-def _list_files(operation: Operation) -> list[Input]:
-    said: set[str] = set()
+def _list_files(operation: Operation, by_time: bool = False) -> list[Input]:
+    said = {warning.text for warning in operation.listing}
 
     def warn(text: str) -> None:
         if text in said:
@@ -93,7 +93,8 @@ def _list_files(operation: Operation) -> list[Input]:
 
     plan = operation.request.get("plan")
     paths = _paths.expand([(given.type, given.rows) for given in operation.inputs], warn,
-                          operation.name == "import" or bool(plan), plan, operation.request.get("mode") == "upsert")
+                          operation.name == "import" or bool(plan), plan, operation.request.get("mode") == "upsert",
+                          by_time)
     _refuse_if_strict(operation)
     return [given._replace(rows=rows) for number, given in enumerate(operation.inputs)
             for rows in paths.get(number, [given.rows])]
@@ -120,17 +121,27 @@ class Host(abc.ABC):
     def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
         """Yields the output, and returns the last event, "end" or "error"."""
 
+    def _send(self, operation: Operation) -> Generator[bytes, None, Document]:
+        with rows_in_files(operation), contextlib.ExitStack() as files:
+            return (yield from self._exchange(operation, files))
+
     def stream(self, operation: Operation) -> Generator[bytes, None, None]:
         """The output in pieces. Closing the generator early cancels a read."""
         if operation.request.get("workers") == 0:
             del operation.request["workers"]
         if operation.name in WITH_ID or (operation.name == "query" and operation.writes):
             operation.request.setdefault("op_id", new_operation_id())
-        if operation.inputs:
+        given = operation.inputs
+        if given:
             operation.inputs = _list_files(operation)
+        listed = operation.inputs
         try:
-            with rows_in_files(operation), contextlib.ExitStack() as files:
-                last = yield from self._exchange(operation, files)
+            last = yield from self._send(operation)
+            if given and last.get("code") == "IDEMPOTENCY_CONFLICT" and not last.get("committed"):
+                operation.inputs = given  # it may be the retry of an upsert that ordered its files by time
+                operation.inputs = _list_files(operation, by_time=True)
+                if operation.inputs != listed:
+                    last = yield from self._send(operation)
             if last["event"] == "error":
                 raise from_document(last)
         except SluiceError as error:

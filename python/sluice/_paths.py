@@ -308,11 +308,14 @@ def _skip_copies(files: list[File], warn: Callable[[str], None]) -> None:
             warn(Overlap(f"{file.path}: read, since it is not a copy of {compared.path}"))
 
 
-def _order_namesakes(files: list[File]) -> None:
-    """The last row of a key wins an upsert, so namesakes exchange their places until the older is read first."""
+def _order_namesakes(files: list[File], by_time: bool) -> None:
+    """The last row of a key wins an upsert, so NAME.zst is read first, then NAME.gz, and NAME last.
+
+    Releases up to 0.6.0 ordered them `by_time`, and the digests in their receipts have that order.
+    """
 
     def age(file: File) -> tuple[int, int]:
-        return file.status.st_mtime_ns if file.status else 0, -len(file.path)
+        return file.status.st_mtime_ns if by_time and file.status else 0, -len(file.path)
 
     places = collections.defaultdict(list)
     for place, file in enumerate(files):
@@ -345,6 +348,7 @@ def expand(
     planned: bool = False,
     plan: str | None = None,
     upserts: bool = False,
+    by_time: bool = False,
 ) -> dict[int, list[str]]:
     """For the position of each path among pairs of a type and a source, the files to read in its place."""
     files: list[File] = []
@@ -355,7 +359,7 @@ def expand(
             _skip_leftovers(own, warn)
             _skip_copies(own, warn)
             if upserts:  # the order is part of the digest that a retry must repeat
-                _order_namesakes(own)
+                _order_namesakes(own, by_time)
             files += own
     _skip_repeats(files, planned)
     paths: dict[int, list[str]] = {file.argument: [] for file in files}

@@ -128,23 +128,40 @@ class Paths(ApiTest):
         sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync")
         check(self.take_warnings())
 
-    def test_an_upsert_reads_the_older_of_two_namesakes_first(self) -> None:
-        ages = {"d/a.csv.gz": 1, "d/a.csv": 1, "d/b.csv": 1, "d/b.csv.gz": 2, "d/c.csv.zst": 1, "d/c.csv": 2,
-                "d/c.csv.gz": 3}
+    def test_an_upsert_orders_namesakes_by_name(self) -> None:
+        ages = {"d/a.csv.gz": 1, "d/a.csv": 1, "d/b.csv.gz": 2, "d/b.csv": 1, "d/c.csv.zst": 3, "d/c.csv.gz": 2,
+                "d/c.csv": 1}
         put(*ages)
         for name, seconds in ages.items():
             os.utime(name, (seconds, seconds))
         self.assertEqual(_paths.expand([("P", "d")], [].append, upserts=True), {0: list(ages)})
-        self.graph.load({"P": "d"})  # the times of files must not change what a retry sends
+        self.graph.load({"P": "d"})  # other modes keep the order of the names
         self.assertEqual([file for file, _ in self.stored()], sorted(ages))
 
         Path("e").mkdir()
         Path("e/k.csv").write_text("id,n\n1,plain\n")
         Path("e/k.csv.gz").write_bytes(gzip.compress(b"id,n\n1,packed\n"))
-        for older, winner in ("e/k.csv.gz", "plain"), ("e/k.csv", "packed"):
+        for older in "e/k.csv", "e/k.csv.gz":
             os.utime("e/k.csv"), os.utime("e/k.csv.gz"), os.utime(older, (1, 1))
             self.done("import", "H", "e", "--mode", "upsert")
-            self.assertIn(winner, self.done("scan", "H", "k").out)
+            self.assertIn("plain", self.done("scan", "H", "k").out)
+            self.done("load", "H", "k=e", "--mode", "upsert", "--op-id", "night")
+
+    def test_a_receipt_with_namesakes_in_order_of_time_answers_its_retry(self) -> None:
+        Path("d").mkdir()
+        Path("d/a.csv").write_text("file,day\na,1\n")
+        Path("d/a.csv.gz").write_bytes(gzip.compress(b"file,day\na,2\n"))
+        os.utime("d/a.csv", (1, 1))
+        first = self.graph.load({"K": ["d/a.csv", "d/a.csv.gz"]}, mode="upsert", operation="night")
+        self.configure_api("G")
+        self.serve()
+        for graph in self.graph, self.enterContext(sluice.connect("G", socket=self.socket_path)):
+            again = graph.load({"K": "d"}, mode="upsert", operation="night")
+            self.assertEqual((again.commit, again.repeated), (first.commit, True))
+        for place in "./G", self.url():
+            retry = self.start("load", place, "K=d", "--mode", "upsert", "--op-id", "night",
+                               env={"SLUICE_TOKEN": "G-admin", "SLUICE_SOCKET": self.socket_path})
+            self.assertIn("done before", self.finish(retry).out)
 
     def test_an_older_or_truncated_copy_is_skipped(self) -> None:
         def pack(text: bytes, suffix: str) -> bytes:

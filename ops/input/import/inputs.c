@@ -259,19 +259,25 @@ static void warn_of_namesakes(imp_job *job, const namesakes_list *pairs)
     }
 }
 
-/* The last row of a key wins an upsert, so namesakes exchange their places until the older is read first. */
-static void order_namesakes(const namesakes_list *pairs)
+/* The last row of a key wins an upsert, and a compressed file is usually the older. So namesakes exchange their places until
+ * NAME.zst is read first, then NAME.gz, and NAME last. Their times count only for a retry (op_retries_by_time). */
+static void order_namesakes(op_call *call, const namesakes_list *pairs)
 {
     for (bool exchanged = true; exchanged;) {
         exchanged = false;
         for (size_t i = 0; i < pairs->count; i++) {
             candidate *packed = pairs->items[i].files[0], *original = pairs->items[i].files[1];
-            const bool is_older = packed->modified_ns <= original->modified_ns;
             const size_t position = packed->position;
-            if (packed->skipped || original->skipped || is_older == (position < original->position))
+            if (packed->skipped || original->skipped)
                 continue;
             if (!can_be_read_twice(&packed->input) || !can_be_read_twice(&original->input))
-                continue; /* a pipe has no age, and its writer may rely on the order */
+                continue; /* the writer of a pipe may rely on the order */
+            const bool is_newer = packed->modified_ns > original->modified_ns;
+            if (is_newer && call->namesakes == OP_NAMESAKES_BY_NAME)
+                call->namesakes = OP_NAMESAKES_DIFFER;
+            const bool goes_last = is_newer && call->namesakes == OP_NAMESAKES_BY_TIME;
+            if (goes_last == (position > original->position))
+                continue;
             packed->position = original->position;
             original->position = position;
             exchanged = true;
@@ -293,7 +299,7 @@ static sluice_status skip_copies(imp_job *job, candidate *files, size_t count, s
     if (status == SLUICE_OK) {
         warn_of_namesakes(job, &pairs);
         if (job->options.mode == CO_LOAD_UPSERT) /* the order is part of the digest that a retry must repeat */
-            order_namesakes(&pairs);
+            order_namesakes(job->call, &pairs);
     }
     PF_ARRAY_FREE(&pairs);
     return status;
