@@ -3,7 +3,7 @@
  *
  * Under a large schema, a load by label is wide if it goes into at least LEAST_TABLES tables, if its bound rows average
  * at most ST_ATTACHED_EDIT_MAX bytes for each, and if they and their records fit the parts of the memory below. Some
- * such loads are staged all the same, for example those that have --where, delete nodes, have composite keys, update by
+ * such loads are staged all the same, for example those that replace tables, have --where, delete nodes, have composite keys, update by
  * declared keys or violate a constraint. takes_records, here and in load_wide_records.c, has the conditions.
  *
  * In builds with failpoints, SLUICE_TEST_WIDE_TABLES replaces LEAST_TABLES.
@@ -29,12 +29,6 @@ static uint64_t memory_for_records(const co_load_options *options)
     return pf_memory_part(MEMORY_PART, 0, part < MEMORY_MAX ? part : MEMORY_MAX);
 }
 
-bool load_is_wide(const co_load_options *options, uint64_t tables, uint64_t bytes)
-{
-    return tables >= (uint64_t)pf_test_switch("SLUICE_TEST_WIDE_TABLES", LEAST_TABLES) &&
-           bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= memory_for_records(options) / INPUT_PART;
-}
-
 static bool takes_records(const co_load_options *options, const st_schema *schema)
 {
     uint64_t tables = 0, bytes = 0;
@@ -43,8 +37,10 @@ static bool takes_records(const co_load_options *options, const st_schema *schem
         tables += i == 0 || options->inputs[i].route->table != options->inputs[i - 1].route->table;
         bytes += options->inputs[i].route->bytes;
     }
-    return st_schema_is_large(schema) && options->mode != CO_LOAD_OVERWRITE && !options->where &&
-           load_is_wide(options, tables, bytes);
+    if (!st_schema_is_large(schema) || options->mode == CO_LOAD_OVERWRITE || options->where)
+        return false;
+    return tables >= (uint64_t)pf_test_switch("SLUICE_TEST_WIDE_TABLES", LEAST_TABLES) &&
+           bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= memory_for_records(options) / INPUT_PART;
 }
 
 /* As the only item of a plan that no staged rows have. */

@@ -33,8 +33,6 @@ typedef struct load_wide {
     pf_arena arena;
 } load_wide;
 
-/* Have so many routes, for so many tables, few enough bytes? The routes of a large schema must then be ordered by type. */
-bool load_is_wide(const co_load_options *options, uint64_t tables, uint64_t bytes);
 /* Under a layout: sets job->wide, unless the rows must be staged. */
 sluice_status load_wide_open(load_job *job, st_snapshot *base, sluice_error *err);
 void load_wide_drop(load_job *job);

@@ -41,13 +41,13 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         return [self.source(f"R{i}", [{"from.k": k, "to.k": k // LABELS} for k in range(i, NODES, 5)])
                 for i in range(5)]
 
-    def test_no_mode_stages_a_file(self) -> None:
+    def test_no_mode_but_an_overwrite_stages_a_file(self) -> None:
         bad = self.source("S", [{"from.k": 0, "to.k": 1}, {"from.k": 0, "to.k": -1}])
         again = ":R0=" + self.write("again.csv", "from.k,to.k\n0,0\n")
         mixed = self.source("L0", [{"k": 0, "v": 1}, {"k": LABELS, "v": 0.5}])
         for words, count in (((), NODES), (("--mode", "upsert"), NODES),
                              (("--mode", "upsert", "--dry-run"), NODES), (("--mode", "sync"), NODES),
-                             (("--mode", "overwrite"), NODES), ((mixed, "--mode", "upsert"), NODES),
+                             ((mixed, "--mode", "upsert"), NODES),
                              ((again, "--mode", "delete"), 0),
                              ((bad, "--on-error", "skip"), NODES + 1),
                              (("--branch", "new", "--create-branch"), NODES + 1)):

@@ -3,7 +3,6 @@
  *
  * A sync or an overwrite must also empty the tables of a name that get no row, so each of them gets a route without rows.
  */
-#include "adapters/load/load_wide.h"
 #include "ops/input/bind/leader.h"
 #include "store/format/mix.h"
 #include "store/fragment/sorter.h"
@@ -259,30 +258,22 @@ static sluice_status divide_route(const route_list *all, const open_route *own, 
     return PF_ARRAY_PUSH(&parts->routes, err, route);
 }
 
-/* A sync stands for an overwrite that covers only some rows of a table, or that is wide. */
+/* A sync stands for an overwrite that covers only some rows of a table. */
 static sluice_status overwrites_by_sync(const route_list *all, layout_parts *parts, bool *ret_does, sluice_error *err)
 {
     const bind_state *binder = all->binder;
     const st_schema *schema = binder->leader->schema;
     co_load_options options = binder->job->options;
-    uint64_t tables = 0, bytes = 0;
     co_load_input *inputs;
-    bool by_label = true;
 
     PF_TRY(PF_ARENA_NEW(&parts->arena, inputs, parts->routes.count + 1, err));
-    for (size_t i = 0; i < parts->routes.count; i++) {
+    for (size_t i = 0; i < parts->routes.count; i++)
         inputs[i].type = st_schema_find_table(schema, parts->routes.items[i].table)->name;
-        tables += i == 0 || inputs[i].type != inputs[i - 1].type;
-        bytes += parts->routes.items[i].bytes;
-    }
-    for (uint32_t i = 0; i < binder->input_count; i++)
-        by_label &= !binder->inputs[i].source->type;
     options.inputs = inputs;
     options.input_count = (uint32_t)parts->routes.count;
     PF_TRY(bind_list_scopes(binder, &parts->arena, &options, err));
     PF_TRY(co_load_limit_overwrite(&options, binder->snapshot, err));
-    *ret_does = options.overwrites || (!options.skip_bad_rows && by_label && st_schema_is_large(schema) &&
-                                       load_is_wide(&options, tables, bytes));
+    *ret_does = options.overwrites;
     return SLUICE_OK;
 }
 
