@@ -54,7 +54,7 @@ const char *op_branch(const op_call *call)
 
 pf_id op_operation_id(const op_call *call)
 {
-    return op_given(call, "op-id") ? op_arg(call, "op-id")->id : pf_id_new();
+    return op_given(call, "op-id") ? op_arg(call, "op-id")->id : pf_id_new_operation();
 }
 
 static bool is_interrupted(void *context)

@@ -32,6 +32,26 @@ pf_id pf_id_from_pool(pf_id_pool *pool)
     return stamp(pool->random[--pool->left]);
 }
 
+pf_id pf_id_tag_generated(pf_id id)
+{
+    id.bytes[6] = 0x75;
+    id.bytes[7] = 0x1C;
+    id.bytes[8] = (uint8_t)((id.bytes[8] & 0x30) | 0x8E);
+    id.bytes[9] = 0x1D;
+    return id;
+}
+
+pf_id pf_id_new_operation(void)
+{
+    return pf_id_tag_generated(pf_id_new());
+}
+
+bool pf_id_is_generated(const pf_id *id)
+{
+    const pf_id tagged = pf_id_tag_generated(*id);
+    return pf_id_equal(id, &tagged);
+}
+
 void pf_id_text(const pf_id *id, char ret_text[PF_ID_TEXT])
 {
     uuid_unparse_lower(id->bytes, ret_text);

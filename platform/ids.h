@@ -22,6 +22,11 @@ typedef struct pf_id_pool { /* random bits drawn ahead; zeroed at first */
 pf_id pf_id_new(void); /* UUIDv7 */
 /* The same with fewer system calls. A pool belongs to one thread at a time and must not be used across a fork. */
 pf_id pf_id_from_pool(pf_id_pool *pool);
+/* Turns a new id into an operation id that shows that Sluice has generated it. Its text is ????????-????-751c-?e1d-*. A
+ * random UUIDv7 has that tag with a chance of 2^-24. python/sluice/_operation.py makes the same ids. */
+pf_id pf_id_tag_generated(pf_id id);
+pf_id pf_id_new_operation(void); /* pf_id_new with that tag */
+bool pf_id_is_generated(const pf_id *id);
 void pf_id_text(const pf_id *id, char ret_text[PF_ID_TEXT]);
 bool pf_id_parse(const char *text, pf_id *ret_id); /* any RFC 4122 text form of 36 characters, any case */
 bool pf_id_equal(const pf_id *a, const pf_id *b);

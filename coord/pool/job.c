@@ -16,8 +16,9 @@
 co_request co_job_request(const char *branch, const pf_id *operation)
 {
     bool given = !pf_id_is_nil(operation);
-    return (co_request){
-        .branch = branch ? branch : "main", .operation = given ? *operation : pf_id_new(), .operation_given = given};
+    return (co_request){.branch = branch ? branch : "main",
+                        .operation = given ? *operation : pf_id_new_operation(),
+                        .operation_given = given};
 }
 
 /* ---- workers ---- */

@@ -118,7 +118,7 @@ static sluice_status open_transaction(bolt_session *session, qy_value extra)
 sluice_status bolt_begin(bolt_session *session)
 {
     session->transaction.begun = true;
-    session->transaction.operation = pf_id_new();
+    session->transaction.operation = pf_id_new_operation();
     return open_transaction(session, session->fields[0]);
 }
 
@@ -169,7 +169,7 @@ static sluice_status prepare(bolt_session *session, qy_explained *ret_explained)
     if (!transaction->begun && op == &op_query_def)
         transaction->operation = (pf_id){0};
     else if (!transaction->begun && !transaction->keyed)
-        transaction->operation = pf_id_new();
+        transaction->operation = pf_id_new_operation();
     PF_GOTO(status, done, qy_write_parameters(&session->cx, given, &parameters));
     PF_GOTO(status, done, pf_buffer_append(&parameters, "", 1, &session->error));
     status = bolt_prepare_job(session, kind_of(transaction), changes_schema(transaction) ? &op_query_schema_def : op,

@@ -96,7 +96,7 @@ host_job *host_job_make(host_graph *graph, const op_def *op)
     if (!job)
         return NULL;
     job->id = pf_id_new();
-    job->operation = pf_id_new();
+    job->operation = pf_id_new_operation();
     job->command = op;
     job->reads = !(op->traits & OP_WRITES);
     job->lane = HOST_POOL;

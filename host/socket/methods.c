@@ -207,7 +207,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->line[request->length] = '\0';
     job->length = request->length;
     job->id = pf_id_new();
-    job->operation = order->has_operation ? order->operation : pf_id_new();
+    job->operation = order->has_operation ? order->operation : pf_id_new_operation();
     job->operation_given = order->has_operation;
     job->wants_attempt_outcome = host_wants_attempt_outcome(request->params);
     job->command = order->command;

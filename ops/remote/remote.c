@@ -225,7 +225,7 @@ static sluice_status exchange(remote_call *remote, sluice_error *err)
     char accept[96];
     PF_TRY(op_put_authorization(&remote->authorization, err));
     if (has_field(call, "op-id") && !op_given(call, "op-id")) {
-        op_set(call, "op-id")->id = pf_id_new();
+        op_set(call, "op-id")->id = pf_id_new_operation();
         call->has_generated_id = true;
     }
     PF_TRY(put_request(remote, err));

@@ -27,8 +27,9 @@ class _GeneratedId(str):
 
 
 def new_operation_id() -> str:
-    """A UUIDv7, which the host looks up faster than others."""
-    return _GeneratedId(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
+    """A UUIDv7 with the tag of platform/ids.h, so that the branch does not remember it for good."""
+    time_digits, random = f"{time.time_ns() // 10**6:012x}", uuid.uuid4().hex
+    return _GeneratedId(f"{time_digits[:8]}-{time_digits[8:]}-751c-{random[16]}e1d-{random[20:]}")
 
 
 def names_field(names: str | Iterable[str] | None) -> str | list[str] | None:

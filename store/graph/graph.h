@@ -89,7 +89,8 @@ st_kept *st_graph_kept(st_graph *graph, st_kept_kind kind);
 /* Its data: so many zero bytes at first. NULL without memory. */
 void *st_graph_keep(st_graph *graph, st_kept_kind kind, size_t size, void (*release)(void *data));
 void st_graph_forget(st_graph *graph, st_kept_kind kind);
-pf_id st_graph_new_id(st_graph *graph); /* pf_id_new for ids that every commit needs */
+pf_id st_graph_new_id(st_graph *graph);        /* pf_id_new for ids that every commit needs */
+pf_id st_graph_new_operation(st_graph *graph); /* pf_id_new_operation likewise */
 
 /* Entries of the graph's folder that are not ours (kept, never a reason to refuse; counted in status). */
 sluice_status st_graph_unknown_entries(st_graph *graph, uint64_t *ret_count, sluice_error *err);

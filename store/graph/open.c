@@ -352,6 +352,11 @@ pf_id st_graph_new_id(st_graph *graph)
     return pf_id_from_pool(&graph->ids);
 }
 
+pf_id st_graph_new_operation(st_graph *graph)
+{
+    return pf_id_tag_generated(st_graph_new_id(graph));
+}
+
 static sluice_status count_unknown(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     (void)err;

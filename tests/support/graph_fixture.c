@@ -96,7 +96,7 @@ void fixture_delta(graph_fixture *fixture, st_delta *ret_delta)
 {
     *ret_delta = (st_delta){.schema_identity = fixture->schema_identity};
     ret_delta->commit.id = pf_id_new();
-    ret_delta->commit.operation = pf_id_new();
+    ret_delta->commit.operation = pf_id_new_operation();
     ret_delta->commit.minted_us = pf_wall_us();
     memcpy(ret_delta->commit.kind, "test", 5);
     memcpy(ret_delta->commit.actor, "tester", 7);
