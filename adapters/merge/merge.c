@@ -469,7 +469,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
     sluice_status status;
     *ret_result = (co_merge_result){0};
     if (!request.operation_given)
-        request.operation = pf_id_new();
+        request.operation = pf_id_new_operation();
     PF_TRY(check_options(options, err));
     PF_TRY(digest_request(options, &request.request, err));
     status = co_write_run(graph, &request, NULL, executor, &ad_merge, &job, &ret_result->receipt, err);

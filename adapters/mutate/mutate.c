@@ -199,7 +199,7 @@ sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, 
     co_receipt receipt = {0};
     *ret_result = (co_mutate_result){0};
     if (!request.operation_given)
-        request.operation = st_graph_new_id(graph);
+        request.operation = st_graph_new_operation(graph);
     PF_TRY(mut_request_digest(options, text, length, &request.request, err));
     sluice_status status = co_write_run(graph, &request, NULL, executor, &ad_mutate, &input, &receipt, err);
     if (status == SLUICE_OK) {

@@ -407,7 +407,7 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
     st_snapshot *history = NULL;
     co_request request = {.branch = options->commit.branch,
                           .history = &history,
-                          .operation = given ? options->commit.operation : st_graph_new_id(result->handle),
+                          .operation = given ? options->commit.operation : st_graph_new_operation(result->handle),
                           .operation_given = given,
                           .wait_ms = options->timeout_ms < CO_WAIT_MS ? options->timeout_ms : 0};
     pf_buffer offer = {0};

@@ -200,7 +200,7 @@ sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const
     PF_TRY(PF_NEW(transaction, 1, err));
     transaction->handle = graph;
     transaction->operation_given = operation && !pf_id_is_nil(operation);
-    transaction->operation = transaction->operation_given ? *operation : st_graph_new_id(graph);
+    transaction->operation = transaction->operation_given ? *operation : st_graph_new_operation(graph);
     transaction->limits.deadline = deadline;
     transaction->plan_epoch = at ? (uint64_t)pf_monotonic_ns() | 1 : 0;
     sluice_status status = begin(transaction, branch, at, err);
