@@ -16,6 +16,7 @@
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
+#include "platform/test_switch.h"
 #include "store/bucket/heartbeat.h"
 #include "store/log/horizon.h"
 #include "store/schema/large.h"
@@ -221,7 +222,7 @@ static bool is_wide(const mrg_job *job)
             return false;
         count += theirs->rows > before;
     }
-    return count >= WIDE_TABLES && st_schema_is_large(source->schema) &&
+    return count >= pf_test_switch("SLUICE_TEST_WIDE_TABLES", WIDE_TABLES) && st_schema_is_large(source->schema) &&
            !pf_sha256_equal(&source->schema_identity, &job->target_schema);
 }
 
