@@ -110,6 +110,7 @@
     X(GC_AFTER_LINEAGE, "gc.after_lineage")                                                                            \
     X(GC_AFTER_SEGMENT, "gc.after_segment")                                                                            \
     X(GC_AFTER_SCHEMAS, "gc.after_schemas")                                                                            \
+    X(LEDGER_AFTER_RUN, "ledger.after_run")                                                                            \
     X(DROP_AFTER_CONTROL, "drop.after_control")                                                                        \
     X(DROP_AFTER_HORIZON, "drop.after_horizon")                                                                        \
     X(DROP_AFTER_FORGET, "drop.after_forget")                                                                          \

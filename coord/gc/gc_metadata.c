@@ -3,7 +3,8 @@
  *
  * A branch's horizon stays at or before each of these:
  *   1. its boundary and its oldest pin, so that only expired generations are dropped;
- *   2. its oldest commit that has a receipt, because a retry reads the commit.
+ *   2. its oldest commit that has a receipt, because a retry reads the commit, and its oldest unrecorded id
+ *      (store/state/ledger.h).
  *
  * Before the horizon, a segment is spared in these cases:
  *   3. Its file remains, because a checkpoint, a fork, a merge base or a table's rows need it.
@@ -121,9 +122,9 @@ static sluice_status keep_receipts(st_graph *graph, drop_plan *plan, sluice_erro
     uint64_t recent = 0;
     sluice_status status;
     PF_TRY(co_settled_view(graph, plan->log, &head, err));
-    PF_GOTO(status, done, st_opening_read(plan->log, &opening, &table, err));
-    PF_GOTO(status, done, st_receipts_collect(graph, plan->log, opening.number, head->generation, &table, err));
-    st_receipts_trim(&table, head->head_time_us);
+    PF_GOTO(status, done, st_receipts_advance(graph, plan->log, head, &opening, &table, err));
+    if (opening.unrecorded.first != 0)
+        keep_from(plan, opening.unrecorded.first - 1);
     if (table.count > 0)
         keep_from(plan, table.items[0].generation - 1);
     PF_GOTO(status, done,

@@ -1,7 +1,8 @@
 /*
  * Incremental compaction, at the end of stage B: a table with many edits is folded along with the write, whatever
  * its adapter. A fold that lacks memory, disk space or quota is omitted, and the write goes on. A write that has
- * no fold of its own may fold any table whose edits have expired (store/state/expired_edits.h).
+ * no fold of its own may fold any table whose edits have expired (store/state/expired_edits.h), or the ledger of
+ * operation ids (store/state/ledger.h).
  *
  * A fold is no part of the delta, and stage G drops one that no longer fits or whose files are gone. So a write without
  * an attempt stages its folds under a bare id, which nothing protects from gc.
@@ -21,6 +22,7 @@
 #include "store/schema/grow.h"
 #include "store/state/expired_edits.h"
 #include "store/state/folding.h"
+#include "store/state/ledger.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +30,7 @@
 #define CROWD        3u  /* guests */
 #define SLICE_EFFORT 32u /* for each writer of the round, which makes it a third longer */
 #define STEM_BYTES   56
+#define LEDGER_TURN  64u /* generations between the checks of the ledger by writes with generated ids */
 
 /* Has somebody folded the table since the base was pinned? Then another fold upon that base would be dropped. */
 static bool was_folded(const co_run *run, uint64_t table)
@@ -55,7 +58,7 @@ static bool take_table(void *context, uint64_t table)
     if (own->table_count == CO_COMPACTIONS_MAX || (run->target.may_merge && !run->target.may_merge(run)) ||
         lk_take(run->locks, LK_FOLDER + table, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) != SLUICE_OK)
         return false;
-    if (run->write.executor->gates && was_folded(run, table)) {
+    if (run->write.executor->gates && table != ST_LEDGER_TABLE && was_folded(run, table)) {
         lk_release(run->locks, LK_FOLDER + table);
         return false;
     }
@@ -84,13 +87,17 @@ static sluice_status fold_table(co_run *run, st_delta *delta, uint64_t table, bo
 {
     PF_ASSERT(delta->fold_count == 0);
     PF_TRY(PF_RESIZE(delta->folds, 1, err));
-    PF_TRY(st_fold_stage(run->write.graph, st_snapshot_view(run->write.base), table, merge, stem, delta->folds, err));
+    const st_view *base = st_snapshot_view(run->write.base);
+    if (table == ST_LEDGER_TABLE)
+        PF_TRY(st_ledger_stage(run->write.graph, run->log, base, merge, stem, delta->folds, err));
+    else
+        PF_TRY(st_fold_stage(run->write.graph, base, table, merge, stem, delta->folds, err));
     delta->fold_count = 1;
     return SLUICE_OK;
 }
 
-/* Folds the table `expired`, or if that is NULL, the delta's tables that are due. */
-static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entry *expired, sluice_error *err)
+/* Folds the table `other`, which the delta need not write. If that is 0, it folds the delta's tables that are due. */
+static sluice_status add_folds(co_run *run, st_delta *delta, uint64_t other, sluice_error *err)
 {
     const st_view *base = st_snapshot_view(run->write.base);
     co_compaction *own = &run->compaction;
@@ -103,8 +110,8 @@ static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entr
         own->attempt = bare_attempt(run);
     co_attempt *attempt = unprotected ? &own->attempt : run->write.attempt;
     name_stem(run, attempt, stem);
-    sluice_status status = expired ? fold_table(run, delta, expired->id, true, stem, &cause)
-                                   : st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
+    sluice_status status = other ? fold_table(run, delta, other, true, stem, &cause)
+                                 : st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
     const bool complete = status == SLUICE_OK;
     if (complete && pf_allowance_spare() == 0)
         co_event_compaction_skipped(run->write.graph, &run->request, SLUICE_QUOTA);
@@ -113,17 +120,17 @@ static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entr
         co_event_compaction_skipped(run->write.graph, &run->request, status);
         pf_error_clear(&cause);
         stem[strlen(stem) - 1] = 'g';
-        status = expired ? fold_table(run, delta, expired->id, false, stem, &cause)
-                         : st_delta_add_folds(run->write.graph, base, delta, stem, NULL, NULL, &cause);
+        status = other ? fold_table(run, delta, other, false, stem, &cause)
+                       : st_delta_add_folds(run->write.graph, base, delta, stem, NULL, NULL, &cause);
     }
     own->staged = delta->fold_count;
     own->only_this_plan = unprotected && !attempt->litter && complete;
     own->unpublished = !unprotected;
     attempt->litter |= unprotected || !complete;
     if (status == SLUICE_OK || co_is_shortage(status) ||
-        (status == SLUICE_NOT_FOUND && unprotected)) /* gc was faster */
+        (status == SLUICE_NOT_FOUND && (unprotected || other == ST_LEDGER_TABLE))) /* gc was faster */
         return SLUICE_OK;
-    if (expired && status == SLUICE_CORRUPT) /* the write does not need that table */
+    if (other && status == SLUICE_CORRUPT) /* the write does not need that table */
         return SLUICE_OK;
     if (err)
         *err = cause;
@@ -202,6 +209,20 @@ static sluice_status ripen(co_run *run, co_ripening *ripening, sluice_error *err
 
 /* ---- the stage ---- */
 
+/* Adds a fold of the ledger if that is due and no other writer is staging one. */
+static sluice_status fold_ledger(co_run *run, st_delta *all, sluice_error *err)
+{
+    const st_view *base = st_snapshot_view(run->write.base);
+    bool is_due = false;
+    if (run->request.creates || all->edit_count == 0 || all->fold_count > 0)
+        return SLUICE_OK;
+    if (!pf_id_is_generated(&run->request.operation) || base->generation % LEDGER_TURN == 0)
+        PF_TRY(st_ledger_is_due(run->write.graph, run->log, base, &is_due, err));
+    if (!is_due || !take_table(run, ST_LEDGER_TABLE))
+        return SLUICE_OK;
+    return add_folds(run, all, ST_LEDGER_TABLE, err);
+}
+
 /* `all` has the edits of the run and its guests, and receives the folds that are not left to ripen. */
 static sluice_status compact(co_run *run, st_delta *all, sluice_error *err)
 {
@@ -219,10 +240,10 @@ static sluice_status compact(co_run *run, st_delta *all, sluice_error *err)
         merge = true;
     }
     if (need == ST_FOLD_NOT_DUE)
-        return SLUICE_OK;
+        return fold_ledger(run, all, err);
     if (need == ST_FOLD_CAN_WAIT && run->group && run->group->guest_count >= CROWD && has_no_attempt(run))
         return start_ripening(run, table, merge, err);
-    return add_folds(run, all, expired, err);
+    return add_folds(run, all, expired ? expired->id : 0, err);
 }
 
 static sluice_status add_compaction(co_run *run, sluice_error *err)

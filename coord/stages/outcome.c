@@ -92,6 +92,22 @@ static sluice_status search_new_generations(co_run *run, sluice_error *err)
     return finding == CO_REPEATED ? co_outcome_accept(run, &found, run->request.operation_given, err) : SLUICE_OK;
 }
 
+/* Refuses an id that is in the ledger, but whose commit has lost its metadata. */
+static sluice_status refuse_recorded(co_run *run, st_log *log, const st_receipt *receipt, sluice_error *err)
+{
+    bool is_retry = false;
+    PF_TRY(st_receipt_had_request(run->write.graph, log, receipt, &run->request.request, &is_retry, err));
+    if (!is_retry)
+        return co_fail_other_request(err);
+    run->committed = run->acknowledged = SLUICE_TRUE;
+    pf_fail(
+        err, SLUICE_IDEMPOTENCY_CONFLICT,
+        "this operation was committed in generation %llu, and gc has dropped its receipt; nothing was written again",
+        (unsigned long long)receipt->generation);
+    pf_hint(err, "treat the write as done");
+    return SLUICE_IDEMPOTENCY_CONFLICT;
+}
+
 /* Up to the tail that the handle knows. Expiry is judged only here, since all later commits are in the log. */
 static sluice_status search_receipts(co_run *run, sluice_error *err)
 {
@@ -108,6 +124,8 @@ static sluice_status search_receipts(co_run *run, sluice_error *err)
         return accept_receipt(run, &receipt, err);
     if (!receipt.expired || !given)
         return SLUICE_OK;
+    if (receipt.generation > 0)
+        return refuse_recorded(run, run->log, &receipt, err);
     run->committed = run->acknowledged = SLUICE_UNKNOWN;
     return pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
                    "this operation id is older than the receipts kept: it has expired, so its outcome is unknown");
@@ -216,13 +234,64 @@ void co_outcome_accept_branch(co_run *run, const st_control_receipt *receipt, bo
     run->done = true;
 }
 
+/* control/ keeps few receipts, but a branch remembers the chosen id of the load that has created it. ret_first->generation is
+ * 0 unless that is the run's operation. */
+static sluice_status find_first_commit(const co_run *run, st_log **ret_log, st_receipt *ret_first, sluice_error *err)
+{
+    *ret_first = (st_receipt){0};
+    if (run->request.operation_given)
+        PF_TRY(co_peek_receipt_by_name(run->write.graph, run->request.branch, &run->request.operation, ret_log,
+                                       &(bool){false}, ret_first, err));
+    if (ret_first->generation != 0 && ret_first->generation != st_log_first(*ret_log))
+        ret_first->generation = 0;
+    return SLUICE_OK;
+}
+
+sluice_status co_outcome_has_created(const co_run *run, bool *ret_has, sluice_error *err)
+{
+    st_receipt first;
+    PF_TRY(find_first_commit(run, &(st_log *){NULL}, &first, err));
+    *ret_has = first.generation != 0;
+    return SLUICE_OK;
+}
+
+static sluice_status search_first_commit(co_run *run, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_receipt first;
+    PF_TRY(find_first_commit(run, &log, &first, err));
+    if (first.generation == 0)
+        return SLUICE_OK;
+    if (first.expired)
+        return refuse_recorded(run, log, &first, err);
+    if (!pf_sha256_equal(&first.request, &run->request.request))
+        return co_fail_other_request(err);
+    const st_control_receipt receipt = {.incarnation = first.incarnation,
+                                        .commit = first.commit,
+                                        .generation = first.generation,
+                                        .time_us = first.time_us};
+    co_outcome_accept_branch(run, &receipt, true);
+    return SLUICE_OK;
+}
+
 sluice_status co_outcome_in_control(co_run *run, sluice_error *err)
 {
     st_control_receipt receipt = {0};
     bool found = false, stands = false;
-    PF_TRY(co_receipt_look_up(run->write.graph, &run->request.operation, run->request.operation_given,
-                              &run->request.request, run->request.branch, &found, &receipt, err));
+    PF_ERROR(cause);
+    const sluice_status status =
+        co_receipt_look_up(run->write.graph, &run->request.operation, run->request.operation_given,
+                           &run->request.request, run->request.branch, &found, &receipt, &cause);
+    if (!found && (status == SLUICE_OK || status == SLUICE_IDEMPOTENCY_CONFLICT))
+        PF_TRY(search_first_commit(run, err));
+    if (status != SLUICE_OK && !run->done) {
+        if (err)
+            *err = cause;
+        return status;
+    }
     run->looked_up = true;
+    if (run->done)
+        return SLUICE_OK;
     if (found)
         PF_TRY(co_receipt_stands(run->write.graph, &receipt, run->request.branch, &stands, err));
     if (!stands)
@@ -335,6 +404,8 @@ sluice_status co_outcome_rule_out_in_control(co_run *run, sluice_status failed, 
                                                     run->request.branch, &found, &receipt, err);
     if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS) /* a branch of that name, and no receipt */
         return status;
+    if (!found && !co_run_request_known(run))
+        PF_TRY(co_outcome_has_created(run, &found, err));
     *ret_none = !run->done && !found;
     return SLUICE_OK;
 }

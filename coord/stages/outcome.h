@@ -15,7 +15,8 @@
  *   finding                                                     result                   committed
  *   a commit of the same request                                its receipt, once durable    true
  *   a commit of another request, under a caller's id            IDEMPOTENCY_CONFLICT         false
- *   nothing, but a caller's id is older than the receipts       IDEMPOTENCY_CONFLICT         unknown
+ *   the same request in the ledger, without its metadata        IDEMPOTENCY_CONFLICT         true
+ *   nothing, but the id's own time is before the receipts       IDEMPOTENCY_CONFLICT         unknown
  *   nothing, before the write has failed                        the write goes on            false
  *   nothing after a failure, and no intent of the operation,    the failure                  false
  *     no unreadable intent, no leader that is publishing
@@ -40,6 +41,8 @@ sluice_status co_outcome_rule_out_in_log(co_run *run, sluice_status failed, bool
 /* and for a new one. Its look-up fails with ALREADY_EXISTS if another operation has taken the name. */
 co_stage_fn co_outcome_in_control;
 sluice_status co_outcome_rule_out_in_control(co_run *run, sluice_status failed, bool *ret_none, sluice_error *err);
+/* Is the run's operation the first commit of the branch that it wants to create? */
+sluice_status co_outcome_has_created(const co_run *run, bool *ret_has, sluice_error *err);
 
 /* After the run has withdrawn the offer that it posted at watermark `since`. With `fences`, it first excludes a
  * leader's swap on an object store. */

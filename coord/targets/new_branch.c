@@ -36,6 +36,8 @@ static sluice_status find_source(co_run *run, sluice_error *err)
     if (status == SLUICE_ALREADY_EXISTS) /* by this operation, perhaps: its content is not known yet */
         PF_TRY(co_receipt_look_up(graph, &run->request.operation, false, NULL, run->request.branch, &found, &receipt,
                                   err));
+    if (status == SLUICE_ALREADY_EXISTS && !found)
+        PF_TRY(co_outcome_has_created(run, &found, err));
     if (status != SLUICE_OK && !found) {
         if (err)
             *err = taken;

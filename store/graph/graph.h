@@ -78,6 +78,8 @@ typedef enum st_kept_kind {
     ST_KEPT_PINS,       /* store/read/snapshot.c */
     ST_KEPT_RECEIPTS,   /* store/state/receipt.c */
     ST_KEPT_OPERATIONS, /* store/state/receipt.c */
+    ST_KEPT_LEDGERS,    /* store/state/ledger.c */
+    ST_KEPT_UNRECORDED, /* store/state/ledger_fold.c */
     ST_KEPT_WORKSPACE,  /* store/state/workspace.h */
     ST_KEPT_QUEUE,      /* coord/queue/combine.h */
     ST_KEPT_MODEL,      /* adapters/mutate/mutate_model.c */

@@ -28,8 +28,8 @@ static sluice_status run_once(void *context, sluice_error *err)
 static sluice_status forget_changes(void *context, sluice_error *err)
 {
     /* Whatever may remember a generation that this handle appended. */
-    static const st_kept_kind derived[] = {ST_KEPT_WORKSPACE, ST_KEPT_OPERATIONS, ST_KEPT_RECEIPTS, ST_KEPT_HEADS,
-                                           ST_KEPT_RECORDS};
+    static const st_kept_kind derived[] = {ST_KEPT_WORKSPACE, ST_KEPT_OPERATIONS, ST_KEPT_RECEIPTS,
+                                           ST_KEPT_HEADS,     ST_KEPT_RECORDS,    ST_KEPT_UNRECORDED};
     const graph_transaction *transaction = context;
     st_graph *graph = transaction->graph;
 

@@ -42,6 +42,7 @@
 #include "platform/volume/volume.h"
 
 #define ST_FORMAT         5u /* the version that is written: in FORMAT, and in the segments of logs */
+#define ST_FORMAT_LEDGER  5u /* the first in which chosen operation ids are kept for good */
 #define ST_RECORD_ALIGN   4096u
 #define ST_RECORD_HEAD    256u
 #define ST_SEGMENT_FIRST  (256u * 1024u)

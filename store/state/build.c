@@ -16,6 +16,7 @@
 #include "store/state/commit_edit.h"
 #include "store/state/fold.h"
 #include "store/state/head.h"
+#include "store/state/ledger.h"
 #include "store/state/manifest_parts.h"
 #include "store/state/notes.h"
 #include "store/state/places.h"
@@ -293,6 +294,16 @@ static sluice_status attach_pack(generation_build *build, const st_fold *fold, s
     return SLUICE_OK;
 }
 
+static sluice_status apply_ledger(generation_build *build, st_delta *delta, const st_fold *fold, sluice_error *err)
+{
+    bool applied = false;
+    PF_TRY(st_ledger_apply(&build->entries, fold, &applied, err));
+    if (!applied)
+        return SLUICE_OK;
+    delta->folded++;
+    return note_changed(build, ST_LEDGER_TABLE, err);
+}
+
 /* Folds go last: the state between two commits is computed without them. */
 static sluice_status apply_folds(generation_build *build, st_edit_reader *reader, st_delta *const *deltas,
                                  st_delta *delta, sluice_error *err)
@@ -300,6 +311,10 @@ static sluice_status apply_folds(generation_build *build, st_edit_reader *reader
     delta->folded = 0;
     for (uint32_t i = 0; i < delta->fold_count; i++) {
         const st_fold *fold = &delta->folds[i];
+        if (fold->table == ST_LEDGER_TABLE) {
+            PF_TRY(apply_ledger(build, delta, fold, err));
+            continue;
+        }
         int64_t at = st_entries_find(&build->entries, fold->table);
         st_table_entry *entry = at < 0 ? NULL : &build->entries.items[at];
         if (!entry || !st_fold_applies(fold, entry) ||

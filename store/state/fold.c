@@ -47,6 +47,7 @@ void st_fold_free(st_fold *fold)
     free(fold->base);
     free(fold->edits);
     free(fold->pages);
+    free(fold->ledger);
     st_edit_free(&fold->made);
     *fold = (st_fold){0};
 }

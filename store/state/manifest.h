@@ -61,6 +61,12 @@ typedef struct st_fork { /* where a branch began; incarnation 0: main, from noth
 
 #define ST_FORKS_MAX 65536u /* branches on the way back to main: bounds walks over hostile records */
 
+typedef struct st_unrecorded { /* the chosen ids of closed segments that the ledger may lack (store/state/ledger.h) */
+    uint64_t first;            /* the generation of the oldest; 0: there is none */
+    int64_t due_us;            /* when the receipt table may drop it for its age; 0: it may have left the table */
+    int64_t forgotten_us;      /* an earlier release may have forgotten the commits up to this time; 0: none */
+} st_unrecorded;
+
 typedef struct st_opening {
     uint64_t incarnation, number; /* the generation that is continued; 0: none yet */
     uint32_t index;               /* of its last commit; of the fork commit, for a new branch */
@@ -76,6 +82,7 @@ typedef struct st_opening {
     uint32_t skip_count;
     uint64_t merge;    /* as of a view of the continued generation */
     uint32_t receipts; /* the attachment that holds the table */
+    st_unrecorded unrecorded;
 } st_opening;
 
 sluice_status st_opening_encode(const st_opening *opening, const st_attachments *attachments, pf_buffer *buffer,
@@ -106,8 +113,9 @@ void st_receipts_free(st_receipt_table *table);
 sluice_status st_opening_read(st_log *log, st_opening *ret_opening, st_receipt_table *ret_table, sluice_error *err);
 /* This generation has this digest: its receipts are at hand for the next opening record. Best effort. */
 void st_receipts_note(st_graph *graph, const st_generation *generation, const pf_sha256 *digest);
-/* The receipts of a log up to generation `until`: that table, and the commits behind it. */
-sluice_status st_receipts_collect(st_graph *graph, st_log *log, uint64_t from, uint64_t until, st_receipt_table *table,
-                                  sluice_error *err);
+/* Computes the receipt table of the opening record that would continue `head`. *ret_before is the active opening record, but
+ * with the unrecorded ids of that next one. The caller frees both, also on failure. */
+sluice_status st_receipts_advance(st_graph *graph, st_log *log, const st_view *head, st_opening *ret_before,
+                                  st_receipt_table *ret_table, sluice_error *err);
 
 #endif

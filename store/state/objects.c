@@ -2,7 +2,9 @@
  * What records name below tables/ (state.h, st_record_objects): for collection, which keeps what any of them names.
  */
 #include "platform/check.h"
+#include "store/fragment/sealed.h"
 #include "store/state/gone.h"
+#include "store/state/ledger.h"
 #include "store/state/list.h"
 #include "store/state/manifest.h"
 #include "store/state/page.h"
@@ -16,7 +18,7 @@ typedef struct object_walk {
     st_object_fn *each;
     void *context;
     bool standing; /* of state pages only what the state after the record stands on */
-    bool (*is_known)(void *context, const char *path); /* list pages to skip; may be NULL */
+    bool (*is_known)(void *context, const char *path); /* list pages and runs of the ledger to skip; may be NULL */
 } object_walk;
 
 static void list_path(uint64_t table, const char *file, char path[160])
@@ -78,10 +80,26 @@ static sluice_status walk_node(const object_walk *walk, uint64_t table, st_list_
     return SLUICE_OK;
 }
 
+static sluice_status walk_ledger(const object_walk *walk, const st_table_entry *entry, sluice_error *err)
+{
+    char path[ST_PATH_MAX];
+    st_ledger ledger;
+    sluice_status status = st_ledger_read(entry, &ledger, err);
+    for (uint32_t i = 0; i < ledger.run_count && status == SLUICE_OK; i++) {
+        status = st_sealed_path(entry->id, "keys", ledger.runs[i].name, path, err);
+        if (status == SLUICE_OK && !(walk->is_known && walk->is_known(walk->context, path)))
+            status = walk->each(walk->context, path, err);
+    }
+    st_ledger_free(&ledger);
+    return status;
+}
+
 static sluice_status walk_list(const object_walk *walk, const st_table_entry *entry, const st_gone *gone,
                                sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
+    if (entry->id == ST_LEDGER_TABLE)
+        return walk_ledger(walk, entry, err);
     for (uint32_t i = 0; i < entry->page_count && status == SLUICE_OK; i++) {
         st_list_node node = {.ref = entry->pages[i], .level = entry->pages[i].level};
         status = walk_node(walk, entry->id, &node, gone, err);

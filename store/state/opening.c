@@ -8,6 +8,7 @@
  */
 #include "platform/check.h"
 #include "store/schema/large.h"
+#include "store/state/ledger.h"
 #include "store/state/manifest_parts.h"
 #include "store/state/page.h"
 #include <stdlib.h>
@@ -88,6 +89,9 @@ static const st_field manifest_fields[] = {
     ST_FIELD_CHECK(check_skips),
     ST_FIELD_U64(manifest, opening.merge, "merge"),
     ST_FIELD_NUMBER(manifest, opening.receipts, "receipts"),
+    ST_FIELD_U64(manifest, opening.unrecorded.first, "unrecorded", .presence = ST_OPTIONAL),
+    ST_FIELD_TIME(manifest, opening.unrecorded.due_us, "due", .presence = ST_OPTIONAL),
+    ST_FIELD_TIME(manifest, opening.unrecorded.forgotten_us, "forgotten", .presence = ST_OPTIONAL),
     ST_FIELD_INLINE(manifest, attachments, st_attachments_fields),
     {0},
 };
@@ -162,11 +166,15 @@ static sluice_status repeat_pages(opening_build *build, const st_view *view, slu
     return SLUICE_OK;
 }
 
-/* Fresh pages, addressed by the record that is being built. */
+/* Fresh pages for a new branch, addressed by the record that is being built. They omit the parent's ledger. */
 static sluice_status make_pages(opening_build *build, const st_view *view, sluice_error *err)
 {
     for (uint32_t first = 0; first < view->table_count;) {
         uint32_t taken = 0;
+        if (view->tables[first].id == ST_LEDGER_TABLE) { /* which always begins a page */
+            first++;
+            continue;
+        }
         build->page.length = 0;
         PF_TRY(st_state_page_encode(view->tables + first, view->table_count - first, ST_STATE_PAGE_MAX, &build->page,
                                     &taken, err));
@@ -221,15 +229,14 @@ sluice_status st_opening_build(st_graph *graph, st_log *log, const st_view *head
     st_receipt_table receipts = {0};
     sluice_status status;
     PF_ASSERT(head->page_count > 0 || head->table_count == 0);
-    PF_GOTO(status, done, st_opening_read(log, &before, &receipts, err));
+    PF_GOTO(status, done, st_receipts_advance(graph, log, head, &before, &receipts, err));
     PF_GOTO(status, done, start(&build, head, err));
     build.opening.incarnation = head->incarnation;
     build.opening.row_block = head->row_block;
     build.opening.next_row = head->next_row;
     build.opening.fork = before.fork;
+    build.opening.unrecorded = before.unrecorded;
     PF_GOTO(status, done, repeat_pages(&build, head, err));
-    PF_GOTO(status, done, st_receipts_collect(graph, log, before.number, head->generation, &receipts, err));
-    st_receipts_trim(&receipts, head->head_time_us);
     PF_GOTO(status, done, attach_receipts(&build, &receipts, err));
     PF_GOTO(status, done, st_opening_encode(&build.opening, &build.attachments, ret_manifest, err));
 done:

@@ -5,6 +5,7 @@
 #include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
+#include "store/state/ledger.h"
 #include "store/state/places.h"
 #include <stdlib.h>
 #include <string.h>
@@ -254,6 +255,8 @@ sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count
     for (; taken < count && (taken == 0 || buffer->length - start < most); taken++) {
         size_t before = buffer->length;
         char version = 0;
+        if (taken > 0 && entries[taken].id == ST_LEDGER_TABLE) /* so that commits do not rewrite it with a table */
+            break;
         if (taken > 0)
             PF_TRY(pf_buffer_append_text(buffer, ",", err));
         PF_TRY(encode_entry(&entries[taken], buffer, &version, err));

@@ -2,28 +2,17 @@
  * Receipts: the commits themselves. A look-up goes through the records of the active segment, newest first, then
  * the table that its opening record carries of the segments before: so it costs the same however long the history is.
  * Nearly every operation is a new one, and a filter that the handle keeps up with the log says so without reading.
- * Receipts that have left the table are sought in the receipt window (receipt_window.h).
+ * Receipts that have left the table are sought in closed segments (receipt_window.h), and chosen ids in the ledger (ledger.h).
  */
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/log/horizon.h"
 #include "store/state/commit_edit.h"
+#include "store/state/ledger.h"
 #include "store/state/manifest.h"
 #include "store/state/receipt_window.h"
 #include <stdlib.h>
 #include <string.h>
-
-static st_receipt receipt_of(const st_generation *generation, uint32_t index)
-{
-    const st_commit *commit = &generation->commits[index];
-    return (st_receipt){.operation = commit->operation,
-                        .commit = commit->id,
-                        .request = commit->request,
-                        .incarnation = generation->incarnation,
-                        .generation = generation->number,
-                        .index = index,
-                        .time_us = commit->time_us};
-}
 
 sluice_status st_opening_read(st_log *log, st_opening *ret_opening, st_receipt_table *ret_table, sluice_error *err)
 {
@@ -38,6 +27,9 @@ sluice_status st_opening_read(st_log *log, st_opening *ret_opening, st_receipt_t
     if (ret_table) {
         PF_GOTO(status, done, st_attachment_get(&record, &attachments, ret_opening->receipts, &bytes, &length, err));
         PF_GOTO(status, done, st_receipts_decode(bytes, length, ret_table, err));
+        status = st_unrecorded_inherit(&ret_opening->unrecorded, log, ret_table, err);
+        if (status != SLUICE_OK)
+            st_receipts_free(ret_table);
     }
 done:
     if (status != SLUICE_OK)
@@ -91,7 +83,7 @@ void st_receipts_note(st_graph *graph, const st_generation *generation, const pf
     uint32_t count = 0;
     for (uint32_t i = 0; items && i < generation->commit_count; i++)
         if (!pf_id_is_nil(&generation->commits[i].operation))
-            items[count++] = receipt_of(generation, i);
+            items[count++] = st_receipt_of(generation, i);
     free(place->items);
     *place = (noted_receipts){generation->incarnation, generation->number, *digest, items, count};
 }
@@ -130,15 +122,16 @@ static sluice_status collect_noted(const noted_receipts *noted, st_receipt_table
 static sluice_status collect(const st_generation *generation, st_receipt_table *table, sluice_error *err)
 {
     for (uint32_t i = 0; i < generation->commit_count; i++) {
-        st_receipt receipt = receipt_of(generation, i);
+        st_receipt receipt = st_receipt_of(generation, i);
         if (!pf_id_is_nil(&receipt.operation))
             PF_TRY(st_receipts_add(table, &receipt, err));
     }
     return SLUICE_OK;
 }
 
-sluice_status st_receipts_collect(st_graph *graph, st_log *log, uint64_t from, uint64_t until, st_receipt_table *table,
-                                  sluice_error *err)
+/* Adds the receipts of the generations (from, until]. */
+static sluice_status collect_range(st_graph *graph, st_log *log, uint64_t from, uint64_t until, st_receipt_table *table,
+                                   sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
     for (uint64_t number = from; number < until && status == SLUICE_OK;) {
@@ -161,14 +154,37 @@ sluice_status st_receipts_collect(st_graph *graph, st_log *log, uint64_t from, u
     return status;
 }
 
+sluice_status st_receipts_advance(st_graph *graph, st_log *log, const st_view *head, st_opening *ret_before,
+                                  st_receipt_table *ret_table, sluice_error *err)
+{
+    PF_TRY(st_opening_read(log, ret_before, ret_table, err));
+    PF_TRY(collect_range(graph, log, ret_before->number, head->generation, ret_table, err));
+    return st_unrecorded_advance(&ret_before->unrecorded, log, head, ret_table, err);
+}
+
+/* Walks the unrecorded ids of the active opening record, if any of them may have left its table. */
+static sluice_status walk_unrecorded(st_graph *graph, st_log *log, st_unrecorded unrecorded, const pf_id *operation,
+                                     st_receipt_fn *each, void *context, sluice_error *err)
+{
+    st_view *head = NULL;
+
+    if (unrecorded.first == 0 || unrecorded.due_us != 0)
+        return SLUICE_OK;
+    PF_TRY(st_view_load(graph, log, false, &head, err));
+    const sluice_status status = st_unrecorded_subtract(&unrecorded, log, head, err);
+    st_view_free(head);
+    PF_TRY(status);
+    return st_unrecorded_walk(log, &unrecorded, operation, each, context, err);
+}
+
 /* ---- operations that have none ---- */
 
 #define FILTER_BITS   (1u << 20) /* with four for each of 22,000 operations, one new one in 24,000 is looked up */
 #define FILTER_PROBES 4u
 #define FILTERS       4u /* logs of a handle */
 
-/* A Bloom filter over the operations that a look-up would find: of one segment's table and of the generations behind
- * it. It goes on into later segments, whose tables hold no others, while all of these generations must still have their
+/* A Bloom filter over the operations that a look-up would find: of one segment's table, of its unrecorded ids and of the
+ * generations behind it. It goes on into later segments, whose tables hold no others, while all of these generations must still have their
  * receipts. */
 typedef struct operation_filter {
     uint64_t incarnation, segment; /* segment 0: of none */
@@ -178,7 +194,7 @@ typedef struct operation_filter {
     int64_t base_us;               /* the time of `base` */
     uint64_t added;                /* operations since */
     uint64_t released;             /* the notes up to this generation */
-    st_untimed_ids untimed;        /* of the window, up to `base` or an earlier one */
+    int64_t forgotten_us;          /* as in st_unrecorded */
     uint8_t bits[FILTER_BITS / 8];
 } operation_filter;
 
@@ -204,26 +220,35 @@ static bool filter_may_have(const operation_filter *filter, const pf_id *operati
     return true;
 }
 
-static sluice_status filter_begin(operation_filter *filter, st_log *log, sluice_error *err)
+static sluice_status filter_add_receipt(void *filter, const st_receipt *receipt, sluice_error *err)
+{
+    (void)err;
+    filter_add(filter, &receipt->operation);
+    return SLUICE_OK;
+}
+
+static sluice_status filter_begin(operation_filter *filter, st_graph *graph, st_log *log, sluice_error *err)
 {
     st_receipt_table table = {0};
     st_opening opening = {0};
 
     PF_TRY(st_opening_read(log, &opening, &table, err));
     memset(filter->bits, 0, sizeof(filter->bits));
-    if (filter->incarnation != st_log_incarnation(log))
-        st_untimed_ids_free(&filter->untimed);
-    filter->incarnation = st_log_incarnation(log);
     filter->segment = st_log_end(log).segment;
     filter->base = filter->number = opening.number;
     filter->floor_us = table.floor_us;
     for (uint32_t i = 0; i < table.count; i++)
         filter_add(filter, &table.items[i].operation);
     filter->base_us = opening.head_time_us;
+    filter->forgotten_us = opening.unrecorded.forgotten_us;
+    const sluice_status status = walk_unrecorded(graph, log, opening.unrecorded, NULL, filter_add_receipt, filter, err);
     filter->added = 0;
+    filter->incarnation = 0;
+    if (status == SLUICE_OK)
+        filter->incarnation = st_log_incarnation(log);
     st_opening_free(&opening);
     st_receipts_free(&table);
-    return SLUICE_OK;
+    return status;
 }
 
 static sluice_status filter_add_next(operation_filter *filter, st_graph *graph, st_log *log, sluice_error *err)
@@ -271,17 +296,14 @@ static bool filter_knows_floor(const operation_filter *filter, const st_log *log
     return filter->segment == st_log_end(log).segment ||
            (filter->added <= ST_RECEIPTS_MAX && filter->base_us > pf_wall_us() - ST_RECEIPTS_AGE_US &&
             !filter_may_have(filter, operation) &&
-            (!pf_id_has_time(operation) || pf_id_time_ms(operation) > filter->base_us / 1000));
+            (!pf_id_is_generated(operation) || pf_id_time_ms(operation) > filter->base_us / 1000));
 }
 
 static void release_filters(void *data)
 {
     operation_filter **all = data;
-    for (uint32_t i = 0; i < FILTERS; i++) {
-        if (all[i])
-            st_untimed_ids_free(&all[i]->untimed);
+    for (uint32_t i = 0; i < FILTERS; i++)
         free(all[i]);
-    }
     free(all);
 }
 
@@ -303,7 +325,7 @@ static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operat
     if (good)
         PF_TRY(filter_follow(*filter, graph, log, err));
     if (!good || !filter_knows_floor(*filter, log, operation)) {
-        PF_TRY(filter_begin(*filter, log, err));
+        PF_TRY(filter_begin(*filter, graph, log, err));
         PF_TRY(filter_follow(*filter, graph, log, err));
     }
     if ((*filter)->released != st_log_base(log))
@@ -314,6 +336,8 @@ static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operat
 }
 
 /* ---- looking one up ---- */
+
+#define TRIES_MAX 3u
 
 /* Looks in one record. Decodes it only when the operation's id occurs in it. */
 static sluice_status look_in_record(st_log *log, uint64_t number, const pf_id *operation, bool *ret_found,
@@ -327,7 +351,7 @@ static sluice_status look_in_record(st_log *log, uint64_t number, const pf_id *o
         for (uint32_t i = 0; i < generation.commit_count; i++) {
             if (pf_id_equal(&generation.commits[i].operation, operation)) {
                 *ret_found = true;
-                *ret_receipt = receipt_of(&generation, i);
+                *ret_receipt = st_receipt_of(&generation, i);
             }
         }
     }
@@ -347,8 +371,16 @@ static void look_in_table(const st_receipt_table *table, const pf_id *operation,
     }
 }
 
-static sluice_status look_up(st_log *log, const pf_id *operation, bool *ret_found, st_receipt *ret_receipt,
-                             sluice_error *err)
+static sluice_status take_receipt(void *into, const st_receipt *receipt, sluice_error *err)
+{
+    (void)err;
+    *(st_receipt *)into = *receipt;
+    return SLUICE_OK;
+}
+
+/* Looks wherever the filter has its ids from. */
+static sluice_status look_up(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
+                             st_receipt *ret_receipt, sluice_error *err)
 {
     st_receipt_table table = {0};
     st_opening opening = {0};
@@ -360,32 +392,118 @@ static sluice_status look_up(st_log *log, const pf_id *operation, bool *ret_foun
         status = look_in_record(log, number, operation, ret_found, ret_receipt, err);
     if (status == SLUICE_OK)
         look_in_table(&table, operation, ret_found, ret_receipt);
+    if (status == SLUICE_OK && !*ret_found && !pf_id_is_generated(operation)) {
+        status = walk_unrecorded(graph, log, opening.unrecorded, operation, take_receipt, ret_receipt, err);
+        *ret_found = ret_receipt->generation != 0;
+    }
     st_opening_free(&opening);
     st_receipts_free(&table);
     return status;
 }
 
-sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
-                              st_receipt *ret_receipt, sluice_error *err)
+static sluice_status look_in_window(st_log *log, int64_t floor_us, const pf_id *operation, bool *ret_found,
+                                    st_receipt *ret_receipt, sluice_error *err)
+{
+    if (pf_id_time_ms(operation) > floor_us / 1000)
+        return SLUICE_OK;
+    ret_receipt->expired = pf_id_time_ms(operation) * 1000 < pf_wall_us() - ST_RECEIPT_WINDOW_US;
+    if (ret_receipt->expired)
+        return SLUICE_OK;
+    PF_TRY(st_receipt_window_find(log, operation, take_receipt, ret_receipt, err));
+    *ret_found = ret_receipt->generation != 0;
+    return SLUICE_OK;
+}
+
+/* Has gc dropped the metadata that a retry reads? That of a merge also reads the commit's parent. */
+static bool has_lost_metadata(const st_log *log, uint64_t generation)
+{
+    return st_log_dropped_count(log) > 0 && generation <= st_log_horizon(log);
+}
+
+/* st_ledger_find in the state at the tail that the handle knows. */
+static sluice_status find_in_ledger(st_graph *graph, st_log *log, uint64_t hash, uint64_t after,
+                                    uint64_t *ret_generation, sluice_error *err)
+{
+    st_view *head = NULL;
+
+    PF_TRY(st_view_load(graph, log, false, &head, err));
+    const sluice_status status = st_ledger_find(graph, head, hash, after, ret_generation, err);
+    st_view_free(head);
+    if (status == SLUICE_CORRUPT)
+        pf_hint(err, "it lists the branch's used operation ids: restore it from a backup, or write without an id");
+    return status;
+}
+
+/* A hash in the ledger is only a candidate, which its generation confirms unless that is gone. */
+static sluice_status look_in_ledger(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
+                                    st_receipt *ret_receipt, sluice_error *err)
+{
+    for (uint64_t generation = 0; !*ret_found;) {
+        PF_TRY(find_in_ledger(graph, log, st_ledger_hash(operation, NULL), generation, &generation, err));
+        if (generation == 0)
+            break;
+        if (has_lost_metadata(log, generation))
+            *ret_receipt = (st_receipt){.operation = *operation, .generation = generation, .expired = true};
+        else
+            PF_TRY(look_in_record(log, generation, operation, ret_found, ret_receipt, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status find_once(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
+                               st_receipt *ret_receipt, sluice_error *err)
 {
     operation_filter *filter = NULL;
-    uint64_t generation = 0;
 
-    *ret_found = false;
-    *ret_receipt = (st_receipt){0};
-    if (pf_id_is_nil(operation))
-        return SLUICE_OK;
     PF_TRY(filter_of(graph, log, operation, &filter, err));
     PF_ALWAYS(filter);
     if (filter_may_have(filter, operation))
-        PF_TRY(look_up(log, operation, ret_found, ret_receipt, err));
-    bool timed = pf_id_has_time(operation);
-    if (*ret_found || filter->floor_us == INT64_MIN || (timed && pf_id_time_ms(operation) > filter->floor_us / 1000))
+        PF_TRY(look_up(graph, log, operation, ret_found, ret_receipt, err));
+    if (*ret_found)
         return SLUICE_OK;
-    if ((timed ? pf_id_time_ms(operation) * 1000 : filter->floor_us) < pf_wall_us() - ST_RECEIPT_WINDOW_US) {
-        ret_receipt->expired = timed;
+    if (pf_id_is_generated(operation))
+        return look_in_window(log, filter->floor_us, operation, ret_found, ret_receipt, err);
+    if (filter->floor_us == INT64_MIN)
         return SLUICE_OK;
+    ret_receipt->expired = filter->forgotten_us != 0 && pf_id_has_time(operation) &&
+                           pf_id_time_ms(operation) <= filter->forgotten_us / 1000;
+    return look_in_ledger(graph, log, operation, ret_found, ret_receipt, err);
+}
+
+/* The tail that the handle knows may be unpinned, so gc can have removed a run or a lineage that a later state does not
+ * need. Refreshes the log, and returns whether there is such a state. */
+static bool was_overtaken(st_log *log, st_log_position before, sluice_status failed)
+{
+    if (failed != SLUICE_CORRUPT && failed != SLUICE_NOT_FOUND && failed != SLUICE_READ_SET_CHANGED)
+        return false;
+    return st_log_refresh(log, NULL) == SLUICE_OK &&
+           (st_log_end(log).number != before.number || st_log_end(log).segment != before.segment);
+}
+
+sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
+                              st_receipt *ret_receipt, sluice_error *err)
+{
+    for (unsigned tries = 1;; tries++) {
+        const st_log_position before = st_log_end(log);
+        *ret_found = false;
+        *ret_receipt = (st_receipt){0};
+        if (pf_id_is_nil(operation))
+            return SLUICE_OK;
+        const sluice_status status = find_once(graph, log, operation, ret_found, ret_receipt, err);
+        if (tries == TRIES_MAX || !was_overtaken(log, before, status))
+            return status;
+        pf_error_clear(err);
     }
-    PF_TRY(st_receipt_window_find(log, &filter->untimed, filter->base, operation, &generation, err));
-    return generation ? look_in_record(log, generation, operation, ret_found, ret_receipt, err) : SLUICE_OK;
+}
+
+sluice_status st_receipt_had_request(st_graph *graph, st_log *log, const st_receipt *expired, const pf_sha256 *request,
+                                     bool *ret_had, sluice_error *err)
+{
+    uint64_t generation = 0;
+
+    PF_ASSERT(expired->expired && expired->generation > 0);
+    PF_TRY(find_in_ledger(graph, log, st_ledger_hash(&expired->operation, request), expired->generation - 1,
+                          &generation, err));
+    *ret_had = generation == expired->generation;
+    return SLUICE_OK;
 }

@@ -10,6 +10,7 @@
 #include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
+#include "platform/test_switch.h"
 #include "store/state/manifest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +39,8 @@ static bool is_old(int64_t time_us, int64_t now_us)
 
 void st_receipts_trim(st_receipt_table *table, int64_t now_us)
 {
-    uint32_t drop = table->count > ST_RECEIPTS_MAX ? table->count - ST_RECEIPTS_MAX : 0;
+    const uint32_t most = (uint32_t)pf_test_switch("SLUICE_TEST_RECEIPTS", ST_RECEIPTS_MAX);
+    uint32_t drop = table->count > most ? table->count - most : 0;
     while (drop < table->count && is_old(table->items[drop].time_us, now_us))
         drop++;
     if (drop == 0)

@@ -1,10 +1,24 @@
-/* Searching the receipt window (store/state/receipt_window.h). */
+/* Searches the receipts of closed segments (store/state/receipt_window.h). */
 #include "store/state/receipt_window.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "store/log/horizon.h"
+#include "store/state/ledger.h"
 #include "store/state/row_record.h"
 #include <stdlib.h>
 #include <string.h>
+
+st_receipt st_receipt_of(const st_generation *generation, uint32_t index)
+{
+    const st_commit *commit = &generation->commits[index];
+    return (st_receipt){.operation = commit->operation,
+                        .commit = commit->id,
+                        .request = commit->request,
+                        .incarnation = generation->incarnation,
+                        .generation = generation->number,
+                        .index = index,
+                        .time_us = commit->time_us};
+}
 
 static bool next_in_row_record(const st_record *record, size_t *index, pf_id *ret_operation)
 {
@@ -37,83 +51,31 @@ bool st_manifest_next_operation(const st_record *record, size_t *offset, pf_id *
     return false;
 }
 
-/* ---- the set: linear probing; a slot is 48 bits of hash above the minute of the commit, modulo 2^16 ---- */
-
-#define MINUTE_US      INT64_C(60000000)
-#define MINUTE_BITS    16u
-#define FIRST_CAPACITY 1024u
-
-void st_untimed_ids_free(st_untimed_ids *ids)
-{
-    free(ids->slots);
-    *ids = (st_untimed_ids){0};
-}
-
-static uint64_t hash_of(const pf_id *operation)
-{
-    return (pf_xxh64_of(operation->bytes, sizeof operation->bytes) | UINT64_C(1) << 63) >> MINUTE_BITS;
-}
-
-/* The slot with this hash, or the free one where it belongs. */
-static uint64_t *slot_of(const st_untimed_ids *ids, uint64_t hash)
-{
-    size_t at = (size_t)hash & (ids->capacity - 1);
-    while (ids->slots[at] != 0 && ids->slots[at] >> MINUTE_BITS != hash)
-        at = (at + 1) & (ids->capacity - 1);
-    return &ids->slots[at];
-}
-
-/* Makes room, and drops what has left the window. */
-static sluice_status rehash(st_untimed_ids *ids, sluice_error *err)
-{
-    uint16_t oldest = (uint16_t)((pf_wall_us() - ST_RECEIPT_WINDOW_US) / MINUTE_US);
-    st_untimed_ids next = {.through = ids->through, .capacity = FIRST_CAPACITY};
-    for (size_t i = 0; i < ids->capacity; i++)
-        next.count += ids->slots[i] != 0 && (uint16_t)(ids->slots[i] - oldest) < INT16_MAX;
-    while (next.capacity / 2 < next.count)
-        next.capacity *= 2;
-    next.slots = calloc(next.capacity, sizeof *next.slots);
-    if (!next.slots)
-        return pf_fail_memory(err);
-    for (size_t i = 0; i < ids->capacity; i++)
-        if (ids->slots[i] != 0 && (uint16_t)(ids->slots[i] - oldest) < INT16_MAX)
-            *slot_of(&next, ids->slots[i] >> MINUTE_BITS) = ids->slots[i];
-    free(ids->slots);
-    *ids = next;
-    return SLUICE_OK;
-}
-
-static sluice_status add(st_untimed_ids *ids, const pf_id *operation, int64_t time_us, sluice_error *err)
-{
-    if (ids->count >= ids->capacity / 4 * 3)
-        PF_TRY(rehash(ids, err));
-    uint64_t hash = hash_of(operation), *slot = slot_of(ids, hash);
-    uint16_t minute = (uint16_t)(time_us / MINUTE_US);
-    ids->count += *slot == 0;
-    if (*slot == 0 || (uint16_t)(minute - *slot) < INT16_MAX) /* the later commit counts */
-        *slot = hash << MINUTE_BITS | minute;
-    return SLUICE_OK;
-}
-
 /* ---- walking back ---- */
 
 typedef struct walk {
-    int64_t since_us;     /* covers the commits from this time on */
-    uint64_t after;       /* in generations after this one */
-    st_untimed_ids *into; /* collects them; NULL: seeks `operation` */
-    const pf_id *operation;
-    uint64_t found;
-    uint64_t next;   /* the newest generation that may be unvisited; 0: done */
-    int64_t next_us; /* no unvisited commit is later */
+    int64_t since_us;       /* covers the commits from this time on */
+    uint64_t after;         /* in generations after this one */
+    const pf_id *operation; /* NULL: it seeks all chosen ids */
+    st_receipt_fn *each;
+    void *context;
+    bool found;    /* `operation` */
+    uint64_t next; /* the newest generation that may be unvisited; 0: done */
 } walk;
 
-static sluice_status visit(walk *at, const pf_id *operation, uint64_t generation, int64_t time_us, sluice_error *err)
+static bool is_sought(const walk *at, const pf_id *operation)
 {
-    if (at->into)
-        return pf_id_has_time(operation) ? SLUICE_OK : add(at->into, operation, time_us, err);
-    if (pf_id_equal(operation, at->operation))
-        at->found = generation;
-    return SLUICE_OK;
+    if (at->operation)
+        return pf_id_equal(operation, at->operation);
+    return !pf_id_is_nil(operation) && !pf_id_is_generated(operation);
+}
+
+static sluice_status visit(walk *at, const st_receipt *receipt, sluice_error *err)
+{
+    if (!is_sought(at, &receipt->operation))
+        return SLUICE_OK;
+    at->found = at->operation != NULL;
+    return at->each(at->context, receipt, err);
 }
 
 static sluice_status visit_table(void *context, const st_record *record, uint64_t *ret_next, sluice_error *err)
@@ -130,10 +92,9 @@ static sluice_status visit_table(void *context, const st_record *record, uint64_
     PF_GOTO(status, done, st_receipts_decode(bytes, length, &table, err));
     for (const st_receipt *item = table.items; item < table.items + table.count; item++)
         if (item->generation > at->after && item->time_us >= at->since_us)
-            PF_GOTO(status, done, visit(at, &item->operation, item->generation, item->time_us, err));
+            PF_GOTO(status, done, visit(at, item, err));
     uint64_t oldest = table.count > 0 ? table.items[0].generation : opening.number; /* may be there only in part */
     *ret_next = at->next = !at->found && table.floor_us >= at->since_us && oldest > at->after ? oldest : 0;
-    at->next_us = table.floor_us;
 done:
     st_receipts_free(&table);
     st_attachments_free(&attachments);
@@ -141,20 +102,37 @@ done:
     return status;
 }
 
+static bool has_sought_operation(const walk *at, const st_record *record)
+{
+    pf_id operation;
+    for (size_t offset = 0; st_manifest_next_operation(record, &offset, &operation);)
+        if (is_sought(at, &operation))
+            return true;
+    return false;
+}
+
 static sluice_status visit_generation(walk *at, st_log *log, uint64_t number, sluice_error *err)
 {
     st_record record = {0};
-    pf_id operation;
+    st_generation generation = {0};
     sluice_status status = st_log_read_lineage(log, number, &record, err);
-    for (size_t offset = 0; status == SLUICE_OK && st_manifest_next_operation(&record, &offset, &operation);)
-        status = visit(at, &operation, number, at->next_us, err);
+    if (status == SLUICE_OK && has_sought_operation(at, &record))
+        status = st_generation_decode(&record, &generation, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++) {
+        const st_receipt receipt = st_receipt_of(&generation, i);
+        status = visit(at, &receipt, err);
+    }
+    st_generation_free(&generation);
     st_record_free(&record);
     return status;
 }
 
+/* The walk stops at the horizon, even if a clock that is behind asks for older commits. */
 static sluice_status walk_back(walk *at, st_log *log, sluice_error *err)
 {
-    uint64_t first = at->after < st_log_first(log) ? st_log_first(log) : at->after + 1;
+    uint64_t first = st_log_horizon(log);
+    if (at->after >= first)
+        first = at->after + 1;
     PF_TRY(st_log_walk_openings(log, visit_table, at, err));
     if (at->next < first)
         return SLUICE_OK;
@@ -164,21 +142,78 @@ static sluice_status walk_back(walk *at, st_log *log, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status st_receipt_window_find(st_log *log, st_untimed_ids *ids, uint64_t until, const pf_id *operation,
-                                     uint64_t *ret_generation, sluice_error *err)
+sluice_status st_receipt_window_find(st_log *log, const pf_id *operation, st_receipt_fn *each, void *context,
+                                     sluice_error *err)
 {
-    walk search = {.since_us = pf_wall_us() - ST_RECEIPT_WINDOW_US, .operation = operation};
-    *ret_generation = 0;
-    if (pf_id_has_time(operation)) {
-        search.since_us = pf_id_time_ms(operation) * 1000;
-    } else {
-        if (ids->through < until)
-            PF_TRY(walk_back(&(walk){.since_us = search.since_us, .after = ids->through, .into = ids}, log, err));
-        ids->through = until;
-        if (ids->count == 0 || *slot_of(ids, hash_of(operation)) == 0)
-            return SLUICE_OK;
+    PF_ASSERT(pf_id_is_generated(operation));
+    return walk_back(&(walk){pf_id_time_ms(operation) * 1000, 0, operation, each, .context = context}, log, err);
+}
+
+/* ---- unrecorded ids ---- */
+
+sluice_status st_unrecorded_walk(st_log *log, const st_unrecorded *unrecorded, const pf_id *operation,
+                                 st_receipt_fn *each, void *context, sluice_error *err)
+{
+    if (unrecorded->first == 0)
+        return SLUICE_OK;
+    return walk_back(&(walk){INT64_MIN, unrecorded->first - 1, operation, each, .context = context}, log, err);
+}
+
+sluice_status st_unrecorded_inherit(st_unrecorded *unrecorded, st_log *log, const st_receipt_table *table,
+                                    sluice_error *err)
+{
+    const int64_t window_us = pf_wall_us() - ST_RECEIPT_WINDOW_US;
+
+    if (st_log_version(log) >= ST_FORMAT_LEDGER || table->floor_us == INT64_MIN || unrecorded->forgotten_us != 0)
+        return SLUICE_OK;
+    if (table->floor_us < window_us) { /* the table has the entire window */
+        unrecorded->forgotten_us = table->floor_us;
+        return SLUICE_OK;
     }
-    PF_TRY(walk_back(&search, log, err));
-    *ret_generation = search.found;
+    *unrecorded = (st_unrecorded){.forgotten_us = window_us};
+    return st_generation_since(log, st_log_horizon(log), st_log_base(log), window_us, &unrecorded->first, err);
+}
+
+static sluice_status read_through(const st_view *view, uint64_t *ret_through, sluice_error *err)
+{
+    st_ledger ledger;
+    PF_TRY(st_ledger_read(st_view_table(view, ST_LEDGER_TABLE), &ledger, err));
+    *ret_through = ledger.through;
+    st_ledger_free(&ledger);
+    return SLUICE_OK;
+}
+
+sluice_status st_unrecorded_subtract(st_unrecorded *unrecorded, const st_log *log, const st_view *view,
+                                     sluice_error *err)
+{
+    uint64_t through = 0;
+
+    if (unrecorded->first == 0)
+        return SLUICE_OK;
+    PF_TRY(read_through(view, &through, err));
+    if (through >= st_log_base(log))
+        *unrecorded = (st_unrecorded){.forgotten_us = unrecorded->forgotten_us};
+    else if (through >= unrecorded->first)
+        unrecorded->first = through + 1;
+    return SLUICE_OK;
+}
+
+sluice_status st_unrecorded_advance(st_unrecorded *unrecorded, const st_log *log, const st_view *head,
+                                    st_receipt_table *table, sluice_error *err)
+{
+    uint64_t through = 0;
+
+    PF_TRY(st_unrecorded_subtract(unrecorded, log, head, err));
+    PF_TRY(read_through(head, &through, err));
+    for (uint32_t i = 0; i < table->count && unrecorded->first == 0; i++) {
+        const st_receipt *receipt = &table->items[i];
+        if (receipt->generation > through && !pf_id_is_generated(&receipt->operation)) {
+            unrecorded->first = receipt->generation;
+            unrecorded->due_us = receipt->time_us + ST_RECEIPTS_AGE_US;
+        }
+    }
+    st_receipts_trim(table, head->head_time_us);
+    if (table->floor_us >= unrecorded->due_us - ST_RECEIPTS_AGE_US)
+        unrecorded->due_us = 0;
     return SLUICE_OK;
 }

@@ -1,10 +1,10 @@
 /*
- * The receipt window. On a busy branch the newest receipt table spans about a second, but every operation id committed in
- * the last hour must be found. Its commit is sought in the tables of earlier segments and, where gc has removed these, in
- * the lineage.
+ * Finds the receipts that have left the newest receipt table, which on a busy branch spans about a second. They are sought
+ * in the tables of earlier segments and, where gc has removed these, in the lineage. Two kinds are sought there:
  *
- * A UUIDv7 says how far back its commit can be, so a fresh one needs no search. For other ids a handle reads the window
- * once and keeps their hashes, so that only a real retry searches again. Nothing is written.
+ *   - A generated id is found for an hour, which is the *window*. Its time says how far back its commit can be, so a
+ *     fresh one needs no search.
+ *   - A chosen id is found there for as long as it is unrecorded (store/state/ledger.h).
  */
 #ifndef STORE_STATE_RECEIPT_WINDOW_H
 #define STORE_STATE_RECEIPT_WINDOW_H
@@ -13,20 +13,27 @@
 
 #define ST_RECEIPT_WINDOW_US INT64_C(3600000000)
 
-/* The ids without a time of one log's window, up to generation `through`. A hash set with false positives only. */
-typedef struct st_untimed_ids {
-    uint64_t through;
-    uint64_t *slots;
-    size_t capacity, count;
-} st_untimed_ids;
-void st_untimed_ids_free(st_untimed_ids *ids); /* leaves it empty */
-
-/* Seeks an operation among the window's commits up to generation `until`, which the active segment continues or follows.
- * *ret_generation is 0 if it is not there. */
-sluice_status st_receipt_window_find(st_log *log, st_untimed_ids *ids, uint64_t until, const pf_id *operation,
-                                     uint64_t *ret_generation, sluice_error *err);
-
+st_receipt st_receipt_of(const st_generation *generation, uint32_t index);
 /* Iterates over a generation's operation ids without decoding its manifest. Begin with *offset 0. */
 bool st_manifest_next_operation(const st_record *record, size_t *offset, pf_id *ret_operation);
+
+/* A walk may report a receipt more than once. */
+typedef sluice_status st_receipt_fn(void *context, const st_receipt *receipt, sluice_error *err);
+/* Reports the receipt of a generated id, if a closed segment has it. */
+sluice_status st_receipt_window_find(st_log *log, const pf_id *operation, st_receipt_fn *each, void *context,
+                                     sluice_error *err);
+/* Reports the receipts of the unrecorded ids in closed segments, or with `operation` only that one. */
+sluice_status st_unrecorded_walk(st_log *log, const st_unrecorded *unrecorded, const pf_id *operation,
+                                 st_receipt_fn *each, void *context, sluice_error *err);
+
+/* Completes what an opening record of format 4 or earlier says. All ids that its release would find count as unrecorded. */
+sluice_status st_unrecorded_inherit(st_unrecorded *unrecorded, st_log *log, const st_receipt_table *table,
+                                    sluice_error *err);
+/* Removes the generations that the ledger of `view` has from what the active opening record says. */
+sluice_status st_unrecorded_subtract(st_unrecorded *unrecorded, const st_log *log, const st_view *view,
+                                     sluice_error *err);
+/* Computes the value for the next opening record, and trims its table, which has the receipts up to `head`. */
+sluice_status st_unrecorded_advance(st_unrecorded *unrecorded, const st_log *log, const st_view *head,
+                                    st_receipt_table *table, sluice_error *err);
 
 #endif

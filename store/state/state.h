@@ -322,6 +322,8 @@ typedef struct st_fold {
     uint64_t bytes_in, bytes_out; /* of the fragments that came and went by that */
     bool merged;                  /* a staged fragment went: void when an edit behind it takes fragments out */
     bool substituted;             /* `pages` also have the write's own substitution or replacement */
+    char *ledger;                 /* in a fold of the ledger (ledger.h): its new text, instead of pages and edits */
+    uint64_t ledger_base;         /* and the `through` of the ledger that it extends */
 } st_fold;
 void st_fold_free(st_fold *fold); /* its insides; safe on a zeroed one */
 /* Stages a fold of all edits of the entry; files are called "<stem>-l<n>.json", "<stem>.arrow" and "<stem>.<use>.run"
@@ -397,18 +399,22 @@ sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, 
 /* Finds the newest commit whose time is not after `us`, likewise; NOT_FOUND when all are later. */
 sluice_status st_commit_find_time(st_graph *graph, st_log *log, int64_t us, uint64_t *ret_generation,
                                   uint32_t *ret_index, sluice_error *err);
-/* Finds the commit with this operation id: in the records of the active segment and in the opening record's receipt
- * table (the last 10,000, none older than 30 days). */
+/* Finds the commit with this operation id. A generated id is remembered for at least an hour, and a chosen one for good. */
 typedef struct st_receipt {
     pf_id operation, commit;
     pf_sha256 request;
     uint64_t incarnation, generation;
     uint32_t index;
     int64_t time_us;
-    bool expired; /* not found, and the id's own time is older than the table's oldest entry */
+    /* Not found, but perhaps committed. With a `generation`, the ledger has the id and gc has dropped the commit's
+     * metadata. Without one, the id's own time is older than the receipts that are kept. */
+    bool expired;
 } st_receipt;
 sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
                               st_receipt *ret_receipt, sluice_error *err);
+/* For an expired receipt with a generation: did its commit have this request? */
+sluice_status st_receipt_had_request(st_graph *graph, st_log *log, const st_receipt *expired, const pf_sha256 *request,
+                                     bool *ret_had, sluice_error *err);
 
 /* ---- generations: writing (inside G, under the publish lock) ---- */
 

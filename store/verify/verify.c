@@ -21,6 +21,7 @@
 #include "store/graph/cut.h"
 #include "store/graph/ref_check.h"
 #include "store/state/commit_edit.h"
+#include "store/state/ledger.h"
 #include "store/state/lineage.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
@@ -158,12 +159,26 @@ static sluice_status take_schema(st_verify *verify, const pf_sha256 *identity, s
     return first || status == SLUICE_OK ? st_verify_judge(verify, path, status, &found, err) : SLUICE_OK;
 }
 
+static sluice_status check_ledger(branch_walk *walk, const st_table_entry *entry, sluice_error *err)
+{
+    st_ledger ledger;
+    sluice_error found = {0};
+    sluice_status status =
+        st_verify_judge(walk->verify, walk->object, st_ledger_read(entry, &ledger, &found), &found, err);
+    for (uint32_t i = 0; i < ledger.run_count && status == SLUICE_OK; i++)
+        status = st_verify_run(walk->verify, entry->id, &ledger.runs[i], UINT64_MAX, err);
+    st_ledger_free(&ledger);
+    return status;
+}
+
 /* The folded list of an entry. `standing`: without what edits have taken out of it. */
 static sluice_status check_pages(branch_walk *walk, const st_table_entry *entry, bool standing, sluice_error *err)
 {
     st_gone gone = {0};
     st_edit_reader reader = {.graph = walk->verify->graph};
     sluice_error unread = {0};
+    if (entry->id == ST_LEDGER_TABLE)
+        return check_ledger(walk, entry, err);
     sluice_status status = standing ? st_gone_find(&reader, entry, &gone, &unread) : SLUICE_OK;
     st_edit_reader_close(&reader);
     if (status != SLUICE_OK)

@@ -71,6 +71,8 @@ void st_verify_free(st_verify *verify);
 sluice_status st_verify_first(st_verify *verify, const char *path, bool *ret_first, sluice_error *err);
 
 /* Fragments, runs and deletion sets that an add names. */
+sluice_status st_verify_run(st_verify *verify, uint64_t table, const st_run_info *info, uint64_t rows,
+                            sluice_error *err);
 sluice_status st_verify_add(st_verify *verify, uint64_t table, const st_edit_add *add, sluice_error *err);
 /* The adjacency that covers it (verify_index.c). */
 sluice_status st_verify_index(st_verify *verify, uint64_t table, const st_edit_add *add, sluice_error *err);

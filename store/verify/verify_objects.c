@@ -143,6 +143,19 @@ static sluice_status check_run(const st_verify *verify, uint64_t table, const st
     return status;
 }
 
+sluice_status st_verify_run(st_verify *verify, uint64_t table, const st_run_info *info, uint64_t rows,
+                            sluice_error *err)
+{
+    char path[PATH_ROOM];
+    bool first = false;
+    sluice_error found = {0};
+    object_path(table, "keys", info->name, path);
+    PF_TRY(st_verify_first(verify, path, &first, err));
+    if (!first)
+        return SLUICE_OK;
+    return st_verify_judge(verify, path, check_run(verify, table, info, rows, path, &found), &found, err);
+}
+
 /* It is the fragment's own share of its own adjacency, which st_verify_index compares with the edges. */
 static sluice_status check_shared_run(const st_edit_add *add, const st_run_ref *run, const char *path,
                                       sluice_error *err)
@@ -199,12 +212,7 @@ sluice_status st_verify_add(st_verify *verify, uint64_t table, const st_edit_add
             PF_TRY(st_verify_judge(verify, path, check_shared_run(add, &add->runs[i], path, &found), &found, err));
             continue;
         }
-        object_path(table, "keys", add->runs[i].info.name, path);
-        PF_TRY(st_verify_first(verify, path, &first, err));
-        if (!first)
-            continue;
-        sluice_status status = check_run(verify, table, &add->runs[i].info, add->fragment.rows, path, &found);
-        PF_TRY(st_verify_judge(verify, path, status, &found, err));
+        PF_TRY(st_verify_run(verify, table, &add->runs[i].info, add->fragment.rows, err));
     }
     PF_TRY(st_verify_index(verify, table, add, err));
     return verify_dead(verify, table, &add->dead, add->fragment.rows, err);

@@ -1,6 +1,12 @@
-/* The receipt window (store/state/receipt_window.h): every id is found for an hour, also after gc, and new ids stay cheap. */
+/* The receipt window (store/state/receipt_window.h): generated ids are found for an hour and unrecorded ones
+ * for good, also after gc, and new ids stay cheap. */
+#include "coord/commit/append.h"
 #include "platform/clock.h"
+#include "store/log/internal.h"
+#include "store/state/ledger.h"
+#include "store/state/manifest.h"
 #include "tests/simdisk/sim.h"
+#include "tests/support/earlier_format.h"
 #include "tests/support/graph_fixture.h"
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +16,7 @@
 
 typedef struct scene {
     graph_fixture fixture;
-    pf_id operations[2 * GROUPS * GROUP]; /* odd ones have no time */
+    pf_id operations[2 * GROUPS * GROUP]; /* odd ones are chosen */
     unsigned count;
 } scene;
 
@@ -98,7 +104,7 @@ static void every_id_is_found_for_an_hour(void **state)
     assert_int_equal(pf_volume_counters(volume)->bytes_read, 0);
 
     advance_minutes(59);
-    commit_groups(&at, GROUPS / 2); /* the handle's set follows the log */
+    commit_groups(&at, GROUPS / 2);
     expect_receipts(&at, 0);
 
     remove_closed_segments(&at);
@@ -106,15 +112,76 @@ static void every_id_is_found_for_an_hour(void **state)
     expect_receipts(&at, 0);
 
     advance_minutes(3);
-    commit_groups(&at, GROUPS / 2); /* the set drops what has left the window, and nothing else */
+    commit_groups(&at, GROUPS / 2);
     expect_receipts(&at, GROUPS * GROUP);
     assert_true(!find(&at, at.operations[0], &receipt) && receipt.expired);
+    assert_true(find(&at, at.operations[1], &receipt));
+    graph_fixture_free(&at.fixture);
+}
+
+/* The next opening record, without the members that earlier releases lacked. */
+static sluice_status encode_earlier_opening(void *context, pf_buffer *manifest, pf_buffer *attachments,
+                                            sluice_error *err)
+{
+    graph_fixture *fixture = context;
+    st_view *head = fixture_head(fixture);
+    assert_int_equal(st_opening_build(fixture->graph, fixture->log, head, manifest, attachments, err), SLUICE_OK);
+    st_view_free(head);
+    uint8_t *first = memmem(manifest->data, manifest->length, "\"unrecorded\"", strlen("\"unrecorded\""));
+    const uint8_t *rest = memmem(manifest->data, manifest->length, "\"attachments\"", strlen("\"attachments\""));
+    memmove(first, rest, (size_t)(manifest->data + manifest->length - rest));
+    manifest->length -= (size_t)(rest - first);
+    return SLUICE_OK;
+}
+
+static void record_ids(scene *at)
+{
+    sluice_error err = {0};
+    st_view *head = fixture_head(&at->fixture);
+    st_delta delta;
+    fixture_delta(&at->fixture, &delta);
+    delta.folds = calloc(1, sizeof *delta.folds);
+    ASSERT_OK(st_ledger_stage(at->fixture.graph, at->fixture.log, head, true, "ids", delta.folds, &err));
+    delta.fold_count = 1;
+    ASSERT_OK(fixture_publish(&at->fixture, (st_delta *[]){&delta}, 1, &err));
+    assert_int_equal(delta.folded, 1);
+    st_delta_free(&delta);
+    st_view_free(head);
+}
+
+static void the_window_of_an_earlier_release_goes_into_the_ledger(void **state)
+{
+    (void)state;
+    static scene at;
+    sluice_error err = {0};
+    st_receipt receipt;
+    graph_fixture_make(&at.fixture, 20);
+    const pf_id old = pf_id_new();
+    commit_groups(&at, 1);
+    advance_minutes(61);
+    commit_groups(&at, GROUPS);
+    at.fixture.log->active.version = EARLIER_FORMAT;
+    ASSERT_OK(st_log_rotate(at.fixture.log, &(st_opening_source){&at.fixture, encode_earlier_opening}, &err));
+    graph_fixture_reopen(&at.fixture);
+    expect_receipts(&at, GROUP);
+
+    ASSERT_OK(co_upgrade_log(at.fixture.graph, at.fixture.log, &err));
+    advance_minutes(120);
+    record_ids(&at);
+    remove_closed_segments(&at);
+    graph_fixture_reopen(&at.fixture);
+    for (unsigned i = GROUP + 1; i < at.count; i += 202) {
+        assert_true(find(&at, at.operations[i], &receipt));
+        assert_int_equal(receipt.generation, 2 + i / GROUP);
+    }
     assert_false(find(&at, at.operations[1], &receipt) || receipt.expired);
+    assert_true(!find(&at, old, &receipt) && receipt.expired); /* that release may have committed it */
     graph_fixture_free(&at.fixture);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_id_is_found_for_an_hour)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_id_is_found_for_an_hour),
+                                       cmocka_unit_test(the_window_of_an_earlier_release_goes_into_the_ledger)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -149,7 +149,7 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
     (void)state;
     graph_fixture fixture;
     sluice_error err = {0};
-    pf_id first = {{0}}, before_all = pf_id_new();
+    pf_id first = {{0}}, before_all = pf_id_new_operation();
     st_receipt receipt;
     bool found = false;
     unsigned tables_read = 0;
@@ -179,7 +179,7 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
             st_delta_free(&members[k]);
     }
     assert_int_equal(tables_read, 1);
-    /* For an hour, a UUIDv7 is also looked for in the tables of earlier segments. */
+    /* For an hour, a generated id is also looked for in the tables of earlier segments. */
     pf_id unused = first;
     unused.bytes[15] ^= 1;
     ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &first, &found, &receipt, &err));
@@ -191,7 +191,7 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
     assert_false(found);
     assert_true(receipt.expired);
     ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &before_all, &found, &receipt, &err));
-    pf_id fresh = pf_id_new(), no_time = {{0x44, 0x44}};
+    pf_id fresh = pf_id_new_operation(), no_time = {{0x44, 0x44}};
     ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &fresh, &found, &receipt, &err));
     assert_false(found || receipt.expired);
     ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &no_time, &found, &receipt, &err));

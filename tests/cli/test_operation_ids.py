@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""An operation id that the caller has chosen is never applied twice, however late its retry comes."""
+
+from __future__ import annotations
+
+import glob
+import os
+import signal
+import subprocess
+import sys
+
+from support.clock import ClockTest
+from support.program import main
+
+import support.package  # noqa: F401
+
+import sluice
+from sluice._operation import new_operation_id
+
+SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int64"}}}}
+PAY = "MATCH (p:P {id: 1}) SET p.n = p.n + 100"
+LEDGER = f"tables/{2**42 - 1}/keys"
+MONTH = 31 * 86400
+UUID7 = "018f0000-0000-7000-8000-000000000001"
+
+
+class OperationIds(ClockTest):  # type: ignore[misc]
+    def setUp(self) -> None:
+        super().setUp()
+        self.init(SCHEMA)
+        self.write("p.csv", "id,n\n2,0\n")
+        self.done("query", "G", "CREATE (:P {id: 1, n: 0})")
+
+    def close_segment(self, *words: str) -> None:
+        self.done("query", "G", "CREATE (:P {id: 9, n: 0})", *words)
+        self.done("query", "G", "MATCH (p:P {id: 9}) DELETE p", *words)
+        self.done("optimize", "G", "--purge", *words)
+
+    def expire_receipts(self, *words: str) -> None:
+        self.close_segment(*words)
+        self.clock.skip(MONTH)
+        self.close_segment(*words)
+
+    def record(self, *words: str, **options: object):  # type: ignore[no-untyped-def]
+        """A write with a chosen id carries the fold of the ledger."""
+        return self.run_program("query", "G", "CREATE (:P {id: 3, n: 0})", "--op-id", "record", *words, **options)
+
+    def drop_metadata(self) -> None:
+        self.done("gc", "G", "--keep", "1", "--drop-metadata")
+
+    def expect_receipt(self, *words: str) -> None:
+        done = self.done(*words)
+        self.assertRegex(done.out + done.err, "done before|already committed", words)
+
+    def expect_refusal(self, committed: bool, *words: str) -> None:
+        error = self.run_program(*words, "--json").error
+        self.assertEqual((error["code"], error["committed"]), ("IDEMPOTENCY_CONFLICT", committed), (words, error))
+
+    def runs(self, graph: str = "G") -> list[str]:
+        return glob.glob(self.path(f"{graph}/{LEDGER}/*"))
+
+    def test_a_late_retry_commits_nothing(self) -> None:
+        self.done("branch", "create", "G", "side")
+        self.done("query", "G", "CREATE (:P {id: 7, n: 0})", "--branch", "side")
+        self.write("m.jsonl", '{"op": "insert", "node": "P", "set": {"id": 4, "n": 0}}\n')
+        self.write("i.csv", "id,n\n5,0\n")
+        writes = [
+            ("query", PAY, "--op-id", "payment"),
+            ("query", PAY, "--op-id", UUID7),
+            ("load", "P=p.csv", "--op-id", "load"),
+            ("import", "P=i.csv", "--op-id", "import"),
+            ("mutate", "m.jsonl", "--op-id", "mutation"),
+            ("merge", "side", "--delete-source", "--op-id", "merge"),
+        ]
+        for command, *words in writes:
+            self.done(command, "G", *words)
+        self.expire_receipts()
+        for is_recorded in False, True:
+            self.assertEqual(len(self.runs()), is_recorded)
+            head = self.done("log", "G", "--json").lines[0]
+            for command, *words in writes:
+                self.expect_receipt(command, "G", *words)
+            self.expect_refusal(False, "query", "G", PAY + "0", "--op-id", "payment")
+            self.assertEqual(self.done("log", "G", "--json").lines[0], head)
+            self.record()
+            self.done("gc", "G", "--keep", "1")
+        self.drop_metadata()
+        self.done("backup", "G", "copy")
+        for graph in "G", "copy":
+            for command, *words in writes:
+                self.expect_refusal(True, command, graph, *words)
+            self.expect_refusal(False, "query", graph, PAY + "0", "--op-id", "payment")
+            self.assertEqual(self.done("get", graph, "P", "1", "--json").document["n"], 200)
+            self.clean(graph)
+
+        self.done("branch", "create", "G", "other")  # an id holds for one branch
+        self.done("query", "G", PAY, "--op-id", "payment", "--branch", "other")
+        self.assertEqual(self.done("get", "G", "P", "1", "--json", "--branch", "other").document["n"], 300)
+
+    def test_a_transaction_learns_that_it_was_committed(self) -> None:
+        program = f"""import sluice
+try:
+    with sluice.Graph.open("G") as graph, graph.transaction(operation="payment") as tx:
+        tx.query("{PAY} RETURN p.n").all()
+except sluice.SluiceError as error:
+    print(error.committed)"""
+
+        def pay() -> str:
+            environment = {**self.environment, "PYTHONPATH": os.path.dirname(sluice.__path__[0])}
+            return subprocess.check_output([sys.executable, "-c", program], cwd=self.folder, env=environment, text=True)
+
+        self.assertEqual(pay(), "")
+        self.expire_receipts()
+        self.record()
+        self.drop_metadata()
+        self.assertEqual(pay(), "True\n")
+        self.assertEqual(self.done("get", "G", "P", "1", "--json").document["n"], 100)
+
+    def test_a_load_that_created_its_branch_outlives_its_receipt_in_control(self) -> None:
+        words = "load", "G", "P=p.csv", "--branch", "new", "--create-branch", "--op-id", UUID7
+        self.done(*words)
+        with sluice.Graph.open(self.path("G")) as graph:
+            for _ in range(130):
+                graph.create_checkpoint("brief")
+                graph.delete_checkpoint("brief")
+        self.expect_receipt(*words)
+
+    def test_generated_ids_are_not_recorded(self) -> None:
+        self.done("load", "G", "P=p.csv")
+        self.done("query", "G", PAY, "--op-id", new_operation_id())
+        self.expire_receipts()
+        self.assertEqual((self.record().code, self.runs()), (0, []))
+
+    def test_a_killed_fold_forgets_nothing(self) -> None:
+        self.done("query", "G", PAY, "--op-id", "payment")
+        self.expire_receipts()
+        self.assertEqual(self.record(env={"SLUICE_FAILPOINT": "ledger.after_run=kill"}).code, -signal.SIGKILL)
+        self.assertEqual(len(self.runs()), 1)
+        self.drop_metadata()
+        self.assertEqual(self.runs(), [])
+        self.expect_receipt("query", "G", PAY, "--op-id", "payment")
+        self.assertEqual(self.record().code, 0)
+        self.drop_metadata()
+        self.expect_refusal(True, "query", "G", PAY, "--op-id", "payment")
+
+    def test_a_clock_that_is_behind_refuses_no_new_id(self) -> None:
+        self.expire_receipts()
+        self.drop_metadata()
+        for operation in "text", new_operation_id():
+            self.done("query", "G", PAY, "--op-id", operation, env={"SLUICE_TEST_CLOCK": ""})
+        self.assertEqual(self.done("get", "G", "P", "1", "--json").document["n"], 200)
+
+    def test_a_damaged_ledger_is_reported_and_never_taken_for_empty(self) -> None:
+        self.done("query", "G", PAY, "--op-id", "payment")
+        self.expire_receipts()
+        self.record()
+        (run,) = self.runs()
+        os.remove(run)
+        self.assertIn(os.path.basename(run), self.run_program("verify", "G").out)
+        self.refused(6, "query", "G", PAY, "--op-id", "payment")
+        self.done("query", "G", PAY)  # a generated id does not need it
+
+
+if __name__ == "__main__":
+    main()
