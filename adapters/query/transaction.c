@@ -139,6 +139,8 @@ static sluice_status choose_base(co_transaction *transaction, const char *at, sl
         if (!transaction->first || !ad_replay_is_of_another(&transaction->kept, transaction->first))
             PF_TRY(open_past(transaction, &base, err));
         transaction->reads_past = base != NULL;
+    } else if (transaction->earlier.generation != 0) { /* gc has dropped the commit's metadata */
+        transaction->expired = true;
     } else if (at && strcmp(at, "head") != 0) {
         PF_TRY(st_snapshot_open(handle, transaction->branch, at, &base, err));
     }
@@ -454,7 +456,7 @@ static void report_unknown_outcome(const co_transaction *transaction, sluice_err
 sluice_status ad_transaction_fail(co_transaction *transaction, sluice_status status, sluice_error *err)
 {
     co_transaction_abort(transaction);
-    if (transaction->earlier.committed)
+    if (transaction->earlier.generation != 0)
         report_unknown_outcome(transaction, err);
     return status;
 }
@@ -630,7 +632,8 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
         close_base(transaction);
     const sluice_status status = ad_commit(transaction->handle, writer, &request, statements, receipt, err);
     /* Other rows may have led the client to other statements. */
-    if (status == SLUICE_IDEMPOTENCY_CONFLICT && transaction->expired && transaction->returns_rows)
+    if (status == SLUICE_IDEMPOTENCY_CONFLICT && transaction->expired && transaction->returns_rows && err &&
+        err->committed != SLUICE_TRUE)
         report_unknown_outcome(transaction, err);
     PF_TRY(status);
     if (receipt->repeated && transaction->returns_rows && !ad_checksum_matches(&receipt->commit, transaction->digest))
