@@ -30,7 +30,6 @@
 #define CROWD        3u  /* guests */
 #define SLICE_EFFORT 32u /* for each writer of the round, which makes it a third longer */
 #define STEM_BYTES   56
-#define LEDGER_TURN  64u /* generations between the checks of the ledger by writes with generated ids */
 
 /* Has somebody folded the table since the base was pinned? Then another fold upon that base would be dropped. */
 static bool was_folded(const co_run *run, uint64_t table)
@@ -216,8 +215,7 @@ static sluice_status fold_ledger(co_run *run, st_delta *all, sluice_error *err)
     bool is_due = false;
     if (run->request.creates || all->edit_count == 0 || all->fold_count > 0)
         return SLUICE_OK;
-    if (!pf_id_is_generated(&run->request.operation) || base->generation % LEDGER_TURN == 0)
-        PF_TRY(st_ledger_is_due(run->write.graph, run->log, base, &is_due, err));
+    PF_TRY(st_ledger_is_due(run->write.graph, run->log, base, &is_due, err));
     if (!is_due || !take_table(run, ST_LEDGER_TABLE))
         return SLUICE_OK;
     return add_folds(run, all, ST_LEDGER_TABLE, err);

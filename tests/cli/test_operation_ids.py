@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 from support.clock import ClockTest
-from support.program import main
+from support.program import Result, main
 
 import support.package  # noqa: F401
 
@@ -31,22 +31,20 @@ class OperationIds(ClockTest):  # type: ignore[misc]
         self.write("p.csv", "id,n\n2,0\n")
         self.done("query", "G", "CREATE (:P {id: 1, n: 0})")
 
-    def close_segment(self, *words: str) -> None:
-        self.done("query", "G", "CREATE (:P {id: 9, n: 0})", *words)
-        self.done("query", "G", "MATCH (p:P {id: 9}) DELETE p", *words)
-        self.done("optimize", "G", "--purge", *words)
-
-    def expire_receipts(self, *words: str) -> None:
-        self.close_segment(*words)
+    def expire_receipts(self) -> None:
         self.clock.skip(MONTH)
-        self.close_segment(*words)
+        self.done("query", "G", "CREATE (:P {id: 9, n: 0})")
+        self.done("query", "G", "MATCH (p:P {id: 9}) DELETE p")
+        self.done("optimize", "G", "--purge")  # which starts a segment
 
-    def record(self, *words: str, **options: object):  # type: ignore[no-untyped-def]
-        """A write with a chosen id carries the fold of the ledger."""
-        return self.run_program("query", "G", "CREATE (:P {id: 3, n: 0})", "--op-id", "record", *words, **options)
+    def record(self, **options: object) -> Result:
+        """The next write carries the fold of the ledger."""
+        return self.run_program("query", "G", "CREATE (:P {id: 3, n: 0})", "--op-id", "record", **options)
 
     def drop_metadata(self) -> None:
-        self.done("gc", "G", "--keep", "1", "--drop-metadata")
+        """Neither the last hour nor the receipt table keeps any of it."""
+        self.clock.skip(MONTH)
+        self.done("gc", "G", "--keep", "1", "--drop-metadata", env={"SLUICE_TEST_RECEIPTS": "0"})
 
     def expect_receipt(self, *words: str) -> None:
         done = self.done(*words)
@@ -67,6 +65,7 @@ class OperationIds(ClockTest):  # type: ignore[misc]
         writes = [
             ("query", PAY, "--op-id", "payment"),
             ("query", PAY, "--op-id", UUID7),
+            ("query", "CREATE (:P {id: 6, n: 0})", "--op-id", "insertion"),
             ("load", "P=p.csv", "--op-id", "load"),
             ("import", "P=i.csv", "--op-id", "import"),
             ("mutate", "m.jsonl", "--op-id", "mutation"),
@@ -98,22 +97,24 @@ class OperationIds(ClockTest):  # type: ignore[misc]
         self.assertEqual(self.done("get", "G", "P", "1", "--json", "--branch", "other").document["n"], 300)
 
     def test_a_transaction_learns_that_it_was_committed(self) -> None:
-        program = f"""import sluice
+        program = """import sluice, sys
 try:
     with sluice.Graph.open("G") as graph, graph.transaction(operation="payment") as tx:
-        tx.query("{PAY} RETURN p.n").all()
+        tx.query(sys.argv[1]).all()
 except sluice.SluiceError as error:
     print(error.committed)"""
 
-        def pay() -> str:
+        def pay(statement: str = PAY + " RETURN p.n") -> str:
             environment = {**self.environment, "PYTHONPATH": os.path.dirname(sluice.__path__[0])}
-            return subprocess.check_output([sys.executable, "-c", program], cwd=self.folder, env=environment, text=True)
+            command = [sys.executable, "-c", program, statement]
+            return subprocess.check_output(command, cwd=self.folder, env=environment, text=True)
 
         self.assertEqual(pay(), "")
         self.expire_receipts()
         self.record()
         self.drop_metadata()
         self.assertEqual(pay(), "True\n")
+        self.assertEqual(pay("RETURN 1 / 0"), "None\n")  # the first attempt may have read other rows
         self.assertEqual(self.done("get", "G", "P", "1", "--json").document["n"], 100)
 
     def test_a_load_that_created_its_branch_outlives_its_receipt_in_control(self) -> None:

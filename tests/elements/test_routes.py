@@ -42,7 +42,8 @@ def is_generated(value: Any) -> bool:
 
 
 def without_ids(row: Any) -> list[tuple[str, str]]:
-    return sorted((name, repr(value)) for name, value in (row or {}).items() if not is_generated(value))
+    values = {**(row or {}), "_twins": None}  # hashes of such keys
+    return sorted((name, repr(value)) for name, value in values.items() if not is_generated(value))
 
 
 def describe(change: sluice.Change) -> str:
