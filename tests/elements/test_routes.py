@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Runs the cases of cases/*.txt through each route of a write, and compares their rows, counts and history.
 
-It takes a sample of the cases, each in one random mode. The long form takes all, and selection.py describes the arguments.
+It takes a sample of the cases, each in one random mode. The long form takes all.
+selection.py describes the arguments.
 """
 
 import os
@@ -54,7 +55,7 @@ def read_history(graph: sluice.Graph, branch: str, start: str) -> list[str]:
     """The commits after `start`, their changes in the feed, and the diff over all of them."""
     commits = graph.log(branch=branch)[::-1]
     numbers = {commit.commit: number for number, commit in enumerate(commits)}
-    lines = [f"{numbers[each.commit]}: {each.kind} +{each.inserted} ~{each.updated} -{each.deleted}" for each in commits]
+    lines = [f"{n}: {each.kind} +{each.inserted} ~{each.updated} -{each.deleted}" for n, each in enumerate(commits)]
     with graph.changes(start, branch=branch) as feed:
         while changes := feed.read():
             lines += [f"{numbers[change.commit]}: {describe(change)}" for change in changes]
