@@ -183,9 +183,9 @@ static sluice_status walk_unrecorded(st_graph *graph, st_log *log, st_unrecorded
 #define FILTER_PROBES 4u
 #define FILTERS       4u /* logs of a handle */
 
-/* A Bloom filter over the operations that a look-up would find: of one segment's table, of its unrecorded ids and of the
- * generations behind it. It goes on into later segments, whose tables hold no others, while all of these generations must still have their
- * receipts. */
+/* A Bloom filter over the operations that a look-up would find: those of one segment's table, its unrecorded ids, and
+ * those of the generations behind it. It goes on into later segments, whose tables hold no others, while all of these
+ * generations must still have their receipts. */
 typedef struct operation_filter {
     uint64_t incarnation, segment; /* segment 0: of none */
     uint64_t base, number;         /* it has generations (base, number], */

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import glob
 import os
+import pathlib
 import signal
 import subprocess
 import sys
@@ -95,6 +96,8 @@ class OperationIds(ClockTest):  # type: ignore[misc]
         self.done("branch", "create", "G", "other")  # an id holds for one branch
         self.done("query", "G", PAY, "--op-id", "payment", "--branch", "other")
         self.assertEqual(self.done("get", "G", "P", "1", "--json", "--branch", "other").document["n"], 300)
+        self.assertNotIn(b"sluice-ledger", pathlib.Path(self.path("G/branches/3/log/1.seg")).read_bytes())
+        self.clean()
 
     def test_a_transaction_learns_that_it_was_committed(self) -> None:
         program = """import sluice, sys
