@@ -18,6 +18,7 @@
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
+#include "platform/test_switch.h"
 #include "store/bucket/heartbeat.h"
 #include "store/log/horizon.h"
 #include "store/schema/large.h"
@@ -221,7 +222,7 @@ static bool is_wide(const mrg_job *job)
             return false;
         count += theirs->rows > before;
     }
-    return count >= WIDE_TABLES && st_schema_is_large(source->schema) &&
+    return count >= pf_test_switch("SLUICE_TEST_WIDE_TABLES", WIDE_TABLES) && st_schema_is_large(source->schema) &&
            !pf_sha256_equal(&source->schema_identity, &job->target_schema);
 }
 
@@ -471,7 +472,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
     sluice_status status;
     *ret_result = (co_merge_result){0};
     if (!request.operation_given)
-        request.operation = pf_id_new();
+        request.operation = pf_id_new_operation();
     PF_TRY(check_options(options, err));
     PF_TRY(digest_request(options, &request.request, err));
     status = co_write_run(graph, &request, NULL, executor, &ad_merge, &job, &ret_result->receipt, err);
