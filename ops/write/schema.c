@@ -100,7 +100,7 @@ static sluice_status plan_change(op_call *call, const char *file, sluice_error *
             rules->number > 0 ? co_schema_plan_merge_rules(call->snapshot, rules->items, rules->number, &plan, err)
                               : co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"),
                                                     file, &plan, err));
-    if (op_given(call, "allow-data-loss"))
+    if (call->op->fields == apply_fields && op_given(call, "allow-data-loss"))
         schema_confirm_dropped_constraints(&plan);
     PF_GOTO(status, done, op_raise_listed(call, &plan.warnings, err));
     PF_GOTO(status, done, op_warnings_check(call, err));

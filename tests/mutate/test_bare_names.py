@@ -169,7 +169,7 @@ class BareNames(ProgramTest):
         words = "load", "H", "Person=" + self.write("Person.csv", "id,First Name\n1,Ann\n"), "--mode", "sync"
         process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_TEST_BULK": "1"})
         stopped = self.stopped_process(process)
-        self.done("query", "H", "MATCH (p:Person {id: 2}) REMOVE p:Person SET p:Former", alone=False)
+        self.finish(self.start("query", "H", "MATCH (p:Person {id: 2}) REMOVE p:Person SET p:Former"))
         os.kill(stopped, signal.SIGCONT)
         self.assertEqual(self.finish(process).code, 0)
         self.assertEqual(self.ask("H", "MATCH (p:Former) RETURN p.id"), ["2"])
