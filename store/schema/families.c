@@ -1,6 +1,7 @@
 /* See families.h. */
 #include "store/schema/families.h"
 #include "store/arrow/list.h"
+#include "store/format/tokens.h"
 #include "store/value/point.h"
 #include "store/value/scalar.h"
 
@@ -150,6 +151,16 @@ static st_type tagged_type(const st_node *node, bool has_points)
             if (strcmp(node->first->name, tags[i].name) == 0)
                 return tags[i].type;
     return has_points && st_point_from_node(node, &(st_point){0}) ? ST_STRING : ST_JSON;
+}
+
+void st_json_unquote(pf_buffer *json)
+{
+    char *text = (char *)json->data;
+    if (text[0] != '"')
+        return;
+    const st_token token = {.kind = ST_TOKEN_STRING, .text = text, .length = json->length - 2, .escaped = true};
+    memmove(text, text + 1, token.length);
+    json->length = st_token_decode_to(&token, text);
 }
 
 sluice_status st_member_json(const st_node *member, bool has_points, pf_buffer *json, sluice_error *err)

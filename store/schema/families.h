@@ -26,6 +26,8 @@ sluice_status st_member_value(st_converter *scratch, const st_node *member, bool
 sluice_status st_family_cast(st_converter *scratch, st_typed value, st_type to, st_datum *ret_datum, sluice_error *err);
 /* Appends the member as JSON without tags. */
 sluice_status st_member_json(const st_node *member, bool has_points, pf_buffer *json, sluice_error *err);
+/* Replaces a JSON string by its text, and leaves any other JSON value as it is. */
+void st_json_unquote(pf_buffer *json);
 
 typedef struct st_tally { /* chooses the type for values of one family; start with the first value's `type` alone */
     st_type type;

@@ -106,6 +106,8 @@ typedef struct wk_format_ops {
     void (*close)(void *reader); /* NULL allowed */
     /* Appends the values of a record to rows (worker/ingest/rows_build.h), or sets the fault of its least column. */
     sluice_status (*add)(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err);
+    /* Before `add`: makes field i null (echo.h). NULL: the format's records have no echoes. */
+    void (*clear)(wk_record *record, uint32_t i);
     /* After `add`: appends the values of up to `most` further records, column by column. They are valid, as long as that
      * record, and on the next lines. NULL: the format reads only single records. */
     sluice_status (*add_alike)(wk_rows *rows, wk_record *record, uint64_t most, uint64_t *ret_count, sluice_error *err);

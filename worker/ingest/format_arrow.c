@@ -37,6 +37,7 @@ typedef struct arrow_reader {
     uint64_t row;          /* of the record in the arrays */
     pf_buffer text;
     wk_native *native;     /* per column of the input */
+    uint64_t *cleared;     /* per column of the input: `next` as it was when the field was last made null */
     bool native_known;     /* for these arrays */
     uint32_t annotations;  /* the slot of the first, or NO_SLOT */
     st_arrow_value absent; /* that annotation of the record */
@@ -167,6 +168,7 @@ static void free_reader(arrow_reader *r)
     free(r->wanted);
     free(r->refusing);
     free(r->native);
+    free(r->cleared);
     free(r);
 }
 
@@ -229,8 +231,9 @@ static sluice_status open_rows(arrow_reader *r, bool is_annotated, sluice_error 
 
     r->slots = calloc((size_t)fields + 1, sizeof *r->slots);
     r->native = calloc((size_t)fields + 1, sizeof *r->native);
+    r->cleared = calloc((size_t)fields + 1, sizeof *r->cleared);
     r->wanted = calloc((size_t)r->input->leaf_count + 1, sizeof *r->wanted);
-    if (leaves == NULL || r->slots == NULL || r->native == NULL || r->wanted == NULL) {
+    if (leaves == NULL || r->slots == NULL || r->native == NULL || r->cleared == NULL || r->wanted == NULL) {
         free(leaves);
         return pf_fail_memory(err);
     }
@@ -597,14 +600,22 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
     if (!r->native_known)
         find_native(rows, r);
     for (uint32_t i = 0; i < record->kept && !fault->present; i++) {
-        if (r->native[i].values &&
-            wk_native_append(r->native[i], r->row, rows->quick[r->mapping->targets[i].column].builder))
+        if (r->cleared[i] == r->next)
+            PF_TRY(wk_rows_nothing(rows, &r->mapping->targets[i], false, fault, err));
+        else if (r->native[i].values &&
+                 wk_native_append(r->native[i], r->row, rows->quick[r->mapping->targets[i].column].builder))
             bytes += WK_ARROW_VALUE_BYTES;
         else
             PF_TRY(add_field(rows, r, i, &bytes, fault, err));
     }
     record->length = bytes; /* what batches are measured by */
     return SLUICE_OK;
+}
+
+static void clear(wk_record *record, uint32_t i)
+{
+    arrow_reader *r = (arrow_reader *)record;
+    r->cleared[i] = r->next;
 }
 
 /* Only numbers that are stored as they come. */
@@ -727,6 +738,7 @@ const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .place = place,
                                     .close = close_reader,
                                     .add = add,
+                                    .clear = clear,
                                     .add_alike = add_alike,
                                     .columns = list_columns,
                                     .cell = read_cell,

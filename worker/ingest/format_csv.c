@@ -307,6 +307,11 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
     return SLUICE_OK;
 }
 
+static void clear(wk_record *record, uint32_t i)
+{
+    record->fields[i] = (wk_field){.start = record->fields[i].start};
+}
+
 const wk_format_ops wk_csv_ops = {.has_header = true,
                                   .prepare = prepare,
                                   .scan = wk_text_scan,
@@ -317,6 +322,7 @@ const wk_format_ops wk_csv_ops = {.has_header = true,
                                   .place = place,
                                   .close = close_reader,
                                   .add = add,
+                                  .clear = clear,
                                   .columns = list_columns,
                                   .cell = read_cell,
                                   .text = text_of};

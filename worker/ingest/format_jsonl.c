@@ -314,6 +314,11 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
     return SLUICE_OK;
 }
 
+static void clear(wk_record *record, uint32_t i)
+{
+    record->fields[i].flags = WK_FIELD_NULL;
+}
+
 const wk_format_ops wk_jsonl_ops = {.prepare = prepare,
                                     .scan = wk_text_scan,
                                     .join = wk_text_join,
@@ -323,4 +328,5 @@ const wk_format_ops wk_jsonl_ops = {.prepare = prepare,
                                     .place = place,
                                     .close = close_reader,
                                     .add = add,
+                                    .clear = clear,
                                     .text = text_of};

@@ -10,6 +10,7 @@
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
 #include "store/schema/extra.h"
+#include "worker/ingest/echo.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
 #include "worker/ingest/quick.h"
@@ -628,6 +629,7 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
+    PF_TRY(wk_clear_echoes(rows, record, err));
     PF_TRY(rows->input->format->add(rows, record, fault, err));
     if (rows->input->remap.inferred && !fault->present)
         wk_natural_check(rows, record, fault);

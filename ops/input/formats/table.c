@@ -5,7 +5,9 @@
 #include "ops/input/formats/job.h"
 #include "platform/files/user_tree.h"
 #include "platform/reason.h"
+#include "store/schema/extra.h"
 #include "worker/ingest/arrow_floats.h"
+#include "worker/ingest/echo.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
 #include "worker/ingest/tidy.h"
@@ -262,6 +264,28 @@ sluice_status imp_each_record(const imp_scan *scan, const wk_columns *columns, w
     return read_view(job, table, &view, IMP_ALL_ROWS, each, context, err);
 }
 
+/* Makes the cells null that only show a member of the row's `_extra` (worker/ingest/echo.h). */
+static sluice_status clear_echoes(imp_table *table, const wk_cell *members, sluice_error *err)
+{
+    st_extra extra = {0};
+    sluice_status status = SLUICE_OK;
+
+    if (st_extra_parse((st_datum){members->text, members->length}, &extra, NULL) == SLUICE_RESOURCE_LIMIT)
+        return pf_fail_memory(err); /* a malformed cell is reported where it is loaded */
+    for (uint32_t i = 0; i < table->count && status == SLUICE_OK; i++) {
+        wk_cell *cell = &table->cells[i];
+        const st_node *member = st_extra_find(&extra, table->columns[i].name, strlen(table->columns[i].name));
+        bool is_echo = false;
+        if (member && cell != members && imp_has_value(table, i))
+            status =
+                wk_is_echo(member, (st_datum){cell->text, cell->length}, cell->kind == WK_CELL_STORED, &is_echo, err);
+        if (is_echo)
+            *cell = (wk_cell){WK_CELL_NULL, "", 0};
+    }
+    st_tree_free(extra.tree);
+    return status;
+}
+
 sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, sluice_error *err)
 {
     imp_table *table = scan->table;
@@ -276,6 +300,12 @@ sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, slui
         PF_TRY(imp_advance(scan->job, PROGRESS_ROWS, err));
     if (table->partitions)
         PF_TRY(imp_fill_partitions(scan->job, table, err));
+    for (uint32_t i = 0; i < table->count && !fault->present; i++) {
+        const imp_column *column = &table->columns[i];
+        if (column->name[0] == '_' && imp_has_value(table, i) && !column->ignored &&
+            strcmp(column->name, ST_PROPERTY_EXTRA) == 0)
+            PF_TRY(clear_echoes(table, &table->cells[i], err));
+    }
     if (!fault->present || scan->with_malformed)
         return scan->each(scan->context, table, err);
     return scan->job->options.skip_bad_rows ? SLUICE_OK : report_fault(table, table->line, fault, err);
