@@ -60,6 +60,25 @@ static sluice_status judge_steps(st_snapshot *base, co_schema_plan *plan, sluice
     return SLUICE_OK;
 }
 
+/* In an open graph, replaces the plan's schema by one in which other types repeat its drops and renames. */
+static sluice_status spread_steps(st_snapshot *base, const char *text, size_t length, co_schema_plan *plan,
+                                  sluice_error *err)
+{
+    const st_schema *older = st_snapshot_view(base)->schema;
+    st_schema *parsed = NULL;
+    bool has_any = false;
+    for (const st_step *step = plan->evolution.steps; step < plan->evolution.steps + plan->evolution.count; step++)
+        has_any |= step->kind == ST_STEP_DROP_PROPERTY || step->kind == ST_STEP_RENAME_PROPERTY;
+    if (!older->open || !has_any)
+        return SLUICE_OK;
+    PF_TRY(st_schema_parse(text, length, "the schema", &parsed, err));
+    const sluice_status status = schema_spread_changes(base, plan, parsed, err);
+    co_schema_plan_free(plan);
+    plan->newer = parsed;
+    PF_TRY(status);
+    return st_schema_evolve(older, plan->newer, &plan->evolution, err);
+}
+
 sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t length, const char *file,
                                   co_schema_plan *ret_plan, sluice_error *err)
 {
@@ -67,6 +86,7 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     sluice_status status;
     PF_GOTO(status, failed, st_schema_parse(text, length, file, &plan.newer, err));
     PF_GOTO(status, failed, st_schema_evolve(st_snapshot_view(base)->schema, plan.newer, &plan.evolution, err));
+    PF_GOTO(status, failed, spread_steps(base, text, length, &plan, err));
     PF_GOTO(status, failed, judge_steps(base, &plan, err));
     PF_GOTO(status, failed, schema_vectors_judge(base, &plan, err));
     PF_GOTO(status, failed, schema_members_judge(base, &plan, err));

@@ -2,7 +2,6 @@
 #include "adapters/schema/schema_members.h"
 #include "platform/check.h"
 #include "store/labels/extra_scan.h"
-#include <inttypes.h>
 
 typedef struct member_count { /* of one change, in one type */
     bool concerned;
@@ -44,21 +43,10 @@ done:
     return status;
 }
 
-static sluice_status note_count(co_schema_plan *plan, const st_label_change *change, const st_type_def *type,
-                                const member_count *count, sluice_error *err)
+static void refuse_step(co_schema_step *step, const char *why)
 {
-    const char *text = plan->evolution.steps[change->step].text;
-
-    if (count->following > 0)
-        PF_TRY(ad_warn(&plan->warnings, AD_WARN_VALUES_FOLLOW, err,
-                       "%s, also for %" PRIu64 " values outside the columns of %s", text, count->following,
-                       type->name));
-    if (count->remaining == 0)
-        return SLUICE_OK;
-    return ad_warn(&plan->warnings, AD_WARN_VALUES_REMAIN, err,
-                   "%s, but %" PRIu64 " values of %s remain outside the columns of %s, which shares "
-                   "a label with it; a statement with SET or REMOVE changes them",
-                   text, count->remaining, change->name, type->name);
+    if (step->cost != CO_COST_REFUSED)
+        *step = (co_schema_step){CO_COST_REFUSED, .code = SLUICE_USAGE, .why = why};
 }
 
 /* A step that is refused stays so. */
@@ -93,26 +81,33 @@ static sluice_status judge_type(st_snapshot *base, co_schema_plan *plan, const s
             add_cost(&plan->steps[change->step], change, counts[i].following,
                      st_view_table(st_snapshot_view(base), before->table)->rows);
         follows |= counts[i].following > 0;
-        PF_TRY(note_count(plan, change, after, &counts[i], err));
+        if (counts[i].remaining > 0 && st_snapshot_view(base)->schema->open)
+            refuse_step(&plan->steps[change->step],
+                        "rows of this label in another type cannot take the new name, since they have it already or it "
+                        "has a rule there; first move their values with SET and REMOVE in a statement");
     }
     const co_schema_spilled spilled = {before->table, .follows = follows};
     return concerned ? PF_ARRAY_PUSH(&plan->spilled, err, spilled) : SLUICE_OK;
 }
 
 static sluice_status count_batch(st_properties *view, const st_column *columns, uint64_t rows,
-                                 const st_label_change *change, uint64_t *count, sluice_error *err)
+                                 const st_label_change *change, schema_value_count *count, sluice_error *err)
 {
     for (uint64_t row = 0; row < rows; row++) {
         PF_TRY(st_properties_read(view, columns, row, err));
         const st_named property = st_properties_find(view, change->name);
-        if (st_named_in_column(view, &property) || st_named_member(&property))
-            *count += st_label_change_concerns_row(change, view);
+        if (!st_named_in_column(view, &property) && !st_named_member(&property))
+            continue;
+        if (st_label_change_concerns_row(change, view))
+            count->inside++;
+        else
+            count->outside++;
     }
     return SLUICE_OK;
 }
 
-sluice_status schema_count_remaining(st_snapshot *rows, const st_type_def *type, const st_label_change *change,
-                                     st_watch watch, uint64_t *ret_count, sluice_error *err)
+sluice_status schema_count_values(st_snapshot *rows, const st_type_def *type, const st_label_change *change,
+                                  st_watch watch, schema_value_count *ret_count, sluice_error *err)
 {
     st_properties view = st_properties_of(type);
     const int column = st_properties_find(&view, change->name).column;
@@ -123,8 +118,8 @@ sluice_status schema_count_remaining(st_snapshot *rows, const st_type_def *type,
     st_scan *scan = NULL;
     sluice_status status;
 
-    *ret_count = 0;
-    if ((column < 0 && !st_type_spills(type)) || !st_label_change_shares_label(change, type))
+    *ret_count = (schema_value_count){0};
+    if ((column < 0 && !st_type_spills(type)) || !st_label_change_reaches(change, type))
         return SLUICE_OK;
     for (uint32_t i = 0; i < width; i++)
         if ((int)i == column || st_properties_needs(&view, i)) {
@@ -146,30 +141,97 @@ done:
     return status;
 }
 
-static bool keeps_column(const st_type_def *before, const st_type_def *after, const char *name)
-{
-    const int old = st_type_find_property(before, name), now = st_type_find_property(after, name);
+/* ---- columns of other types ---- */
 
+/* May the older type have rows of the change's labels, and does it keep its column of the old name? */
+static bool keeps_column(const st_type_def *before, const st_schema *newer, const st_label_change *change)
+{
+    if (!st_label_change_reaches(change, before))
+        return false;
+    const st_type_def *after = st_schema_find_table(newer, before->table);
+    const int old = st_type_find_property(before, change->name);
+    const int now = after ? st_type_find_property(after, change->name) : -1;
     return old >= 0 && now >= 0 && before->properties[old].id == after->properties[now].id;
 }
 
-/* The warning suggests changing the column only if that would touch no row of another label. */
-static sluice_status note_kept_columns(st_snapshot *base, co_schema_plan *plan, const st_type_def *before,
-                                       const st_type_def *after, sluice_error *err)
+static sluice_status spread_change(st_snapshot *base, const st_schema *newer, const st_label_change *change,
+                                   st_schema *parsed, sluice_error *err)
 {
-    for (size_t i = 0; i < plan->label_changes.list.count; i++) {
-        const st_label_change *change = &plan->label_changes.list.items[i];
-        uint64_t count = 0;
-        if (keeps_column(before, after, change->name))
-            PF_TRY(schema_count_remaining(base, before, change, (st_watch){0}, &count, err));
-        if (count == 0)
+    const st_schema *older = st_snapshot_view(base)->schema;
+
+    for (const st_type_def *type = older->types; type < older->types + older->type_count; type++) {
+        schema_value_count count = {0};
+        if (!keeps_column(type, newer, change))
             continue;
-        const bool covers_type = change->own.count > 0 && st_scope_extent(&change->own, before) == ST_ALL_ROWS;
-        PF_TRY(ad_warn(&plan->warnings, AD_WARN_VALUES_REMAIN, err,
-                       "%s, but %" PRIu64 " values of %s remain in %s, which shares a label with it and has its own "
-                       "column; %s changes them",
-                       plan->evolution.steps[change->step].text, count, change->name, after->name,
-                       covers_type ? "the same step in that type" : "a statement with SET or REMOVE"));
+        if (st_scope_extent(&change->own, type) != ST_ALL_ROWS) {
+            PF_TRY(schema_count_values(base, type, change, (st_watch){0}, &count, err));
+            if (count.inside == 0 || count.outside > 0 || type->shared)
+                continue;
+        }
+        PF_TRY(st_label_change_repeat(change, &parsed->types[st_schema_find_table(newer, type->table) - newer->types],
+                                      err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status schema_spread_changes(st_snapshot *base, const co_schema_plan *plan, st_schema *parsed, sluice_error *err)
+{
+    st_label_changes changes = {0};
+    sluice_status status =
+        st_label_changes_find(st_snapshot_view(base)->schema, plan->newer, &plan->evolution, &changes, err);
+
+    for (size_t i = 0; i < changes.list.count && status == SLUICE_OK; i++)
+        status = spread_change(base, plan->newer, &changes.list.items[i], parsed, err);
+    free(changes.list.items);
+    return status;
+}
+
+static bool is_changed_alike(const st_label_change *a, const st_label_change *b)
+{
+    const bool same_new_name =
+        a->new_name && b->new_name ? strcmp(a->new_name, b->new_name) == 0 : a->new_name == b->new_name;
+    return same_new_name && strcmp(a->name, b->name) == 0;
+}
+
+/* Refuses a step whose own column has values in rows that have lost the labels, unless a step for other labels covers them. */
+static sluice_status judge_origin(st_snapshot *base, co_schema_plan *plan, const st_label_change *change,
+                                  sluice_error *err)
+{
+    const st_label_changes *changes = &plan->label_changes;
+
+    if (!st_type_stores_labels(change->origin))
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_PUSH(&plan->spilled, err, (co_schema_spilled){.table = change->origin->table}));
+    for (const st_label_change *each = changes->list.items; each < changes->list.items + changes->list.count; each++) {
+        schema_value_count count;
+        if (!is_changed_alike(each, change) || !st_label_change_reaches(each, change->origin))
+            continue;
+        PF_TRY(schema_count_values(base, change->origin, each, (st_watch){0}, &count, err));
+        if (count.outside == 0)
+            return SLUICE_OK;
+    }
+    refuse_step(&plan->steps[change->step], "its column also has values of rows that no longer have the type's labels; "
+                                            "change the property with SET and REMOVE in a statement instead");
+    return SLUICE_OK;
+}
+
+/* Refuses a step that would leave values of its label in a type that keeps its column. */
+static sluice_status judge_columns(st_snapshot *base, co_schema_plan *plan, const st_label_change *change,
+                                   sluice_error *err)
+{
+    const st_schema *older = st_snapshot_view(base)->schema;
+
+    for (const st_type_def *type = older->types; type < older->types + older->type_count; type++) {
+        schema_value_count count;
+        if (!keeps_column(type, plan->newer, change))
+            continue;
+        PF_TRY(PF_ARRAY_PUSH(&plan->spilled, err, (co_schema_spilled){.table = type->table}));
+        PF_TRY(schema_count_values(base, type, change, (st_watch){0}, &count, err));
+        if (count.inside > 0)
+            refuse_step(&plan->steps[change->step],
+                        "another type has values of this label in a column that cannot follow, since it also serves "
+                        "other labels, has a rule or an index, or the new name is taken; make the same change in that "
+                        "type, or first change those values with SET and REMOVE in a statement");
     }
     return SLUICE_OK;
 }
@@ -189,9 +251,15 @@ sluice_status schema_members_judge(st_snapshot *base, co_schema_plan *plan, slui
         const st_type_def *after = st_schema_find_table(plan->newer, before->table);
         if (after && st_type_spills(before) && st_type_spills(after))
             status = judge_type(base, plan, before, after, counts, err);
-        if (after && status == SLUICE_OK)
-            status = note_kept_columns(base, plan, before, after, err);
     }
     free(counts);
-    return status;
+    PF_TRY(status);
+    for (size_t i = 0; older->open && i < plan->label_changes.list.count; i++) {
+        const st_label_change *change = &plan->label_changes.list.items[i];
+        if (!change->spreads)
+            continue;
+        PF_TRY(judge_origin(base, plan, change, err));
+        PF_TRY(judge_columns(base, plan, change, err));
+    }
+    return SLUICE_OK;
 }

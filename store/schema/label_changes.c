@@ -1,5 +1,6 @@
 /* See label_changes.h. */
 #include "store/schema/label_changes.h"
+#include "store/schema/indexes.h"
 #include <string.h>
 
 /* ---- changes ---- */
@@ -9,25 +10,21 @@ static bool same_text(const char *a, const char *b)
     return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-static st_label_change change_of(const st_schema *older, const st_step *step, uint32_t number)
+static st_label_change change_of(const st_step *step, uint32_t number)
 {
     const st_type_def *type = step->before;
-    const st_labels *others = type->edge && type->shared ? &older->shared_labels : &type->other_labels;
 
     return (st_label_change){
-        number,
-        type,
-        type->properties[step->property_before].name,
+        number, type, type->properties[step->property_before].name,
         step->kind == ST_STEP_RENAME_PROPERTY ? step->after->properties[step->property_after].name : NULL,
         .own = {type->edge, .count = st_type_label_count(type),
-                .labels = (const char *const *)(type->labeled ? type->labels.names : &type->name)},
-        .others = {type->edge, .any = true, .count = others->count, .labels = (const char *const *)others->names}};
+                .labels = (const char *const *)(type->labeled ? type->labels.names : &type->name)}};
 }
 
 /* Thousands of edge types may have one label, and each has a step of its own. */
 static bool is_repeated(const st_label_changes *changes, const st_label_change *change)
 {
-    for (size_t i = 0; i < changes->list.count && change->others.count == 0; i++) {
+    for (size_t i = 0; i < changes->list.count && !st_type_stores_labels(change->origin); i++) {
         const st_label_change *earlier = &changes->list.items[i];
         if (same_text(earlier->name, change->name) && same_text(earlier->new_name, change->new_name) &&
             earlier->origin->edge == change->origin->edge && st_type_has_same_labels(earlier->origin, change->origin))
@@ -49,7 +46,7 @@ static bool retains_column(const st_type_def *before, const st_type_def *after, 
 
 static bool spreads(const st_schema *older, const st_schema *newer, const st_label_change *change)
 {
-    for (const st_type_def *type = older->types; type < older->types + older->type_count; type++)
+    for (const st_type_def *type = older->types; !older->open && type < older->types + older->type_count; type++)
         if (st_scope_extent(&change->own, type) != ST_NO_ROWS &&
             retains_column(type, st_schema_find_table(newer, type->table), change->name))
             return false;
@@ -66,7 +63,7 @@ sluice_status st_label_changes_find(const st_schema *older, const st_schema *new
             const st_step *step = &evolution->steps[i];
             if (step->kind != kinds[k] || st_property_is_hidden(&step->before->properties[step->property_before]))
                 continue;
-            st_label_change change = change_of(older, step, i);
+            st_label_change change = change_of(step, i);
             if (is_repeated(changes, &change))
                 continue;
             change.spreads = spreads(older, newer, &change);
@@ -75,32 +72,67 @@ sluice_status st_label_changes_find(const st_schema *older, const st_schema *new
     return SLUICE_OK;
 }
 
-static bool may_have_any(st_scope labels, const st_type_def *type)
+bool st_label_change_reaches(const st_label_change *change, const st_type_def *type)
 {
-    labels.any = true;
-    return labels.count > 0 && st_scope_extent(&labels, type) != ST_NO_ROWS;
-}
-
-bool st_label_change_shares_label(const st_label_change *change, const st_type_def *type)
-{
-    return may_have_any(change->own, type) || may_have_any(change->others, type);
+    return change->own.count > 0 && st_scope_extent(&change->own, type) != ST_NO_ROWS;
 }
 
 bool st_label_change_concerns(const st_label_change *change, const st_type_def *type)
 {
     return st_type_spills(type) && st_type_find_property(type, change->name) < 0 &&
-           st_label_change_shares_label(change, type);
-}
-
-static bool has_any(st_scope labels, const st_properties *row)
-{
-    labels.any = true;
-    return st_scope_has_row(&labels, row->type, st_properties_labels(row));
+           st_label_change_reaches(change, type);
 }
 
 bool st_label_change_concerns_row(const st_label_change *change, const st_properties *row)
 {
-    return has_any(change->own, row) || has_any(change->others, row);
+    return st_scope_has_row(&change->own, row->type, st_properties_labels(row));
+}
+
+/* ---- columns ---- */
+
+/* Is the property among these? With `removes`, lowers the numbers that follow it. */
+static bool visit_numbers(uint32_t *numbers, uint32_t count, uint32_t property, bool removes)
+{
+    bool found = false;
+    for (uint32_t i = 0; i < count; i++) {
+        found |= numbers[i] == property;
+        if (removes && numbers[i] > property)
+            numbers[i]--;
+    }
+    return found;
+}
+
+/* The same for the type's key, tuples and indexes. */
+static bool visit_uses(st_type_def *type, uint32_t property, bool removes)
+{
+    bool found = visit_numbers(type->key, type->key_count, property, removes);
+    for (uint32_t i = 0; i < type->unique_count; i++)
+        found |= visit_numbers(type->uniques[i].properties, type->uniques[i].count, property, removes);
+    for (uint32_t i = 0; i < type->index_count; i++)
+        found |= visit_numbers(type->indexes[i].properties, type->indexes[i].count, property, removes);
+    return found;
+}
+
+sluice_status st_label_change_repeat(const st_label_change *change, st_type_def *type, sluice_error *err)
+{
+    const int at = st_type_find_property(type, change->name);
+    if (at < 0 || type->properties[at].renamed_from) /* another change has come first */
+        return SLUICE_OK;
+    st_property *property = &type->properties[at];
+    if (st_property_has_check(property) || visit_uses(type, (uint32_t)at, false))
+        return SLUICE_OK;
+    if (!change->new_name) {
+        (void)visit_uses(type, (uint32_t)at, true);
+        st_property_free(property);
+        memmove(property, property + 1, (--type->property_count - (uint32_t)at) * sizeof *property);
+    } else if (st_type_find_property(type, change->new_name) < 0) {
+        char *name = strdup(change->new_name);
+        if (!name)
+            return pf_fail_memory(err);
+        property->renamed_from = property->name;
+        property->name = name;
+    }
+    return SLUICE_OK;
 }
 
 /* ---- rows ---- */
@@ -120,8 +152,7 @@ static const st_label_change *find_spreading(const st_following *following, cons
     for (size_t i = 0; following->changes && property->column < 0 && i < following->changes->list.count; i++) {
         const st_label_change *change = &following->changes->list.items[i];
         if (change->spreads && change->origin->edge == row->type->edge && strcmp(change->name, property->name) == 0 &&
-            strlen(change->name) == property->length &&
-            st_scope_has_row(&change->own, row->type, st_properties_labels(row)))
+            strlen(change->name) == property->length && st_label_change_concerns_row(change, row))
             return change;
     }
     return NULL;

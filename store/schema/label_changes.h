@@ -2,8 +2,8 @@
  * Dropping and renaming a property of a label. The steps of a schema change (evolve.h) are about columns, but a label's other
  * types may hold the same property as members of `_extra`, which no schema shows.
  *
- * A step on a column of type T *spreads* to the rows of other types that have all labels of T, unless one of those types
- * still has a column of that name: then the change is meant for single types. Members of a row follow like this:
+ * A step on a column of type T *spreads* to the rows of other types that have all labels of T. In a closed schema it does not if
+ * one of those types still has a column of that name: then it is meant for single types. Members of a row follow like this:
  *
  *   | the member's name                                     | the member                                             |
  *   | is that of a column of its type                       | follows that column's step                             |
@@ -25,7 +25,7 @@ typedef struct st_label_change { /* it borrows from both schemas */
     uint32_t step;               /* the first of the evolution that makes it */
     const st_type_def *origin;   /* of that step, in the older schema */
     const char *name, *new_name; /* the latter is NULL for a drop */
-    st_scope own, others;        /* the labels of the origin, and the further ones that its rows may have */
+    st_scope own;                /* the labels of the origin */
     bool spreads;
 } st_label_change;
 
@@ -36,12 +36,15 @@ typedef struct st_label_changes { /* the renames come first */
 /* Fills a zeroed one. The caller frees `list.items`, also on failure. */
 sluice_status st_label_changes_find(const st_schema *older, const st_schema *newer, const st_evolution *evolution,
                                     st_label_changes *changes, sluice_error *err);
-/* May rows of this older type share a label with the origin's, and have the property outside any column? */
+/* May rows of the type have the origin's labels? */
+bool st_label_change_reaches(const st_label_change *change, const st_type_def *type);
+/* May rows of this older type have those labels, and the property outside any column? */
 bool st_label_change_concerns(const st_label_change *change, const st_type_def *type);
-/* May a row of the type share a label with the type of the change, wherever its values lie? */
-bool st_label_change_shares_label(const st_label_change *change, const st_type_def *type);
-/* Does the row share a label with the origin's? */
+/* Has the row the origin's labels? */
 bool st_label_change_concerns_row(const st_label_change *change, const st_properties *row);
+/* Drops or renames the column of the change's name in a type of a schema that has been parsed, but not yet accepted. It does
+ * nothing if that column has a rule or an index, or if the new name is taken. */
+sluice_status st_label_change_repeat(const st_label_change *change, st_type_def *type, sluice_error *err);
 
 typedef struct st_following {        /* the members of one row after the other */
     const st_label_changes *changes; /* NULL: only the type's own steps apply */

@@ -32,7 +32,7 @@ bool st_name_is_valid(const char *name, size_t length, bool property_of_edge)
     return true;
 }
 
-static void property_free(st_property *property)
+void st_property_free(st_property *property)
 {
     free(property->name);
     free(property->renamed_from);
@@ -65,7 +65,7 @@ void st_schema_free(st_schema *schema)
         if (type->borrowed)
             continue;
         for (uint32_t i = 0; i < type->property_count; i++)
-            property_free(&type->properties[i]);
+            st_property_free(&type->properties[i]);
         for (uint32_t i = 0; i < type->unique_count; i++)
             free(type->uniques[i].properties);
         free(type->name);

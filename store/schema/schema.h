@@ -118,7 +118,8 @@ typedef struct st_schema {
  * are read exactly (not through doubles). */
 sluice_status st_schema_parse(const char *text, size_t length, const char *file_for_messages, st_schema **ret_schema,
                               sluice_error *err);
-void st_schema_free(st_schema *schema); /* NULL allowed; the last owner's frees it */
+void st_schema_free(st_schema *schema);       /* NULL allowed; the last owner's frees it */
+void st_property_free(st_property *property); /* its insides */
 /* One more owner, of a schema that nobody changes any more. */
 st_schema *st_schema_share(st_schema *schema);
 /* Hands out ids: types get *next_table++, properties *next_property++ (in order). */

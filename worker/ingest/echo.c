@@ -34,19 +34,34 @@ done:
     return status;
 }
 
-sluice_status wk_is_echo(const st_node *member, st_datum text, bool is_typed, bool *ret_is, sluice_error *err)
+/* Integers are left to the comparison of texts, since different ones may round to one float. */
+static bool is_same_number(const st_node *member, st_datum text)
 {
     double own = 0, shown = 0;
 
-    *ret_is = is_typed && member->kind == ST_NODE_NUMBER &&
-              st_parse_f64(member->text, member->length, &own) == ST_PARSE_OK &&
-              st_parse_f64(text.bytes, text.length, &shown) == ST_PARSE_OK && own == shown;
+    if (member->kind != ST_NODE_NUMBER || st_parse_f64(text.bytes, text.length, &shown) != ST_PARSE_OK)
+        return false;
+    const bool has_float =
+        strpbrk(member->text, ".eE") || memchr(text.bytes, '.', text.length) || memchr(text.bytes, 'e', text.length);
+    return has_float && st_parse_f64(member->text, member->length, &own) == ST_PARSE_OK && own == shown;
+}
+
+sluice_status wk_is_echo(const st_node *member, st_datum text, bool *ret_is, sluice_error *err)
+{
+    st_datum_room room = {0};
+    st_datum compact = {0};
+
+    *ret_is = is_same_number(member, text);
     if (*ret_is || member->kind == ST_NODE_NULL)
         return SLUICE_OK;
     PF_TRY(is_printed_as(member, true, text, ret_is, err));
     if (*ret_is || (member->kind != ST_NODE_ARRAY && member->kind != ST_NODE_OBJECT))
         return SLUICE_OK;
-    return is_printed_as(member, false, text, ret_is, err); /* the exported schema may have had no points */
+    sluice_status status = SLUICE_OK;
+    if (st_datum_parse(ST_JSON, (st_text_style){0}, text.bytes, text.length, &room, &compact, NULL) == SLUICE_OK)
+        status = is_printed_as(member, false, compact, ret_is, err); /* also for a schema without points */
+    pf_buffer_free(&room.buffer);
+    return status;
 }
 
 /* The field that fills this column of the type; the number of fields if there is none. */
@@ -73,7 +88,7 @@ static sluice_status clear_echo(const wk_rows *rows, wk_record *record, const st
     bool is_echo = false;
 
     if (field < record->kept)
-        PF_TRY(wk_is_echo(member, text_of(rows, record, field), !record->fields, &is_echo, err));
+        PF_TRY(wk_is_echo(member, text_of(rows, record, field), &is_echo, err));
     if (is_echo)
         rows->input->format->clear(record, field);
     return SLUICE_OK;

@@ -9,8 +9,8 @@
 #include "store/format/tree.h"
 #include "worker/ingest/rows_build.h"
 
-/* `is_typed`: the text is that of a value in a typed column, which may be wider than the member's type. */
-sluice_status wk_is_echo(const st_node *member, st_datum text, bool is_typed, bool *ret_is, sluice_error *err);
+/* The cell's text may spell a number or JSON in another way, as a wider column or another program does. */
+sluice_status wk_is_echo(const st_node *member, st_datum text, bool *ret_is, sluice_error *err);
 /* Makes the record's echoes null, before its values are added. */
 sluice_status wk_clear_echoes(const wk_rows *rows, wk_record *record, sluice_error *err);
 

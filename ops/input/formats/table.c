@@ -277,8 +277,7 @@ static sluice_status clear_echoes(imp_table *table, const wk_cell *members, slui
         const st_node *member = st_extra_find(&extra, table->columns[i].name, strlen(table->columns[i].name));
         bool is_echo = false;
         if (member && cell != members && imp_has_value(table, i))
-            status =
-                wk_is_echo(member, (st_datum){cell->text, cell->length}, cell->kind == WK_CELL_STORED, &is_echo, err);
+            status = wk_is_echo(member, (st_datum){cell->text, cell->length}, &is_echo, err);
         if (is_echo)
             *cell = (wk_cell){WK_CELL_NULL, "", 0};
     }
