@@ -65,8 +65,8 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum has added changes that may not be increments.") \
     X(PATTERNS_UNITED, "patterns-united", UNITED, "Elements are united whose MERGE patterns match in only one order.") \
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
-    X(VALUES_REMAIN, "values-remain", MISREAD, "Values stay under the name of a property that is renamed or dropped.") \
-    X(VALUES_FOLLOW, "values-follow", ADVICE, "Renaming or dropping a property also changes values outside its column.") \
+    X(VALUES_REMAIN, "values-remain", MISREAD, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
+    X(VALUES_FOLLOW, "values-follow", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
     X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \
     X(RULE_DROPPED, "rule-dropped", DROPPED, "A change of the schema drops a merge rule.") \

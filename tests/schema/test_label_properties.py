@@ -1,4 +1,4 @@
-"""Dropping or renaming a property reaches the values that other types of its label hold in `_extra`."""
+"""Dropping or renaming a property reaches the values that other types of its label hold."""
 
 import json
 import os
@@ -65,7 +65,7 @@ class LabelProperties(ProgramTest):
         self.assertEqual([(step["cost"], step["rows"]) for step in planned.document["steps"]], [("loses data", 3)])
         with self.assertRaisesRegex(sluice.SluiceError, "User.phone is dropped, with 3 values"):
             self.graph.apply_schema(schema)
-        self.assertIn("1 values outside the columns of Admin", self.command("apply", schema, "--allow-data-loss").err)
+        self.command("apply", schema, "--allow-data-loss")
         self.assertEqual((self.values("phone"), self.values("fax")), ({"o": "other"}, {"a": 1}))
         self.assertEqual(self.graph.query("MATCH ()-[r]->() RETURN r.phone").single()[0], "call")
         self.assertTrue(self.has_bytes(b"phone-of-admin"))
@@ -92,38 +92,54 @@ class LabelProperties(ProgramTest):
         self.assertEqual(self.values("line"), {"u": "phone-of-user", "a": "phone-of-admin", "p": "promoted"})
         self.assertEqual((self.values("phone"), self.values("fax")), ({"o": "other"}, {}))
 
-    def test_a_value_stays_if_its_new_name_is_taken(self) -> None:
+    def assert_refused(self, schema: Row, cause: str) -> None:
+        with self.assertRaises(sluice.SluiceError) as raised:
+            self.graph.apply_schema(schema, allow_data_loss=True)
+        self.assertIn(cause, raised.exception.hint)
+
+    def test_a_rename_is_refused_if_the_new_name_is_taken(self) -> None:
         self.graph.query("MATCH (a:Admin) SET a.desk = 'taken'")
-        said = self.command("apply", self.changed(phone="desk")).err
-        self.assertRegex(said, "warning: .* 1 values of phone remain outside the columns of Admin")
-        self.assertEqual(self.values("desk"), {"u": "phone-of-user", "a": "taken", "p": "promoted"})
-        self.assertEqual(self.values("phone"), {"a": "phone-of-admin", "o": "other"})
+        self.assert_refused(self.changed(phone="desk"), "cannot take the new name")
 
-    def test_a_change_of_single_types_names_what_remains(self) -> None:
+    def test_the_column_of_another_type_follows(self) -> None:
         self.graph.add_property("Admin", "phone", "string")
-        said = self.command("apply", self.changed(phone=None), "--allow-data-loss").err
-        self.assertIn("1 values of phone remain outside the columns of Other", said)
-        said = self.command("apply", self.changed("Admin", phone=None), "--allow-data-loss").err
-        self.assertIn("1 values of phone remain outside the columns of Other", said)
-        self.assertEqual(self.values("phone"), {"o": "other", "p": "promoted"})
+        self.graph.load({"Admin": [{"name": "b", "phone": "in-column"}]})
+        self.graph.query("CREATE CONSTRAINT FOR (a:Admin) REQUIRE a.code IS UNIQUE")
+        expected = {name: value for name, value in self.values("phone").items() if name != "o"}
+        self.graph.apply_schema(self.changed(phone="line"))
+        self.assertEqual((self.values("line"), self.values("phone")), (expected, {"o": "other"}))
+        self.graph.apply_schema(self.changed(line=None), allow_data_loss=True)
+        self.assertEqual(self.values("line"), {})
+        self.assertNotIn("line", self.graph.schema()["nodes"]["Admin"]["properties"])
 
-    def test_a_column_of_another_type_is_named(self) -> None:
-        for type in "Admin", "Other":
-            self.graph.add_property(type, "phone", "string")
-        self.graph.load({"Admin": [{"name": "b", "phone": "in-column"}, {"name": "c"}]})
-        for verb, name, *words in ("plan", "line"), ("plan", None), ("apply", None, "--allow-data-loss"):
-            said = self.command(str(verb), self.changed(phone=name), *map(str, words)).err
-            self.assertRegex(said, "warning: .* 2 values of phone remain in Admin, .* the same step")
-            self.assertRegex(said, "warning: .* 1 values of phone remain in Other, .* a statement")
-            self.assertEqual(said.count("warning"), 2)
-        self.assertEqual(set(self.values("phone")), {"a", "b", "o", "p"})
+    def test_a_column_that_serves_other_labels_too_is_refused(self) -> None:
+        self.graph.add_property("Other", "phone", "string")
+        self.assert_refused(self.changed(phone=None), "also serves other labels")
+        self.graph.query("MATCH (u:User) REMOVE u.phone")
+        self.graph.apply_schema(self.changed(phone=None))
+        self.assertEqual(self.values("phone"), {"o": "other"})
 
-    def test_a_column_of_another_edge_type_is_named_unless_it_changes_too(self) -> None:
+    def test_a_row_that_has_lost_the_label_keeps_its_value(self) -> None:
+        self.graph.query("MATCH (u:User {name: 'u'}) REMOVE u:User")
+        self.assert_refused(self.changed(phone=None), "no longer have")
+
+    def test_the_column_of_another_edge_type_follows(self) -> None:
         self.graph.query("CREATE (a:P)-[:R {w: 'a'}]->(a), (a)-[:R {w: 'b'}]->(:Q), (a)-[:S {w: 'c'}]->(a)")
-        schema = self.changed("P_R_P", w="u")
-        self.assertRegex(self.command("plan", schema).err, r"\A.*warning: .* 1 values of w remain in P_R_Q, .*\n\Z")
-        schema["edges"]["P_R_Q"] = self.changed("P_R_Q", w="u")["edges"]["P_R_Q"]
-        self.assertNotIn("warning", self.command("apply", schema).err)
+        self.graph.apply_schema(self.changed("P_R_P", w="u"))
+        found = self.graph.query("MATCH (:P)-[r]->() RETURN properties(r) ORDER BY coalesce(r.u, r.w)")
+        self.assertEqual([row[0] for row in found], [{"u": "a"}, {"u": "b"}, {"w": "c"}])
+
+    def test_values_that_a_merge_brings_under_the_old_name_conflict(self) -> None:
+        self.graph.create_branch("side")
+        self.graph.query("CREATE (:User:New {name: 'n', phone: 'late'})", branch="side")
+        self.graph.apply_schema(self.changed(phone=None), allow_data_loss=True)
+        for source, target in ("side", "main"), ("main", "side"):
+            with self.assertRaises(sluice.SluiceError) as raised:
+                self.graph.merge(source, into=target)
+            self.assertEqual(raised.exception.code, "MERGE_CONFLICT")
+        self.graph.query("MATCH (n:New) REMOVE n.phone", branch="side")
+        self.graph.merge("side")
+        self.assertEqual(self.values("phone"), {"o": "other"})
 
     def test_a_constraint_covers_the_renamed_values(self) -> None:
         self.graph.query("CREATE CONSTRAINT FOR (o:Other) REQUIRE o.line IS UNIQUE")

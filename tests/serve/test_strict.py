@@ -57,7 +57,6 @@ CASES = [
     Case("rows-similar", Write("merge", "similar-{}"), Write("merge", "other-{}"), add_similar_rows),
     Case("map-as-point", Write("undo", "deleted-{}"), Write("undo", "head"), delete_map_then_add_points),
     Case("map-as-point", Write("revert", "map-{}"), Write("revert", "head~1"), delete_map_then_add_points),
-    Case("values-remain", Write("schema", "renamed.json"), Write("schema", "wider.json")),
 ]
 LOADS = [  # whose warnings arise elsewhere in the job
     Case("file-empty", Write("load", "P=bad.csv", {"on_error": "skip", "inputs": ["P=more.csv"]}),
@@ -82,12 +81,6 @@ class Strict(ApiTest):
         self.init(SCHEMA)
         with sluice.Graph.open(self.path("G")) as graph:
             graph.load({"P": [{"id": 1, "v": "a"}], "Q": [{"id": 5, "v": "q"}]})
-            schema = graph.schema()
-        properties = schema["nodes"]["P"]["properties"]
-        properties["more"] = "string?"
-        self.write("wider.json", schema)
-        properties["w"] = {"type": properties.pop("v"), "renamed_from": "v"}
-        self.write("renamed.json", schema)
         self.branches, self.is_hosted = 0, False
 
     # ---- the ways: each returns the commit, whether it is repeated, and the coded warnings ----
