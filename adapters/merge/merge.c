@@ -139,7 +139,7 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
     PF_TRY(mrg_adopt_rewritten(job, err));
     PF_TRY(mrg_check_rows(job, err));
     PF_TRY(mrg_check_schema(job, err));
-    return job->result->conflicts_found > 0 ? SLUICE_OK : mrg_warn_of_remaining(job, err);
+    return job->result->conflicts_found > 0 ? SLUICE_OK : mrg_check_remaining(job, err);
 }
 
 static sluice_status add_lineage(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)

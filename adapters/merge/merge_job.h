@@ -287,8 +287,8 @@ sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step 
 /* merge_names.c: adds to result->remaining. */
 sluice_status mrg_warn_of_names(mrg_job *job, sluice_error *err);
 
-/* merge_remaining.c: fills result->remaining, once the rows are merged. */
-sluice_status mrg_warn_of_remaining(mrg_job *job, sluice_error *err);
+/* merge_remaining.c: lists its conflicts, once the rows are merged. */
+sluice_status mrg_check_remaining(mrg_job *job, sluice_error *err);
 
 /* merge_revived.c */
 sluice_status mrg_revive(mrg_job *job, sluice_error *err); /* after mrg_merge_schema, which it may repeat */
