@@ -8,6 +8,7 @@
 #include "store/edges/links.h"
 #include "store/fragment/cells.h"
 #include "store/labels/element_text.h"
+#include "store/labels/source.h"
 #include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
@@ -99,6 +100,22 @@ static void destroy_rows(void *handle)
     free(rows);
 }
 
+/* The type that a user's name means. A label must be all rows of one type. */
+static sluice_status find_table(st_snapshot *snapshot, const char *name, const st_type_def **ret_type,
+                                sluice_error *err)
+{
+    st_source *source = NULL;
+    PF_TRY(st_source_open_given(snapshot, name, ST_WANT_ANY, &source, err));
+    *ret_type = source->part_count == 1 && source->parts->whole ? source->parts->type : NULL;
+    st_source_close(source);
+    if (*ret_type)
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "look-ups need the rows of one type",
+                    "the rows of %s are not those of one type, which look-ups need", name);
+    pf_hint(err, "use sluice_get or sluice_neighbors, or name one type as type:NAME");
+    return SLUICE_USAGE;
+}
+
 sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, const char *const *columns,
                                size_t column_count, sluice_rows **ret_rows, sluice_error *err)
 {
@@ -110,7 +127,7 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
     sluice_rows *rows = calloc(1, sizeof *rows);
     if (!rows)
         return pf_fail_memory(err);
-    PF_GOTO(status, failed, st_snapshot_type(snapshot->snapshot, type, &rows->type, err));
+    PF_GOTO(status, failed, find_table(snapshot->snapshot, type, &rows->type, err));
     if (rows->type->edge) {
         status = pf_fail_private(err, SLUICE_USAGE, "an edge type has no key", "%s is an edge type", type);
         goto failed;
@@ -252,7 +269,7 @@ sluice_status sluice_links_open(sluice_snapshot *snapshot, const char *edge, slu
     *ret_links = NULL;
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(edge, "the type", err));
-    PF_TRY(st_snapshot_type(snapshot->snapshot, edge, &type, err));
+    PF_TRY(find_table(snapshot->snapshot, edge, &type, err));
     if (!type->edge)
         return pf_fail_private(err, SLUICE_USAGE, "links require an edge type", "%s is a node type", edge);
     if (direction != SLUICE_OUT && direction != SLUICE_IN)

@@ -10,36 +10,13 @@ static sluice_status warn_of_omitted(sluice_snapshot *snapshot, st_source *sourc
 {
     pf_note event;
     if (pf_note_wanted(SLUICE_LEVEL_WARN))
-        PF_TRY(st_source_describe(source, err));
+        PF_TRY(st_source_describe_as(source, ST_FORM_ARROW, err));
     if (source->omitted) {
-        pf_note_begin(&event, SLUICE_LEVEL_WARN, "values-in-extra", "a scan reads values that are in _extra as null");
+        pf_note_begin(&event, SLUICE_LEVEL_WARN, "values-in-extra", "a scan has no column for some values in _extra");
         pf_note_id(&event, "graph", st_graph_id(snapshot->graph->graph));
         pf_note_send(&event);
     }
     return SLUICE_OK;
-}
-
-typedef struct stream_request {
-    sluice_snapshot *snapshot;
-    const st_split *split; /* or NULL */
-    const st_stream_options *options;
-    struct ArrowArrayStream *stream;
-} stream_request;
-
-static sluice_status stream_name(void *context, const char *name, sluice_error *err)
-{
-    const stream_request *request = context;
-    sluice_snapshot *snapshot = request->snapshot;
-    const st_split *split = request->split;
-    st_source *source = NULL;
-    PF_TRY(st_source_open(snapshot->snapshot, name, ST_WANT_ANY, &source, err));
-    /* sluice_splits warns once for all splits. */
-    const sluice_status status = split ? st_split_check(split, source, err) : warn_of_omitted(snapshot, source, err);
-    if (status != SLUICE_OK) {
-        st_source_close(source);
-        return status;
-    }
-    return st_source_stream(source, split, request->options, request->stream, err);
 }
 
 /* `split` may be NULL. */
@@ -47,8 +24,15 @@ static sluice_status open_stream(sluice_snapshot *snapshot, const char *type, co
                                  const st_stream_options *options, struct ArrowArrayStream *ret_stream,
                                  sluice_error *err)
 {
-    PF_TRY(st_use_name(st_snapshot_view(snapshot->snapshot)->schema, type, stream_name,
-                       &(stream_request){snapshot, split, options, ret_stream}, err));
+    st_source *source = NULL;
+    PF_TRY(st_source_open_given(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    /* sluice_splits warns once for all splits. */
+    const sluice_status status = split ? st_split_check(split, source, err) : warn_of_omitted(snapshot, source, err);
+    if (status != SLUICE_OK) {
+        st_source_close(source);
+        return status;
+    }
+    PF_TRY(st_source_stream(source, split, options, ret_stream, err));
     return lib_stream_wrap(snapshot, ret_stream, err);
 }
 
@@ -112,7 +96,7 @@ sluice_status sluice_splits(sluice_snapshot *snapshot, const char *type, uint32_
         *ret_length = 0;
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(type, "the type", err));
-    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    PF_TRY(st_source_open_given(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
     sluice_status status = warn_of_omitted(snapshot, source, err);
     if (status == SLUICE_OK)
         status = st_splits_write(source, count, &lines, err);

@@ -69,7 +69,7 @@ sluice_status sluice_count(sluice_snapshot *snapshot, const char *type, uint64_t
     *ret_rows = 0;
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(type, "the type", err));
-    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    PF_TRY(st_source_open_given(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
     const sluice_status status = st_source_count(source, ret_rows, err);
     st_source_close(source);
     return status;
@@ -92,7 +92,7 @@ sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(type, "the type", err));
     PF_TRY(lib_need(key_text, "the key", err));
-    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_NODES, &source, err));
+    PF_TRY(st_source_open_given(snapshot->snapshot, type, ST_WANT_NODES, &source, err));
     st_json_begin(&json, &text);
     st_json_object(&json);
     PF_GOTO(status, done, op_get_node(source, key_text, true, &json, &found, err));

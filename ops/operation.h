@@ -54,8 +54,6 @@ void op_put_operation(op_call *call);             /* "repeated", "operation_id",
 sluice_status op_report_named(op_call *call, uint64_t incarnation, sluice_error *err);
 
 void op_note(op_call *call, const char *fmt, ...) PF_PRINTF(2, 3); /* for the user; a write uses op_warn (warning.h) */
-/* A note with one more member, by which programs recognize it. */
-void op_note_with(op_call *call, const char *member, const char *value, const char *text);
 void op_send_receipt(op_call *call);
 sluice_status op_check_cancelled(const op_call *call, sluice_error *err);
 typedef struct op_work {

@@ -168,14 +168,6 @@ void op_note(op_call *call, const char *fmt, ...)
     free(text);
 }
 
-void op_note_with(op_call *call, const char *member, const char *value, const char *text)
-{
-    op_event event;
-    op_put_text(begin_event(&event, "note"), "text", text);
-    op_put_text(&event.json, member, value);
-    send_event(call, &event);
-}
-
 void op_note_wait(op_call *call, const co_wait *wait)
 {
     op_event event;

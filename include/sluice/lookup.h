@@ -52,7 +52,8 @@ typedef struct sluice_value {
 /* ---- rows by key ---- */
 
 typedef struct sluice_rows sluice_rows;
-/* Rows of a type of nodes. `columns`: names of properties, in the order of the values; NULL: all, in the schema's. */
+/* Rows of a type of nodes. In an open graph, a label's name is refused here and by sluice_links_open unless the schema shows that
+ * the label is all rows of one type; "type:NAME" always names a type. `columns`: names of properties, in the order of the values; NULL: all, in the schema's. */
 sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, const char *const *columns,
                                size_t column_count, sluice_rows **ret_rows, sluice_error *err);
 void sluice_rows_close(sluice_rows *rows);         /* NULL allowed */

@@ -1,8 +1,8 @@
 /*
  * The rows that a diff covers (diff.h).
  *
- * A name is looked up in both snapshots, because either may lack it. A bare name stands for its type and also for its
- * label, so that a review misses no row of either.
+ * A name is looked up in both snapshots, because either may lack it. In a closed graph, a bare name stands for its type and
+ * also for its label, so that a review misses no row of either.
  */
 #include "adapters/merge/merge_pairs.h"
 #include "ops/history/diff.h"
@@ -13,7 +13,7 @@
 static sluice_status add_source(op_diff *diff, st_snapshot *snapshot, const char *name, sluice_error *err)
 {
     PF_TRY(PF_ARRAY_RESERVE(&diff->chosen, 1, err));
-    PF_TRY(st_source_open(snapshot, name, ST_WANT_ANY, &diff->chosen.items[diff->chosen.count], err));
+    PF_TRY(st_source_open_given(snapshot, name, ST_WANT_ANY, &diff->chosen.items[diff->chosen.count], err));
     diff->chosen.count++;
     return SLUICE_OK;
 }
@@ -21,10 +21,10 @@ static sluice_status add_source(op_diff *diff, st_snapshot *snapshot, const char
 static sluice_status add_name(op_diff *diff, st_snapshot *snapshot, const char *name, sluice_error *err)
 {
     char label[ST_LABEL_NAME_BYTES];
-    PF_TRY(add_source(diff, snapshot, name, err));
-    return st_spell_label(st_snapshot_view(snapshot)->schema, name, ST_WANT_ANY, label)
-               ? add_source(diff, snapshot, label, err)
-               : SLUICE_OK;
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    if (!schema->open && st_spell_label(schema, name, ST_WANT_ANY, label))
+        PF_TRY(add_source(diff, snapshot, label, err));
+    return add_source(diff, snapshot, name, err);
 }
 
 sluice_status op_diff_choose(op_diff *diff, const op_value *names, sluice_error *err)

@@ -2,7 +2,7 @@
  * count: the number of rows of one type or label, or of each type.
  */
 #include "ops/operation.h"
-#include "ops/read/label_warning.h"
+#include "store/labels/source.h"
 
 static const op_field fields[] = {OP_TYPE_FIELD(0), OP_SNAPSHOT_FIELDS, {0}};
 
@@ -11,10 +11,9 @@ static sluice_status count_source(op_call *call, sluice_error *err)
     st_source *source = NULL;
     uint64_t rows = 0;
     sluice_status status;
-    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &source, err));
-    PF_GOTO(status, done, op_warn_of_source(call, source, err));
+    PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &source, err));
     PF_GOTO(status, done, st_source_count(source, &rows, err));
-    op_put_number(op_begin(call), source->name, rows);
+    op_put_number(op_begin(call), op_text(call, "type"), rows);
     status = op_end(call, err);
 done:
     st_source_close(source);

@@ -5,7 +5,7 @@
  * are approximate.
  */
 #include "ops/read/describe_labels.h"
-#include "ops/read/label_warning.h"
+#include "ops/read/shown.h"
 #include "platform/array.h"
 #include "platform/utf8_boundary.h"
 #include "store/read/profile.h"
@@ -151,8 +151,7 @@ static sluice_status describe_source(op_call *call, const char *name, sluice_err
     sluice_status status;
     PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &what.source, err));
     PF_GOTO(status, done, gather(&what, err));
-    if (op_given(call, "type"))
-        PF_GOTO(status, done, op_warn_of_source(call, what.source, err));
+    op_warn_of_omitted(call, what.source);
     st_json *json = op_begin(call);
     op_put_text(json, "type", name);
     op_put_number(json, "rows", what.rows);

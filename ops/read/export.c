@@ -12,7 +12,7 @@
 #include "ops/output/graphml.h"
 #include "ops/pool.h"
 #include "ops/read/export_job.h"
-#include "ops/read/label_warning.h"
+#include "ops/read/shown.h"
 #include "ops/sql/sql.h"
 #include "store/state/footprint.h"
 #include <stdlib.h>
@@ -77,25 +77,22 @@ sluice_status op_export_rows(export_job *job, const st_type_def *type, const st_
     const op_format format = formats[op_number(job->call, "format")];
     const bool has_header = !slice || slice->first == 0;
     pf_output *nowhere = NULL;
-    st_scan *scan = NULL;
+    st_source *source = NULL;
+    st_source_scan *scan = NULL;
     op_rows rows = {0};
     const st_column_spec **specs = NULL;
     const st_column **columns = NULL;
     sluice_status status;
-    uint32_t count = 0;
     *ret_rows = 0;
-    PF_GOTO(status, done, st_scan_open(job->call->snapshot, type, NULL, 0, &scan, err));
-    const st_column_spec *layout = st_scan_specs(scan, &count);
-    specs = calloc((size_t)count + 1, sizeof(void *));
-    columns = calloc((size_t)count + 1, sizeof(void *));
-    if (!specs || !columns) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
+    PF_TRY(st_source_open(job->call->snapshot, type->name, ST_WANT_ANY, &source, err));
+    PF_GOTO(status, done, st_source_describe_as(source, op_form_of(format), err));
+    const uint32_t count = source->count;
+    const st_reading reading = {.count = count, .row_ids = op_has_row_id(type), .slice = slice};
+    PF_GOTO(status, done, st_source_scan_open(source, &reading, &scan, err));
+    PF_GOTO(status, done, PF_NEW(specs, count, err));
+    PF_GOTO(status, done, PF_NEW(columns, count, err));
     for (uint32_t i = 0; i < count; i++)
-        specs[i] = &layout[i];
-    if (slice)
-        st_scan_only_slice(scan, *slice);
+        specs[i] = &source->specs[i];
     for (uint32_t i = 0; format == OP_FORMAT_CSV && has_header && i < count; i++)
         PF_GOTO(status, done, find_hidden_null(job, type, i, err));
     if (!has_header)
@@ -106,7 +103,7 @@ sluice_status op_export_rows(export_job *job, const st_type_def *type, const st_
     rows.out = out;
     for (;;) {
         const st_batch *batch;
-        PF_GOTO(status, done, st_scan_next(scan, &batch, err));
+        PF_GOTO(status, done, st_source_scan_next(scan, &batch, err));
         if (!batch)
             break;
         for (uint32_t i = 0; i < count; i++)
@@ -120,7 +117,8 @@ sluice_status op_export_rows(export_job *job, const st_type_def *type, const st_
 done:
     op_rows_free(&rows);
     pf_output_discard(nowhere);
-    st_scan_close(scan);
+    st_source_scan_close(scan);
+    st_source_close(source);
     free(specs);
     free(columns);
     return status;
@@ -330,8 +328,6 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         return status;
     for (uint32_t i = 0; i < schema->type_count; i++) {
         PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
-        if (!has_format(call, "cypher")) /* it has the values, wherever they are stored */
-            PF_TRY(op_warn_of_export(call, &schema->types[i], err));
         job.count.total += rows;
     }
     exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);

@@ -2,7 +2,6 @@
  * get: nodes by key or unique value, one document each.
  */
 #include "ops/operation.h"
-#include "ops/read/label_warning.h"
 #include "ops/read/node.h"
 #include "platform/reason.h"
 #include "store/labels/rule_values.h"
@@ -55,44 +54,15 @@ static sluice_status find_node(st_source *source, const char *name, bool is_json
     return found ? st_table_reader_get(source->snapshot, type->table, &ret_node->reader, err) : status;
 }
 
-typedef struct node_request {
-    st_source *given;
-    const char *name;
-    bool is_json;
-    st_json *json;
-    bool found;
-} node_request;
-
-static sluice_status get_from(node_request *request, st_source *source, sluice_error *err)
-{
-    st_element node = {0};
-    PF_TRY(find_node(source, request->name, request->is_json, &node, err));
-    if (!node.reader)
-        return SLUICE_OK;
-    PF_TRY(st_source_has_row(source, node.reader->type, node.place, &request->found, err));
-    return request->found ? st_source_row_json(source, node.reader->type, node.place, request->json, err) : SLUICE_OK;
-}
-
-/* That a type lacks a node is an answer. The label is asked only if the type refuses the key, and must then have the node. */
-static sluice_status get_by_name(void *context, const char *name, sluice_error *err)
-{
-    node_request *request = context;
-    st_source *label = NULL;
-    if (name == request->given->name)
-        return get_from(request, request->given, err);
-    PF_TRY(st_source_open(request->given->snapshot, name, ST_WANT_NODES, &label, err));
-    const sluice_status status = get_from(request, label, err);
-    st_source_close(label);
-    return status == SLUICE_OK && !request->found ? SLUICE_USAGE : status;
-}
-
 sluice_status op_get_node(st_source *source, const char *name, bool is_json, st_json *json, bool *ret_found,
                           sluice_error *err)
 {
-    node_request request = {source, name, is_json, json, false};
-    const sluice_status status = st_use_name(source->schema, source->name, get_by_name, &request, err);
-    *ret_found = request.found;
-    return status;
+    st_element node = {0};
+    *ret_found = false;
+    PF_TRY(st_source_hint_at_label(source, find_node(source, name, is_json, &node, err), err));
+    if (node.reader)
+        PF_TRY(st_source_has_row(source, node.reader->type, node.place, ret_found, err));
+    return *ret_found ? st_source_row_json(source, node.reader->type, node.place, json, err) : SLUICE_OK;
 }
 
 static sluice_status get_all(op_call *call, st_source *source, sluice_error *err)
@@ -106,27 +76,25 @@ static sluice_status get_all(op_call *call, st_source *source, sluice_error *err
         if (found)
             PF_TRY(op_end(call, err));
         else
-            op_note(call, "%s %s: not found", source->name, keys->items[i]);
+            op_note(call, "%s %s: not found", op_text(call, "type"), keys->items[i]);
         missing += !found;
     }
-    if (missing > 0)
-        PF_TRY(op_warn_of_source(call, source, err));
     if (missing < keys->number)
         return SLUICE_OK;
     pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_KEYS, "none of the keys exists");
     pf_hint(err,
             "get looks up keys; `sluice scan GRAPH %s --limit 10` shows some rows, and --where filters by any column",
-            pf_word(word, source->name));
-    if (source->type)
-        st_key_hint(source->type, err);
-    return SLUICE_NOT_FOUND;
+            pf_word(word, op_text(call, "type")));
+    if (source->part_count == 1)
+        st_key_hint(source->parts->type, err);
+    return st_source_hint_at_label(source, SLUICE_NOT_FOUND, err);
 }
 
 static sluice_status run_get(op_call *call, sluice_error *err)
 {
     st_source *source = NULL;
     PF_TRY(op_pin(call, err));
-    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_NODES, &source, err));
+    PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_NODES, &source, err));
     const sluice_status status = get_all(call, source, err);
     st_source_close(source);
     return status;

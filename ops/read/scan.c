@@ -5,7 +5,7 @@
 #include "ops/operation.h"
 #include "ops/output/rows.h"
 #include "ops/pool.h"
-#include "ops/read/label_warning.h"
+#include "ops/read/shown.h"
 #include "ops/summary.h"
 #include "store/labels/split.h"
 #include "store/read/row_sort.h"
@@ -46,7 +46,7 @@ typedef struct scan_plan {
     const st_column_spec **printed_specs;
     const st_column **columns;         /* of the batch at hand, by number */
     const st_column **printed_columns; /* the same, as printed */
-    bool as_text;
+    st_form form;
     st_where *where;
     const char *parameters; /* of the filter; may point into `storage` */
     pf_buffer storage;
@@ -57,8 +57,7 @@ typedef struct scan_plan {
     st_watch watch; /* of a sort, which reads for long without output */
 } scan_plan;
 
-/* Frees and forgets all that depends on the source. */
-static void unbind(scan_plan *scan)
+static void free_plan(scan_plan *scan)
 {
     free(scan->needed);
     free(scan->printed);
@@ -68,8 +67,7 @@ static void unbind(scan_plan *scan)
     free(scan->printed_columns);
     op_rows_free(&scan->rows);
     st_source_close(scan->source);
-    *scan = (scan_plan){
-        .as_text = scan->as_text, .parameters = scan->parameters, .storage = scan->storage, .split = scan->split};
+    pf_buffer_free(&scan->storage);
 }
 
 /* "a,b" into scan->printed; _row_id may stand first or anywhere, and is printed first. */
@@ -125,25 +123,18 @@ static bool is_sort_column(const scan_plan *scan, uint32_t column)
     return true;
 }
 
-static sluice_status open_source(op_call *call, const char *name, scan_plan *scan, sluice_error *err)
+static sluice_status open_source(op_call *call, scan_plan *scan, sluice_error *err)
 {
     scan->source = NULL;
-    PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &scan->source, err));
-    PF_TRY(scan->as_text ? st_source_describe_text(scan->source, err) : st_source_describe(scan->source, err));
+    PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &scan->source, err));
+    PF_TRY(st_source_describe_as(scan->source, scan->form, err));
     return st_source_where(scan->source, op_text(call, "where"), scan->parameters, &scan->where, err);
 }
 
-typedef struct scan_request {
-    op_call *call;
-    scan_plan *scan;
-} scan_request;
-
-static sluice_status bind_name(void *context, const char *name, sluice_error *err)
+/* Opens the source, and binds the filter and the columns to it. */
+static sluice_status bind_request(op_call *call, scan_plan *scan, sluice_error *err)
 {
-    op_call *call = ((scan_request *)context)->call;
-    scan_plan *scan = ((scan_request *)context)->scan;
-    unbind(scan);
-    PF_TRY(open_source(call, name, scan, err));
+    PF_TRY(open_source(call, scan, err));
     PF_TRY(allocate(scan, err));
     return choose_columns(scan, op_text(call, "columns"), err);
 }
@@ -163,9 +154,8 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
     const op_value *limit = op_arg(call, "limit");
     PF_TRY(op_given(call, "split") ? pin_split(call, &scan->split, err) : op_pin(call, err));
     PF_TRY(op_query_parameters(call, &scan->storage, &scan->parameters, err));
-    PF_TRY(st_use_name(st_snapshot_view(call->snapshot)->schema, op_text(call, "type"), bind_name,
-                       &(scan_request){call, scan}, err));
-    op_note_label(call, op_text(call, "type"), scan->source);
+    const sluice_status status = bind_request(call, scan, err);
+    PF_TRY(st_source_hint_at_label(scan->source, status, err));
     for (uint32_t i = 0; i < scan->printed_count; i++) {
         scan->needed[scan->printed[i]] = true;
         scan->printed_specs[i] = &scan->source->specs[scan->printed[i]];
@@ -181,7 +171,8 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
     scan->left = limit->given ? scan->skip + limit->number : UINT64_MAX; /* both are below 2^63 */
     if (op_given(call, "split"))                                         /* `splits` has warned once for all */
         return st_split_check(&scan->split, scan->source, err);
-    return op_warn_of_source(call, scan->source, err);
+    op_warn_of_omitted(call, scan->source);
+    return SLUICE_OK;
 }
 
 static void bind_columns(scan_plan *scan, const st_batch *batch)
@@ -292,7 +283,7 @@ static sluice_status sort_task(const op_task *task, void *context, sluice_error 
         return pf_fail_memory(err);
     st_row_sort_spill_to(sorted.sort, sorted.files[task->index]);
     /* A worker has a snapshot of its own. */
-    sluice_status status = open_source(task->call, sorted.scan->source->name, &scan, err);
+    sluice_status status = open_source(task->call, &scan, err);
     if (status == SLUICE_OK)
         status = st_source_fragments(scan.source, &fragments, err);
     for (uint32_t i = task->index; i < fragments && status == SLUICE_OK; i += task->count)
@@ -398,11 +389,22 @@ static sluice_status report_next_page(op_call *call, const scan_plan *scan, slui
     return op_send_summary(call, "next", next, strlen(next), false, err);
 }
 
+/* Would an empty CSV field in this column load as a default? */
+static bool hides_null(const st_source *source, const char *name)
+{
+    for (const st_part *part = source->parts; part < source->parts + source->part_count; part++) {
+        const int property = st_type_find_property(part->type, name);
+        if (property >= 0 && op_csv_hides_null(part->type, (uint32_t)property + (part->type->edge ? 2 : 0)))
+            return true;
+    }
+    return false;
+}
+
 static sluice_status run_scan(op_call *call, sluice_error *err)
 {
     op_format format =
         call->detail || op_given(call, "format") ? (op_format)op_number(call, "format") : OP_FORMAT_JSONL;
-    scan_plan scan = {.as_text = format == OP_FORMAT_CSV || format == OP_FORMAT_JSONL};
+    scan_plan scan = {.form = op_form_of(format)};
     op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
     sluice_status status;
     if (op_given(call, "order-by") || op_given(call, "memory"))
@@ -420,12 +422,11 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
     if (csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);
     for (uint32_t i = 0; i < scan.printed_count; i++)
-        if (csv.has_null[i] && scan.source->type && op_csv_hides_null(scan.source->type, scan.printed[i]))
+        if (csv.has_null[i] && hides_null(scan.source, scan.printed_specs[i]->name))
             op_note(call, "warning: loading this CSV would turn null in %s into its default; export keeps null",
                     scan.printed_specs[i]->name);
 done:
-    unbind(&scan);
-    pf_buffer_free(&scan.storage);
+    free_plan(&scan);
     return op_given(call, "memory") && call->owns_process ? op_hint_at_memory(status, "increase --memory", err)
                                                           : status;
 }

@@ -4,7 +4,7 @@
 #include "ops/read/search.h"
 #include "ops/cypher/statement.h"
 #include "ops/output/rows.h"
-#include "ops/read/label_warning.h"
+#include "ops/read/shown.h"
 #include "store/schema/extra.h"
 #include "store/schema/labels.h"
 #include "store/search/search.h"
@@ -40,11 +40,6 @@ static const st_column_spec score_spec = {.name = score_name, .type = ST_FLOAT64
 static op_format format_of(const op_call *call)
 {
     return call->detail || op_given(call, "format") ? (op_format)op_number(call, "format") : OP_FORMAT_JSONL;
-}
-
-static bool is_text(const op_call *call)
-{
-    return format_of(call) == OP_FORMAT_CSV || format_of(call) == OP_FORMAT_JSONL;
 }
 
 static sluice_status choose_column(op_found *found, const char *name, sluice_error *err)
@@ -92,13 +87,14 @@ static sluice_status choose_columns(op_call *call, op_found *found, sluice_error
 }
 
 /* SQL needs the columns beforehand. Otherwise those of a type can wait for the hits, so that no other row is read. */
-static sluice_status plan(op_call *call, const char *name, op_found *found, bool for_sql, sluice_error *err)
+static sluice_status plan(op_call *call, op_found *found, bool for_sql, sluice_error *err)
 {
-    PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &found->source, err));
+    PF_TRY(op_pin(call, err));
+    PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &found->source, err));
     const st_type_def *type = found->source->type;
     if (!for_sql && type && !op_given(call, "where") && st_type_spills(type))
         return SLUICE_OK;
-    PF_TRY((for_sql || !is_text(call) ? st_source_describe : st_source_describe_text)(found->source, err));
+    PF_TRY(st_source_describe_as(found->source, for_sql ? ST_FORM_SQL : op_form_of(format_of(call)), err));
     return choose_columns(call, found, err);
 }
 
@@ -108,7 +104,7 @@ static sluice_status plan_for_hits(op_call *call, const st_hits *hits, op_found 
     PF_TRY(PF_ARRAY_RESERVE(&places, hits->count, err));
     for (size_t i = 0; i < hits->count; i++)
         places.items[places.count++] = (uint64_t)hits->items[i].fragment << 32 | hits->items[i].position;
-    const sluice_status status = st_source_describe_rows(found->source, &places, is_text(call), err);
+    const sluice_status status = st_source_describe_rows(found->source, &places, op_form_of(format_of(call)), err);
     free(places.items);
     PF_TRY(status);
     return choose_columns(call, found, err);
@@ -143,7 +139,7 @@ static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error 
     return op_check_cancelled(context, err);
 }
 
-static sluice_status find_rows(op_call *call, op_found *found, bool checks_only, sluice_error *err)
+static sluice_status find_rows(op_call *call, op_found *found, sluice_error *err)
 {
     st_search_request request = {.text = op_text(call, "text"),
                                  .literal = op_given(call, "literal"),
@@ -157,7 +153,6 @@ static sluice_status find_rows(op_call *call, op_found *found, bool checks_only,
                                  .where = op_text(call, "where"),
                                  .keys = op_text(call, "keys"),
                                  .limit = op_given(call, "limit") ? op_number(call, "limit") : ST_SEARCH_LIMIT,
-                                 .checks_only = checks_only,
                                  .skipped = &found->skipped,
                                  .watch = {check_cancelled, call}};
     pf_buffer parameters = {0};
@@ -193,40 +188,22 @@ void op_found_free(op_found *found)
     free(found->row_ids);
 }
 
-typedef struct search_request {
-    op_call *call;
-    op_found *found;
-    bool for_sql, checks_only;
-} search_request;
-
-static sluice_status search_name(void *context, const char *name, sluice_error *err)
+static sluice_status search(op_call *call, op_found *found, bool for_sql, sluice_error *err)
 {
-    const search_request *request = context;
-    op_found_free(request->found);
-    *request->found = (op_found){0};
-    PF_TRY(plan(request->call, name, request->found, request->for_sql, err));
-    if (request->checks_only && !request->found->source->type)
-        return SLUICE_OK;
-    return find_rows(request->call, request->found, request->checks_only, err);
+    sluice_status status = plan(call, found, for_sql, err);
+    if (status == SLUICE_OK)
+        status = find_rows(call, found, err);
+    return st_source_hint_at_label(found->source, status, err);
 }
 
-/* A search that cannot run still has columns, which DESCRIBE shows. */
 sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
 {
-    PF_TRY(op_pin(call, err));
-    const sluice_status status = st_use_name(st_snapshot_view(call->snapshot)->schema, op_text(call, "type"),
-                                             search_name, &(search_request){call, found, true, true}, err);
-    if (status != SLUICE_USAGE)
-        return status;
-    pf_error_clear(err);
-    op_found_free(found);
-    *found = (op_found){0};
-    return plan(call, op_text(call, "type"), found, true, err);
+    return plan(call, found, true, err);
 }
 
-sluice_status op_search_read(op_call *call, const char *name, op_found *found, sluice_error *err)
+sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err)
 {
-    return search_name(&(search_request){call, found, .for_sql = true}, name, err);
+    return search(call, found, true, err);
 }
 
 static sluice_status run_search(op_call *call, sluice_error *err)
@@ -236,12 +213,8 @@ static sluice_status run_search(op_call *call, sluice_error *err)
     op_found found = {0};
     op_rows rows = {0};
     sluice_status status;
-    PF_TRY(op_pin(call, err));
-    PF_GOTO(status, done,
-            st_use_name(st_snapshot_view(call->snapshot)->schema, op_text(call, "type"), search_name,
-                        &(search_request){.call = call, .found = &found}, err));
-    op_note_label(call, op_text(call, "type"), found.source);
-    PF_GOTO(status, done, op_warn_of_source(call, found.source, err));
+    PF_GOTO(status, done, search(call, &found, false, err));
+    op_warn_of_omitted(call, found.source);
     if (found.skipped.warning[0])
         op_note(call, "warning: %s", found.skipped.warning);
     PF_GOTO(status, done, PF_NEW(columns, found.specs.count, err));

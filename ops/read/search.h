@@ -22,8 +22,8 @@ typedef struct op_found { /* a zeroed one is empty */
 
 /* Pins the snapshot, and chooses the source and the columns. */
 sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err);
-/* Searches the source that a plan has chosen, and reads the rows in the plan's columns. They borrow nothing from the snapshot. */
-sluice_status op_search_read(op_call *call, const char *name, op_found *found, sluice_error *err);
+/* Searches, and reads the rows in the plan's columns. They borrow nothing from the snapshot. */
+sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err);
 void op_found_free(op_found *found); /* also after a failure */
 
 #endif

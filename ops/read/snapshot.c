@@ -7,7 +7,7 @@
 
 static const op_field fields[] = {
     OP_SNAPSHOT_FIELDS,
-    {"types-of", 0, OP_TEXT, "LABEL", "also list the types that may hold its rows, in the order of a scan", 0},
+    {"types-of", 0, OP_TEXT, "LABEL", "also report what this name means, and the types that may hold its rows", 0},
     {0},
 };
 
@@ -16,7 +16,8 @@ static sluice_status put_types(st_snapshot *snapshot, const char *name, st_json 
     st_source *source = NULL;
     sluice_status status = SLUICE_OK;
 
-    PF_TRY(st_source_open(snapshot, name, ST_WANT_ANY, &source, err));
+    PF_TRY(st_source_open_given(snapshot, name, ST_WANT_ANY, &source, err));
+    op_put_text(json, "name", source->name);
     op_put_array(json, "types");
     for (uint32_t i = 0; i < source->part_count; i++) {
         uint64_t rows = 0;

@@ -2,7 +2,7 @@
  * splits: divides the scan of a type or label (store/labels/split.h), for a client that cannot hold a snapshot.
  */
 #include "ops/operation.h"
-#include "ops/read/label_warning.h"
+#include "ops/read/shown.h"
 #include "store/labels/split.h"
 #include <string.h>
 
@@ -33,9 +33,9 @@ static sluice_status run_splits(op_call *call, sluice_error *err)
     sluice_status status;
 
     PF_TRY(op_pin(call, err));
-    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &source, err));
+    PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &source, err));
     PF_GOTO(status, done, st_source_describe(source, err));
-    PF_GOTO(status, done, op_warn_of_source(call, source, err));
+    op_warn_of_omitted(call, source);
     PF_GOTO(status, done, st_splits_write(source, count < UINT32_MAX ? (uint32_t)count : UINT32_MAX, &lines, err));
     PF_GOTO(status, done, pf_buffer_append(&lines, "", 1, err));
     status = report_splits(call, (const char *)lines.data, err);

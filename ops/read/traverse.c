@@ -7,7 +7,6 @@
 #include "ops/cypher/statement.h"
 #include "ops/operation.h"
 #include "ops/output/table.h"
-#include "ops/read/label_warning.h"
 #include "ops/read/walk.h"
 #include "platform/files/spill.h"
 #include "platform/process/terminal.h"
@@ -396,9 +395,7 @@ static sluice_status check_cancelled(void *context, sluice_error *err)
 
 static sluice_status find_node(listing *list, const char *type, const char *key, op_walk_end *end, sluice_error *err)
 {
-    PF_TRY(op_walk_find(&list->walk, end, op_text(list->call, type), op_text(list->call, key), false, err));
-    op_note_label(list->call, op_text(list->call, type), end->source);
-    return SLUICE_OK;
+    return op_walk_find(&list->walk, end, op_text(list->call, type), op_text(list->call, key), false, err);
 }
 
 /* A host gives every job one. */
@@ -435,8 +432,6 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
     list->captions &= list->format == DOT || (list->format == TABLE && pf_is_terminal(pf_output_descriptor(call->out)));
     const op_value *edges = op_arg(call, "edge");
     PF_TRY(op_walk_run(&list->walk, edges->items, edges->number, how, err));
-    for (size_t i = 0; i < list->walk.edges.count; i++)
-        PF_TRY(op_warn_of_source(call, list->walk.edges.items[i], err));
     if (list->is_path && !list->begun) {
         pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_PATH, "there is no path");
         pf_hint(err, "the search is limited by --direction (out, unless given), --edge and --max-depth");

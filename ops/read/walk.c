@@ -55,13 +55,14 @@ static void free_end(op_walk_end *end)
     *end = (op_walk_end){0};
 }
 
-static sluice_status find_end(op_walk *walk, op_walk_end *end, const char *type, const char *name, bool json,
-                              sluice_error *err)
+sluice_status op_walk_find(op_walk *walk, op_walk_end *end, const char *type, const char *name, bool json,
+                           sluice_error *err)
 {
     st_element node = {0};
     end->name = name;
-    PF_TRY(st_source_open(walk->snapshot, type, ST_WANT_NODES, &end->source, err));
-    const st_type_def *named = end->source->type;
+    PF_TRY(st_source_open_given(walk->snapshot, type, ST_WANT_NODES, &end->source, err));
+    const bool is_one_type = end->source->part_count == 1 && end->source->parts->whole;
+    const st_type_def *named = is_one_type ? end->source->parts->type : NULL;
     if (named && named->edge) /* fails, with the reason */
         return parse_key(end, named, name, strlen(name), json, err);
     if (named && parse_key(end, named, name, strlen(name), json, NULL) == SLUICE_OK) /* this may open no fragment */
@@ -76,34 +77,6 @@ static sluice_status find_end(op_walk *walk, op_walk_end *end, const char *type,
     return end->found ? copy_key(end, node, err) : SLUICE_OK;
 }
 
-typedef struct end_request {
-    op_walk *walk;
-    op_walk_end *end;
-    const char *name;
-    bool json;
-} end_request;
-
-/* A missing node is a refusal here, so that st_use_name tries the label. */
-static sluice_status find_in(void *context, const char *type, sluice_error *err)
-{
-    const end_request *request = context;
-    free_end(request->end);
-    PF_TRY(find_end(request->walk, request->end, type, request->name, request->json, err));
-    return request->end->found ? SLUICE_OK : SLUICE_USAGE;
-}
-
-sluice_status op_walk_find(op_walk *walk, op_walk_end *end, const char *type, const char *name, bool json,
-                           sluice_error *err)
-{
-    const sluice_status status = st_use_name(st_snapshot_view(walk->snapshot)->schema, type, find_in,
-                                             &(end_request){walk, end, name, json}, err);
-    if (status != SLUICE_USAGE)
-        return status;
-    pf_error_clear(err);
-    free_end(end);
-    return find_end(walk, end, type, name, json, err); /* the name as given has the reason, or lacks the node */
-}
-
 static sluice_status require_node(const op_walk_end *end, sluice_error *err)
 {
     if (end->found)
@@ -111,7 +84,7 @@ static sluice_status require_node(const op_walk_end *end, sluice_error *err)
     pf_fail_private(err, SLUICE_NOT_FOUND, "the node does not exist", "%s %s: not found", end->source->name, end->name);
     if (end->key.type)
         st_key_hint(end->key.type, err);
-    return SLUICE_NOT_FOUND;
+    return st_source_hint_at_label(end->source, SLUICE_NOT_FOUND, err);
 }
 
 sluice_status op_walk_caption(op_walk *walk, const st_node_key *node, pf_buffer *scratch, pf_buffer *text,
@@ -169,7 +142,7 @@ static sluice_status add_edges(op_walk *walk, const char *name, sluice_error *er
         PF_TRY(PF_NEW(walk->whole, schema->type_count, err));
     }
     PF_TRY(PF_ARRAY_RESERVE(&walk->edges, 1, err));
-    PF_TRY(st_source_open(walk->snapshot, name, ST_WANT_EDGES, &walk->edges.items[walk->edges.count], err));
+    PF_TRY(st_source_open_given(walk->snapshot, name, ST_WANT_EDGES, &walk->edges.items[walk->edges.count], err));
     const st_source *source = walk->edges.items[walk->edges.count++];
     for (uint32_t i = 0; i < source->part_count; i++) {
         const st_part *part = &source->parts[i];

@@ -69,10 +69,10 @@ static sluice_status define_macros(void *connection, const char *text, sluice_er
 
 /* ---- mixed columns ---- */
 
-/* Exactly the mixed columns of a label have a facet of type json. */
+/* Exactly the mixed columns have a facet of type json. */
 static bool is_mixed_facet(const st_source *source, uint32_t facet)
 {
-    return !source->type && source->specs[facet].type == ST_JSON;
+    return source->specs[facet].type == ST_JSON;
 }
 
 mx_value mx_property(const st_source *source, const char *name)
@@ -207,7 +207,7 @@ static sluice_status rewrite_tree(mx_rewriter *r, const char *text, sluice_error
         return SLUICE_OK;
     (void)mx_visit_query(r, NULL, r->tree.query);
     for (const sql_table *table = r->session->tables; table; table = table->next)
-        table->source->state->for_groups = r->equates_texts && !table->source->type;
+        table->source->state->for_groups = r->equates_texts;
     if (r->tree.query->is_edited)
         PF_TRY(pf_buffer_append(out, text, (size_t)(r->text - text), err));
     PF_TRY(sql_tree_print(&r->tree, out, err));

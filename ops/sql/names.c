@@ -32,14 +32,13 @@ static sql_table *find_opened(const sql_session *session, const char *name)
 
 sluice_status sql_open_table(sql_session *session, const char *name, sql_table **ret_table, sluice_error *err)
 {
-    st_snapshot *snapshot = session->call->snapshot;
     st_source *source = NULL;
-    char label[ST_LABEL_NAME_BYTES];
     if ((*ret_table = find_opened(session, name)))
         return SLUICE_OK;
-    const bool is_label =
-        session->means_labels && st_spell_label(st_snapshot_view(snapshot)->schema, name, ST_WANT_ANY, label);
-    PF_TRY(st_source_open(snapshot, is_label ? label : name, ST_WANT_ANY, &source, err));
+    if (session->exports)
+        PF_TRY(st_source_open(session->call->snapshot, name, ST_WANT_ANY, &source, err));
+    else
+        PF_TRY(st_source_open_given(session->call->snapshot, name, ST_WANT_ANY, &source, err));
     return add_table(session, name, source, ret_table, err);
 }
 
@@ -57,21 +56,12 @@ static bool mentions(const char *text, const char *name)
 sluice_status sql_describe_table(const sql_session *session, sql_table *table, sluice_error *err)
 {
     st_source *source = table->source;
-    PF_TRY(session->exports ? st_source_describe_stored(source, err) : st_source_describe(source, err));
+    PF_TRY(st_source_describe_as(source, session->exports ? ST_FORM_ARROW : ST_FORM_SQL, err));
     table->width =
         source->count; /* DuckDB has no columns that `*` omits, so empty ones exist only if they are needed */
     while (table->width > source->shown_count && !mentions(session->text, source->specs[table->width - 1].name))
         table->width--;
     return SLUICE_OK;
-}
-
-bool sql_has_bare_label(const sql_session *session)
-{
-    char label[ST_LABEL_NAME_BYTES];
-    for (const sql_table *table = session->tables; table; table = table->next)
-        if (st_spell_label(table->source->schema, table->name, ST_WANT_ANY, label))
-            return true;
-    return false;
 }
 
 /* SQL ignores case. Names that differ only by it are all numbered, so that neither is taken for the other. */
@@ -118,7 +108,7 @@ sluice_status sql_find_table(sql_session *session, const char *name, size_t leng
                              sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
-    char exact[NAME_BYTES];
+    char exact[NAME_BYTES], label[ST_LABEL_NAME_BYTES];
     st_source *source = NULL;
     *ret_table = NULL;
     if (length >= sizeof exact)
@@ -127,6 +117,8 @@ sluice_status sql_find_table(sql_session *session, const char *name, size_t leng
     spelling s = {.wanted = exact};
     for (uint32_t i = 0; i < schema->type_count; i++)
         offer(&s, schema->types[i].name, false);
+    if (schema->open && st_spell_label(schema, exact, ST_WANT_ANY, label))
+        return sql_open_table(session, exact, ret_table, err);
     if (s.found)
         return s.several ? SLUICE_OK : sql_open_table(session, s.found, ret_table, err);
     s.wanted += exact[0] == ':';
@@ -198,13 +190,8 @@ static bool needs_catalog(const char *text)
     return false;
 }
 
-typedef struct view {
-    const char *name;
-    bool is_type;
-} view;
-
 typedef struct view_list {
-    PF_ARRAY(view) all;
+    PF_ARRAY(const char *) all;
     sluice_status status;
     sluice_error *err;
 } view_list;
@@ -214,17 +201,13 @@ static void add_label_view(void *context, const char *label, bool edge)
     view_list *views = context;
     (void)edge;
     if (views->status == SLUICE_OK)
-        views->status = PF_ARRAY_PUSH(&views->all, views->err, (view){label, false});
+        views->status = PF_ARRAY_PUSH(&views->all, views->err, label);
 }
 
-/* Names that SQL cannot tell apart become neighbors, with the types first. */
+/* Names that SQL cannot tell apart become neighbors. */
 static int compare_views(const void *a, const void *b)
 {
-    const view *one = a, *two = b;
-    const int order = strcasecmp(one->name, two->name);
-    if (order != 0)
-        return order;
-    return one->is_type != two->is_type ? two->is_type - one->is_type : strcmp(one->name, two->name);
+    return strcasecmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 static sluice_status create_view(sql_session *session, const char *name, pf_buffer *sql, sluice_error *err)
@@ -238,17 +221,17 @@ static sluice_status create_view(sql_session *session, const char *name, pf_buff
     return pf_duck_execute(session->db.connection, (const char *)sql->data, err);
 }
 
-/* A type hides the labels with its name. Two types, or two labels, that differ only by case get no view; scan() reads them. */
-static sluice_status create_views(sql_session *session, const view *views, size_t count, sluice_error *err)
+/* Names that differ only by case get no view, so that neither is taken for the other; scan() reads them. */
+static sluice_status create_views(sql_session *session, const char *const *views, size_t count, sluice_error *err)
 {
     pf_buffer sql = {0};
     sluice_status status = SLUICE_OK;
     for (size_t first = 0, end = 0; first < count && status == SLUICE_OK; first = end) {
         bool ambiguous = false;
-        for (end = first + 1; end < count && strcasecmp(views[first].name, views[end].name) == 0; end++)
-            ambiguous |= views[end].is_type == views[first].is_type && strcmp(views[first].name, views[end].name) != 0;
+        for (end = first + 1; end < count && strcasecmp(views[first], views[end]) == 0; end++)
+            ambiguous |= strcmp(views[first], views[end]) != 0;
         if (!ambiguous)
-            status = create_view(session, views[first].name, &sql, err);
+            status = create_view(session, views[first], &sql, err);
     }
     pf_buffer_free(&sql);
     return status;
@@ -290,12 +273,12 @@ sluice_status sql_add_views(sql_session *session, const char *text, sluice_error
         return SLUICE_OK;
     session->shared = false;
     for (uint32_t i = 0; i < schema->type_count && views.status == SLUICE_OK; i++)
-        views.status = PF_ARRAY_PUSH(&views.all, err, (view){schema->types[i].name, true});
+        views.status = PF_ARRAY_PUSH(&views.all, err, schema->types[i].name);
     if (schema->open)
         st_each_label(schema, add_label_view, &views);
     PF_ARRAY_SORT(&views.all, compare_views);
     if (views.status == SLUICE_OK)
         views.status = create_views(session, views.all.items, views.all.count, err);
-    free(views.all.items);
+    free((void *)views.all.items);
     return views.status;
 }

@@ -12,11 +12,11 @@
 
 /* By its exact name; USAGE if there is none. The session owns the table. */
 sluice_status sql_open_table(sql_session *session, const char *name, sql_table **ret_table, sluice_error *err);
-/* By an identifier, whose case does not matter. NULL if there is none, or if two types differ only by case. */
+/* By an identifier, whose case does not matter. NULL if there is none, or if two types differ only by case.
+ * In an open graph, a label that is spelled exactly comes first. */
 sluice_status sql_find_table(sql_session *session, const char *name, size_t length, sql_table **ret_table,
                              sluice_error *err);
 sluice_status sql_describe_table(const sql_session *session, sql_table *table, sluice_error *err);
-bool sql_has_bare_label(const sql_session *session); /* would `means_labels` change one of its tables? */
 /* The name in SQL of a described table's column. It points into the source or `room`. */
 const char *sql_column_name(const sql_table *table, uint32_t column, char room[SQL_NAME_BYTES]);
 void sql_close_tables(sql_session *session);

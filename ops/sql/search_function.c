@@ -11,7 +11,6 @@
 typedef struct bound_search {
     sql_session *session;
     pf_buffer arguments[OP_FIELDS_MAX]; /* zero-terminated; empty if absent or NULL */
-    pf_buffer name;                     /* of the source whose columns were declared */
 } bound_search;
 
 typedef struct search_rows {
@@ -119,7 +118,6 @@ static void free_bound(void *data)
     bound_search *bound = data;
     for (uint32_t i = 0; i < OP_FIELDS_MAX; i++)
         pf_buffer_free(&bound->arguments[i]);
-    pf_buffer_free(&bound->name);
     free(bound);
 }
 
@@ -138,7 +136,6 @@ static sluice_status declare(void *info, sql_session *session, op_found *found, 
     PF_TRY(sql_default_parameters(session, &op_search_def, bound->arguments, err));
     PF_TRY(make_call(bound, &call, err));
     PF_TRY(op_search_plan(&call, found, err));
-    PF_TRY(pf_buffer_append(&bound->name, found->source->name, strlen(found->source->name) + 1, err));
     if (found->row_id)
         sql_add_column(info, "_row_id", &(st_column_spec){.type = ST_ROW_ID});
     for (size_t i = 0; i < found->specs.count; i++)
@@ -175,14 +172,7 @@ static sluice_status search(void *info, const bound_search *bound, sluice_error 
     rows->session = bound->session;
     duck.init_set_init_data(info, rows, free_rows);
     PF_TRY(make_call(bound, &call, err));
-    PF_TRY(op_search_read(&call, (const char *)bound->name.data, &rows->found, err));
-    sql_table *table = NULL;
-    if (rows->found.source->type) { /* for its warnings */
-        PF_TRY(sql_open_table(bound->session, rows->found.source->name, &table, err));
-        PF_TRY(sql_describe_table(bound->session, table, err));
-        table->scanned = true;
-    }
-    return SLUICE_OK;
+    return op_search_read(&call, &rows->found, err);
 }
 
 static void begin_search(void *info)

@@ -45,8 +45,7 @@ typedef struct sql_session {
     sluice_error failure;      /* the first of a table function; DuckDB would keep only its text */
     sql_table *tables;         /* a list */
     const char *text;          /* of the current query; it lives as long as the call */
-    bool exports;              /* its tables have the stored columns */
-    bool means_labels;         /* it was refused with types, so its bare names mean their labels */
+    bool exports;              /* its names are those of types */
     struct thread_scan *scans; /* a list, under `lock` */
     atomic_uint entered;       /* threads */
     atomic_bool stopped;       /* cancelled or timed out */

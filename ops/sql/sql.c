@@ -11,7 +11,7 @@
 #include "ops/sql/sql.h"
 #include "ops/output/rows.h"
 #include "ops/output/table.h"
-#include "ops/read/label_warning.h"
+#include "ops/read/shown.h"
 #include "ops/sql/database.h"
 #include "ops/sql/mixed.h"
 #include "ops/sql/names.h"
@@ -389,44 +389,20 @@ static sluice_status prepare_query(query *q, sluice_error *err)
     return status;
 }
 
-static sluice_status bind_names(query *q, sluice_error *err)
+static sluice_status hint_at_labels(const sql_session *session, sluice_status status, sluice_error *err)
 {
-    PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
-    PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
-    return prepare_query(q, err);
-}
-
-/* Forgets the tables if bare names can mean labels instead. Nothing has run, so no other thread uses them. */
-static sluice_status prefer_labels(query *q)
-{
-    sql_session *session = q->session;
-    if (!(session->means_labels = !session->exports && sql_has_bare_label(session)))
-        return SLUICE_OK;
-    duck.destroy_prepare(&q->statement);
-    sql_close_tables(session);
+    for (const sql_table *table = session->tables; table; table = table->next)
+        (void)st_source_hint_at_label(table->source, status, err);
     return SLUICE_OK;
 }
 
-/* As st_use_name does for one name: a query that its types refuse is bound again with their labels. */
 static sluice_status bind_query(query *q, sluice_error *err)
 {
-    sql_session *session = q->session;
-    session->means_labels = false;
-    sluice_status status = bind_names(q, err);
-    const sluice_error refusal = err ? *err : (sluice_error){0}, failure = session->failure;
-    if (status != SLUICE_USAGE || (failure.code != SLUICE_OK && failure.code != SLUICE_USAGE))
-        return status;
-    PF_TRY(SQL_WITH_CALL(session, prefer_labels(q), err));
-    if (!session->means_labels)
-        return status;
-    pf_error_clear(err);
-    session->failure = (sluice_error){0};
-    status = bind_names(q, err);
-    if (status == SLUICE_USAGE && (session->failure.code == SLUICE_OK || session->failure.code == SLUICE_USAGE)) {
-        session->failure = failure;
-        if (err)
-            *err = refusal;
-    }
+    PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
+    PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
+    const sluice_status status = prepare_query(q, err);
+    if (status == SLUICE_USAGE)
+        PF_TRY(SQL_WITH_CALL(q->session, hint_at_labels(q->session, status, err), err));
     return status;
 }
 
@@ -675,14 +651,11 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
     }
 }
 
-static sluice_status warn_of_scanned(sql_session *session, sluice_error *err)
+static sluice_status warn_of_scanned(const sql_session *session)
 {
-    for (const sql_table *table = session->tables; table; table = table->next) {
-        if (!table->scanned)
-            continue;
-        op_note_label(session->call, table->name, table->source);
-        PF_TRY(op_warn_of_source(session->call, table->source, err));
-    }
+    for (const sql_table *table = session->tables; table; table = table->next)
+        if (table->scanned)
+            op_warn_of_omitted(session->call, table->source);
     return SLUICE_OK;
 }
 
@@ -725,7 +698,7 @@ static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *
 done:
     if (status == SLUICE_OK) {
         (void)close_statement(q, NULL);
-        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, err);
+        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session);
         q->succeeded = status == SLUICE_OK;
     } else if (!end.abandoned && q->statement) { /* another thread may be in a function call */
         q->session->stopped = true;

@@ -278,7 +278,7 @@ static sluice_status open_scan(const table_scan *all, uint32_t fragment, st_sour
                                 !all->lookup,
                                 fragment,
                                 fragment + 1,
-                                {check_stopped, all->table.session}};
+                                .watch = {check_stopped, all->table.session}};
     return st_source_scan_open(all->table.use->source, &reading, ret_scan, err);
 }
 

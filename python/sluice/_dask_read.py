@@ -46,7 +46,6 @@ def read(graph: Graph, type: str, *, columns: Sequence[str] | None = None, where
 
     check_graph(graph)
     with graph.snapshot(branch, at) as snapshot:
-        type = snapshot._name_read(type, columns=columns, where=where, parameters=parameters)
         splits = snapshot.splits(type, partitions)
         empty = snapshot.to_pandas(type, split=splits[0], columns=columns, where=where, parameters=parameters, limit=0)
     scan = _Scan(locate(graph), snapshot._branch, type, where, parameters and dict(parameters), list(empty.columns))

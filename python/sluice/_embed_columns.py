@@ -10,7 +10,6 @@ from __future__ import annotations
 import json
 import logging
 import re
-import warnings
 from typing import TYPE_CHECKING, Iterable, Iterator
 
 from ._dicts import _properties
@@ -55,16 +54,14 @@ def _find_spilled(snapshot: Snapshot, type: str, names: Iterable[str]) -> set[st
     """The names that some row may have in `_extra`."""
     sought = {name: json.dumps(name, ensure_ascii=False) + ":" for name in names}
     found: set[str] = set()
-    with warnings.catch_warnings():  # that the label has further rows
-        warnings.simplefilter("ignore", RuntimeWarning)
-        with snapshot.scan(type, columns=["_extra"]) as reader:
-            for batch in batches(reader):
-                cells = batch[0].drop_null()
-                for first in range(0, len(cells), 256):
-                    text = "".join(cells.slice(first, 256).to_pylist())
-                    found.update(name for name, member in sought.items() if member in text)
-                    if len(found) == len(sought):
-                        return found
+    with snapshot.scan(f"type:{type}", columns=["_extra"]) as reader:
+        for batch in batches(reader):
+            cells = batch[0].drop_null()
+            for first in range(0, len(cells), 256):
+                text = "".join(cells.slice(first, 256).to_pylist())
+                found.update(name for name, member in sought.items() if member in text)
+                if len(found) == len(sought):
+                    return found
     return found
 
 

@@ -2,8 +2,7 @@
 
 Arrays go to an upsert with `if_same`, and JSON goes to a mutation with "if". Both write a vector together with its
 hash, and only into a row that still exists and has its text and label. An upsert needs a key and columns, so a label is
-divided among its types. Only a single commit adds columns: they change what a scan of the type shows, and what its
-bare name means.
+divided among its types. Only a single commit adds columns, since they change the schema.
 
 A batch is sent as arrays if its types have a key, and columns for the vector, the hash and the sources. Otherwise it is
 sent as a mutation, which takes several times as long for each vector. A batch is also sent as a mutation if it has
@@ -19,7 +18,6 @@ import json
 import os
 import tempfile
 import time
-import warnings
 from typing import TYPE_CHECKING, Any, Iterable, Iterator
 
 from ._command import scratch_directory
@@ -82,6 +80,11 @@ class Target:
         return dict(schema.get("edges" if self.is_edge else "nodes", {}))
 
 
+def list_key(declared: Document) -> list[str] | None:
+    key = declared.get("key")
+    return [key] if isinstance(key, str) else key
+
+
 def read_rows(reader: pyarrow.RecordBatchReader) -> Iterator[Document]:
     for batch in batches(reader):
         for first in range(0, batch.num_rows, 1024):
@@ -100,11 +103,9 @@ class Columns:
             self.conditions.append(":" + target.name.removeprefix(":"))
         self._readers: dict[str, pyarrow.RecordBatchReader] = {}
         if target.name not in types and (len(types) > 1 or target.is_edge):
-            with warnings.catch_warnings():  # that the label has further rows
-                warnings.simplefilter("ignore", RuntimeWarning)
-                for type, properties in types.items():
-                    names = [*target.list_naming_columns(), *(name for name in target.sources if name in properties)]
-                    self._readers[type] = snapshot.scan(type, columns=list(dict.fromkeys(names)))
+            for type, properties in types.items():
+                names = [*target.list_naming_columns(), *(name for name in target.sources if name in properties)]
+                self._readers[type] = snapshot.scan(f"type:{type}", columns=list(dict.fromkeys(names)))
         self._stored = ((type, row) for type, reader in self._readers.items() for row in read_rows(reader))
 
     def close(self) -> None:
@@ -116,8 +117,9 @@ class Columns:
         if not self._readers:
             row.type, row.stored = next(iter(self.types)), row.values
             return
+        names = (*(self._target.key or self._target.list_naming_columns()), *self._target.sources)
         for type, stored in self._stored:
-            if all(row.values[name] == stored[name] for name in ("_id", *self._target.sources) if name in stored):
+            if all(row.values[name] == stored[name] for name in names if name in stored):
                 row.type, row.stored = type, {**row.values, **stored}
                 return
         raise refusal("INTERNAL", "embed found a row in none of its label's types", text=self._target.show(row))
@@ -156,11 +158,11 @@ def open_columns(target: Target, snapshot: Snapshot, scanned: pyarrow.Schema, si
     declared = target.list_types(snapshot.schema())
     names = [target.name]
     if target.name not in declared:
-        candidates = snapshot._run("snapshot", types_of=target.name).document["types"]
-        names = [name for name in candidates if "_id" in _properties(declared[name])]  # as all its rows have
+        candidates = snapshot._resolve(target.name)["types"]
+        names = [name for name in candidates if _properties(declared[name]).keys() >= set(target.key)]  # as its rows do
     types: dict[str, Document] = {name: _properties(declared[name]) for name in names}
-    if target.name not in declared and any(declared[name].get("key") not in ("_id", ["_id"]) for name in names):
-        decline(f"a type of {target.name} has another key than _id")
+    if target.name not in declared and any(list_key(declared[name]) != target.key for name in names):
+        decline(f"a type of {target.name} has another key than {', '.join(target.key)}")
         return None
     wanted = {target.property: VECTOR_TYPES, **dict.fromkeys((target.marker, *target.sources), ("string",))}
     for (type, properties), name in itertools.product(types.items(), wanted):

@@ -63,7 +63,6 @@ class Operation:
     reported: set[int] = dataclasses.field(default_factory=set)  # the places in `info` of those that the user has
     read_schema: Callable[[], Document] | None = None  # of the graph that receives the inputs
     listing: list[CodedWarning] = dataclasses.field(default_factory=list)  # of finding the files for a host
-    label: str | None = None  # such as ":Doc", if a bare name was read as that
     has_reached_command: bool = False  # before that, the command cannot have done any of it
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 
@@ -81,7 +80,6 @@ class Operation:
             if event.keys() & {"input", "option", "stale", "emptied"}:  # the last is in the result too
                 self.reported.add(len(self.info))
             self.info.append(event["text"])
-            self.label = event.get("label", self.label)
             if "input" in event:
                 log(event["text"].removeprefix("warning: "))
             elif "option" in event:  # as a Python warning, it could become an error and hide the commit

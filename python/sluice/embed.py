@@ -12,10 +12,10 @@ import contextlib
 import hashlib
 import itertools
 import json
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Container, Iterator, Mapping, Sequence
 
 from ._embed_columns import check_lengths, find_lengths, move_stored
-from ._embed_writes import VECTOR_TYPES, Columns, Row, Target, commit_all, commit_batch, open_columns, read_rows
+from ._embed_writes import VECTOR_TYPES, Columns, Row, Target, commit_all, commit_batch, list_key, open_columns, read_rows
 from ._values import Document
 from ._vectors import copy_vector, find_nonfinite, items_of
 from .errors import SluiceError, refusal
@@ -62,20 +62,34 @@ def _find_source_type(snapshot: Snapshot, label: str, source: str) -> str:
     return "string" if str(kind) == "string" else text_type(kind)
 
 
+def _find_label_key(snapshot: Snapshot, label: str, columns: Container[str]) -> list[str]:
+    """The generated key or a declared one, whichever all rows of the label have."""
+    schema = snapshot.schema()
+    types = {**schema.get("nodes", {}), **schema.get("edges", {})}
+    for key in (["_id"], *(list_key(types[name]) for name in snapshot._resolve(label)["types"])):
+        if key and all(name in columns and not _has_null(snapshot, label, name) for name in key):
+            return key
+    raise refusal("USAGE", "embed takes a label only if its rows have one key", "name each of its types, as type:NAME")
+
+
+def _has_null(snapshot: Snapshot, label: str, name: str) -> bool:
+    where = '"{}" = null'.format(name.replace('"', '""'))
+    return bool(snapshot.to_arrow(label, columns=[name], where=where, limit=1).num_rows)
+
+
 def _declare_label(
     snapshot: Snapshot, label: str, property: str, marker: str, sources: list[str]
 ) -> tuple[bool, Document]:
     """Whether its rows are edges, and a type like it. A label has no column for a property without values."""
     columns = {field.name: field.type for field in snapshot.scan(label, limit=0).schema}
-    if "_id" not in columns or snapshot.to_arrow(label, columns=["_id"], where="_id = null", limit=1).num_rows:
-        raise refusal("USAGE", "embed takes a label only if its keys are generated", "name each of its types")
+    key = _find_label_key(snapshot, label, columns)
     types = {name: "string" if str(each) == "string" else text_type(each) for name, each in columns.items()}
     if (absent := [name for name in sources if name not in types]) and snapshot.schema().get("open"):
         types.update({name: _find_source_type(snapshot, label, name) for name in absent})
     if marker in types and types.get(property) in ("list<json>", "list<int64>"):
         del types[property]  # an earlier run has stored vectors of integers
     properties = {property: "list<float64>", marker: "string", **types}
-    declared = {"key": "_id", "properties": properties, "new": marker not in types, "has_vectors": property in columns}
+    declared = {"key": key, "properties": properties, "new": marker not in types, "has_vectors": property in columns}
     return list(columns)[:2] == ["from", "to"], declared
 
 
@@ -88,7 +102,7 @@ def _declare(
     declared = schema.get("edges" if is_edge else "nodes", {}).get(type)
     if declared is None:
         is_edge, declared = _declare_label(snapshot, type, property, marker, sources)
-    elif adds_columns and not (schema.get("open") and _key(declared) == ["_id"]):  # that type yields to its label
+    elif adds_columns:
         own = declared.get("properties", {})
         declared.update(properties={property: "list<float64>", marker: "string", **own}, new=marker not in own)
     _check_property(type, declared, property, VECTOR_TYPES, "vector<384>?", is_written=True)
@@ -97,26 +111,17 @@ def _declare(
     return is_edge, declared
 
 
-def _choose(
-    snapshot: Snapshot, type: str, property: str, marker: str, sources: list[str], adds_columns: bool
-) -> tuple[str, bool, Document]:
-    """The name to embed, and its `_declare`. In an open graph, a type that cannot serve yields to its label."""
-    try:
-        return type, *_declare(snapshot, type, property, marker, sources, adds_columns)
-    except SluiceError as refused:
-        schema = snapshot.schema()
-        if refused.code != "USAGE" or not schema.get("open"):
-            raise
-        label = f"[:{type}]" if type in schema.get("edges", {}) else f":{type}"
-        try:
-            return label, *_declare(snapshot, label, property, marker, sources)
-        except SluiceError as error:
-            raise (refused if error.code == "USAGE" else error) from None
-
-
-def _key(declared: Document) -> list[str] | None:
-    key = declared.get("key")
-    return [key] if isinstance(key, str) else key
+def _resolve(snapshot: Snapshot, name: str, written: set[str]) -> str:
+    """What the name means. A label that is all rows of a declared type with the `written` columns means that type."""
+    schema, meant = snapshot.schema(), snapshot._resolve(name)
+    label = meant["name"]
+    own = label[2:-1] if label.startswith("[:") else label.removeprefix(":")
+    declared = {**schema.get("nodes", {}), **schema.get("edges", {})}.get(own)
+    if declared is None or list_key(declared) == ["_id"] or set(meant["types"]) - {own}:
+        return str(label)
+    if list_key(declared) and not written <= declared.get("properties", {}).keys():
+        return str(label)
+    return str(own if snapshot.count(label) == snapshot.count(f"type:{own}") else label)
 
 
 def _find_stale(
@@ -169,10 +174,9 @@ def embed(
     if not sources or marker in sources or batch_size < 1 or not isinstance(model, str) or not model:
         raise ValueError(f"embed needs a source other than {marker}, a model's name and a batch_size of at least 1")
     with graph.snapshot(branch) as snapshot, contextlib.ExitStack() as stack:
-        snapshot.count(type)  # refuses an unknown type
-        type = snapshot._name_read(type, where=where, parameters=parameters) if where else type
+        given, type = type, _resolve(snapshot, type, set() if single_commit else {property, marker})
         try:
-            type, is_edge, declared = _choose(snapshot, type, property, marker, sources, single_commit)
+            is_edge, declared = _declare(snapshot, type, property, marker, sources, single_commit)
         except _NoSource as missing:
             label, name = missing.args
             if snapshot.count(label) == 0:
@@ -183,16 +187,16 @@ def embed(
                 "check the spelling of `source`, or call embed once a row has that text",
                 text=f"no row of {label} has the property {name}",
             ) from None
-        target = Target(graph, branch, type, is_edge, _key(declared), property, marker, sources)
+        target = Target(graph, branch, type, is_edge, list_key(declared), property, marker, sources)
         names = dict.fromkeys([*target.list_naming_columns(), *sources, *([] if declared.get("new") else [marker])])
-        reader = stack.enter_context(snapshot.scan(type, columns=list(names), where=where, parameters=parameters))
+        reader = stack.enter_context(snapshot.scan(given, columns=list(names), where=where, parameters=parameters))
         if columns := open_columns(target, snapshot, reader.schema, single_commit):
             stack.callback(columns.close)
         if columns and single_commit and not has_moved and move_stored(target, snapshot, columns):
             stack.close()  # the types may have other columns now
             snapshot.close()
             return embed(
-                graph, type, property, sources, using, model, where, parameters, batch_size, branch, True, True
+                graph, given, property, sources, using, model, where, parameters, batch_size, branch, True, True
             )
         lengths = find_lengths(target, snapshot.schema())
         snapshot.close()

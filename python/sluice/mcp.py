@@ -159,7 +159,7 @@ class _Tools:
             labels = self._bounded("labels", _labels(snapshot, type), remedy) if head["open"] else {}
             if type and type not in types and not (labels.get("labels") or labels.get("truncated")):
                 snapshot.count(type)  # explains an unknown name
-            rows = ({"type": name, "rows": snapshot.count(name), **types[name]} for name in types
+            rows = ({"type": name, "rows": snapshot.count(f"type:{name}"), **types[name]} for name in types
                     if not type or name == type)
             stored = self._bounded("types", rows, remedy, len(_text(labels).encode()))
             return {**head, **labels, **stored, "truncated": labels.get("truncated") or stored["truncated"]}
@@ -185,7 +185,7 @@ class _Tools:
                at: _Place = None) -> Document:
         """Ranks the nodes or edges of `type` by the words in `text`, by nearness to `vector`, or by both.
 
-        Write a label or relationship type with a colon, as in ":Person", to search all that have it.
+        In an open graph, `type` is a label or relationship type. In a closed one, write ":Person" for a label.
         `on` names the properties to search, and is needed if the type has no text or vector index. `where` is a
         filter such as "year > $year", with `parameters`. `columns` chooses properties; the default is all but vectors.
         """

@@ -9,7 +9,7 @@ import math
 import mmap
 import tempfile
 import weakref
-from typing import IO, TYPE_CHECKING, Any, Callable, Container, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
 
 from . import search
 from ._arguments import Direction, ScanOptions, SearchOptions
@@ -55,13 +55,6 @@ def _names(columns: Sequence[str] | None) -> list[str]:
 
 def joined(columns: Sequence[str] | None) -> str | None:
     return ",".join(_names(columns)) or None
-
-
-def _empty_scan(type: str, columns: Sequence[str] | None = None, where: str | None = None,
-                parameters: Mapping[str, Any] | None = None) -> Document:
-    """The request of a scan that gives only its notes. The operation cannot name a column that has a comma."""
-    return {"type": type, "columns": joined([name for name in _names(columns) if "," not in name]), "where": where,
-            "params": filter_parameters(parameters), "limit": 0, "format": "arrow"}
 
 
 def _edges(edge: str | Sequence[str] | None) -> str | list[str] | None:
@@ -269,9 +262,15 @@ class Snapshot:
         return sql_table(self._sql(sql_request(query, parameters, memory, timeout)).warn())
 
     def _properties(self, type: str) -> Document:
-        """Empty for a label."""
+        """Empty for a label, which in an open graph may have a type's name."""
         schema = self.schema()
+        if schema.get("open"):
+            type = self._resolve(type)["name"]
         return dict({**schema.get("nodes", {}), **schema.get("edges", {})}.get(type, {}).get("properties", {}))
+
+    def _resolve(self, name: str) -> Document:
+        """Its meaning, such as ":Doc" for "Doc", as `name`; and those of its `types` that have rows."""
+        return self._run("snapshot", types_of=name).document
 
     def _column_types(self, label: str) -> Document:
         return {field.name: text_type(field.type) for field in self.scan(label, limit=0).schema}
@@ -321,21 +320,7 @@ class Snapshot:
         return self._splits(type, count and min(count, 2**32 - 1))
 
     def _splits(self, type: str, count: int | None) -> list[str]:
-        lines = self._read_text(lib.sluice_splits, c_text(type), count or 0)
-        self._warn_of_omissions(type, self._properties(type), unlimited=True)
-        return lines.splitlines()
-
-    def _warn_of_omissions(self, type: str, names: Container[str], *, unlimited: bool, **choice: Any) -> None:
-        if "_extra" in names or (unlimited and type[0] != ":" and ("_id" in names or "_labels" in names)):
-            done = self._run_apart("scan", _empty_scan(type))  # a stream has no warnings
-            if done.info and self._name_read(type, **choice) == type:
-                done.warn()
-
-    def _name_read(self, type: str, **choice: Any) -> str:
-        """The name whose rows a scan with these columns and this filter reads: `type`, or its label."""
-        if all(each is None for each in choice.values()):
-            return type
-        return self._run_apart("scan", _empty_scan(type, **choice)).label or type
+        return self._read_text(lib.sluice_splits, c_text(type), count or 0).splitlines()
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              parameters: Mapping[str, Any] | None = None, limit: int | None = None,
@@ -362,10 +347,6 @@ class Snapshot:
             if stream.release:
                 stream.release(stream)
         weakref.finalize(reader, id, self._handle.lock)  # keeps the lock, and so an unclosed temporary graph
-        if split is None:
-            names = reader.schema.names if columns is None else self._properties(type)
-            self._warn_of_omissions(type, names, unlimited=limit is None, columns=columns, where=where,
-                                    parameters=parameters)
         if limit != 0:
             return reader
         empty = pyarrow.RecordBatch.from_pylist([], reader.schema)

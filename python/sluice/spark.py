@@ -108,7 +108,6 @@ class _Reader(datasource.DataSourceReader):  # type: ignore[misc]
             self._location = locate(graph)
             with graph.snapshot(given.get("branch"), given.get("at")) as snapshot:
                 self._branch = snapshot._branch
-                self._type = snapshot._name_read(self._type, columns=columns, **self._filter)
                 self._splits = snapshot.splits(self._type, given.get("partitions"))
                 with snapshot.scan(self._type, split=self._splits[0], columns=columns, limit=0, **self._filter) as rows:
                     fields = [(field.name, _for_spark(field.type)) for field in rows.schema]

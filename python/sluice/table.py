@@ -5,7 +5,6 @@ from __future__ import annotations
 import collections
 import json
 import re
-import warnings
 from typing import TYPE_CHECKING, Any, Iterator
 
 from .display import ROWS, Preview, of_arrow
@@ -82,10 +81,7 @@ def _alias(*words: str) -> str:
 
 
 def _elements(snapshot: Snapshot, type: str, shared: bool) -> Iterator[dict[str, Any]]:
-    with warnings.catch_warnings():  # the caller reads all types, and `_extra` too
-        warnings.simplefilter("ignore", RuntimeWarning)
-        reader = snapshot.scan(type)
-    for batch in batches(reader):
+    for batch in batches(snapshot.scan(f"type:{type}")):
         for row in batch.to_pylist():
             if row.get("_extra"):
                 row.update({name: value for name, value in extra_members(row["_extra"]).items()

@@ -348,32 +348,12 @@ static sluice_status take_text_options(call_state *call, qy_value options)
 static sluice_status add_source(call_state *call)
 {
     const st_schema *schema = call->cx.graph->schema;
-    char warning[ST_WARNING_BYTES] = "";
-    if (!*call->cx.graph->caller.warning)
-        PF_TRY(st_source_label_warning(call->source, warning, call->cx.err));
-    PF_TRY(warn(call, warning));
     if (call->source->type || call->source->alias)
         return add_part(call, call->source->parts[0].type, NULL);
     for (uint32_t i = 0; i < schema->type_count; i++)
         if (st_scope_extent(&call->source->scope, &schema->types[i]) != ST_NO_ROWS)
             PF_TRY(add_part(call, &schema->types[i], NULL));
     return SLUICE_OK;
-}
-
-static sluice_status search_name(void *context, const char *name, sluice_error *err)
-{
-    call_state *call = context;
-    st_collection_free(&call->collection);
-    st_source_close(call->source);
-    call->source = NULL;
-    PF_TRY(st_source_open(call->cx.graph->snapshot, name, ST_WANT_ANY, &call->source, err));
-    call->collection = (st_collection){call->source->name, call->source->scope, .source = call->source};
-    const char *const earlier = *call->cx.graph->caller.warning;
-    PF_TRY(add_source(call));
-    const sluice_status status = search_collection(call);
-    if (status != SLUICE_OK) /* a warning about the type would be wrong for the label */
-        *call->cx.graph->caller.warning = earlier;
-    return status;
 }
 
 static sluice_status search_type(call_state *call, const qy_value *arguments)
@@ -387,7 +367,10 @@ static sluice_status search_type(call_state *call, const qy_value *arguments)
     }
     if (call->request.where)
         PF_TRY(take_parameters(call));
-    return st_use_name(qy_graph_view(call->cx.graph)->schema, type, search_name, call, call->cx.err);
+    PF_TRY(st_source_open_given(call->cx.graph->snapshot, type, ST_WANT_ANY, &call->source, call->cx.err));
+    call->collection = (st_collection){call->source->name, call->source->scope, .source = call->source};
+    PF_TRY(add_source(call));
+    return st_source_hint_at_label(call->source, search_collection(call), call->cx.err);
 }
 
 /* Schema files can give one name to several indexes. A type's own comes first. */

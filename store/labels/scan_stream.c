@@ -137,7 +137,7 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
 static sluice_status open_stream(scan_stream *scan, const st_split *split, const st_stream_options *options,
                                  sluice_error *err)
 {
-    PF_TRY(st_source_describe(scan->source, err));
+    PF_TRY(st_source_describe_as(scan->source, ST_FORM_ARROW, err));
     size_t room = (size_t)scan->source->count + 2;
     scan->scanned = calloc(room, sizeof *scan->scanned);
     scan->columns = calloc(room, sizeof *scan->columns);
@@ -197,6 +197,7 @@ sluice_status st_source_stream(st_source *source, const st_split *split, const s
     return status;
 failed:
     free(specs);
+    (void)st_source_hint_at_label(source, status, err);
     close_stream(scan);
     return status;
 }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#define TYPE_PREFIX  "type:"
 #define ALIAS_LENGTH 240u
 #define ALIAS_LABELS (ST_ALIAS_BYTES / 2)
 #define ALIAS_STEPS  4096u /* bounds the backtracking among labels such as a, a_a and a_a_a */
@@ -144,23 +145,32 @@ bool st_spell_label(const st_schema *schema, const char *name, st_wanted wanted,
     return true;
 }
 
+static bool is_type_spelling(const st_schema *schema, const char *name)
+{
+    return strncmp(name, TYPE_PREFIX, strlen(TYPE_PREFIX)) == 0 && st_schema_find(schema, name + strlen(TYPE_PREFIX));
+}
+
 const char *st_resolve_name(const st_schema *schema, const char *name, st_wanted wanted,
                             char label[ST_LABEL_NAME_BYTES])
 {
+    if (is_type_spelling(schema, name))
+        return name + strlen(TYPE_PREFIX);
     return schema->open && st_spell_label(schema, name, wanted, label) ? label : name;
 }
 
-sluice_status st_use_name(const st_schema *schema, const char *name, st_name_fn *use, void *context, sluice_error *err)
+sluice_status st_source_hint_at_label(const st_source *source, sluice_status status, sluice_error *err)
 {
     char label[ST_LABEL_NAME_BYTES];
-    sluice_status status = use(context, name, err);
-    if (status != SLUICE_USAGE || !st_spell_label(schema, name, ST_WANT_ANY, label))
+    bool is_spread = false;
+    if ((status != SLUICE_USAGE && status != SLUICE_NOT_FOUND) || !err || !source || !source->type)
         return status;
-    const sluice_error refusal = err ? *err : (sluice_error){0};
-    pf_error_clear(err);
-    status = use(context, label, err);
-    if (status == SLUICE_USAGE && err)
-        *err = refusal;
+    const st_schema *schema = source->schema;
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        is_spread |=
+            type != source->type && type->edge == source->type->edge && st_type_may_have_label(type, source->name);
+    if (is_spread && st_spell_label(schema, source->name, ST_WANT_ANY, label))
+        pf_hint(err, "%s%s%s is a type here; write %s for all rows with that label", err->hint,
+                err->hint[0] ? "; " : "", source->name, label);
     return status;
 }
 
@@ -410,6 +420,16 @@ sluice_status st_source_open(st_snapshot *snapshot, const char *name, st_wanted 
 {
     PF_TRY(open_name(snapshot, name, wanted, false, ret_source, err));
     return *ret_source ? SLUICE_OK : fail_unknown(snapshot, name, err);
+}
+
+sluice_status st_source_open_given(st_snapshot *snapshot, const char *name, st_wanted wanted, st_source **ret_source,
+                                   sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    char label[ST_LABEL_NAME_BYTES];
+    PF_TRY(st_source_open(snapshot, st_resolve_name(schema, name, wanted, label), wanted, ret_source, err));
+    (*ret_source)->state->as_stored = is_type_spelling(schema, name);
+    return SLUICE_OK;
 }
 
 sluice_status st_source_open_folded(st_snapshot *snapshot, const char *name, st_source **ret_source, sluice_error *err)

@@ -3,16 +3,18 @@
  *
  * | name           | rows                                                                                      |
  * |----------------|-------------------------------------------------------------------------------------------|
- * | Person, KNOWS  | those of the type with this name; otherwise those with this label or relationship type    |
+ * | Person, KNOWS  | in an open graph, those with this label or relationship type, if there is one             |
+ * |                | otherwise those of the type with this name, or else again those with this label           |
+ * | type:Person    | those of the type with this name, in the columns as they are stored                       |
  * | A_B, A_KNOWS_B | otherwise an *alias*: the rows of shared types whose own type would have had this name    |
  * | :A, :A:B       | the nodes with these labels; if there is no such label, the relationships of this type    |
  * | [:KNOWS]       | the relationships of this type                                                            |
  *
- * A bare name also means its label wherever it would otherwise be refused: see st_use_name.
+ * st_resolve_name applies the first and the third row. The other functions take its result, in which a type's name means the type.
  *
  * A *part* is a type that may have such rows. A source has one column for each property. Its type holds every value
- * exactly: a wider one for different numbers, and json for values of several kinds. A source that names a type keeps that
- * type's layout instead, and only widens numbers; values of other kinds show in `_extra`, but filters see them.
+ * exactly: a wider one for different numbers, and json for values of several kinds. A source that names a type has the
+ * columns of that type's layout. So it shows a spilled value twice, in its column and in `_extra`, which has its exact kind.
  *
  * A source borrows its schema and snapshot, and belongs to that snapshot's thread. Closing it uses neither.
  */
@@ -21,6 +23,7 @@
 
 #include "platform/arena.h"
 #include "store/read/memos.h"
+#include "store/read/scan_slice.h"
 #include "store/schema/scope.h"
 
 typedef enum st_wanted { ST_WANT_ANY, ST_WANT_NODES, ST_WANT_EDGES } st_wanted;
@@ -46,7 +49,7 @@ typedef struct st_source { /* read-only */
     uint32_t count;
     uint32_t shown_count;  /* the others have no values, and are read only by name */
     uint32_t tested_count; /* `specs` goes on with the facets that filters use (filter.c) */
-    const char *omitted;   /* a property with values that no column shows, or NULL */
+    const char *omitted;   /* a label's property for which there is no column left, or NULL */
 
     st_snapshot *snapshot; /* NULL if it was made from a schema */
     struct st_source_state *state;
@@ -55,6 +58,9 @@ typedef struct st_source { /* read-only */
 
 /* ---- names (source.c); these read no rows ---- */
 
+/* Opens what a user's name means (st_resolve_name). */
+sluice_status st_source_open_given(st_snapshot *snapshot, const char *name, st_wanted wanted, st_source **ret_source,
+                                   sluice_error *err);
 /* USAGE, as from st_snapshot_type, if the name means nothing. A type of the wrong kind is found unless a label of the
  * wanted kind has its name. */
 sluice_status st_source_open(st_snapshot *snapshot, const char *name, st_wanted wanted, st_source **ret_source,
@@ -74,14 +80,13 @@ const st_part *st_source_part(const st_source *source, uint64_t table); /* or NU
 #define ST_LABEL_NAME_BYTES 260
 bool st_spell_label(const st_schema *schema, const char *name, st_wanted wanted, char ret_name[ST_LABEL_NAME_BYTES]);
 /* The meaning of a name that a user gave to a reader or a writer, from the schema alone. In an open graph, the name of a label or
- * a relationship type means that label, and the result is its spelling in `label`. For any other name, the result is `name`. */
+ * a relationship type means that label, and the result is its spelling in `label`. For type:NAME, the result is NAME, so never
+ * resolve a result again. For any other name, the result is `name`. */
 const char *st_resolve_name(const st_schema *schema, const char *name, st_wanted wanted,
                             char label[ST_LABEL_NAME_BYTES]);
-/* Calls `use` with the name. If that refuses a bare label with USAGE, calls it again with the label's spelling, which lives
- * only during the call. So a request that a type can answer keeps the type's rows, and any other gets the label's. If both are
- * refused, the error is the first. A refusal must print nothing and leave `context` ready for the next call. */
-typedef sluice_status st_name_fn(void *context, const char *name, sluice_error *err);
-sluice_status st_use_name(const st_schema *schema, const char *name, st_name_fn *use, void *context, sluice_error *err);
+/* Returns `status`. If that refuses a request to a type, and other types may have rows with the label of its name, the hint
+ * gets the label's spelling. `source` may be NULL. */
+sluice_status st_source_hint_at_label(const st_source *source, sluice_status status, sluice_error *err);
 /* Calls `each` at least once for every label and relationship type that the schema knows. */
 typedef void st_label_fn(void *context, const char *label, bool edge);
 void st_each_label(const st_schema *schema, st_label_fn *each, void *context);
@@ -111,12 +116,16 @@ sluice_status st_source_row(st_source *source, const st_type_def *type, uint64_t
 
 /* Chooses the columns, once. It reads `_extra`, shared types, and the columns of properties that have several types. */
 sluice_status st_source_describe(st_source *source, sluice_error *err);
-/* The same for CSV and JSON, which need no common type: a type's column becomes json instead of wider, so 10 stays 10. */
-sluice_status st_source_describe_text(st_source *source, sluice_error *err);
-/* Either, for a source that names a type, if only these rows will be read. It reads no others. */
-sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, bool for_text, sluice_error *err);
-/* Instead, for a source that names a type: its columns as they are stored, which is what an export needs. */
-sluice_status st_source_describe_stored(st_source *source, sluice_error *err);
+/* How a source that names a type shows a property with values of several types. A load reads each form back exactly. */
+typedef enum st_form {
+    ST_FORM_SQL,   /* as a label does; that is what st_source_describe chooses */
+    ST_FORM_ARROW, /* numbers in a wider type, and anything else as strings */
+    ST_FORM_JSON,  /* as json, so 10 stays 10 */
+    ST_FORM_CSV    /* as strings */
+} st_form;
+sluice_status st_source_describe_as(st_source *source, st_form form, sluice_error *err);
+/* The same for a source that names a type, if only these rows will be read. It reads no others. */
+sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, st_form form, sluice_error *err);
 /* USAGE, with the nearest name, if a described source has no such column. */
 sluice_status st_source_column(const st_source *source, const char *name, size_t length, uint32_t *ret_column,
                                sluice_error *err);
@@ -141,14 +150,15 @@ sluice_status st_source_meets(st_source *source, st_where *where, const st_type_
 /* ---- scans (source_scan.c); fragments are numbered through all parts ---- */
 
 typedef struct st_reading {
-    const uint32_t *columns; /* of a described source; they must outlive the scan */
+    const uint32_t *columns; /* of a described source; they must outlive the scan. NULL: the first `count` */
     uint32_t count;
     bool row_ids;
     st_where *where;
     enum { ST_READ_ONCE, ST_READ_KEPT, ST_READ_DETACHED } mode; /* as in snapshot.h; the last needs one fragment */
     bool ranged;
-    uint32_t first, end; /* of the fragments, if `ranged` */
-    st_watch watch;      /* as for st_scan_watch */
+    uint32_t first, end;   /* of the fragments, if `ranged` */
+    const st_slice *slice; /* of a source that names a type, without a filter; or NULL */
+    st_watch watch;        /* as for st_scan_watch */
 } st_reading;
 typedef struct st_source_scan st_source_scan;
 
@@ -163,10 +173,5 @@ sluice_status st_source_fragments(st_source *source, uint32_t *ret_count, sluice
 sluice_status st_source_fragment(st_source *source, uint32_t number, const st_table_list **ret_list,
                                  uint32_t *ret_index, sluice_error *err);
 sluice_status st_source_count(st_source *source, uint64_t *ret_rows, sluice_error *err);
-
-/* The text is empty, unless the source names a type and the label of that name has other rows. Operations call
- * op_warn_of_source (ops/read/label_warning.h). */
-#define ST_WARNING_BYTES 1280
-sluice_status st_source_label_warning(st_source *source, char ret_text[ST_WARNING_BYTES], sluice_error *err);
 
 #endif

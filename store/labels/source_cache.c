@@ -24,12 +24,12 @@ static void mix(pf_xxh128 *key, const void *bytes, size_t length)
 }
 
 /* Takes the lock, unless it returns NULL. A write's snapshot may show rows that are not committed. */
-static struct slot *enter(const st_source *source, st_finding finding, pf_xxh128 *ret_key)
+static struct slot *enter(const st_source *source, pf_xxh128 *ret_key)
 {
     const st_view *view = source->snapshot->view;
-    const uint64_t numbers[] = {
-        finding,       view->incarnation,   view->generation, (uint64_t)view->head_time_us, source->type != NULL,
-        source->alias, source->scope.edges, source->scope.any};
+    const uint64_t numbers[] = {view->incarnation,    view->generation, (uint64_t)view->head_time_us,
+                                source->type != NULL, source->alias,    source->scope.edges,
+                                source->scope.any};
     *ret_key = pf_xxh128_of(numbers, sizeof numbers);
     mix(ret_key, st_graph_id(source->snapshot->graph), sizeof(pf_id));
     mix(ret_key, &view->head, sizeof view->head);
@@ -41,10 +41,10 @@ static struct slot *enter(const st_source *source, st_finding finding, pf_xxh128
     return &slots[pf_xxh64_of(ret_key, sizeof *ret_key) % SLOTS];
 }
 
-bool st_source_recall(const st_source *source, st_finding finding, pf_buffer *bytes)
+bool st_source_recall(const st_source *source, pf_buffer *bytes)
 {
     pf_xxh128 key;
-    const struct slot *slot = enter(source, finding, &key);
+    const struct slot *slot = enter(source, &key);
     if (!slot)
         return false;
     const bool found = slot->bytes.length > 0 && memcmp(&slot->key, &key, sizeof key) == 0 &&
@@ -53,10 +53,10 @@ bool st_source_recall(const st_source *source, st_finding finding, pf_buffer *by
     return found;
 }
 
-void st_source_remember(const st_source *source, st_finding finding, const void *bytes, size_t length)
+void st_source_remember(const st_source *source, const void *bytes, size_t length)
 {
     pf_xxh128 key;
-    struct slot *slot = length <= ENTRY_BYTES ? enter(source, finding, &key) : NULL;
+    struct slot *slot = length <= ENTRY_BYTES ? enter(source, &key) : NULL;
     if (!slot)
         return;
     slot->key = key;

@@ -143,7 +143,7 @@ static sluice_status declare(survey *s, const char *name, st_type type, origin f
     if (!p)
         PF_TRY(add_property(s, name, type, &p, err));
     p->several |= p->first != type;
-    p->doubtful |= p->several || from == SHARED || (type == ST_STRUCT && !s->source->type);
+    p->doubtful |= p->several || from == SHARED || (type == ST_STRUCT && s->source->part_count > 1);
     p->declared |= from == DECLARED;
     p->inferred |= from == INFERRED;
     if (s->source->type) /* so that its family comes first */
@@ -160,8 +160,12 @@ static sluice_status declare_part(survey *s, const st_type_def *type, sluice_err
         const bool inferred =
             optional && source->schema->open && st_property_is_inferred(&type->properties[i - (type->edge ? 2 : 0)]);
         const origin from = optional && type->shared ? SHARED : inferred ? INFERRED : DECLARED;
-        if (st_source_shows(source, name))
-            PF_TRY(declare(s, name, st_stored_type(source->schema, type, i), from, err));
+        const st_type stored = st_stored_type(source->schema, type, i);
+        if (!st_source_shows(source, name))
+            continue;
+        PF_TRY(declare(s, name, stored, from, err));
+        if (stored == ST_STRUCT && source->part_count == 1 && !source->type)
+            find_property(s, name)->end = end_of(source->schema, type, i);
     }
     return SLUICE_OK;
 }
@@ -396,29 +400,27 @@ static void place_empty_lists(property *p)
         *empty = others ? p->tallies[--p->count] : (st_tally){.type = ST_LIST_OF(ST_STRING)};
 }
 
+/* Does a type's column become json or text for numbers of several types, although a wider type would hold them? */
 static bool keeps_kinds(const st_source *source, const property *p)
 {
-    return source->type && source->state->for_text && p->tallies->varies && st_type_kind(p->first) != ST_DECIMAL;
-}
-
-/* Does the property's column in a source that names a type keep its type, although its own family needs another? */
-static bool stays_stored(const st_source *source, const property *p)
-{
-    return source->type && !keeps_kinds(source, p) &&
-           (p->tallies->inexact || (p->tallies->varies && st_vector_length(p->first) > 0));
+    const st_form form = source->state->form;
+    if (!source->type || !p->tallies->varies || form == ST_FORM_SQL)
+        return false;
+    return form != ST_FORM_ARROW || !st_type_is_number(p->first);
 }
 
 static bool has_facets(const st_source *source, const property *p)
 {
-    return (p->count > 1 || p->tallies->inexact || stays_stored(source, p) || keeps_kinds(source, p)) &&
-           !(source->type && p->first == ST_JSON);
+    return (p->count > 1 || p->tallies->inexact || keeps_kinds(source, p)) && !(source->type && p->first == ST_JSON);
 }
 
 static sluice_status choose_spec(st_source *source, const property *p, st_column_spec *spec, sluice_error *err)
 {
-    spec->type = p->count == 0 || stays_stored(source, p) ? p->first : st_tally_type(p->tallies);
-    if (source->type && !keeps_kinds(source, p)) {
-        source->omitted = !source->omitted && has_facets(source, p) ? p->name : source->omitted;
+    const st_form form = source->state->form;
+    spec->type = p->count == 0 ? p->first : st_tally_type(p->tallies);
+    if (source->type) {
+        if (has_facets(source, p))
+            spec->type = form == ST_FORM_ARROW || form == ST_FORM_CSV ? ST_STRING : ST_JSON;
         return SLUICE_OK;
     }
     const bool mixed = has_facets(source, p) || (spec->type == ST_STRUCT && !p->end);
@@ -457,7 +459,7 @@ static sluice_status make_specs(survey *s, sluice_error *err)
         place_empty_lists(p);
         if (source->type)
             specs[count] = source->state->layout[count];
-        members[count] = stays_stored(source, p) ? NULL : p->member;
+        members[count] = p->member;
         PF_TRY(choose_spec(source, p, &specs[count++], err));
     }
     source->shown_count = count;
@@ -491,7 +493,7 @@ static sluice_status remember(survey *s, sluice_error *err)
         PF_TRY(pf_buffer_append(&s->cached, p, sizeof *p, err));
         PF_TRY(pf_buffer_append_format(&s->cached, err, "%s%c%s%c", p->name, 0, p->member ? p->member : "", 0));
     }
-    st_source_remember(s->source, ST_FOUND_COLUMNS, s->cached.data, s->cached.length);
+    st_source_remember(s->source, s->cached.data, s->cached.length);
     return SLUICE_OK;
 }
 
@@ -534,7 +536,8 @@ static sluice_status take_survey(survey *s, sluice_error *err)
     return source->state->sample ? SLUICE_OK : remember(s, err);
 }
 
-sluice_status st_source_describe_stored(st_source *source, sluice_error *err)
+/* Gives a source that names a type the columns of its layout. */
+static sluice_status describe_stored(st_source *source, sluice_error *err)
 {
     st_source_state *state = source->state;
     PF_ASSERT(source->type && !state->members);
@@ -551,13 +554,12 @@ sluice_status st_source_describe(st_source *source, sluice_error *err)
     if (source->specs)
         return SLUICE_OK;
     if (source->type)
-        PF_TRY(st_source_describe_stored(source, err));
-    if (source->type && !st_type_spills(source->type))
+        PF_TRY(describe_stored(source, err));
+    if (source->type && (source->state->as_stored || !st_type_spills(source->type)))
         return SLUICE_OK;
     source->specs = NULL;
-    sluice_status status = !source->state->sample && st_source_recall(source, ST_FOUND_COLUMNS, &s.cached)
-                               ? recall(&s, err)
-                               : take_survey(&s, err);
+    sluice_status status =
+        !source->state->sample && st_source_recall(source, &s.cached) ? recall(&s, err) : take_survey(&s, err);
     if (status == SLUICE_OK)
         status = make_specs(&s, err);
     pf_buffer_free(&s.cached);
@@ -568,16 +570,16 @@ sluice_status st_source_describe(st_source *source, sluice_error *err)
     return status;
 }
 
-sluice_status st_source_describe_text(st_source *source, sluice_error *err)
+sluice_status st_source_describe_as(st_source *source, st_form form, sluice_error *err)
 {
-    source->state->for_text = true;
+    source->state->form = form;
     return st_source_describe(source, err);
 }
 
-sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, bool for_text, sluice_error *err)
+sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, st_form form, sluice_error *err)
 {
     PF_ASSERT(source->type && !source->specs);
-    source->state->for_text = for_text;
+    source->state->form = form;
     source->state->sample = places;
     const sluice_status status = st_source_describe(source, err);
     source->state->sample = NULL;

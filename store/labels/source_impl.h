@@ -27,7 +27,8 @@ typedef struct st_source_state {
     uint32_t *starts;              /* the number of each part's first fragment, and then their count */
     const st_row_places *sample;   /* during st_source_describe_rows */
     st_part only;
-    bool for_text;   /* st_source_describe_text */
+    st_form form;
+    bool as_stored;  /* its name was type:NAME */
     bool for_groups; /* equal numbers in a column of several kinds get equal texts: 10.0 becomes 10 */
     bool folds;      /* the case of an alias does not matter */
 } st_source_state;
@@ -68,6 +69,7 @@ typedef struct st_projected {
     const char *member;
     int at;         /* in the part's layout, or -1 */
     bool labels;    /* a null stands for the type's labels */
+    bool as_text;   /* values of any type are shown as strings */
     bool same_type; /* as the part's column has */
     st_column_builder *builder;
     st_column_builder *target; /* of the current rows; NULL: they need no work */
@@ -119,8 +121,7 @@ sluice_status st_part_examples(st_snapshot *snapshot, const st_part *part, uint3
 bool st_type_has_long_integers(st_type type);
 
 /* source_cache.c: either may do nothing. st_source_recall appends. */
-typedef enum st_finding { ST_FOUND_COLUMNS, ST_FOUND_WARNING } st_finding;
-bool st_source_recall(const st_source *source, st_finding finding, pf_buffer *bytes);
-void st_source_remember(const st_source *source, st_finding finding, const void *bytes, size_t length);
+bool st_source_recall(const st_source *source, pf_buffer *bytes);
+void st_source_remember(const st_source *source, const void *bytes, size_t length);
 
 #endif

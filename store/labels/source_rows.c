@@ -33,6 +33,7 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
         own->member = extra < 0 ? NULL : st_source_member(source, column);
         own->at = source->type && column < source->count ? (int)column : st_stored_column(type, own->spec->name);
         own->labels = !source->type && strcmp(own->spec->name, ST_PROPERTY_LABELS) == 0;
+        own->as_text = source->type && column < source->count && own->spec->type == ST_STRING;
         own->same_type = own->at >= 0 && st_stored_type(source->schema, type, (uint32_t)own->at) == own->spec->type;
         ret_projection->stored &= own->same_type && !own->member && !own->labels;
         ret_projection->extra = own->member ? extra : ret_projection->extra;
@@ -99,12 +100,14 @@ static sluice_status append_value(st_projection *projection, const st_projected 
         return st_append_from(own->target, column, row, err);
     if (!column && !own->labels && (!member || member->kind == ST_NODE_NULL))
         return st_append_null(own->target, err);
-    if (own->labels || own->spec->type == ST_JSON) {
+    if (own->labels || own->as_text || own->spec->type == ST_JSON) {
         bytes->length = 0;
         PF_TRY(column   ? st_value_json(column, row, bytes, err)
                : member ? st_member_json(member, projection->has_points, bytes, err)
                         : pack_labels(projection->type, bytes, err));
-        if (projection->for_groups && !own->labels && !(column && st_type_kind(column->type) == ST_DECIMAL)) {
+        if (own->as_text)
+            st_json_unquote(bytes);
+        else if (projection->for_groups && !own->labels && !(column && st_type_kind(column->type) == ST_DECIMAL)) {
             PF_TRY(unify_numbers(bytes, &projection->scratch.text, err));
             bytes = &projection->scratch.text;
         }
@@ -137,6 +140,20 @@ static sluice_status append_row(st_projection *projection, const st_column *cons
     return status;
 }
 
+/* Makes the builder hold the type's labels `rows` times. It keeps those of the previous batch. */
+static sluice_status repeat_labels(st_projection *projection, st_column_builder *builder, uint64_t rows,
+                                   sluice_error *err)
+{
+    pf_buffer *labels = &projection->scratch.back;
+    labels->length = 0;
+    PF_TRY(pack_labels(projection->type, labels, err));
+    if (st_builder_length(builder) > rows)
+        st_builder_truncate(builder, rows);
+    while (st_builder_length(builder) < rows)
+        PF_TRY(st_append_bytes(builder, labels->data, labels->length, err));
+    return SLUICE_OK;
+}
+
 sluice_status st_project(st_projection *projection, const st_column *const *stored, uint64_t first, uint64_t rows,
                          const uint8_t *keep, st_column *ret_columns, sluice_error *err)
 {
@@ -152,6 +169,11 @@ sluice_status st_project(st_projection *projection, const st_column *const *stor
         }
         if (!own->builder)
             PF_TRY(st_column_builder_new(own->spec, &own->builder, err));
+        if (own->labels && own->at < 0) {
+            PF_TRY(repeat_labels(projection, own->builder, rows, err));
+            st_builder_view(own->builder, &ret_columns[i]);
+            continue;
+        }
         st_builder_truncate(own->builder, 0);
         if (plain && own->at < 0) {
             PF_TRY(st_append_nulls(own->builder, rows, err));

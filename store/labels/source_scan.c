@@ -4,7 +4,6 @@
  */
 #include "store/labels/source_impl.h"
 #include "store/labels/split.h"
-#include <stdio.h>
 
 struct st_source_scan {
     st_source *source;
@@ -95,6 +94,8 @@ static sluice_status open_stored(st_source_scan *scan, uint32_t part, const st_f
         st_scan_skip_row_ids(scan->scan);
     if (how->ranged)
         st_scan_only_range(scan->scan, first, end);
+    if (how->slice)
+        st_scan_only_slice(scan->scan, *how->slice);
     return st_scan_narrow(scan->scan, filter, err);
 }
 
@@ -218,61 +219,4 @@ sluice_status st_source_count(st_source *source, uint64_t *ret_rows, sluice_erro
         *ret_rows += rows;
     }
     return SLUICE_OK;
-}
-
-/* Has the part a row that belongs to the source, or else one that does not? */
-static sluice_status has_row(st_source *source, const st_part *part, bool belonging, bool *ret_has, sluice_error *err)
-{
-    st_row_places examples = {0};
-    uint64_t rows = 0;
-    sluice_status status = part->whole ? st_snapshot_count(source->snapshot, part->type, &rows, err)
-                                       : st_part_examples(source->snapshot, part, &(uint32_t){0}, 0, &examples, err);
-    *ret_has = belonging && rows > 0;
-    for (size_t i = 0; i < examples.count && status == SLUICE_OK && !*ret_has; i++) {
-        bool belongs = false;
-        status = st_source_has_row(source, part->type, examples.items[i], &belongs, err);
-        *ret_has = belongs == belonging;
-    }
-    free(examples.items);
-    return status;
-}
-
-/* The part in which the label differs from the type, or NULL. */
-static sluice_status find_difference(st_source *label, const st_type_def *type, const st_type_def **ret_other,
-                                     sluice_error *err)
-{
-    for (uint32_t i = 0; i < label->part_count && !*ret_other; i++) {
-        bool differs = false;
-        PF_TRY(has_row(label, &label->parts[i], label->parts[i].type != type, &differs, err));
-        *ret_other = differs ? label->parts[i].type : NULL;
-    }
-    return SLUICE_OK;
-}
-
-sluice_status st_source_label_warning(st_source *source, char ret_text[ST_WARNING_BYTES], sluice_error *err)
-{
-    const st_type_def *type = source->type, *other = NULL;
-    st_source *label = NULL;
-    pf_buffer known = {0};
-    ret_text[0] = '\0';
-    if (!type || !st_type_has_label(type, type->name))
-        return SLUICE_OK;
-    if (st_source_recall(source, ST_FOUND_WARNING, &known)) {
-        memcpy(ret_text, known.data, known.length);
-        pf_buffer_free(&known);
-        return SLUICE_OK;
-    }
-    PF_TRY(st_source_open_scope(source->snapshot, &(st_scope){type->edge, .count = 1, .labels = &source->name}, &label,
-                                err));
-    const sluice_status status = find_difference(label, type, &other, err);
-    st_source_close(label);
-    if (other)
-        (void)snprintf(
-            ret_text, ST_WARNING_BYTES,
-            "%s is a type here, not a label: some %s of type %s %s the label %s; write \":%s\" for the label",
-            type->name, type->edge ? "edges" : "nodes", other->name, other == type ? "no longer have" : "also have",
-            type->name, type->name);
-    if (status == SLUICE_OK)
-        st_source_remember(source, ST_FOUND_WARNING, ret_text, strlen(ret_text) + 1);
-    return status;
 }

@@ -25,7 +25,11 @@ static const st_field split_fields[] = {
 
 static uint64_t identity_of(const st_source *source)
 {
-    return source->type ? source->type->table : pf_xxh64_of(source->name, strlen(source->name));
+    if (source->type)
+        return source->type->table;
+    const bool has_one_label = !source->alias && source->scope.count == 1; /* whichever way it was spelled */
+    const char *name = has_one_label ? source->scope.labels[0] : source->name;
+    return pf_xxh64_of(name, strlen(name));
 }
 
 /* Extends the split up to this fragment. A scan skips those without live rows. */
@@ -166,7 +170,8 @@ sluice_status st_split_check(const st_split *split, st_source *source, sluice_er
 {
     uint32_t fragments = 0;
     st_split found = {.end = split->first};
-    if (split->table != identity_of(source))
+    const uint64_t as_spelled = pf_xxh64_of(source->name, strlen(source->name)); /* in the splits of 0.6.0 */
+    if (split->table != identity_of(source) && split->table != as_spelled)
         return refuse("the split is of another type", err);
     PF_TRY(st_source_fragments(source, &fragments, err));
     PF_TRY(extend(&found, source, split->end < fragments ? split->end : fragments, err));

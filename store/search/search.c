@@ -215,7 +215,7 @@ sluice_status st_search(st_snapshot *snapshot, const st_collection *collection, 
     PF_GOTO(status, done, st_search_choose(&run, err));
     for (st_half *half = run.halves; half < run.halves + ST_HALVES; half++) {
         half->ranking.limit = request->limit > least ? request->limit : least;
-        if (half->query && !request->checks_only)
+        if (half->query)
             PF_GOTO(status, done, rank_half(&run, half, err));
     }
     const st_hits *only = &run.halves[request->text ? 0 : 1].ranking.hits;

@@ -62,7 +62,6 @@ typedef struct st_search_request {
     const char *keys;               /* a JSON array of keys or unique values of nodes; unknown ones are skipped */
     uint64_t limit;
     st_watch watch;
-    bool checks_only; /* stop before ranking, with no hits, once the names in the request are resolved */
 } st_search_request;
 
 typedef struct st_hit {

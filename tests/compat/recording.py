@@ -162,6 +162,11 @@ def differences(recorded, actual, path=""):
         yield f"{path}: was {recorded!r}, is {actual!r}"
 
 
+# Commands that meant a type of an open graph, and now mean its label. The changelog has a step for that.
+RESPELLED = {f"scan {graph} {name}": f"scan {graph} type:{name}"
+             for graph, name in (("open", "Person"), ("G", "Person"), ("G", "Resource"))}  # fmt: skip
+
+
 class Session(ServeTest):
     leaks = False  # the tests of each command check for leaks
 
@@ -170,7 +175,7 @@ class Session(ServeTest):
 
     def observe(self, command):
         """The command is split at spaces, except that all after " -- " is one argument."""
-        words, *statement = command.split(" -- ", 1)
+        words, *statement = RESPELLED.get(command, command).split(" -- ", 1)
         result = self.run_program(*words.split(), *statement, "--json")
         output = [result.document] if command.startswith("schema show") else result.lines
         if command.startswith(("scan", "neighbors", "diff")):  # their order is unspecified

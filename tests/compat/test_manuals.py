@@ -47,6 +47,8 @@ CHANGED = {
         "`scan --where` may show other rows than the sync covers",
     ): "new: 0, updated: 0, removed: 1",
 }
+# (release, a command): all lines that it shows now.
+ANSWERED_ANEW = {("0.6.0", "sluice sql shop 'SELECT count(size) AS sizes FROM Item'"): ["sizes", "    2"]}
 
 
 def documents(lines: list[str]) -> list[Any]:
@@ -103,6 +105,7 @@ class Manuals(unittest.TestCase):
                     covered.append(examples)
                     for _, command, shown, output, status in manual.run(str(page), root):
                         shown = [CHANGED.get((release.name, page.name, line), line) for line in shown]
+                        shown = ANSWERED_ANEW.get((release.name, command), shown)
                         with self.subTest(release=release.name, page=page.name):
                             report = "\n".join([f"\n$ {command}", *shown, f"now, with status {status}:", output])
                             self.assertTrue(agrees(command, shown, output, status), report)

@@ -13,7 +13,10 @@ class Splits(Session):  # type: ignore[misc]
     def check_rows(self, recorded: dict[str, Any]) -> None:
         for split, entry in recorded.items():
             with self.subTest(split=split), sluice.Graph.open(self.path(entry["graph"]), write=False) as graph:
-                self.assertEqual(graph.to_arrow(entry["type"], split=split).to_pylist(), entry["rows"])
+                name, schema = entry["type"], graph.schema()
+                if schema.get("open") and name in schema["nodes"]:  # that name now means the label
+                    name = f"type:{name}"
+                self.assertEqual(graph.to_arrow(name, split=split).to_pylist(), entry["rows"])
 
     def test_splits_give_the_recorded_rows(self) -> None:
         for release in releases("splits.json"):

@@ -13,7 +13,6 @@ import support.package  # noqa: F401
 from support.program import seed_of_run
 
 import sluice
-from sluice._library import ffi, lib
 
 PROPERTIES = {"id": "int64", "f": "float32?", "v": "vector<2>?"}
 UNIQUE = "CREATE CONSTRAINT FOR (n:%s) REQUIRE n.%s IS UNIQUE"
@@ -123,23 +122,17 @@ class OpenGraphs(Case):
         self.assertEqual(self.column("RETURN [COUNT { (:P) }, COUNT { ()-[:R]->() }]"), [[8203, 8203]])
         self.assertRaisesRegex(sluice.SluiceError, "missing", graph.mutate, [{"op": "upsert", "node": "P", "set": {}}])
 
-    def test_values_in_extra_are_reported_and_survive_an_export(self) -> None:
+    def test_values_in_extra_are_read_and_survive_an_export(self) -> None:
         graph = self.create()
         graph.query("CREATE (:P {k: 1, x: 1}), (:P {k: 2, x: duration('P1D')})")
-        events = []
-        hear = ffi.callback("sluice_event_fn", lambda _, event: events.append(ffi.string(event.name)))
-        lib.sluice_set_log(hear, ffi.NULL, lib.SLUICE_LEVEL_WARN)
-        self.addCleanup(lib.sluice_set_log, ffi.NULL, ffi.NULL, lib.SLUICE_LEVEL_WARN)
-        with self.assertWarns(RuntimeWarning), graph.snapshot() as snapshot:
-            ids = {row["k"]: row["_id"] for row in snapshot.to_arrow("P").to_pylist()}
-        self.assertEqual(events, [b"values-in-extra"])
+        ids = {row["k"]: row["_id"] for row in graph.to_arrow("P").to_pylist()}
         for k, x in ((1, 1), (2, "P1D")):
             self.assertEqual(graph._run("get", type="P", keys=[str(ids[k])]).document["x"], x)
         self.assertIn("P1D", json.dumps(graph.get("P", ids[2])))
         nodes = self.column("MATCH (p) RETURN properties(p) ORDER BY p.k")
         for format in ("csv", "jsonl", "arrow"):
             out = os.path.join(self.directory, format)
-            self.assertIn("P.x", str(graph._run("export", directory=out, format=format).info))
+            self.assertEqual(graph._run("export", directory=out, format=format).info, [])
             graph.query("MATCH (p) DELETE p")
             graph.load({"P": os.path.join(out, f"P.{format}")})
             self.assertEqual(self.column("MATCH (p) RETURN properties(p) ORDER BY p.k"), nodes)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import warnings
 from typing import Any, Callable
 from unittest import mock
 
@@ -43,11 +42,8 @@ class MovedVectors(ProgramTest):
         return [row[0] for row in self.graph.query("MATCH (d:Doc) RETURN d.v ORDER BY d.id")]
 
     def column(self, type: str = "Doc", name: str = "v") -> list[Any]:
-        """As it is stored. A scan also shows some spilled values in their column."""
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore", RuntimeWarning)
-            rows = self.graph.to_arrow(type).sort_by("id").to_pylist()
-        return [None if f'"{name}":' in (row.get("_extra") or "") else row[name] for row in rows]
+        """As it is stored."""
+        return list(self.graph.to_arrow(f"type:{type}").sort_by("id")[name].to_pylist())
 
     def declare(self, column: str = "list<float64>?") -> Any:
         schema = self.graph.schema()

@@ -158,7 +158,7 @@ class Arrays(unittest.TestCase):
                     graph.query("CREATE (:D {t: 'x'}), (:D {t: '', v_source: 'old'})")
                     model = mock.Mock(return_value=[vector])
                     self.assertEqual(graph.embed(":D", "v", source="t", using=model, model="m"), 2)
-                    stored.append((graph.schema(), graph.to_arrow("D").sort_by("t")["_extra"].to_pylist()))
+                    stored.append((graph.schema(), graph.to_arrow("type:D").sort_by("t")["_extra"].to_pylist()))
             self.assertTrue(stored[0] == stored[1])
 
     def test_batches_build_no_index_files(self) -> None:

@@ -1,4 +1,4 @@
-"""A bare name keeps its type's rows wherever the type can answer, and otherwise means the label."""
+"""A bare name means its label in an open graph, and its type in a closed one. See also test_names_generated.py."""
 
 from __future__ import annotations
 
@@ -28,105 +28,80 @@ class BareNames(ProgramTest):
             graph.query(text)
         return graph
 
-    def as_type(self) -> Any:
-        return self.assertWarnsRegex(RuntimeWarning, "Doc is a type here")
-
     def numbers(self, table: Any) -> list[int]:
         return sorted(table["n"].to_pylist())
 
-    def test_scans(self) -> None:
+    def test_the_name_of_a_label_means_the_label(self) -> None:
         graph = self.create(DOCS)
-        with self.as_type():
-            self.assertEqual(self.numbers(graph.to_arrow("Doc", columns=["n"], where="n > 0")), [1])
-        self.assertEqual(self.numbers(graph.to_arrow("Doc", columns=["n", "x"])), [1, 2])
-        self.assertEqual(self.numbers(graph.to_arrow("Doc", where="x = $x", parameters={"x": "only fish"})), [2])
-        self.assertEqual(graph.to_arrow("X", columns=["_labels"]).to_pylist(), [{"_labels": ["Doc", "X"]}])
+        self.assertEqual(self.done("count", "G", "Doc", "--json").document, {"Doc": 2})
         printed = self.done("scan", "G", "Doc", "--columns", "n,x", "--order-by", "key", "--json")
-        self.assertEqual(sorted(row["n"] for row in printed.lines), [1, 2])
-        self.assertIn("Doc means the label here", printed.err)
-        with self.assertRaisesRegex(sluice.SluiceError, '^Doc has no column "y"'):
-            graph.to_arrow("Doc", columns=["y"])
-
-    def test_splits(self) -> None:
-        with self.create(DOCS).snapshot() as snapshot:
-            found = [snapshot.to_arrow("Doc", split=split, columns=["n", "x"]) for split in snapshot.splits(":Doc", 2)]
-            self.assertEqual(sorted(n for table in found for n in self.numbers(table)), [1, 2])
-            with self.as_type():
-                (own,) = snapshot.splits("Doc", 1)
-            with self.assertRaisesRegex(sluice.SluiceError, "no column"):  # a type's split never has other rows
-                snapshot.to_arrow("Doc", split=own, columns=["x"])
-
-    def test_searches(self) -> None:
-        graph = self.create(DOCS)
-        with self.as_type():
-            self.assertEqual(self.numbers(graph.search("Doc", "fish", on="t")), [1])
-        self.assertEqual(self.numbers(graph.search("Doc", "fish", on="x")), [2])
-        self.assertEqual(self.numbers(graph.search("Doc", "fish", on="t", columns=["n", "x"])), [1, 2])
-        self.assertEqual(self.numbers(graph.sql("""FROM search('Doc', text := 'fish', "on" := 'x')""")), [2])
-        self.assertIn("_score", graph.sql("DESCRIBE FROM search('Doc')")["column_name"].to_pylist())
-        call = "CALL sluice.search('Doc', {text: 'fish', on: $on}) YIELD node RETURN node.n"
-        for on, expected, warned in (("t", 1, 1), ("x", 2, 0)):
-            result = graph.query(call, {"on": on})
-            self.assertEqual(([row[0] for row in result], len(result.warnings)), ([expected], warned))
-
-    def test_sql(self) -> None:
-        graph = self.create(DOCS)
-        for _ in range(2):  # a kept database forgets the last query's meaning
-            with self.as_type():
-                self.assertEqual(self.numbers(graph.sql("SELECT n, 1 AS x FROM Doc")), [1])
-            self.assertEqual(self.numbers(graph.sql("SELECT n, x FROM doc")), [1, 2])
+        self.assertEqual((sorted(row["n"] for row in printed.lines), printed.err), ([1, 2], ""))
         for text in (
             "SELECT n FROM Doc WHERE x = 'only fish'",
             "SELECT n FROM scan('Doc', \"where\" := 'x != null')",
             "SELECT n FROM memory.main.Doc WHERE x IS NOT NULL",
             "WITH Doc AS (SELECT n, x FROM Doc WHERE n = 2) SELECT n FROM Doc",
+            """FROM search('Doc', text := 'fish', "on" := 'x')""",
         ):
             self.assertEqual(self.numbers(graph.sql(text)), [2], text)
-        with self.assertRaisesRegex(sluice.SluiceError, '(?s)"y" not found.*"n"'):
-            graph.sql("SELECT y FROM Doc")
-        with self.assertRaisesRegex(sluice.SluiceError, 'no column "y"'):
-            graph.sql("FROM scan('Doc', \"where\" := 'y = 1')")
+
+    def test_other_names_are_tables(self) -> None:
+        graph = self.create(DOCS, "CREATE (:Doc:X {n: 3, t: 5})")
+        self.assertEqual(self.numbers(graph.to_arrow("type:Doc")), [1])
+        self.assertEqual(self.done("describe", "G", "Doc", "--json").document["rows"], 1)
+        self.assertEqual(graph.to_arrow("Doc_X")["t"].to_pylist(), ["two fish", "5"])
+        self.assertEqual(graph.to_arrow("type:Doc_X")["t"].to_pylist(), ["two fish", None])
+        self.assertEqual(self.numbers(graph.sql("FROM Doc_X WHERE t = 5")), [3])
+
+    def test_a_closed_graph_means_the_type_and_hints_at_the_label(self) -> None:
+        graph = self.create(DOCS, UNIQUE)
+        graph.apply_schema({**graph.schema(), "open": False})
+        self.assertEqual((graph.count("Doc"), graph.count(":Doc")), (1, 2))
+        for code, *words in (
+            (2, "scan", "G", "Doc", "--columns", "x"),
+            (2, "search", "G", "Doc", "--text", "fish", "--on", "x"),
+            (2, "sql", "G", "SELECT x FROM Doc"),
+            (8, "get", "G", "Doc", '{"n": 2}'),
+            (8, "neighbors", "G", "Doc", '{"n": 2}'),
+        ):
+            self.assertIn("write :Doc for all rows", self.refused(code, *words).err)
 
     def test_show_tables_has_the_labels_of_an_open_graph(self) -> None:
         graph = self.create(DOCS, "CREATE (:Doc:doc:Y:y)")
         types = ["Doc", "Doc_CITES_Doc_X", "Doc_X", "Doc_X_CITES_Doc", "Doc_Y_doc_y"]
-        self.assertEqual(sorted(graph.sql("SHOW TABLES")["name"].to_pylist()), sorted([*types, "CITES", "X"]))
+        self.assertEqual(sorted(graph.sql("SHOW TABLES")["name"].to_pylist()), sorted([*types[1:], "CITES", "X"]))
         graph.apply_schema({**graph.schema(), "open": False})
         self.assertEqual(sorted(graph.sql("SHOW TABLES")["name"].to_pylist()), types)
 
     def test_nodes(self) -> None:
         with self.create(DOCS, UNIQUE, "CREATE (:CITES)").snapshot() as snapshot:
-            self.assertIsNone(snapshot.get("Doc", 2))
+            self.assertEqual(snapshot.get("Doc", 2), snapshot.get(":Doc", 2))
             self.assertEqual([each.type for each in snapshot.neighbors("Doc", 2, edge="CITES")], ["Doc"])
             self.assertEqual([hop.type for hop in snapshot.shortest_path("Doc", 1, "Doc", 2)], ["Doc", "Doc_X"])
-            with self.assertRaisesRegex(sluice.SluiceError, "^Doc 3: not found"):
+            with self.assertRaisesRegex(sluice.SluiceError, "^:Doc 3: not found"):
                 snapshot.neighbors("Doc", 3)
-
-    def test_get_takes_a_key_that_only_the_label_has(self) -> None:
-        nodes = {
-            "A": {"key": "id", "properties": {"id": "int64"}},
-            "B": {"labels": ["A", "B"], "key": "code", "properties": {"code": "string"}},
-        }
-        graph = self.create("CREATE (:A:B {code: 'b'})", schema={"nodes": nodes})
-        self.assertEqual(graph.get("A", "b"), graph.get(":A", "b"))
-        self.assertEqual(graph.get("A", "b")["code"], "b")
-        with self.assertRaisesRegex(sluice.SluiceError, "USAGE"):
-            graph.get("A", "c")
 
     def test_embed(self) -> None:
         graph = self.create(DOCS)
         options = {"source": "t", "using": vectors, "model": "m"}
         self.assertEqual(graph.embed("Doc", "v", **options), 2)
         self.assertEqual([row[0] for row in graph.query("MATCH (d:Doc) RETURN d.v")], [[8.0, 1.0]] * 2)
-        graph.query("MATCH (d:Doc) SET d.u = [0.0, 0.0], d.u_source = ''")  # so the type can serve
+        graph.query("MATCH (d:Doc) SET d.u = [0.0, 0.0], d.u_source = ''")
         self.assertEqual(graph.embed("Doc", "u", where="x != null", **options), 1)
         graph.query("MATCH (d:Doc) SET d.t = 'new'")
-        with self.as_type():
-            self.assertEqual(graph.embed("Doc", "u", **options), 1)
+        self.assertEqual(graph.embed("Doc", "u", **options), 2)
         found = graph.query("MATCH (d:Doc) RETURN d.u ORDER BY d.n")
-        self.assertEqual([row[0] for row in found], [[3.0, 1.0], [8.0, 1.0]])
+        self.assertEqual([row[0] for row in found], [[3.0, 1.0]] * 2)
         with self.assertRaisesRegex(sluice.SluiceError, "^no row of :Doc has the property missing"):
             graph.embed("Doc", "w", source="missing", using=vectors, model="m")
+
+    def test_embed_by_a_declared_key(self) -> None:
+        nodes = {"Doc": {"key": "n", "properties": {"n": "int64", "t": "string?"}}}
+        for single_commit in False, True:
+            graph = self.create(DOCS, schema={"open": True, "nodes": nodes}, name=str(single_commit))
+            options: dict[str, Any] = {"source": "t", "using": vectors, "model": "m", "single_commit": single_commit}
+            self.assertEqual([graph.embed("Doc", "v", **options) for _ in range(2)], [2, 0])
+            self.assertEqual([row[0] for row in graph.query("MATCH (d:Doc) RETURN d.v")], [[8.0, 1.0]] * 2)
 
     def test_optimize_and_index(self) -> None:
         graph = self.create(DOCS)

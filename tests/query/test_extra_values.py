@@ -146,15 +146,6 @@ class Columns(Case):
         self.query("MATCH (n {k: 2}) SET n.`$date` = 2, n.x = 'u'")
         self.assertEqual(self.nodes()[1], {"k": 2, "x": "u", "$date": 2})
 
-    def test_readers_of_columns_warn(self) -> None:
-        for words in (
-            ["sql", "G", "SELECT sum(x) FROM P"],
-            ["scan", "G", "P", "--where", "x > 0"],
-        ):
-            self.query("MATCH (n {k: 1}) CREATE (n)-[:R]->(n)")
-            self.assertIn("some values of P.x", self.done(*words).err)
-        self.assertNotIn("P.x", self.done("sql", "G", "SELECT 1").err)
-
 
 class Values(Case):
     def test_parquet_keeps_names_that_differ_only_by_case(self) -> None:

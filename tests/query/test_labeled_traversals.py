@@ -75,7 +75,7 @@ class LabeledTraversals(ProgramTest):
         self.check()
         self.graph.query("MATCH (p {name: 'Ada'}) SET p.age = 36")
         self.assertEqual(self.reached("Person", "Ada", where="age = null"), ["Bob", "Rome"])
-        self.assertIn(":Person", self.run_program("neighbors", "G", "Person", "Cy").err)
+        self.assertEqual(self.reached("Person", "Cy"), self.reached(":Person", "Cy"))
 
     def test_some_shared_types_by_their_runs(self) -> None:
         self.check(SLUICE_TEST_OWN_TYPES="2", SLUICE_NO_ATTACH="1")

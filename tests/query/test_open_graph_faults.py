@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import os
-import warnings
 from typing import Any
 from unittest import mock
 
@@ -151,19 +150,12 @@ class Messages(Case):
     def test_types_that_differ_from_their_labels(self) -> None:
         self.graph.query("CREATE (:P), (:P:X), (:Q), (:R), (s:S), (t:T) SET s:Y, t:R")
         self.graph.query("MATCH (n:Q) REMOVE n:Q")
-        for name, said in (("P", "type P_X also have"), ("Q", "type Q no longer have"), ("R", "type T also have")):
-            with self.assertWarnsRegex(RuntimeWarning, said):
-                self.assertEqual(self.graph.count(name), 1)
-        with self.assertWarnsRegex(RuntimeWarning, "type P_X also have the label P"):
-            self.graph.sql("FROM P")
-        self.assertIn("type P_X also have", self.done("count", "G", "P").err)
-        self.graph.query("MATCH (n:X) DELETE n")
-        with warnings.catch_warnings():
-            warnings.simplefilter("error")
-            self.graph.sql("FROM P, S, P_X")
+        self.assertEqual([self.graph.count(name) for name in "PQR"], [2, 0, 2])
 
     def test_types_that_differ_only_by_case(self) -> None:
-        self.graph.query("CREATE (:C), (:c)")
+        self.graph.query("CREATE (:C), (:c), (:c)")
+        self.assertEqual([self.graph.sql(f'FROM "{name}"').num_rows for name in "Cc"], [1, 2])
+        self.graph.apply_schema({**self.graph.schema(), "open": False})
         for name in "Cc":
             with self.assertRaisesRegex(sluice.SluiceError, rf"differ only by case.*scan\('{name}'\)"):
                 self.graph.sql(f'SELECT * FROM "{name}"')

@@ -44,7 +44,7 @@ class Open(Case):
             [(row["name"], sorted(row["_labels"])) for row in joined.lines], [("Bo", ["Admin", "Person"])] * 2
         )
         ann = self.rows("Person", "G", "--where", "name = Ann")[0]
-        self.assertEqual(self.done("get", "G", "Person", str(ann["_id"]), "--json").document, ann)
+        self.assertEqual(self.done("get", "G", "Person", str(ann["_id"]), "--json").document | {"rest": None}, ann)
         self.assertEqual(len(self.done("neighbors", "G", "Person", str(ann["_id"]), "--depth", "2", "--json").lines), 2)
         for words in (["describe"], ["optimize"], ["index"], ["gc", "--keep", "1"], ["status"], ["backup", "B"]):
             self.done(words[0], "G", *words[1:])

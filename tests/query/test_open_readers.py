@@ -92,7 +92,7 @@ class Readers(ProgramTest):
                 hit = graph.search("Doc", vector=lists[i], limit=1, exact=exact).to_pylist()[0]
                 self.assertEqual((hit["id"], hit["v"]), (i, lists[i]))
         graph.query("CREATE (:Doc {v: 'none'})")
-        with self.assertWarnsRegex(Warning, "skipped values of Doc.v"):
+        with self.assertWarnsRegex(Warning, "skipped values of :Doc.v"):
             graph.search("Doc", vector=lists[0], using="a,b", where="id != 1 or id = null")
         graph.verify()
 

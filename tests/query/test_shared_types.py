@@ -49,8 +49,8 @@ class SharedTypes(ProgramTest):
             files.append(sum(len(names) for _, _, names in os.walk(graph.path)))
         self.assertLessEqual(max(files), 1.5 * min(files))
 
-    def test_only_the_option_lets_names_follow_the_labels(self) -> None:
-        for name, schema, expected in (("own", None, [2, 1, 1]), ("shared", SHARED, [3, 2, 0])):
+    def test_only_the_option_lets_aliases_follow_the_labels(self) -> None:
+        for name, schema, expected in (("own", None, [3, 1, 1]), ("shared", SHARED, [3, 2, 0])):
             graph = self.create(name, schema)
             graph.query("CREATE (:P {n: 1})-[:KNOWS]->(:P {n: 2}), (:P:X {n: 3})")
             graph.query("MATCH (p:P {n: 1}) SET p:X")

@@ -46,7 +46,7 @@ class Sources(ProgramTest):
                     self.assertEqual(found + self.column(graph, f'SELECT count(*) FROM "{name}"'), [count] * 4, name)
             self.assertEqual(self.column(graph, "SELECT person_knows_person.w FROM person_knows_person"), [0.5])
             self.assertEqual(self.column(graph, 'SELECT "_extra.from" FROM lives_in'), [1990])
-            self.assertEqual(graph.to_arrow("City").drop_columns("_id").to_pylist(), [{"name": 7, "size": 1}])
+            self.assertEqual(graph.to_arrow("City").drop_columns(["_id", "_labels"]).to_pylist(), [{"name": 7, "size": 1}])
             joined = """SELECT b.price FROM ":Person" a JOIN KNOWS ON a._id = "from" JOIN ":Person" b ON b._id = "to"
                         WHERE a.name = 'Ada' ORDER BY w"""
             self.assertEqual(self.column(graph, joined), [9.99, 2.5])
@@ -57,12 +57,11 @@ class Sources(ProgramTest):
                 graph.sql('FROM ":Persen"')
             self.assertEqual(caught.exception.hint, 'did you mean ":Person"?')
 
-    def test_a_type_keeps_its_rows_and_shows_its_label(self) -> None:
+    def test_the_name_of_a_type_means_its_label(self) -> None:
         for graph in self.graphs(PEOPLE, budgets=(100,)):
-            with self.assertWarnsRegex(RuntimeWarning, '":Person"'):
-                self.assertEqual(self.column(graph, "SELECT price FROM Person ORDER BY 1"), [9.99, 10])
+            self.assertEqual(self.column(graph, "SELECT price FROM Person WHERE price > 0 ORDER BY 1"), [2.5, 9.99, 10])
             lines = graph._run("scan", type="Person", where="price > 9.5").lines
-            self.assertEqual(sorted(repr(line["price"]) for line in lines), ["10", "9.99"])
+            self.assertEqual(sorted(line["price"] for line in lines), [9.99, 10])
             self.assertIn("City", self.column(graph, "SHOW TABLES"))
             for text in ("SELECT main.City.size FROM main.City", "SELECT size FROM main.City"):
                 self.assertEqual(self.column(graph, text), [1])

@@ -73,7 +73,7 @@ class AnyLayout(unittest.TestCase):
             hits = graph.search(":P", "x", on="name", keys=["A x", {"name": "C x"}, "absent"])
             self.assertEqual(sorted(hits["name"].to_pylist()), ["A x", "C x"])
             self.assertEqual(graph.describe(":Q")[":Q"]["rows"], 2)
-        self.assertIn(":P", graph.query("CALL sluice.search('P', {text: 'x', on: 'name'})").warnings[0])
+        self.assertEqual(len(graph.query("CALL sluice.search('P', {text: 'x', on: 'name'})")), 3)
 
     def test_uncommitted_writes(self) -> None:
         want = self.answers(self.create(*INDEXES, PLAIN))

@@ -142,7 +142,7 @@ class Searches(unittest.TestCase):
         scanned = graph.search("Doc", vector=[1, 0], on="v", columns=["id"])
         order = numpy.argsort(vectors[:, 1] / vectors[:, 0]).tolist()
         self.assertEqual(scanned["id"].to_pylist(), order)
-        with self.assertRaisesRegex(sluice.SluiceError, "3 dimensions, but a list in Doc.v has 2"):
+        with self.assertRaisesRegex(sluice.SluiceError, "3 dimensions, but a list in :Doc.v has 2"):
             graph.search("Doc", vector=[1, 0, 0], on="v")
         schema = json.dumps(graph.schema())
         for inexact in ("list<float32>", "vector<3>"):
