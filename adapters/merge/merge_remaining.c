@@ -26,7 +26,7 @@ static sluice_status check_type(mrg_job *job, st_snapshot *changer, const st_ste
     (void)snprintf(text, sizeof text, "%s on one branch, but the other has written %" PRIu64 " values of it in %s",
                    step->text, merged.inside - known.inside, type->name);
     PF_TRY(mrg_schema_conflict(job, type->name, NULL, change->name, text, err));
-    mrg_advise_last(job, "on the branch that wrote them, drop or rename those values with a statement, and merge again",
+    mrg_advise_last(job, "make the same change with `schema apply` on the branch that wrote them, and merge again",
                     NULL);
     return SLUICE_OK;
 }
