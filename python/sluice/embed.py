@@ -15,7 +15,17 @@ import json
 from typing import TYPE_CHECKING, Any, Callable, Container, Iterator, Mapping, Sequence
 
 from ._embed_columns import check_lengths, find_lengths, move_stored
-from ._embed_writes import VECTOR_TYPES, Columns, Row, Target, commit_all, commit_batch, list_key, open_columns, read_rows
+from ._embed_writes import (
+    VECTOR_TYPES,
+    Columns,
+    Row,
+    Target,
+    commit_all,
+    commit_batch,
+    list_key,
+    open_columns,
+    read_rows,
+)
 from ._values import Document
 from ._vectors import copy_vector, find_nonfinite, items_of
 from .errors import SluiceError, refusal

@@ -414,6 +414,16 @@ static bool has_facets(const st_source *source, const property *p)
     return (p->count > 1 || p->tallies->inexact || keeps_kinds(source, p)) && !(source->type && p->first == ST_JSON);
 }
 
+/* Does a label lie in one declared type, whose column for the property allows no null? */
+static bool is_required(const st_source *source, const property *p)
+{
+    if (source->part_count != 1 || st_has_generated_key(source->parts->type))
+        return false;
+    const st_type_def *type = source->parts->type;
+    const int at = st_type_find_property(type, p->name);
+    return at >= 0 ? !type->properties[at].nullable : st_stored_column(type, p->name) >= 0;
+}
+
 static sluice_status choose_spec(st_source *source, const property *p, st_column_spec *spec, sluice_error *err)
 {
     const st_form form = source->state->form;
@@ -424,7 +434,7 @@ static sluice_status choose_spec(st_source *source, const property *p, st_column
         return SLUICE_OK;
     }
     const bool mixed = has_facets(source, p) || (spec->type == ST_STRUCT && !p->end);
-    *spec = (st_column_spec){p->name, mixed ? ST_JSON : spec->type, .nullable = true};
+    *spec = (st_column_spec){p->name, mixed ? ST_JSON : spec->type, .nullable = !is_required(source, p)};
     if (!p->end || spec->type != ST_STRUCT)
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&source->arena, spec->children, p->end->key_count, err));

@@ -199,8 +199,8 @@ class OwnTypes(ProgramTest):
         self.assertIn('e.csv:3: edge (:P {name: "a"})-[:K]->(:P:X {name: "b"}) would lose an endpoint', said)
 
     def test_a_scan_loads_back_unchanged(self) -> None:
-        self.ask("CREATE (:S {i: 10, f: 1.5, l: [1]}), (:S {i: 9.99, f: 3, l: [1.5]})")
-        name, query = "S" if self.own_types else "shared", "MATCH (s:S) RETURN s.i, s.f, s.l ORDER BY s.i"
+        self.ask("CREATE (:S:T {i: 10, f: 1.5, l: [1]}), (:S:T {i: 9.99, f: 3, l: [1.5]})")
+        name, query = "S_T" if self.own_types else "shared", "MATCH (s:S) RETURN s.i, s.f, s.l ORDER BY s.i"
         for form in ("csv", "jsonl"):
             self.put(name, self.done("scan", "G", name, "--format", form).out, "sync")
             self.assertEqual(repr(self.ask(query)), "[[9.99, 3, [1.5]], [10, 1.5, [1]]]")

@@ -157,7 +157,7 @@ class Growth(ProgramTest):
         self.graph.query("CREATE CONSTRAINT FOR (n:A) REQUIRE n.name IS UNIQUE")
         for name, code in ((":A", 1), ("A", "007")):
             self.graph.mutate([node("update", "a", name, set={"code": code})])
-            (stored,) = self.graph.scan("A").read_all().to_pylist()
+            (stored,) = self.graph.scan("type:A").read_all().to_pylist()
             self.assertEqual(json.loads(stored["_extra"]), {"code": code})
         self.graph.mutate([node("update", "a", ":A", set={"_extra": None})])
         self.assertEqual([row[0] for row in self.graph.query("MATCH (n:A) RETURN properties(n)")], [{"name": "a"}])

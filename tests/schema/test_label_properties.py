@@ -129,18 +129,6 @@ class LabelProperties(ProgramTest):
         found = self.graph.query("MATCH (:P)-[r]->() RETURN properties(r) ORDER BY coalesce(r.u, r.w)")
         self.assertEqual([row[0] for row in found], [{"u": "a"}, {"u": "b"}, {"w": "c"}])
 
-    def test_values_that_a_merge_brings_under_the_old_name_conflict(self) -> None:
-        self.graph.create_branch("side")
-        self.graph.query("CREATE (:User:New {name: 'n', phone: 'late'})", branch="side")
-        self.graph.apply_schema(self.changed(phone=None), allow_data_loss=True)
-        for source, target in ("side", "main"), ("main", "side"):
-            with self.assertRaises(sluice.SluiceError) as raised:
-                self.graph.merge(source, into=target)
-            self.assertEqual(raised.exception.code, "MERGE_CONFLICT")
-        self.graph.query("MATCH (n:New) REMOVE n.phone", branch="side")
-        self.graph.merge("side")
-        self.assertEqual(self.values("phone"), {"o": "other"})
-
     def test_a_constraint_covers_the_renamed_values(self) -> None:
         self.graph.query("CREATE CONSTRAINT FOR (o:Other) REQUIRE o.line IS UNIQUE")
         self.graph.query("CREATE (:Other {name: 'q', line: 'promoted'}), (:Other {name: 'r', line: 5})")

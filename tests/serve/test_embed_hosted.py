@@ -41,7 +41,7 @@ class HostedEmbedding(ManagedTest):
 
     def test_a_move_that_exceeds_the_quota_is_left_with_a_warning(self) -> None:
         def count_moved(branch: str = "main") -> int:
-            cells = graph.to_arrow("D", columns=["_extra"], branch=branch)[0].to_pylist()
+            cells = graph.to_arrow("type:D", columns=["_extra"], branch=branch)[0].to_pylist()
             return sum('"v":' not in (cell or "") for cell in cells)
 
         def using(texts: list[str]) -> list[list[float]]:
