@@ -190,7 +190,7 @@ class Run:
         if is_committing_load(step) and (self.mode.naming, self.mode.values) == ("type", "new"):
             for name, definition in self.graph.schema(branch=self.branch)["nodes"].items():
                 if "_extra" in definition.get("properties", {}):
-                    cells = self.graph.scan(name, columns=["_extra"], branch=self.branch).read_all()["_extra"]
+                    cells = self.graph.to_arrow(f"type:{name}", columns=["_extra"], branch=self.branch)["_extra"]
                     members = (member for cell in cells.drop_null() for member in json.loads(cell.as_py()).items())
                     values.update((name, member, repr(value)) for member, value in members)
         return values
