@@ -65,8 +65,8 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum would add changes that may not be increments. That is a conflict unless this code is allowed.") \
     X(PATTERNS_UNITED, "patterns-united", UNITED, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
-    X(VALUES_REMAIN, "values-remain", MISREAD, "Values stay under the name of a property that is renamed or dropped.") \
-    X(VALUES_FOLLOW, "values-follow", ADVICE, "Renaming or dropping a property also changes values outside its column.") \
+    X(VALUES_REMAIN, "values-remain", MISREAD, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
+    X(VALUES_FOLLOW, "values-follow", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
     X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \
     X(RULE_DROPPED, "rule-dropped", DROPPED, "A schema file drops a merge rule or a unique constraint, or drops or loosens a check or a cardinality.") \

@@ -29,7 +29,7 @@ static sluice_status check_names(imp_job *job, sluice_error *err)
 
     for (uint32_t i = 0; snapshot && i < job->options.input_count && status == SLUICE_OK; i++) {
         st_source *source = NULL;
-        status = st_source_open(snapshot, job->options.inputs[i].type, ST_WANT_ANY, &source, err);
+        status = st_source_open_given(snapshot, job->options.inputs[i].type, ST_WANT_ANY, &source, err);
         st_source_close(source);
     }
     st_snapshot_close(snapshot);

@@ -49,6 +49,8 @@ CHANGED = {
 }
 # Examples that 0.7.0 refuses, by release, page and command, with the error that its changelog names for them.
 REFUSED = {("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "MERGE_CONFLICT"}
+# (release, a command): all lines that it shows now.
+ANSWERED_ANEW = {("0.6.0", "sluice sql shop 'SELECT count(size) AS sizes FROM Item'"): ["sizes", "    2"]}
 
 
 def documents(lines: list[str]) -> list[Any]:
@@ -105,6 +107,7 @@ class Manuals(unittest.TestCase):
                     covered.append(examples)
                     for _, command, shown, output, status in manual.run(str(page), root):
                         shown = [CHANGED.get((release.name, page.name, line), line) for line in shown]
+                        shown = ANSWERED_ANEW.get((release.name, command), shown)
                         with self.subTest(release=release.name, page=page.name):
                             report = "\n".join([f"\n$ {command}", *shown, f"now, with status {status}:", output])
                             if code := REFUSED.get((release.name, page.name, command)):

@@ -144,7 +144,8 @@ static sluice_status open_sources(load_emptied_lines *lines, sluice_error *err)
     sluice_status status = SLUICE_OK;
 
     for (uint32_t i = 0; i < options->input_count; i++) {
-        const char *name = given_name(&options->inputs[i]);
+        char label[ST_LABEL_NAME_BYTES];
+        const char *name = st_resolve_name(lines->schema, given_name(&options->inputs[i]), ST_WANT_ANY, label);
         const uint64_t hash = pf_xxh64_of(name, strlen(name));
         st_source *source = NULL;
         if (pf_number_map_find(&seen, hash) != PF_NO_POSITION)

@@ -71,6 +71,8 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
     const bool has_names = !dialect->no_header || dialect->columns;
     bool differs = false;
 
+    if (!source && imp_without_type_prefix(name) != name)
+        return pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"", imp_without_type_prefix(name));
     if (!source || (!source->type && !st_declared_table(source))) {
         *ret_need = need_of_other_name(job, name, source);
         return SLUICE_OK;
@@ -89,14 +91,24 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
     return SLUICE_OK;
 }
 
+/* The table that the loader may take an input into, if its name has a colon. Otherwise NULL. */
+static const st_type_def *find_spelled_table(const imp_job *job, const char *name, const st_source *source)
+{
+    if (!source || !strchr(name, ':'))
+        return NULL;
+    if (source->type)
+        return source->type;
+    if (job->options.if_same_count == 0 || !job->base->open || source->scope.count != 1)
+        return st_declared_table(source);
+    const st_type_def *type = st_schema_find(job->base, source->scope.labels[0]);
+    return type && type->edge == source->scope.edges ? type : NULL;
+}
+
 /* The loader and an import's own steps know only the names of tables. */
-static void name_table(imp_job *job, uint32_t input, const st_source *label)
+static void name_table(imp_job *job, uint32_t input, const st_type_def *type)
 {
     co_load_input *given = (co_load_input *)(void *)job->inputs.data + input;
-    const st_type_def *type = st_schema_find(job->base, label->scope.labels[0]);
 
-    if (!type || type->edge != label->scope.edges || (!st_declared_table(label) && job->options.if_same_count == 0))
-        return;
     given->given_name = given->type;
     given->type = type->name;
     if (!job->tables)
@@ -137,11 +149,11 @@ static sluice_status take_name(imp_job *job, uint32_t *input, bind_need *ret_nee
 
     PF_TRY(bind_find_source(job, job->base, name, ST_WANT_ANY, &source, err));
     const sluice_status status = need_of_source(job, name, source, ret_need, err);
-    const bool may_be_table = job->base->open && source && source->scope.count == 1 && imp_is_label_name(name);
-    *ret_is_new = *ret_need == BIND_NEVER && !imp_is_label_name(name) && !st_schema_find(job->base, name);
+    const st_type_def *table = find_spelled_table(job, name, source);
+    *ret_is_new = *ret_need == BIND_NEVER && !strchr(name, ':') && !st_schema_find(job->base, name);
     for (; *input < job->options.input_count && strcmp(bind_name_of(job, *input), name) == 0; ++*input)
-        if (may_be_table)
-            name_table(job, *input, source);
+        if (table)
+            name_table(job, *input, table);
     st_source_close(source);
     return status;
 }

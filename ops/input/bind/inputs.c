@@ -282,7 +282,7 @@ static bool has_stored_layout(const bind_state *binder, const bind_input *input)
 {
     if (!input->source->type)
         return false;
-    return !binder->base->open || imp_option(binder->job, "tables")->given ||
+    return !binder->base->open || bind_states_table(binder->request->job, input->name) ||
            imp_column_find(input->table, ST_PROPERTY_ID, 0) != IMP_NONE;
 }
 

@@ -28,7 +28,7 @@ sluice_status bind_list_scopes(const bind_state *binder, pf_arena *arena, co_loa
     PF_TRY(PF_ARENA_NEW(arena, scopes, binder->input_count + 1, err));
     for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
         if (input->starts_name)
-            scopes[count++] = (co_load_scope){input->source->type || input->source->alias ? input->name : NULL,
+            scopes[count++] = (co_load_scope){input->source->type || input->source->alias ? input->source->name : NULL,
                                               input->source->scope, input->only != NULL};
     options->scopes = scopes;
     options->scope_count = count;

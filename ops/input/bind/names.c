@@ -2,7 +2,7 @@
  * What the names of a load's inputs mean (binder.h).
  *
  * In an open graph, a name that is a label means that label, with or without a colon (st_resolve_name). The exceptions are a
- * plan, the files of an export and --tables, which name tables.
+ * plan, the files of an export, type:NAME and --tables, which name tables.
  *
  * The table `Person` can have fewer nodes than the label. Somebody who syncs `Person` may have only that table in mind, so the
  * load is refused rather than deleting the others. The test needs no row of the input.
@@ -41,12 +41,19 @@ static bool names_tables(const imp_job *job)
     return job->entries || job->exported || imp_option(job, "tables")->given;
 }
 
+bool bind_states_table(const imp_job *job, const char *name)
+{
+    return names_tables(job) || imp_without_type_prefix(name) != name;
+}
+
 sluice_status bind_find_source(const imp_job *job, const st_schema *schema, const char *name, st_wanted wanted,
                                st_source **ret_source, sluice_error *err)
 {
     char label[ST_LABEL_NAME_BYTES];
 
-    if (!names_tables(job))
+    if (bind_states_table(job, name))
+        name = imp_without_type_prefix(name);
+    else
         name = st_resolve_written_name(schema, name, wanted, label);
     return st_source_find(schema, name, wanted, ret_source, err);
 }
@@ -56,7 +63,7 @@ sluice_status bind_find_source(const imp_job *job, const st_schema *schema, cons
 static bool is_named(const imp_job *job, const st_type_def *type)
 {
     for (uint32_t i = 0; i < job->options.input_count; i++)
-        if (strcmp(bind_name_of(job, i), type->name) == 0)
+        if (strcmp(imp_without_type_prefix(bind_name_of(job, i)), type->name) == 0)
             return true;
     return false;
 }

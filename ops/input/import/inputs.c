@@ -4,6 +4,7 @@
  *
  * python/sluice/_paths.py repeats these rules for clients that lack the library; tests/python/test_paths.py compares them.
  */
+#include "store/labels/source.h"
 #include "ops/write/inputs.h"
 #include "ops/input/import/survey.h"
 #include "platform/array.h"
@@ -370,6 +371,11 @@ static sluice_status add_export(listing *list, sluice_error *err)
     return SLUICE_OK;
 }
 
+const char *imp_without_type_prefix(const char *name)
+{
+    return strncmp(name, ST_TYPE_PREFIX, strlen(ST_TYPE_PREFIX)) == 0 ? name + strlen(ST_TYPE_PREFIX) : name;
+}
+
 bool imp_is_label_name(const char *name)
 {
     return name[name[0] == '['] == ':';
@@ -382,8 +388,9 @@ static sluice_status list_files(listing *list, bool expand, bool untyped, sluice
     for (uint32_t i = 0; i < job->options.input_count; i++) {
         const co_load_input *given = list->given = &job->options.inputs[i];
         const size_t before = list->files.count;
+        const char *name = imp_without_type_prefix(given->type);
         if ((untyped || job->schema_only) && given->type[0] && !imp_is_label_name(given->type) &&
-            !st_name_is_valid(given->type, strlen(given->type), false))
+            !st_name_is_valid(name, strlen(name), false))
             return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
                                    given->type);
         if (!(list->argument = pf_arena_copy(&job->arena, given->path, strlen(given->path))))
