@@ -146,7 +146,8 @@ bool st_spell_label(const st_schema *schema, const char *name, st_wanted wanted,
 
 static bool is_type_spelling(const st_schema *schema, const char *name)
 {
-    return strncmp(name, ST_TYPE_PREFIX, strlen(ST_TYPE_PREFIX)) == 0 && st_schema_find(schema, name + strlen(ST_TYPE_PREFIX));
+    return strncmp(name, ST_TYPE_PREFIX, strlen(ST_TYPE_PREFIX)) == 0 &&
+           st_schema_find(schema, name + strlen(ST_TYPE_PREFIX));
 }
 
 const char *st_resolve_name(const st_schema *schema, const char *name, st_wanted wanted,

@@ -50,7 +50,12 @@ CHANGED = {
 # Examples that 0.7.0 refuses, by release, page and command, with the error that its changelog names for them.
 REFUSED = {("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "MERGE_CONFLICT"}
 # (release, a command): all lines that it shows now.
-ANSWERED_ANEW = {("0.6.0", "sluice sql shop 'SELECT count(size) AS sizes FROM Item'"): ["sizes", "    2"]}
+INSERT_CITY = """echo '{"op": "insert", "node": "%s", "set": {"name": "Paris"}}' | sluice mutate staff"""
+ANSWERED_ANEW = {
+    ("0.6.0", "sluice sql shop 'SELECT count(size) AS sizes FROM Item'"): ["sizes", "    2"],
+    ("0.6.0", INSERT_CITY % "City"): ["inserted 1, updated 0, deleted 0", "..."],
+    ("0.6.0", INSERT_CITY % ":City"): ["inserted 1, updated 0, deleted 0", "..."],
+}
 
 
 def documents(lines: list[str]) -> list[Any]:

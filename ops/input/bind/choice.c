@@ -72,7 +72,8 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
     bool differs = false;
 
     if (!source && imp_without_type_prefix(name) != name)
-        return pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"", imp_without_type_prefix(name));
+        return pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"",
+                               imp_without_type_prefix(name));
     if (!source || (!source->type && !st_declared_table(source))) {
         *ret_need = need_of_other_name(job, name, source);
         return SLUICE_OK;

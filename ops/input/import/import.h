@@ -28,7 +28,7 @@ sluice_status imp_assign_encodings(imp_job *job, bool has_all_inputs, sluice_err
 void imp_note_retry(imp_job *job); /* sets wk_dialect.is_retry, once the graph is open */
 wk_dialect imp_stated_dialect(const imp_job *job, const co_load_input *input); /* the request's flags for this input */
 const char *imp_without_type_prefix(const char *name); /* NAME of type:NAME; any other name itself */
-bool imp_is_label_name(const char *name); /* :A or [:R], which no type can be called */
+bool imp_is_label_name(const char *name);              /* :A or [:R], which no type can be called */
 
 /* ---- directories.c ---- */
 

@@ -4,12 +4,12 @@
  *
  * python/sluice/_paths.py repeats these rules for clients that lack the library; tests/python/test_paths.py compares them.
  */
-#include "store/labels/source.h"
 #include "ops/write/inputs.h"
 #include "ops/input/import/survey.h"
 #include "platform/array.h"
 #include "platform/files/path.h"
 #include "platform/files/pattern.h"
+#include "store/labels/source.h"
 #include "worker/ingest/unpack.h"
 
 #define DATA_EXTENSIONS     ".csv .tsv .jsonl .ndjson .parquet .pq .arrow .arrows .feather .ipc .gz .zst"
