@@ -53,6 +53,7 @@ REFUSED = {("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "MERGE_
 INSERT_CITY = """echo '{"op": "insert", "node": "%s", "set": {"name": "Paris"}}' | sluice mutate staff"""
 ANSWERED_ANEW = {
     ("0.6.0", "sluice sql shop 'SELECT count(size) AS sizes FROM Item'"): ["sizes", "    2"],
+    ("0.6.0", "sluice count firm Person"): ["3"],
     ("0.6.0", INSERT_CITY % "City"): ["inserted 1, updated 0, deleted 0", "..."],
     ("0.6.0", INSERT_CITY % ":City"): ["inserted 1, updated 0, deleted 0", "..."],
 }

@@ -145,8 +145,8 @@ class Cells(ProgramTest):
             if name not in writer.branches:
                 continue
             place = ("--branch", name, "--at", str(entry["generation"]))  # where one worker is stopped, others may go on
-            rows = self.beside("scan", "G", "P", "--json", *place).lines
-            edges = self.beside("scan", "G", "K", "--json", *place).lines
+            rows = self.beside("scan", "G", "type:P", "--json", *place).lines
+            edges = self.beside("scan", "G", "type:K", "--json", *place).lines
             branches[name] = {"P": {row["id"]: row["name"] for row in rows}, "K": {(row["from"], row["to"]) for row in edges},
                               "properties": tuple(rows[0]) if rows else (), "embedded": {row["id"] for row in rows if row.get("v")},
                               "other types": {t["type"]: t["rows"] for t in entry["types"] if t["type"] not in ("P", "K")},

@@ -136,6 +136,14 @@ class BareNames(ProgramTest):
         self.done("mutate", "H", self.write("m.jsonl", {"op": "insert", "node": "Admin", "key": "b"}))
         self.assertEqual(self.ask("H", "MATCH (n:Admin:User) RETURN n.k"), ["a", "b"])
 
+    def test_a_prefix_names_the_table(self):
+        self.done("load", "G", "type:P=" + self.write("p.csv", "k,v\ne,5\n"), "--mode", "sync")
+        self.assertEqual(self.nodes(), ["b,2", "c,3", "d,", "e,5"])
+        self.refused(2, "load", "G", "type:Z=p.csv")
+        self.refused(2, "load", "G", "type:Z=p.csv", ":P=p.csv")
+        self.done("import", "H", "type:Z=p.csv")
+        self.assertEqual(self.ask("H", "MATCH (z:Z) RETURN z.v"), ["5"])
+
     def import_people_and_cities(self, graph):
         self.write("Person.csv", "id,First Name\n1,Ann\n2,Bo\n")
         self.write("City.csv", "id,name\n1,Rome\n2,Oslo\n3,Bern\n")

@@ -229,9 +229,9 @@ class Strict(ApiTest):
                 receipt = load.commit(results, mode="sync", strict=True, allow="values-removed")
             self.assertEqual([each.code for each in receipt.coded_warnings], ["values-removed"])
 
-        for name in "P", ":P":
+        for name in "type:P", ":P":
             check(self.local(), name)
-        check(self.hosted(), "P")
+        check(self.hosted(), "type:P")
 
     def test_a_sync_of_triples_may_drop_some_values_of_a_property(self) -> None:
         triples = ['<e:a> <e:n> "1" .\n', '<e:a> <e:m> "2" .\n', '<e:b> <e:n> "3" .\n', '<e:b> <e:m> "4" .\n']

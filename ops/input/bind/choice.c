@@ -71,9 +71,8 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
     const bool has_names = !dialect->no_header || dialect->columns;
     bool differs = false;
 
-    if (!source && imp_without_type_prefix(name) != name)
-        return pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"",
-                               imp_without_type_prefix(name));
+    if (!source && imp_without_type_prefix(name) != name) /* an import adds that type, and a load refuses it */
+        return SLUICE_OK;
     if (!source || (!source->type && !st_declared_table(source))) {
         *ret_need = need_of_other_name(job, name, source);
         return SLUICE_OK;
@@ -92,26 +91,26 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
     return SLUICE_OK;
 }
 
-/* The table that the loader may take an input into, if its name has a colon. Otherwise NULL. */
-static const st_type_def *find_spelled_table(const imp_job *job, const char *name, const st_source *source)
+/* The name of the table that the loader may take an input into, if the input's name has a colon. Otherwise NULL. */
+static const char *find_spelled_table(const imp_job *job, const char *name, const st_source *source)
 {
-    if (!source || !strchr(name, ':'))
+    if (imp_without_type_prefix(name) != name)
+        return imp_without_type_prefix(name);
+    if (!source || !imp_is_label_name(name))
         return NULL;
-    if (source->type)
-        return source->type;
-    if (job->options.if_same_count == 0 || !job->base->open || source->scope.count != 1)
-        return st_declared_table(source);
-    const st_type_def *type = st_schema_find(job->base, source->scope.labels[0]);
-    return type && type->edge == source->scope.edges ? type : NULL;
+    const st_type_def *type = st_declared_table(source);
+    if (job->options.if_same_count > 0 && job->base->open && source->scope.count == 1)
+        type = st_schema_find(job->base, source->scope.labels[0]);
+    return type && type->edge == source->scope.edges ? type->name : NULL;
 }
 
 /* The loader and an import's own steps know only the names of tables. */
-static void name_table(imp_job *job, uint32_t input, const st_type_def *type)
+static void name_table(imp_job *job, uint32_t input, const char *table)
 {
     co_load_input *given = (co_load_input *)(void *)job->inputs.data + input;
 
     given->given_name = given->type;
-    given->type = type->name;
+    given->type = table;
     if (!job->tables)
         return;
     job->tables[input].given.given_name = given->given_name;
@@ -147,11 +146,14 @@ static sluice_status take_name(imp_job *job, uint32_t *input, bind_need *ret_nee
 {
     const char *name = bind_name_of(job, *input);
     st_source *source = NULL;
+    sluice_status status = SLUICE_OK;
 
-    PF_TRY(bind_find_source(job, job->base, name, ST_WANT_ANY, &source, err));
-    const sluice_status status = need_of_source(job, name, source, ret_need, err);
-    const st_type_def *table = find_spelled_table(job, name, source);
-    *ret_is_new = *ret_need == BIND_NEVER && !strchr(name, ':') && !st_schema_find(job->base, name);
+    if (job->base) {
+        PF_TRY(bind_find_source(job, job->base, name, ST_WANT_ANY, &source, err));
+        status = need_of_source(job, name, source, ret_need, err);
+    }
+    const char *table = find_spelled_table(job, name, source);
+    *ret_is_new = *ret_need == BIND_NEVER && !(source && (source->type || st_declared_table(source)));
     for (; *input < job->options.input_count && strcmp(bind_name_of(job, *input), name) == 0; ++*input)
         if (table)
             name_table(job, *input, table);
@@ -165,7 +167,7 @@ sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *er
 
     *ret_need = BIND_NEVER;
     PF_TRY(check_identify_by(job, err));
-    for (uint32_t input = 0; job->base && input < job->options.input_count;) {
+    for (uint32_t input = 0; input < job->options.input_count;) {
         bind_need need = BIND_NEVER;
         bool is_new = false;
         PF_TRY(take_name(job, &input, &need, &is_new, err));

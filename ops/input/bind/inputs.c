@@ -43,7 +43,7 @@ static sluice_status open_new_source(bind_state *binder, bind_input *input, slui
     const bool bracketed = name != input->name;
     bool valid = true;
 
-    if (!binder->base->open || binder->mode == CO_LOAD_DELETE) {
+    if (!binder->base->open || binder->mode == CO_LOAD_DELETE || imp_without_type_prefix(name) != name) {
         const sluice_status status = st_source_open(binder->snapshot, input->name, ST_WANT_ANY, &input->source, err);
         if (status == SLUICE_USAGE && binder->mode != CO_LOAD_DELETE)
             st_hint_also_opening(err);
