@@ -313,7 +313,7 @@ class InDirectory(Anywhere, PartsTest):
             os.rename(*(self.path(f"G/attempts/{json.loads(each.ticket)['load']}/committed")
                         for each in (first, second)))
             error = self.fails("IDEMPOTENCY_CONFLICT", second.commit, [stage(second, 0, {"P": people(2)})])
-        self.assertEqual((error.committed, self.stored()), (None, {1: "x"}))
+        self.assertEqual((error.committed, self.stored()), (True, {1: "x"}))
 
     def test_a_step_arrives_while_its_load_is_freed(self):
         self.open(maintenance=False)

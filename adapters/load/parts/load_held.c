@@ -228,8 +228,8 @@ static sluice_status refuse_second_commit(co_held_load *load, sluice_error *err)
         return SLUICE_OK;
     pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "the load has committed already, and its receipt is gone");
     pf_hint(err, "end the load, and do not repeat it");
-    if (err) /* as for any receipt that has expired */
-        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    if (err)
+        err->committed = err->acknowledged = SLUICE_TRUE;
     return SLUICE_IDEMPOTENCY_CONFLICT;
 }
 
