@@ -180,7 +180,11 @@ void op_warn_of_input(op_call *call, op_warning code, const char *path, const ch
 
     if (asprintf(&line, PREFIX "%s: %s", path, text) < 0)
         line = NULL;
-    op_warn_with(call, code, "input", path, line ? line : text);
+    const char *whole = line ? line : text;
+    if (call->namesakes == OP_NAMESAKES_BY_TIME) /* the call's first run has sent it */
+        (void)take_warning(call, code, whole);
+    else
+        op_warn_with(call, code, "input", path, whole);
     free(line);
 }
 

@@ -78,6 +78,13 @@ def _refuse_if_strict(operation: Operation) -> None:
                        "operation_id": operation.request["op_id"] if may_be_retry else None})
 
 
+def _is_stream(rows: object) -> bool:
+    """Does reading these rows use them up?"""
+    if isinstance(rows, str):
+        return os.path.exists(rows) and not os.path.isfile(rows)
+    return hasattr(rows, "__next__")
+
+
 def _list_files(operation: Operation, by_time: bool = False) -> list[Input]:
     said = {warning.text for warning in operation.listing}
 
@@ -140,7 +147,7 @@ class Host(abc.ABC):
             if given and last.get("code") == "IDEMPOTENCY_CONFLICT" and not last.get("committed"):
                 operation.inputs = given  # it may be the retry of an upsert that ordered its files by time
                 operation.inputs = _list_files(operation, by_time=True)
-                if operation.inputs != listed:
+                if operation.inputs != listed and not any(_is_stream(each.rows) for each in listed):
                     last = yield from self._send(operation)
             if last["event"] == "error":
                 raise from_document(last)

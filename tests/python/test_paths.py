@@ -161,7 +161,9 @@ class Paths(ApiTest):
         for place in "./G", self.url():
             retry = self.start("load", place, "K=d", "--mode", "upsert", "--op-id", "night",
                                env={"SLUICE_TOKEN": "G-admin", "SLUICE_SOCKET": self.socket_path})
-            self.assertIn("done before", self.finish(retry).out)
+            done = self.finish(retry)
+            self.assertIn("done before", done.out)
+            self.assertEqual(done.err.count("is not a copy"), 1, done.err)
 
     def test_an_older_or_truncated_copy_is_skipped(self) -> None:
         def pack(text: bytes, suffix: str) -> bytes:
