@@ -21,6 +21,7 @@
 #include "store/bucket/upload.h"
 #include "store/read/snapshot.h"
 #include "store/schema/files.h"
+#include "store/state/ledger.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -551,6 +552,8 @@ static sluice_status on_problem(void *context, const char *object, const char *t
         pf_hint(&check->first, derived ? "remove that file: `sluice index GRAPH` rebuilds it; then run the backup again"
                                        : "no backup was made; `sluice verify GRAPH` shows all damage, sluice salvage "
                                          "rebuilds a table from its intact data");
+        if (strstr(object, ST_LEDGER_FOLDER))
+            pf_hint(&check->first, ST_LEDGER_REPAIR_HINT);
     }
     /* No term fences a deletion, and an old owner that wakes may take a failed request for damage. */
     if (check->job->hooks.term > 0 && st_is_bucket(check->job->to) && was_verified(check->job, object))

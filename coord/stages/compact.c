@@ -129,7 +129,7 @@ static sluice_status add_folds(co_run *run, st_delta *delta, uint64_t other, slu
     if (status == SLUICE_OK || co_is_shortage(status) ||
         (status == SLUICE_NOT_FOUND && (unprotected || other == ST_LEDGER_TABLE))) /* gc was faster */
         return SLUICE_OK;
-    if (other && status == SLUICE_CORRUPT) /* the write does not need that table */
+    if (other && status == SLUICE_CORRUPT) /* it is logged above, and the write does not need that table */
         return SLUICE_OK;
     if (err)
         *err = cause;

@@ -6,6 +6,7 @@
 #include "ops/admin/verify_pool.h"
 #include "ops/indexes.h"
 #include "platform/files/spill.h"
+#include "store/state/ledger.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -25,7 +26,8 @@ typedef struct verifying {
     bool incomplete;     /* a run that `index` replaces without its removal */
     op_index_repairs repairs;
     op_work count;
-    bool ref; /* a branch ref is damaged or lost */
+    bool ledger; /* a run of chosen operation ids is damaged or lost */
+    bool ref;    /* a branch ref is damaged or lost */
 } verifying;
 
 /* What leads on from a damaged file: keys and indexes are made anew from the rows, rows are salvaged. */
@@ -49,6 +51,8 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
                 "`sluice salvage GRAPH %s --into salvaged` copies the intact rows of a damaged table into a new graph; "
                 "or restore a backup",
                 pf_word(word, state->salvage));
+    else if (state->ledger)
+        pf_hint(err, ST_LEDGER_REPAIR_HINT);
     else if (state->incomplete && !state->derived)
         pf_hint(err, "`sluice index GRAPH` replaces the run; repeat that for each branch that lists it");
     else if (state->derived)
@@ -80,6 +84,7 @@ static sluice_status note_problem(void *context, const char *object, const char 
 {
     verifying *state = context;
     state->ref |= strcmp(object, "refs") == 0;
+    state->ledger |= strstr(object, ST_LEDGER_FOLDER) != NULL;
     if (strcmp(object, ST_VERIFY_RULES) == 0)
         state->violations++;
     else if (type)

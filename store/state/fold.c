@@ -78,13 +78,18 @@ static uint64_t least_of(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The limits for a write of so many rows. New files count against a quota until the disk is measured again, and they
- * never take the whole directory beyond it. */
+/* New files count against a quota until the disk is measured again, and they never take the whole directory beyond it. */
+uint64_t st_merge_room(st_graph *graph)
+{
+    const uint64_t left = least_of(pf_allowance_left(), pf_volume_free_bytes(st_graph_volume(graph)));
+    return least_of(left / ROOM_SHARE, pf_allowance_spare());
+}
+
+/* The limits for a write of so many rows. */
 static st_merge_limits limit_merges(st_graph *graph, const st_view *view, uint64_t table, uint64_t rows)
 {
     const st_type_def *type = st_schema_find_table(view->schema, table);
-    const uint64_t left = least_of(pf_allowance_left(), pf_volume_free_bytes(st_graph_volume(graph)));
-    const uint64_t room = least_of(left / ROOM_SHARE, pf_allowance_spare());
+    const uint64_t room = st_merge_room(graph);
     st_merge_limits limits = {
         .merges = true, .incarnation = view->incarnation, .whole_list = rows > ST_STREAM_ROWS, .group = ST_SMALL_MERGE};
     if (!pf_test_without("compaction"))

@@ -37,6 +37,9 @@ typedef struct st_merge_limits { /* zeroed: only attached fragments move */
     const st_edit *borrower; /* NULL, or the write's edit: the sources of its thin fragments are not merged */
 } st_merge_limits;
 
+/* The bytes that the merges of one table may write. */
+uint64_t st_merge_room(st_graph *graph);
+
 #define ST_GROUPS_MAX    16u
 #define ST_GROUP_DROPPED UINT32_MAX
 typedef struct st_fold_groups {

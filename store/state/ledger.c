@@ -24,6 +24,17 @@ sluice_status st_ledger_read(const st_table_entry *entry, st_ledger *ret_ledger,
     return st_fields_decode(ledger_fields, entry->name, strlen(entry->name), ret_ledger, err);
 }
 
+sluice_status st_ledger_read_at(const st_table_entry *entry, uint64_t generation, st_ledger *ret_ledger,
+                                sluice_error *err)
+{
+    PF_TRY(st_ledger_read(entry, ret_ledger, err));
+    if (ret_ledger->through <= generation)
+        return SLUICE_OK;
+    st_ledger_free(ret_ledger);
+    return pf_fail(err, SLUICE_CORRUPT, "the ledger of generation %llu covers later generations",
+                   (unsigned long long)generation);
+}
+
 sluice_status st_ledger_encode(const st_ledger *ledger, pf_buffer *buffer, sluice_error *err)
 {
     return st_fields_encode(ledger_fields, ledger, buffer, err);
@@ -74,13 +85,14 @@ static void close_ledgers(void *data)
 }
 
 /* Switches to the ledger of this entry. The runs that both have stay open, so their blocks are not verified again. */
-static sluice_status follow_entry(open_ledger *open, const st_table_entry *entry, sluice_error *err)
+static sluice_status follow_entry(open_ledger *open, const st_table_entry *entry, uint64_t generation,
+                                  sluice_error *err)
 {
     open_ledger next = {0};
 
     if (open->text && strcmp(open->text, entry->name) == 0)
         return SLUICE_OK;
-    PF_TRY(st_ledger_read(entry, &next.ledger, err));
+    PF_TRY(st_ledger_read_at(entry, generation, &next.ledger, err));
     next.text = strdup(entry->name);
     next.runs = calloc((size_t)next.ledger.run_count + 1, sizeof(st_run *));
     if (!next.text || !next.runs) {
@@ -129,12 +141,16 @@ sluice_status st_ledger_find(st_graph *graph, const st_view *view, uint64_t hash
     if (!all)
         return pf_fail_memory(err);
     open_ledger *open = &all[view->incarnation % OPEN_LEDGERS];
-    PF_TRY(follow_entry(open, entry, err));
+    PF_TRY(follow_entry(open, entry, view->generation, err));
     for (uint32_t i = 0; i < open->ledger.run_count && *ret_generation == 0; i++) {
         if (!open->runs[i])
             PF_TRY(st_run_open_on_demand(st_graph_volume(graph), ST_LEDGER_TABLE, &open->ledger.runs[i], &open->runs[i],
                                          err));
         PF_TRY(find_in_run(open->runs[i], hash, after, ret_generation, err));
+        if (*ret_generation > open->ledger.through)
+            return pf_fail(err, SLUICE_CORRUPT,
+                           ST_LEDGER_FOLDER "/%s names a generation that its ledger does not cover",
+                           open->ledger.runs[i].name);
     }
     return SLUICE_OK;
 }

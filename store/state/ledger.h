@@ -22,7 +22,13 @@
 
 #include "store/state/apply.h"
 
-#define ST_LEDGER_TABLE ((UINT64_C(1) << 42) - 1) /* after all types, and before the notes */
+#define ST_LEDGER_TABLE  ((UINT64_C(1) << 42) - 1)   /* after all types, and before the notes */
+#define ST_LEDGER_FOLDER "tables/4398046511103/keys" /* unlike other runs, these cannot be rebuilt from rows */
+#define ST_LEDGER_HINT                                                                                                 \
+    "the file records used operation ids: copy it back from a backup, or write without an id or on a new branch"
+#define ST_LEDGER_REPAIR_HINT                                                                                          \
+    "the file in " ST_LEDGER_FOLDER " records used operation ids, and cannot be rebuilt: copy it back from a backup, " \
+    "or export the rows into a new graph"
 
 typedef struct st_ledger { /* a zeroed one is empty */
     uint64_t through;
@@ -32,6 +38,9 @@ typedef struct st_ledger { /* a zeroed one is empty */
 
 /* Decodes the ledger's table entry, which is NULL if the state has none. */
 sluice_status st_ledger_read(const st_table_entry *entry, st_ledger *ret_ledger, sluice_error *err);
+/* The same for the state after `generation`, which the ledger must not be ahead of. */
+sluice_status st_ledger_read_at(const st_table_entry *entry, uint64_t generation, st_ledger *ret_ledger,
+                                sluice_error *err);
 sluice_status st_ledger_encode(const st_ledger *ledger, pf_buffer *buffer, sluice_error *err);
 void st_ledger_free(st_ledger *ledger);
 
@@ -47,7 +56,8 @@ sluice_status st_ledger_apply(st_entries *entries, const st_fold *fold, bool *re
 
 /* Should a write on this base carry a fold of the ledger? */
 sluice_status st_ledger_is_due(st_graph *graph, st_log *log, const st_view *base, bool *ret_due, sluice_error *err);
-/* Stages the run "<stem>.run" with the unrecorded ids of the closed segments. With `merge`, it may absorb older runs. */
+/* Stages the run "<stem>.run" with the unrecorded ids of the closed segments. With `merge`, it may absorb older runs, if
+ * the disk and the quota have room for that. */
 sluice_status st_ledger_stage(st_graph *graph, st_log *log, const st_view *base, bool merge, const char *stem,
                               st_fold *ret_fold, sluice_error *err);
 

@@ -9,6 +9,7 @@
 #include "platform/clock.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
+#include "store/state/fold.h"
 #include "store/state/ledger.h"
 #include "store/state/receipt_window.h"
 #include <stdlib.h>
@@ -141,8 +142,9 @@ static unsigned compute_level(uint64_t entries)
     return level;
 }
 
-/* Returns how many of the oldest runs stay when a run with so many entries is added. It absorbs the others. */
-static uint32_t count_kept_runs(const st_ledger *ledger, uint64_t entries)
+/* Returns how many of the oldest runs stay when a run with so many entries is added. It absorbs the others, which have
+ * at most `room` bytes. */
+static uint32_t count_kept_runs(const st_ledger *ledger, uint64_t entries, uint64_t room)
 {
     for (uint32_t kept = ledger->run_count;;) {
         uint32_t first = kept;
@@ -150,8 +152,13 @@ static uint32_t count_kept_runs(const st_ledger *ledger, uint64_t entries)
             first--;
         if (kept - first + 1 < FAN)
             return kept;
-        while (kept > first)
-            entries += ledger->runs[--kept].entries;
+        for (uint32_t i = first; i < kept; i++) {
+            if (ledger->runs[i].bytes > room)
+                return kept;
+            room -= ledger->runs[i].bytes;
+            entries += ledger->runs[i].entries;
+        }
+        kept = first;
     }
 }
 
@@ -159,7 +166,7 @@ static uint32_t count_kept_runs(const st_ledger *ledger, uint64_t entries)
 static sluice_status write_run(pf_volume *volume, run_merge *merge, st_ledger *ledger, uint32_t kept, const char *stem,
                                sluice_error *err)
 {
-    char name[sizeof ledger->runs->name], directory[64];
+    char name[sizeof ledger->runs->name];
     uint64_t entries = merge->added.count;
 
     PF_TRY(PF_ARRAY_RESERVE(&merge->absorbed, ledger->run_count - kept + 1, err));
@@ -170,14 +177,13 @@ static sluice_status write_run(pf_volume *volume, run_merge *merge, st_ledger *l
     }
     merge->slice_count = entries / SLICE_ENTRIES + 1;
     PF_ALWAYS(PF_JOIN(name, sizeof name, stem, ".run"));
-    PF_ALWAYS(PF_JOIN(directory, sizeof directory, "tables/", PF_DECIMAL(ST_LEDGER_TABLE), "/keys"));
     if (ledger->run_count == 0) /* the crash rule of store/fragment/table_files.h */
         PF_TRY(st_table_make_folders(volume, ST_LEDGER_TABLE, err));
     PF_TRY(PF_RESIZE(ledger->runs, (size_t)kept + 1, err));
     ledger->run_count = kept + 1;
     PF_TRY(st_run_write_sorted(volume, ST_LEDGER_TABLE, name, &(st_run_source){merge, rewind_merge, read_slice},
                                entries, &ledger->runs[kept], err));
-    PF_TRY(pf_sync_dir(volume, directory, err));
+    PF_TRY(pf_sync_dir(volume, ST_LEDGER_FOLDER, err));
     return PF_FAILPOINT(LEDGER_AFTER_RUN, err);
 }
 
@@ -204,7 +210,7 @@ static sluice_status add_ids(st_graph *graph, run_merge *merge, st_ledger *ledge
 
     PF_TRY(sort_distinct(&merge->added, err));
     if (absorbs)
-        kept = count_kept_runs(ledger, merge->added.count);
+        kept = count_kept_runs(ledger, merge->added.count, st_merge_room(graph));
     PF_TRY(write_run(st_graph_volume(graph), merge, ledger, kept, stem, err));
     return list_new_run(fold, &ledger->runs[kept], err);
 }
@@ -219,7 +225,7 @@ sluice_status st_ledger_stage(st_graph *graph, st_log *log, const st_view *base,
     pf_buffer text = {0};
     sluice_status status;
 
-    PF_GOTO(status, done, st_ledger_read(st_view_table(base, ST_LEDGER_TABLE), &ledger, err));
+    PF_GOTO(status, done, st_ledger_read_at(st_view_table(base, ST_LEDGER_TABLE), base->generation, &ledger, err));
     PF_GOTO(status, done, st_opening_read(log, &opening, NULL, err));
     PF_GOTO(status, done, st_unrecorded_subtract(&opening.unrecorded, log, base, err));
     PF_GOTO(status, done, st_unrecorded_walk(log, &opening.unrecorded, NULL, add_receipt, &job.added, err));

@@ -73,6 +73,14 @@ static sluice_status check_skips(void *value, sluice_error *err)
     return st_skips_check(opening->number, opening->skips, opening->skip_count, err);
 }
 
+static sluice_status check_unrecorded(void *value, sluice_error *err)
+{
+    const st_opening *opening = &((const manifest *)value)->opening;
+    if (opening->unrecorded.first > opening->number)
+        return pf_fail(err, SLUICE_CORRUPT, "an opening record has unrecorded ids of a later generation");
+    return SLUICE_OK;
+}
+
 static const st_field manifest_fields[] = {
     ST_FIELD_FORMAT("sluice-opening-state/1"),
     ST_FIELD_U64(manifest, opening.incarnation, "incarnation"),
@@ -90,6 +98,7 @@ static const st_field manifest_fields[] = {
     ST_FIELD_U64(manifest, opening.merge, "merge"),
     ST_FIELD_NUMBER(manifest, opening.receipts, "receipts"),
     ST_FIELD_U64(manifest, opening.unrecorded.first, "unrecorded", .presence = ST_OPTIONAL),
+    ST_FIELD_CHECK(check_unrecorded),
     ST_FIELD_TIME(manifest, opening.unrecorded.due_us, "due", .presence = ST_OPTIONAL),
     ST_FIELD_TIME(manifest, opening.unrecorded.forgotten_us, "forgotten", .presence = ST_OPTIONAL),
     ST_FIELD_INLINE(manifest, attachments, st_attachments_fields),

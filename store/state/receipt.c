@@ -171,10 +171,13 @@ static sluice_status walk_unrecorded(st_graph *graph, st_log *log, st_unrecorded
     if (unrecorded.first == 0 || unrecorded.due_us != 0)
         return SLUICE_OK;
     PF_TRY(st_view_load(graph, log, false, &head, err));
-    const sluice_status status = st_unrecorded_subtract(&unrecorded, log, head, err);
+    sluice_status status = st_unrecorded_subtract(&unrecorded, log, head, err);
     st_view_free(head);
-    PF_TRY(status);
-    return st_unrecorded_walk(log, &unrecorded, operation, each, context, err);
+    if (status == SLUICE_OK)
+        status = st_unrecorded_walk(log, &unrecorded, operation, each, context, err);
+    if (status == SLUICE_CORRUPT)
+        pf_hint(err, ST_LEDGER_HINT);
+    return status;
 }
 
 /* ---- operations that have none ---- */
@@ -195,6 +198,7 @@ typedef struct operation_filter {
     uint64_t added;                /* operations since */
     uint64_t released;             /* the notes up to this generation */
     int64_t forgotten_us;          /* as in st_unrecorded */
+    bool has_unrecorded;           /* false until a chosen id is looked up, since only those need the closed segments */
     uint8_t bits[FILTER_BITS / 8];
 } operation_filter;
 
@@ -227,10 +231,12 @@ static sluice_status filter_add_receipt(void *filter, const st_receipt *receipt,
     return SLUICE_OK;
 }
 
-static sluice_status filter_begin(operation_filter *filter, st_graph *graph, st_log *log, sluice_error *err)
+static sluice_status filter_begin(operation_filter *filter, st_graph *graph, st_log *log, bool is_chosen,
+                                  sluice_error *err)
 {
     st_receipt_table table = {0};
     st_opening opening = {0};
+    sluice_status status = SLUICE_OK;
 
     PF_TRY(st_opening_read(log, &opening, &table, err));
     memset(filter->bits, 0, sizeof(filter->bits));
@@ -241,7 +247,9 @@ static sluice_status filter_begin(operation_filter *filter, st_graph *graph, st_
         filter_add(filter, &table.items[i].operation);
     filter->base_us = opening.head_time_us;
     filter->forgotten_us = opening.unrecorded.forgotten_us;
-    const sluice_status status = walk_unrecorded(graph, log, opening.unrecorded, NULL, filter_add_receipt, filter, err);
+    filter->has_unrecorded = is_chosen;
+    if (is_chosen)
+        status = walk_unrecorded(graph, log, opening.unrecorded, NULL, filter_add_receipt, filter, err);
     filter->added = 0;
     filter->incarnation = 0;
     if (status == SLUICE_OK)
@@ -321,11 +329,12 @@ static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operat
         *filter = calloc(1, sizeof(**filter));
     if (!*filter)
         return pf_fail_memory(err);
-    bool good = filter_is_of(*filter, log);
+    const bool is_chosen = !pf_id_is_generated(operation);
+    const bool good = filter_is_of(*filter, log) && ((*filter)->has_unrecorded || !is_chosen);
     if (good)
         PF_TRY(filter_follow(*filter, graph, log, err));
     if (!good || !filter_knows_floor(*filter, log, operation)) {
-        PF_TRY(filter_begin(*filter, graph, log, err));
+        PF_TRY(filter_begin(*filter, graph, log, is_chosen, err));
         PF_TRY(filter_follow(*filter, graph, log, err));
     }
     if ((*filter)->released != st_log_base(log))
@@ -430,7 +439,7 @@ static sluice_status find_in_ledger(st_graph *graph, st_log *log, uint64_t hash,
     const sluice_status status = st_ledger_find(graph, head, hash, after, ret_generation, err);
     st_view_free(head);
     if (status == SLUICE_CORRUPT)
-        pf_hint(err, "it lists the branch's used operation ids: restore it from a backup, or write without an id");
+        pf_hint(err, ST_LEDGER_HINT);
     return status;
 }
 

@@ -177,7 +177,7 @@ sluice_status st_unrecorded_inherit(st_unrecorded *unrecorded, st_log *log, cons
 static sluice_status read_through(const st_view *view, uint64_t *ret_through, sluice_error *err)
 {
     st_ledger ledger;
-    PF_TRY(st_ledger_read(st_view_table(view, ST_LEDGER_TABLE), &ledger, err));
+    PF_TRY(st_ledger_read_at(st_view_table(view, ST_LEDGER_TABLE), view->generation, &ledger, err));
     *ret_through = ledger.through;
     st_ledger_free(&ledger);
     return SLUICE_OK;
@@ -209,11 +209,13 @@ sluice_status st_unrecorded_advance(st_unrecorded *unrecorded, const st_log *log
         const st_receipt *receipt = &table->items[i];
         if (receipt->generation > through && !pf_id_is_generated(&receipt->operation)) {
             unrecorded->first = receipt->generation;
-            unrecorded->due_us = receipt->time_us + ST_RECEIPTS_AGE_US;
+            unrecorded->due_us = 0;
+            if (receipt->time_us <= INT64_MAX - ST_RECEIPTS_AGE_US)
+                unrecorded->due_us = receipt->time_us + ST_RECEIPTS_AGE_US;
         }
     }
     st_receipts_trim(table, head->head_time_us);
-    if (table->floor_us >= unrecorded->due_us - ST_RECEIPTS_AGE_US)
+    if (unrecorded->due_us < 0 || table->floor_us >= unrecorded->due_us - ST_RECEIPTS_AGE_US)
         unrecorded->due_us = 0;
     return SLUICE_OK;
 }

@@ -115,6 +115,7 @@ typedef struct branch_walk {
     const st_boundary *boundary; /* NULL: nothing was collected */
     PF_ARRAY(pf_sha256) digests; /* of generations [first, first + count) */
     uint64_t first;
+    uint64_t number; /* of the record that is being checked */
     char object[96];
 } branch_walk;
 
@@ -163,10 +164,10 @@ static sluice_status check_ledger(branch_walk *walk, const st_table_entry *entry
 {
     st_ledger ledger;
     sluice_error found = {0};
-    sluice_status status =
-        st_verify_judge(walk->verify, walk->object, st_ledger_read(entry, &ledger, &found), &found, err);
+    sluice_status status = st_verify_judge(walk->verify, walk->object,
+                                           st_ledger_read_at(entry, walk->number, &ledger, &found), &found, err);
     for (uint32_t i = 0; i < ledger.run_count && status == SLUICE_OK; i++)
-        status = st_verify_run(walk->verify, entry->id, &ledger.runs[i], UINT64_MAX, err);
+        status = st_verify_run(walk->verify, entry->id, &ledger.runs[i], ledger.through, err);
     st_ledger_free(&ledger);
     return status;
 }
@@ -368,6 +369,7 @@ static sluice_status check_record(void *context, const st_record *record, sluice
 {
     branch_walk *walk = context;
     walk->verify->checked++;
+    walk->number = record->number;
     (void)snprintf(walk->object, sizeof(walk->object), "branches/%llu/log/%llu.seg, %s %llu",
                    (unsigned long long)walk->incarnation, (unsigned long long)record->segment,
                    record->kind == ST_RECORD_OPENING ? "opening record after generation" : "generation",

@@ -70,9 +70,10 @@ void st_verify_free(st_verify *verify);
 /* Is this path new? It is then noted, and counted as checked. */
 sluice_status st_verify_first(st_verify *verify, const char *path, bool *ret_first, sluice_error *err);
 
-/* Fragments, runs and deletion sets that an add names. */
-sluice_status st_verify_run(st_verify *verify, uint64_t table, const st_run_info *info, uint64_t rows,
+/* `bound`: the rows of the run's fragment, or the last generation of its ledger. */
+sluice_status st_verify_run(st_verify *verify, uint64_t table, const st_run_info *info, uint64_t bound,
                             sluice_error *err);
+/* Fragments, runs and deletion sets that an add names. */
 sluice_status st_verify_add(st_verify *verify, uint64_t table, const st_edit_add *add, sluice_error *err);
 /* The adjacency that covers it (verify_index.c). */
 sluice_status st_verify_index(st_verify *verify, uint64_t table, const st_edit_add *add, sluice_error *err);

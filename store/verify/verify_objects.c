@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/fragment/adjacency.h"
+#include "store/state/ledger.h"
 #include "store/state/list.h"
 #include "store/verify/verify.h"
 #include <stdio.h>
@@ -129,21 +130,37 @@ static sluice_status verify_lender(st_verify *verify, uint64_t table, st_fragmen
     return st_verify_judge(verify, path, status, &found, err);
 }
 
-static sluice_status check_run(const st_verify *verify, uint64_t table, const st_run_info *info, uint64_t rows,
+/* The positions in a run of the ledger are generations. */
+static sluice_status check_generations(st_run *run, uint64_t last, const char *path, sluice_error *err)
+{
+    const st_run_entry *entry = NULL;
+    st_run_cursor cursor;
+    PF_TRY(st_run_seek(run, 0, UINT64_MAX, &cursor, err));
+    do
+        PF_TRY(st_run_next(&cursor, &entry, err));
+    while (entry && entry->position > 0 && entry->position <= last);
+    if (entry)
+        return pf_fail_file(err, path, " names a generation that its ledger does not cover");
+    return SLUICE_OK;
+}
+
+static sluice_status check_run(const st_verify *verify, uint64_t table, const st_run_info *info, uint64_t bound,
                                const char *path, sluice_error *err)
 {
     st_run *run = NULL;
     PF_TRY(st_run_open(st_graph_volume(verify->graph), table, info, &run, err));
     sluice_status status = SLUICE_OK;
-    if (st_run_entries(run) > rows)
+    if (table != ST_LEDGER_TABLE && st_run_entries(run) > bound)
         status = pf_fail_file(err, path, " has more entries than its fragment has rows");
     if (status == SLUICE_OK && !verify->quick)
         status = st_run_verify(run, err);
+    if (status == SLUICE_OK && !verify->quick && table == ST_LEDGER_TABLE)
+        status = check_generations(run, bound, path, err);
     st_run_close(run);
     return status;
 }
 
-sluice_status st_verify_run(st_verify *verify, uint64_t table, const st_run_info *info, uint64_t rows,
+sluice_status st_verify_run(st_verify *verify, uint64_t table, const st_run_info *info, uint64_t bound,
                             sluice_error *err)
 {
     char path[PATH_ROOM];
@@ -153,7 +170,7 @@ sluice_status st_verify_run(st_verify *verify, uint64_t table, const st_run_info
     PF_TRY(st_verify_first(verify, path, &first, err));
     if (!first)
         return SLUICE_OK;
-    return st_verify_judge(verify, path, check_run(verify, table, info, rows, path, &found), &found, err);
+    return st_verify_judge(verify, path, check_run(verify, table, info, bound, path, &found), &found, err);
 }
 
 /* It is the fragment's own share of its own adjacency, which st_verify_index compares with the edges. */

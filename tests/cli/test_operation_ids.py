@@ -164,6 +164,39 @@ except sluice.SluiceError as error:
         self.refused(6, "query", "G", PAY, "--op-id", "payment")
         self.done("query", "G", PAY)  # a generated id does not need it
 
+    def damage(self, path: str) -> None:
+        data = bytearray(pathlib.Path(path).read_bytes())
+        data[len(data) // 2] ^= 1
+        os.remove(path)
+        pathlib.Path(path).write_bytes(data)
+
+    def test_the_remedies_for_a_damaged_ledger_work(self) -> None:
+        self.done("query", "G", PAY, "--op-id", "payment")
+        self.expire_receipts()
+        self.record()
+        self.done("backup", "G", "copy")
+        (run,) = self.runs()
+        self.damage(run)
+        for words in ("verify", "G"), ("backup", "G", "second"):
+            self.assertIn("cannot be rebuilt: copy it back from a backup", self.run_program(*words).err)
+        self.assertIn("on a new branch", self.run_program("query", "G", PAY, "--op-id", "payment").err)
+        self.done("branch", "create", "G", "new")
+        self.done("query", "G", PAY, "--op-id", "other", "--branch", "new")
+        os.replace(self.runs("copy")[0], run)
+        self.expect_receipt("query", "G", PAY, "--op-id", "payment")
+        self.done("backup", "G", "second")
+
+    def test_damaged_metadata_of_an_unrecorded_id_blocks_only_chosen_ids(self) -> None:
+        self.done("query", "G", PAY, "--op-id", "payment")
+        self.expire_receipts()
+        self.done("gc", "G", "--keep", "1")
+        self.damage(self.path("G/branches/1/lineage/1"))
+        self.done("query", "G", PAY, "--op-id", new_operation_id())
+        self.refused(6, "query", "G", PAY, "--op-id", "payment")
+        self.assertEqual(self.done("get", "G", "P", "1", "--json").document["n"], 200)
+        self.done("branch", "create", "G", "new")
+        self.done("query", "G", PAY, "--op-id", "other", "--branch", "new")
+
 
 if __name__ == "__main__":
     main()

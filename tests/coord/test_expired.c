@@ -6,6 +6,7 @@
 #include "coord/gc/gc.h"
 #include "die.h"
 #include "platform/clock.h"
+#include "platform/volume/allowance.h"
 #include "store/state/ledger.h"
 #include "tests/support/test.h"
 #include <errno.h>
@@ -132,7 +133,8 @@ static void a_write_that_fails_after_its_receipt_would_have_gone_has_not_expired
 
 /* ---- chosen ids ---- */
 
-#define FOLDS 8u /* the last of so many runs absorbs the others */
+#define FOLDS 8u    /* the last of so many runs absorbs the others */
+#define QUOTA 8192u /* which a merged run would fit, but only with more than its share */
 
 static pf_id chosen_id(int64_t key)
 {
@@ -251,12 +253,34 @@ static void a_chosen_id_survives_an_event_at_any_call_of_its_fold(void **state)
     pf_sim_world_remove();
 }
 
+static void runs_are_merged_only_if_the_quota_has_room(void **state)
+{
+    (void)state;
+    pf_sim_disk *disk = toy_disk(14);
+    for (int64_t key = 1; key <= FOLDS; key++)
+        commit_long_ago(disk, key);
+    static const char *const limited[] = {NULL};
+    uint64_t used = 0;
+    pf_allowance_set(&(pf_allowance){.used = &used, .limit = QUOTA, .quota = QUOTA, .limited = limited});
+    die_expect_next_write(disk, 100);
+    pf_allowance_set(NULL);
+    assert_int_equal(count_runs(disk), FOLDS);
+    commit_long_ago(disk, FOLDS + 1);
+    die_expect_next_write(disk, 101);
+    assert_int_equal(count_runs(disk), 1);
+    for (int64_t key = 1; key <= FOLDS + 1; key++)
+        expect_remembered(disk, key);
+    pf_sim_disk_free(disk);
+    pf_sim_world_remove();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_request_given_again_after_its_receipt_went_has_expired),
         cmocka_unit_test(a_write_that_fails_after_its_receipt_would_have_gone_has_not_expired),
         cmocka_unit_test(a_chosen_id_survives_an_event_at_any_call_of_its_fold),
+        cmocka_unit_test(runs_are_merged_only_if_the_quota_has_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
