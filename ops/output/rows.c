@@ -109,7 +109,10 @@ static void let_texts_be_cut(op_rows *rows)
     uint32_t column = rows->row_id;
     for (uint32_t i = 0; i < rows->count; i++) {
         st_type type = rows->specs[i]->type;
-        if (st_type_has_offsets(type) && rows->specs[i]->property != 0)
+        const char *name = rows->specs[i]->name;
+        const bool is_endpoint =
+            rows->specs[i]->property == 0 && (strcmp(name, "from") == 0 || strcmp(name, "to") == 0);
+        if (st_type_has_offsets(type) && !is_endpoint)
             op_table_may_cut(&rows->table, column);
         column += type == ST_STRUCT ? rows->specs[i]->child_count : 1;
     }

@@ -234,7 +234,7 @@ class MovedVectors(ProgramTest):
             rows: Any = pyarrow.table({"id": [7], "v": pyarrow.array([vector], pyarrow.list_(item))})
         else:
             rows = self.path(self.write("rows.csv", f'id,v\n7,"{vector}"\n'))
-        return list(self.graph.load({"Doc": rows}, **options).coded_warnings)
+        return list(self.graph.load({"type:Doc": rows}, **options).coded_warnings)
 
     def test_a_first_load_by_type_warns_if_it_rounds(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_WIDE_TABLES="1"))
@@ -296,7 +296,7 @@ class MovedVectors(ProgramTest):
         name = "it's"
         self.create(rows=1)
         self.graph.query(index().replace("d.v", f"d.`{name}`"))
-        rows = {"Doc": [{"id": 7, "new": 1, name: WIDE}]}
+        rows = {"type:Doc": [{"id": 7, "new": 1, name: WIDE}]}
         (warning,) = self.graph.load(rows, dry_run=True).coded_warnings
         self.graph.query(warning.text[warning.text.index("CALL ") :])
         self.graph.load(rows, strict=True)

@@ -160,7 +160,8 @@ class Binding(ProgramTest):
         self.ask("CREATE (z:Z {k: 3, v: 3}) SET z:A CREATE (y:Z {k: 4, v: 4}) SET y:A")
         for rows in "k,v\n1,1\n2,5\n3,6\n", "k,v\n1,1\n2,5\n":
             for mode in "sync", "overwrite":
-                self.assertIn(":A=FILE", self.refused(2, "load", "G", "A=" + self.write("a.csv", rows), "--mode", mode).err)
+                refused = self.refused(2, "load", "G", "A=" + self.write("a.csv", rows), "--mode", mode)
+                self.assertIn(":A=FILE", refused.err)
         self.done("load", "G", "A=a.csv", "--mode", "sync", "--tables")
         self.assertEqual(self.nodes(), ["1,1,1", "2,5,1", "3,3,2", "4,4,2"])
         self.write("a.csv", "k,v\n1,1\n2,5\n3,6\n")

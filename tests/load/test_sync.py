@@ -242,7 +242,7 @@ class Sync(ProgramTest):
     def test_a_generated_key_must_be_given(self) -> None:
         self.create(None)
         self.graph.query("CREATE (:P {n: 1})")
-        self.refusal("INPUT_SYNTAX", "_id", {"P": "n\n1\n"})
+        self.refusal("CONSTRAINT_NULL", "identifies", {"P": "n\n1\n"})
 
     def test_a_branch_and_a_repeated_request(self) -> None:
         self.create(SCHEMA)

@@ -49,7 +49,8 @@ class BareNames(ProgramTest):
             ("sync", "a,a,1 a,b,6", "a,a,1 a,b,6"),
             ("overwrite", "c,b,7", "c,b,7"),
         ):
-            command, graph, source, *flags = self.load_relationships("\n".join(["from,to,v", *rows.split()]), "--mode", mode)
+            text = "\n".join(["from,to,v", *rows.split()])
+            command, graph, source, *flags = self.load_relationships(text, "--mode", mode)
             if mode in ("sync", "overwrite"):
                 self.assertIn("[:R]=FILE", self.refused(2, command, graph, source, *flags).err)
                 source = "[:R]" + source.removeprefix("R")
@@ -157,9 +158,10 @@ class BareNames(ProgramTest):
             self.done("load", graph, f"{name}=" + self.write("l.jsonl", {"from": "2", "to": "01"}), env=env)
             upsert = {"op": "upsert", "node": "Person", "set": {"id": "2", "First Name": "Bob"}}
             self.assertIn("updated 1", self.done("mutate", graph, self.write("m.jsonl", upsert), env=env).out)
-            self.done("mutate", graph, self.write("m.jsonl", {"op": "insert", "edge": name, "from": 2, "to": 3}), env=env)
+            edge = {"op": "insert", "edge": name, "from": 2, "to": 3}
+            self.done("mutate", graph, self.write("m.jsonl", edge), env=env)
             self.refused(4, "load", graph, f"{name}=" + self.write("l.csv", "from,to\n3,1\n"), env=env)
-            self.refused(4, "mutate", graph, self.write("m.jsonl", {"op": "insert", "edge": name, "from": 3, "to": 1}), env=env)
+            self.refused(4, "mutate", graph, self.write("m.jsonl", {**edge, "from": 3, "to": 1}), env=env)
             self.done("load", graph, f"{name}=" + self.write("l.csv", ":START_ID(City),to\n3,1\n"), env=env)
             found = self.ask(graph, "MATCH (a)-[:LIVES]->(b:City) RETURN labels(a)[0], a.id, b.id")
             self.assertEqual(found, ["City,3,1", "Person,1,2", "Person,2,1", "Person,2,3"])

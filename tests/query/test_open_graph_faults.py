@@ -140,7 +140,7 @@ class HiddenProperties(Case):
         self.graph.query("CREATE (n:P) SET n:X")
         row = {"_labels": ["P", "X", "P"]}
         with self.assertRaisesRegex(sluice.SluiceError, 'label "P" is repeated'):
-            self.graph.load({"P": [row]})
+            self.graph.load({"type:P": [row]})
         with self.assertRaisesRegex(sluice.SluiceError, 'label "P" is repeated'):
             self.graph.mutate([{"op": "insert", "node": "P", "set": row}])
         self.graph.load({"P": [{"_labels": ["X", "P"]}]})

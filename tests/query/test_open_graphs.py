@@ -68,10 +68,11 @@ class Open(Case):
         for _ in range(2):
             self.load("Person=" + self.write("more.csv", "name,age\nCy,1\nDi,2\n"))
         self.load(
-            "Person=" + self.write("one.jsonl", '{"_id": 1, "name": "Ed", "_labels": ["Admin"], "_extra": {"x": 1}}\n')
+            "type:Person="
+            + self.write("one.jsonl", '{"_id": 1, "name": "Ed", "_labels": ["Admin"], "_extra": {"x": 1}}\n')
         )
         self.load("Person_KNOWS_Person=" + self.write("edges.csv", "from,to\n1,1\n1,1\n"))
-        self.done("mutate", "G", self.write("m", '{"op": "update", "node": "Person", "key": 1, "set": {"age": 5}}\n'))
+        self.done("mutate", "G", self.write("m", '{"op": "update", "node": "Admin", "key": 1, "set": {"age": 5}}\n'))
         self.assertEqual(self.query("MATCH (p:Admin)-->(p) RETURN labels(p), p.x, p.age"), [[["Admin"], 1, 5]] * 2)
         self.assertEqual(self.query("MATCH (p:Person) RETURN count(DISTINCT elementId(p))"), [[6]])
         before = self.content()
@@ -80,8 +81,8 @@ class Open(Case):
             ({"_labels": [None]}, "not a list of labels"),
             ({"_extra": [1]}, "not a JSON object"),
         ):
-            self.assertIn(said, self.refused(4, "load", "G", "Person=" + self.write("bad.jsonl", values)).err)
-            record = {"op": "update", "node": "Person", "key": 1, "set": values}
+            self.assertIn(said, self.refused(4, "load", "G", "type:Person=" + self.write("bad.jsonl", values)).err)
+            record = {"op": "update", "node": "type:Person", "key": 1, "set": values}
             self.assertIn(said, self.run_program("mutate", "G", self.write("bad.jsonl", record)).err)
         self.assertIn("_id", self.refused(4, "load", "G", "Person=more.csv", "--mode", "upsert").err)
         self.assertEqual(self.content(), before)
@@ -225,7 +226,8 @@ class Import(Case):
         self.write("first.csv", "id:ID,name,:LABEL\n2,Bo,Actor;Person\n3,Cy,\n")
         self.write("next.csv", "id:ID,name,:LABEL\n4,Di,Actor;Person\n5,Ed,Actor\n")
         self.done("import", "G", "Actor=first.csv", "--open")
-        self.assertIn("the name means the label", self.done("import", "G", "Person.csv", "Actor=next.csv").err)
+        self.done("import", "G", "Person.csv", "Actor=next.csv")
+        self.assertEqual(self.done("schema", "show", "G").document["nodes"]["Person"]["key"], "_id")
 
     def test_a_label_with_its_own_type_may_occur_in_a_shared_one(self) -> None:
         self.write("a.csv", "id:ID(u),name,:LABEL\n1,a,A\n2,b,A;Z\n3,c,B\n")

@@ -251,3 +251,9 @@ void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *ty
                 "--no-header --columns %s",
                 list);
 }
+
+void wk_hint_at_json_lines(wk_fault *fault)
+{
+    wk_hint(fault, "JSON Lines has one object on each line; `import` also reads arrays and documents");
+    fault->reason = PF_REASON_NOT_JSON_LINES;
+}

@@ -12,6 +12,7 @@
 
 /* Sets the hint of a fault; what it shows of the input must be printable already (wk_shown). */
 void wk_hint(wk_fault *fault, const char *fmt, ...) PF_PRINTF(2, 3);
+void wk_hint_at_json_lines(wk_fault *fault); /* for a line that is not one JSON object */
 /* Of a text that is no value of a type. */
 void wk_hint_type(st_type type, wk_fault *fault);
 /* Replaces that hint, and returns true, if a declared spelling refuses the text, or if its own is doubtful. */

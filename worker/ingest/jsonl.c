@@ -2,6 +2,7 @@
 
 #include "platform/reason.h"
 #include "store/format/tokens.h"
+#include "worker/ingest/hints.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -227,8 +228,6 @@ sluice_status wk_json_line_read(wk_json_line *line, const st_type_def *type, con
     }
     if (!ret_fault->present)
         return keep_frame(line, text, length, err);
-    (void)snprintf(ret_fault->hint, sizeof ret_fault->hint,
-                   "JSON Lines has one object on each line; `import` also reads arrays and documents");
-    ret_fault->reason = PF_REASON_NOT_JSON_LINES;
+    wk_hint_at_json_lines(ret_fault);
     return SLUICE_OK;
 }

@@ -44,6 +44,18 @@ static bool has_special_values(const bind_state *binder, const bind_input *input
     return field->values.has_point || (field->values.has_tag && !input->as_stored && !is_map);
 }
 
+/* Do an import's own steps give this inferred column of a declared table the type that the field needs? Only they can also
+ * change the declared columns, so they must get the input. */
+static bool import_changes_column(const bind_state *binder, const bind_input *input, const bind_field *field,
+                                  st_type type, bool is_provisional)
+{
+    if (!binder->request->binder.declines || !st_type_is_declared(input->declared))
+        return false;
+    if (is_provisional)
+        return type == ST_STRING;
+    return input->policy.evolves && st_type_is_number(type) && st_type_is_number(field->type);
+}
+
 static sluice_status fits_column(bind_state *binder, const bind_input *input, uint32_t column, bool *ret_fits,
                                  sluice_error *err)
 {
@@ -61,7 +73,9 @@ static sluice_status fits_column(bind_state *binder, const bind_input *input, ui
         return SLUICE_OK;
     }
     PF_TRY(bind_is_provisional(binder, input, type, at, &is_provisional, err));
-    *ret_fits = !is_provisional && (!field->loose || takes_all_values(input, column, type->properties[at].type));
+    const st_type of = type->properties[at].type;
+    *ret_fits = import_changes_column(binder, input, field, of, is_provisional) ||
+                (!is_provisional && (!field->loose || takes_all_values(input, column, of)));
     return SLUICE_OK;
 }
 

@@ -9,6 +9,7 @@
 #include "platform/reason.h"
 #include "store/format/tokens.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
 
 #define NAME_BYTES    1024
@@ -122,9 +123,12 @@ static sluice_status read_record(json_reader *r, wk_name text, uint64_t line, co
     if (next(&r->tokens, &token) && token.kind != ST_TOKEN_OBJECT)
         r->tokens.problem = "another value";
     PF_TRY(read_members(r, 0, err));
-    if (!r->fault.present && (r->tokens.problem || !next(&r->tokens, &token)))
+    if (!r->fault.present && (r->tokens.problem || !next(&r->tokens, &token))) {
         wk_fault_set(&r->fault, SLUICE_INPUT_SYNTAX, "not one JSON object: %s (byte %zu of the record)",
                      r->tokens.problem, (size_t)(r->tokens.at - text.text) + 1);
+        if (r->scan->job->as_loaded)
+            wk_hint_at_json_lines(&r->fault);
+    }
     for (uint32_t i = old_count; section && i < table->count; i++)
         table->columns[i].plain = imp_is_plain_member(r->scan->job, table, i);
     const uint32_t directed =
