@@ -73,7 +73,9 @@ static sluice_status spread_steps(st_snapshot *base, const char *text, size_t le
     if (!older->open || !has_any)
         return SLUICE_OK;
     PF_TRY(st_schema_parse(text, length, "the schema", &parsed, err));
-    const sluice_status status = schema_spread_changes(base, plan, parsed, err);
+    sluice_status status = st_label_changes_recall(older, parsed, err);
+    if (status == SLUICE_OK)
+        status = schema_spread_changes(base, plan, parsed, err);
     co_schema_plan_free(plan);
     plan->newer = parsed;
     PF_TRY(status);
@@ -86,6 +88,7 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     co_schema_plan plan = {0};
     sluice_status status;
     PF_GOTO(status, failed, st_schema_parse(text, length, file, &plan.newer, err));
+    PF_GOTO(status, failed, st_label_changes_recall(st_snapshot_view(base)->schema, plan.newer, err));
     PF_GOTO(status, failed, st_schema_evolve(st_snapshot_view(base)->schema, plan.newer, &plan.evolution, err));
     PF_GOTO(status, failed, spread_steps(base, text, length, &plan, err));
     PF_GOTO(status, failed, judge_steps(base, &plan, err));

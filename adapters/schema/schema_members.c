@@ -164,8 +164,11 @@ static sluice_status spread_change(st_snapshot *base, const st_schema *newer, co
         if (!keeps_column(type, newer, change))
             continue;
         if (st_scope_extent(&change->own, type) != ST_ALL_ROWS) {
+            /* Otherwise its column is there for rows without the labels, which another branch may have added. */
+            if (type->shared || !st_scope_has_row(&change->own, type, (st_datum){0}))
+                continue;
             PF_TRY(schema_count_values(base, type, change, (st_watch){0}, &count, err));
-            if (count.inside == 0 || count.outside > 0 || type->shared)
+            if (count.inside == 0 || count.outside > 0)
                 continue;
         }
         PF_TRY(st_label_change_repeat(change, &parsed->types[st_schema_find_table(newer, type->table) - newer->types],

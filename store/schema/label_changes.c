@@ -10,15 +10,20 @@ static bool same_text(const char *a, const char *b)
     return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
+static st_scope labels_of(const st_type_def *type)
+{
+    return (st_scope){type->edge, .count = st_type_label_count(type),
+                      .labels = (const char *const *)(type->labeled ? type->labels.names : &type->name)};
+}
+
 static st_label_change change_of(const st_step *step, uint32_t number)
 {
     const st_type_def *type = step->before;
 
-    return (st_label_change){
-        number, type, type->properties[step->property_before].name,
-        step->kind == ST_STEP_RENAME_PROPERTY ? step->after->properties[step->property_after].name : NULL,
-        .own = {type->edge, .count = st_type_label_count(type),
-                .labels = (const char *const *)(type->labeled ? type->labels.names : &type->name)}};
+    return (st_label_change){number, type, type->properties[step->property_before].name,
+                             step->kind == ST_STEP_RENAME_PROPERTY ? step->after->properties[step->property_after].name
+                                                                   : NULL,
+                             .own = labels_of(type)};
 }
 
 /* Thousands of edge types may have one label, and each has a step of its own. */
@@ -131,6 +136,39 @@ sluice_status st_label_change_repeat(const st_label_change *change, st_type_def 
             return pf_fail_memory(err);
         property->renamed_from = property->name;
         property->name = name;
+    }
+    return SLUICE_OK;
+}
+
+static bool has_new_name(const st_type_def *type, const st_label_change *change)
+{
+    return type && st_type_find_property(type, change->name) < 0 && st_type_find_property(type, change->new_name) >= 0;
+}
+
+/* Repeats a rename in the types of `parsed` whose older versions have followed it. */
+static sluice_status recall_rename(const st_schema *older, const st_label_change *change, st_schema *parsed,
+                                   sluice_error *err)
+{
+    for (st_type_def *type = parsed->types; type < parsed->types + parsed->type_count; type++) {
+        const st_type_def *before = st_schema_find(older, type->name);
+        if (has_new_name(before, change) && st_label_change_reaches(change, before))
+            PF_TRY(st_label_change_repeat(change, type, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_label_changes_recall(const st_schema *older, st_schema *parsed, sluice_error *err)
+{
+    for (const st_type_def *type = parsed->types; older->open && type < parsed->types + parsed->type_count; type++) {
+        const st_type_def *origin = st_schema_find(older, type->name);
+        for (uint32_t i = 0; origin && i < type->property_count; i++) {
+            const st_label_change change = {.origin = origin,
+                                            .name = type->properties[i].renamed_from,
+                                            .new_name = type->properties[i].name,
+                                            .own = labels_of(origin)};
+            if (change.name && has_new_name(origin, &change))
+                PF_TRY(recall_rename(older, &change, parsed, err));
+        }
     }
     return SLUICE_OK;
 }

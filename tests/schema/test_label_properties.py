@@ -113,6 +113,27 @@ class LabelProperties(ProgramTest):
         self.assertEqual(self.values("line"), {})
         self.assertNotIn("line", self.graph.schema()["nodes"]["Admin"]["properties"])
 
+    def test_a_rename_may_be_applied_again(self) -> None:
+        self.graph.add_property("Admin", "phone", "string")
+        self.graph.load({"Admin": [{"name": "b", "phone": "in-column"}]})
+        schema = self.changed(phone="line")
+        self.graph.apply_schema(schema)
+        self.assertEqual(self.command("plan", schema, "--json").document["steps"], [])
+        self.graph.apply_schema(schema, allow_data_loss=True)
+        self.assertEqual(self.values("line")["b"], "in-column")
+
+    def test_the_column_of_a_type_without_the_label_never_follows(self) -> None:
+        """Another branch may have rows in it that lack the label."""
+        self.graph.query("CREATE (:P {ssn: '1'}), (:Q {k: 2, ssn: '2'}), (:Q {k: 3})")
+        self.graph.query("MATCH (n {k: 2}) SET n:P")
+        self.assert_refused(self.changed("P", ssn="tax"), "also serves other labels")
+
+    def test_the_column_of_a_type_that_stores_its_labels_follows(self) -> None:
+        self.graph.query("CREATE (:P {name: 'x', ssn: '1'}), (:P:Staff {name: 'y', ssn: '2'})")
+        self.graph.query("MATCH (n:Staff) SET n:Boss")
+        self.graph.apply_schema(self.changed("P", ssn="tax"))
+        self.assertEqual(self.values("tax"), {"x": "1", "y": "2"})
+
     def test_a_column_that_serves_other_labels_too_is_refused(self) -> None:
         self.graph.add_property("Other", "phone", "string")
         self.assert_refused(self.changed(phone=None), "also serves other labels")
