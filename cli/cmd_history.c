@@ -125,7 +125,7 @@ const cli_command cli_diff = {
 static sluice_status render_undo(cli_run *run, const st_node *result, sluice_error *err)
 {
     static const char conflicts[] =
-        "{conflicts*conflict {kind}: {type} {key_text}{property?, property {property}}: {text}\n"
+        "{conflicts*conflict {kind}: {type}{key_text? {key_text}}{property?, property {property}}: {text}\n"
         "{values?  values: before the commit (theirs) {values.theirs:json}, after it {values.base:json}, now (ours) "
         "{values.ours:json}\n}"
         "{ours?  last written by commit {ours}\n}}" CLI_DISPUTES;

@@ -23,8 +23,9 @@ static sluice_status check_type(mrg_job *job, st_snapshot *changer, const st_ste
         PF_TRY(schema_count_values(changer, stored, change, job->options->watch, &known, err));
     if (merged.inside <= known.inside)
         return SLUICE_OK;
-    (void)snprintf(text, sizeof text, "%s on one branch, but the other has written %" PRIu64 " values of it in %s",
-                   step->text, merged.inside - known.inside, type->name);
+    const uint64_t count = merged.inside - known.inside;
+    (void)snprintf(text, sizeof text, "%s on one branch, but the other has written %" PRIu64 " value%s of it in %s",
+                   step->text, count, count == 1 ? "" : "s", type->name);
     PF_TRY(mrg_schema_conflict(job, type->name, NULL, change->name, text, err));
     mrg_advise_last(job, "make the same change with `schema apply` on the branch that wrote them, and merge again",
                     NULL);
