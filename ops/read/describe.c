@@ -145,11 +145,15 @@ static sluice_status put_column(op_call *call, const st_profile *profile, sluice
     return SLUICE_OK;
 }
 
-static sluice_status describe_source(op_call *call, const char *name, sluice_error *err)
+/* `is_given`: the name is the user's, and not one that the schema lists. */
+static sluice_status describe_source(op_call *call, const char *name, bool is_given, sluice_error *err)
 {
     description what = {.call = call};
     sluice_status status;
-    PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &what.source, err));
+    if (is_given)
+        PF_TRY(st_source_open_given(call->snapshot, name, ST_WANT_ANY, &what.source, err));
+    else
+        PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &what.source, err));
     PF_GOTO(status, done, gather(&what, err));
     op_warn_of_omitted(call, what.source);
     st_json *json = op_begin(call);
@@ -190,9 +194,9 @@ static sluice_status describe_type(op_call *call, const st_type_def *type, sluic
     pf_buffer names = {0};
     sluice_status status = st_type_aliases(call->snapshot, type, &names, err);
     if (status == SLUICE_OK && names.length == 0)
-        status = describe_source(call, type->name, err);
+        status = describe_source(call, type->name, false, err);
     for (size_t at = 0; at < names.length && status == SLUICE_OK; at += strlen((const char *)names.data + at) + 1)
-        status = describe_source(call, (const char *)names.data + at, err);
+        status = describe_source(call, (const char *)names.data + at, false, err);
     pf_buffer_free(&names);
     return status;
 }
@@ -204,7 +208,7 @@ static sluice_status run_describe(op_call *call, sluice_error *err)
     if (type && op_given(call, "by"))
         return pf_fail(err, SLUICE_USAGE, "--by lists the whole graph: omit it or the type");
     if (type)
-        return describe_source(call, type, err);
+        return describe_source(call, type, true, err);
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
     if (call->detail && st_schema_is_multiplied(schema))
         op_note(call, ST_MULTIPLIED_WARNING);

@@ -85,7 +85,7 @@ sluice_status op_export_rows(export_job *job, const st_type_def *type, const st_
     sluice_status status;
     *ret_rows = 0;
     PF_TRY(st_source_open(job->call->snapshot, type->name, ST_WANT_ANY, &source, err));
-    PF_GOTO(status, done, st_source_describe_as(source, op_form_of(format), err));
+    PF_GOTO(status, done, st_source_describe_export(source, op_form_of(format), err));
     const uint32_t count = source->count;
     const st_reading reading = {.count = count, .row_ids = op_has_row_id(type), .slice = slice};
     PF_GOTO(status, done, st_source_scan_open(source, &reading, &scan, err));

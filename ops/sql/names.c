@@ -56,7 +56,10 @@ static bool mentions(const char *text, const char *name)
 sluice_status sql_describe_table(const sql_session *session, sql_table *table, sluice_error *err)
 {
     st_source *source = table->source;
-    PF_TRY(st_source_describe_as(source, session->exports ? ST_FORM_ARROW : ST_FORM_SQL, err));
+    if (session->exports)
+        PF_TRY(st_source_describe_export(source, ST_FORM_ARROW, err));
+    else
+        PF_TRY(st_source_describe(source, err));
     table->width =
         source->count; /* DuckDB has no columns that `*` omits, so empty ones exist only if they are needed */
     while (table->width > source->shown_count && !mentions(session->text, source->specs[table->width - 1].name))
@@ -117,7 +120,7 @@ sluice_status sql_find_table(sql_session *session, const char *name, size_t leng
     spelling s = {.wanted = exact};
     for (uint32_t i = 0; i < schema->type_count; i++)
         offer(&s, schema->types[i].name, false);
-    if (schema->open && st_spell_label(schema, exact, ST_WANT_ANY, label))
+    if (st_resolve_name(schema, exact, ST_WANT_ANY, label) != exact)
         return sql_open_table(session, exact, ret_table, err);
     if (s.found)
         return s.several ? SLUICE_OK : sql_open_table(session, s.found, ret_table, err);

@@ -118,7 +118,7 @@ sluice_status st_source_row(st_source *source, const st_type_def *type, uint64_t
 
 /* Chooses the columns, once. It reads `_extra`, shared types, and the columns of properties that have several types. */
 sluice_status st_source_describe(st_source *source, sluice_error *err);
-/* How a source that names a type shows a property with values of several types. A load reads each form back exactly. */
+/* How a source that names a type shows a property with values of several types. */
 typedef enum st_form {
     ST_FORM_SQL,   /* as a label does; that is what st_source_describe chooses */
     ST_FORM_ARROW, /* numbers in a wider type, and anything else as strings */
@@ -126,6 +126,9 @@ typedef enum st_form {
     ST_FORM_CSV    /* as strings */
 } st_form;
 sluice_status st_source_describe_as(st_source *source, st_form form, sluice_error *err);
+/* The same for an export of a type. In `_extra`, each row also gets the mark that worker/ingest/echo.h describes. */
+#define ST_EXPORT_MARK "_stored"
+sluice_status st_source_describe_export(st_source *source, st_form form, sluice_error *err);
 /* The same for a source that names a type, if only these rows will be read. It reads no others. */
 sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, st_form form, sluice_error *err);
 /* USAGE, with the nearest name, if a described source has no such column. */

@@ -586,6 +586,12 @@ sluice_status st_source_describe_as(st_source *source, st_form form, sluice_erro
     return st_source_describe(source, err);
 }
 
+sluice_status st_source_describe_export(st_source *source, st_form form, sluice_error *err)
+{
+    source->state->for_export = true;
+    return st_source_describe_as(source, form, err);
+}
+
 sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, st_form form, sluice_error *err)
 {
     PF_ASSERT(source->type && !source->specs);

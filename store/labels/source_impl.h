@@ -29,6 +29,7 @@ typedef struct st_source_state {
     st_part only;
     st_form form;
     bool as_stored;  /* its name was type:NAME */
+    bool for_export; /* `_extra` has marks */
     bool for_groups; /* equal numbers in a column of several kinds get equal texts: 10.0 becomes 10 */
     bool folds;      /* the case of an alias does not matter */
 } st_source_state;
@@ -67,10 +68,13 @@ void st_alias_append(char alias[ST_ALIAS_BYTES], st_datum word);
 typedef struct st_projected {
     const st_column_spec *spec;
     const char *member;
-    int at;         /* in the part's layout, or -1 */
-    bool labels;    /* a null stands for the type's labels */
-    bool as_text;   /* values of any type are shown as strings */
-    bool same_type; /* as the part's column has */
+    int at;                         /* in the part's layout, or -1 */
+    bool labels;                    /* a null stands for the type's labels */
+    bool as_text;                   /* values of any type are shown as strings */
+    bool same_type;                 /* as the part's column has */
+    bool has_marks;                 /* it is `_extra` in an export */
+    char stored_type[ST_TYPE_TEXT]; /* the name of that type, if an export has the column in another; else empty */
+    st_node mark;                   /* of the current row */
     st_column_builder *builder;
     st_column_builder *target; /* of the current rows; NULL: they need no work */
 } st_projected;

@@ -37,6 +37,10 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
         own->same_type = own->at >= 0 && st_stored_type(source->schema, type, (uint32_t)own->at) == own->spec->type;
         ret_projection->stored &= own->same_type && !own->member && !own->labels;
         ret_projection->extra = own->member ? extra : ret_projection->extra;
+        own->has_marks = source->state->for_export && extra >= 0 && own->at == extra;
+        if (source->state->for_export && source->state->form == ST_FORM_ARROW && !own->same_type)
+            (void)snprintf(own->stored_type, sizeof own->stored_type, "%s",
+                           st_type_name(st_stored_type(source->schema, type, (uint32_t)own->at)));
     }
     return SLUICE_OK;
 }
@@ -121,6 +125,39 @@ static sluice_status append_value(st_projection *projection, const st_projected 
     return st_append_datum(own->target, value.datum, err);
 }
 
+/* Appends the row's members and, if a cell needs one, the mark of an export. */
+static sluice_status append_marked(st_projection *projection, st_column_builder *target, const st_column *const *stored,
+                                   uint64_t row, const st_extra *extra, sluice_error *err)
+{
+    st_node mark = {.kind = ST_NODE_OBJECT, .name = ST_EXPORT_MARK, .name_length = strlen(ST_EXPORT_MARK)};
+    pf_buffer *json = &projection->scratch.back;
+    for (uint32_t i = projection->count; i-- > 0;) {
+        st_projected *own = &projection->columns[i];
+        const char *place = own->stored_type;
+        if (!own->member)
+            continue;
+        if (st_column_is_null(stored[own->at], row))
+            place = st_extra_find(extra, own->member, strlen(own->member)) ? ST_PROPERTY_EXTRA : "";
+        if (!place[0])
+            continue;
+        own->mark = (st_node){.kind = ST_NODE_STRING,
+                              .name = own->member,
+                              .name_length = strlen(own->member),
+                              .text = place,
+                              .length = strlen(place),
+                              .next = mark.first};
+        mark.first = &own->mark;
+        mark.count++;
+    }
+    if (mark.count == 0)
+        return st_append_from(target, stored[projection->extra], row, err);
+    json->length = 0;
+    for (const st_node *member = extra->first; member; member = member->next)
+        PF_TRY(st_extra_put(json, member, err));
+    PF_TRY(st_extra_put(json, &mark, err));
+    return st_append_bytes(target, json->data, json->length, err);
+}
+
 /* Appends to the columns that have a target. A row that is not `wanted` may be of another source, so it is not cast. */
 static sluice_status append_row(st_projection *projection, const st_column *const *stored, uint64_t row, bool wanted,
                                 sluice_error *err)
@@ -134,7 +171,10 @@ static sluice_status append_row(st_projection *projection, const st_column *cons
         if (!own->target)
             continue;
         const bool present = wanted && own->at >= 0 && !st_column_is_null(stored[own->at], row);
-        status = append_value(projection, own, present ? stored[own->at] : NULL, row, &extra, err);
+        if (own->has_marks && projection->extra >= 0)
+            status = append_marked(projection, own->target, stored, row, &extra, err);
+        else
+            status = append_value(projection, own, present ? stored[own->at] : NULL, row, &extra, err);
     }
     st_tree_free(extra.tree);
     return status;
@@ -161,7 +201,7 @@ sluice_status st_project(st_projection *projection, const st_column *const *stor
     bool any = false;
     for (uint32_t i = 0; i < projection->count; i++) {
         st_projected *own = &projection->columns[i];
-        const bool plain = !own->labels && !(own->member && spills);
+        const bool plain = !own->labels && !own->has_marks && !(own->member && spills);
         own->target = NULL;
         if (plain && own->at >= 0 && first == 0 && stored[own->at]->type == own->spec->type) {
             ret_columns[i] = *stored[own->at];

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import itertools
 import json
 import pathlib
 
@@ -77,6 +78,75 @@ class ExportKinds(ProgramTest):
         file.write_text("".join(json.dumps({**row, "price": 7}) + "\n" for row in rows))
         self.done("import", "copy", "out")
         self.assertEqual({row["price"] for row in self.dump("copy")[::2]}, {"7"})
+
+
+class EditedExports(ProgramTest):
+    def create(self, *nodes: str) -> None:
+        self.graph = self.enterContext(sluice.Graph.create(self.path("G"), {"open": True}))
+        for k, properties in enumerate(nodes):
+            self.graph.query(f"CREATE (:P {{k: {k}, {properties}}})")
+
+    def dump(self, graph: str, branch: str = "main") -> list[dict[str, str]]:
+        with sluice.Graph.open(self.path(graph)) as opened:
+            rows = opened.query("MATCH (a) RETURN properties(a) ORDER BY a.k", branch=branch)
+            return [{name: repr(value) for name, value in row[0].items()} for row in rows]
+
+    def test_no_edit_is_lost(self) -> None:
+        self.create("price: 5, n: 1", "price: 9.99, n: '5'")
+        first, second = self.dump("G")
+        edits = [  # the format, the old and the new text, the changed properties, and whether an import takes them
+            ("csv", ",9.99,", ",10.99,", {"price": "10.99"}, False),
+            ("csv", ",9.99,", ",,", {"price": None}, True),
+            ("jsonl", '"price":9.99,"_extra"', '"price":10.99,"_extra"', {"price": "10.99"}, False),
+            ("jsonl", '"price":9.99,"_extra"', '"price":null,"_extra"', {"price": None}, True),
+            ("jsonl", '"n":"5"', '"n":5', {"n": "5"}, True),
+        ]
+        for number, (format, old, new, changed, imports) in enumerate(edits):
+            self.done("export", "G", out := f"out{number}", "--format", format)
+            file = pathlib.Path(self.path(f"{out}/P.{format}"))
+            self.assertIn(old, file.read_text())
+            file.write_text(file.read_text().replace(old, new, 1))
+            expected = [first, {name: value for name, value in {**second, **changed}.items() if value}]
+            for count, (name, mode) in enumerate(itertools.product(("P", ":P"), ("upsert", "sync", "overwrite"))):
+                with self.subTest(new=new, name=name, mode=mode):
+                    self.graph.create_branch(branch := f"b{number}-{count}")
+                    self.done("load", "G", f"{name}={file}", "--mode", mode, "--branch", branch)
+                    self.assertEqual(self.dump("G", branch), expected)
+            if imports:
+                with self.subTest(new=new):
+                    self.done("import", f"copy{number}", out)
+                    self.assertEqual(self.dump(f"copy{number}"), expected)
+
+    def test_without_a_mark_a_cell_replaces_its_member_unless_it_is_empty(self) -> None:
+        self.create("price: 5")
+        rows = 'k,price,_extra\n1,,"{""price"":9.99}"\n2,10.99,"{""price"":9.99}"\n3,3.0,"{""price"":3.0}"\n'
+        self.done("load", "G", "P=" + self.write("rows.csv", rows))
+        self.assertEqual([row["price"] for row in self.dump("G")], ["5", "9.99", "10.99", "3.0"])
+
+    def test_one_odd_value_leaves_the_other_rows_their_kinds(self) -> None:
+        self.create(
+            "d: date('2020-01-01'), t: datetime('2020-01-01T10:00:00Z'), n: 1, b: true, l: [1], w: 1, f: 2.0",
+            "d: 'unknown', t: 1, n: 'n/a', b: 'x', l: 'x', w: 2.5, f: 3",
+        )
+        expected = self.dump("G")
+        for format in "arrow", "parquet":
+            with self.subTest(format):
+                self.done("export", "G", format, "--format", format)
+                file = pathlib.Path(self.path(f"{format}/P.{format}")).rename(self.path(f"moved.{format}"))
+                for name in "P", ":P", "type:P":
+                    self.done("load", "G", f"{name}={file}", "--mode", "upsert")
+                    self.assertEqual(self.dump("G"), expected)
+                self.done("init", fresh := f"fresh-{format}", "--open")
+                self.done("load", fresh, f"P={file}")
+                self.assertEqual(self.dump(fresh), expected)
+
+    def test_describe_and_sql_take_the_names_of_other_readers(self) -> None:
+        self.create("price: 5")
+        self.graph.query("CREATE (:P:Staff)")
+        for name, rows in ("P", 2), ("type:P", 1):
+            self.assertEqual(self.done("describe", "G", name, "--json").document["rows"], rows)
+            counted = self.done("sql", "G", f'SELECT count(*) AS n FROM "{name}"', "--format", "jsonl")
+            self.assertEqual(counted.document, {"n": rows})
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 /* See echo.h. */
 #include "worker/ingest/echo.h"
-#include "store/schema/extra.h"
+#include "store/labels/source.h"
 #include "store/schema/families.h"
 #include "store/value/scalar.h"
 #include <string.h>
@@ -46,7 +46,16 @@ static bool is_same_number(const st_node *member, st_datum text)
     return has_float && st_parse_f64(member->text, member->length, &own) == ST_PARSE_OK && own == shown;
 }
 
-sluice_status wk_is_echo(const st_node *member, st_datum text, bool *ret_is, sluice_error *err)
+/* In JSON, "5" and 5 are different values with one text. */
+static bool has_other_kind(const st_node *member, wk_cell cell)
+{
+    if (cell.kind < WK_CELL_STRING || member->kind == ST_NODE_OBJECT)
+        return false;
+    return (cell.kind == WK_CELL_STRING) != (member->kind == ST_NODE_STRING);
+}
+
+/* The cell's text may spell a number or JSON in another way, as a wider column or another program does. */
+static sluice_status is_echo(const st_node *member, st_datum text, bool *ret_is, sluice_error *err)
 {
     st_datum_room room = {0};
     st_datum compact = {0};
@@ -64,6 +73,35 @@ sluice_status wk_is_echo(const st_node *member, st_datum text, bool *ret_is, slu
     return status;
 }
 
+const st_node *wk_find_mark(const st_extra *extra)
+{
+    const st_node *mark = st_extra_find(extra, ST_EXPORT_MARK, strlen(ST_EXPORT_MARK));
+
+    if (!mark || mark->kind != ST_NODE_OBJECT)
+        return NULL;
+    for (const st_node *entry = mark->first; entry; entry = entry->next)
+        if (entry->kind != ST_NODE_STRING ||
+            (strcmp(entry->text, ST_PROPERTY_EXTRA) != 0 && !st_type_parse(entry->text, &(st_type){0})))
+            return NULL;
+    return mark->first ? mark : NULL;
+}
+
+sluice_status wk_sift_member(const st_node *member, const st_node *mark, wk_cell cell, bool is_upsert, pf_buffer *kept,
+                             bool *ret_is_echo, sluice_error *err)
+{
+    *ret_is_echo = false;
+    if (cell.kind > WK_CELL_NULL && !has_other_kind(member, cell))
+        PF_TRY(is_echo(member, (st_datum){cell.text, cell.length}, ret_is_echo, err));
+    if (!mark || member == mark)
+        return SLUICE_OK;
+    const bool is_unedited = *ret_is_echo || (cell.kind == WK_CELL_ABSENT && is_upsert);
+    if (!is_unedited && st_node_member(mark, member->name))
+        return SLUICE_OK;
+    return st_extra_put(kept, member, err);
+}
+
+/* ---- records of the loader ---- */
+
 /* The field that fills this column of the type; the number of fields if there is none. */
 static uint32_t find_field(const wk_mapping *mapping, uint32_t column)
 {
@@ -74,45 +112,70 @@ static uint32_t find_field(const wk_mapping *mapping, uint32_t column)
     return i;
 }
 
-static st_datum text_of(const wk_rows *rows, wk_record *record, uint32_t field)
+/* A malformed cell is left to the format, which reports it. */
+static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_t field, wk_cell *ret_cell,
+                               sluice_error *err)
 {
-    st_datum text = {0};
-    text.bytes = rows->input->format->text(rows->input, record, field, &text.length);
-    return text;
-}
-
-static sluice_status clear_echo(const wk_rows *rows, wk_record *record, const st_node *member, sluice_error *err)
-{
-    const int property = st_extra_property(rows->columns->type, member);
-    const uint32_t field = property < 0 ? record->kept : find_field(record->mapping, (uint32_t)property + rows->ends);
-    bool is_echo = false;
-
-    if (field < record->kept)
-        PF_TRY(wk_is_echo(member, text_of(rows, record, field), &is_echo, err));
-    if (is_echo)
-        rows->input->format->clear(record, field);
+    *ret_cell = (wk_cell){WK_CELL_ABSENT, "", 0};
+    if (field >= record->kept)
+        return SLUICE_OK;
+    if (input->format->cell)
+        return input->format->cell(input, record, field, ret_cell, &(wk_fault){0}, err);
+    const unsigned flags = record->fields[field].flags; /* of JSON, where only strings need a kind of their own */
+    ret_cell->kind = flags & WK_FIELD_QUOTED ? WK_CELL_STRING : WK_CELL_OBJECT;
+    ret_cell->text = input->format->text(input, record, field, &ret_cell->length);
+    if (flags & WK_FIELD_NULL)
+        ret_cell->kind = WK_CELL_NULL;
     return SLUICE_OK;
 }
 
-/* A malformed record or cell is left to the format, which reports it. */
-sluice_status wk_clear_echoes(const wk_rows *rows, wk_record *record, sluice_error *err)
+/* Makes the record's echoes null, and fills `kept`. */
+static sluice_status sift_members(const wk_rows *rows, wk_record *record, const st_extra *extra, pf_buffer *kept,
+                                  sluice_error *err)
 {
-    st_extra extra = {0};
-    pf_buffer cell = {0};
+    const st_node *mark = wk_find_mark(extra);
 
-    if (rows->extra < 0 || !rows->input->format->clear || record->fault || !record->mapping->present[rows->extra])
-        return SLUICE_OK;
-    const uint32_t field = find_field(record->mapping, (uint32_t)rows->extra);
-    const st_datum text = field < record->kept ? text_of(rows, record, field) : (st_datum){0};
-    if (text.length == 0 || *(const char *)text.bytes != '{')
-        return SLUICE_OK;
-    PF_TRY(pf_buffer_append(&cell, text.bytes, text.length, err)); /* the next field's text may replace it */
-    sluice_status status = SLUICE_OK;
-    if (st_extra_parse((st_datum){cell.data, cell.length}, &extra, NULL) == SLUICE_RESOURCE_LIMIT)
+    for (const st_node *member = extra->first; member; member = member->next) {
+        const int property = st_extra_property(rows->columns->type, member);
+        uint32_t field = record->kept;
+        bool is_shown = false;
+        wk_cell cell;
+        if (property >= 0)
+            field = find_field(record->mapping, (uint32_t)property + rows->ends);
+        PF_TRY(read_cell(rows->input, record, field, &cell, err));
+        PF_TRY(wk_sift_member(member, mark, cell, rows->columns->partial, kept, &is_shown, err));
+        if (is_shown)
+            rows->input->format->clear(record, field);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status wk_add_without_echoes(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
+{
+    const wk_format_ops *format = rows->input->format;
+    st_extra extra = {0};
+    pf_buffer given = {0}, kept = {0};
+    wk_cell cell = {0};
+    sluice_status status;
+
+    if (rows->extra >= 0 && format->clear && !record->fault && record->mapping->present[rows->extra])
+        PF_TRY(read_cell(rows->input, record, find_field(record->mapping, (uint32_t)rows->extra), &cell, err));
+    if (cell.length == 0 || cell.text[0] != '{')
+        return format->add(rows, record, fault, err);
+    PF_TRY(pf_buffer_append(&given, cell.text, cell.length, err)); /* the next cell's text may replace it */
+    if (st_extra_parse((st_datum){given.data, given.length}, &extra, NULL) == SLUICE_RESOURCE_LIMIT) {
         status = pf_fail_memory(err);
-    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next)
-        status = clear_echo(rows, record, member, err);
+        goto done;
+    }
+    PF_GOTO(status, done, sift_members(rows, record, &extra, &kept, err));
+    PF_GOTO(status, done, format->add(rows, record, fault, err));
+    if (wk_find_mark(&extra) && !fault->present) {
+        st_builder_truncate(rows->builders[rows->extra], rows->length);
+        status = st_append_datum(rows->builders[rows->extra], (st_datum){kept.data, kept.length}, err);
+    }
+done:
     st_tree_free(extra.tree);
-    pf_buffer_free(&cell);
+    pf_buffer_free(&given);
+    pf_buffer_free(&kept);
     return status;
 }

@@ -629,8 +629,7 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
-    PF_TRY(wk_clear_echoes(rows, record, err));
-    PF_TRY(rows->input->format->add(rows, record, fault, err));
+    PF_TRY(wk_add_without_echoes(rows, record, fault, err));
     if (rows->input->remap.inferred && !fault->present)
         wk_natural_check(rows, record, fault);
     if (fault->present)

@@ -428,7 +428,6 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     const wk_cell *cell = &input->table->cells[column];
     const st_type_def *type = binder->element.type;
     target *place = &own->targets[column];
-    bool repeated = false;
 
     if (!value->present)
         return put_cell(binder, &own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL},
@@ -449,10 +448,6 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     PF_TRY(bind_print_floats(input, column, err));
     if (of == value->type)
         return put_converted(binder, &own->pending, column, of, err);
-    if (has_column && binder->extra.length > 0) /* a type's scan prints such a number in both places */
-        PF_TRY(bind_has_member(st_bytes_of(&binder->extra), field->name, &repeated, err));
-    if (repeated)
-        return put_tag(&own->pending, BIND_TAG_NULL, err);
     if (has_column && bind_fits_column(binder, input, field, binder->verdicts->schema, type, place->at,
                                        (st_typed){value->type, {cell->text, cell->length}}))
         return put_converted(binder, &own->pending, column, of, err);

@@ -122,7 +122,6 @@ sluice_status bind_put_member(bind_state *binder, const bind_field *field, const
                               wk_fault *fault, sluice_error *err);
 /* Refuses the current row if its value for this column could not be added. */
 sluice_status bind_check_member(bind_state *binder, uint32_t column, sluice_error *err);
-sluice_status bind_has_member(st_datum extra, const char *name, bool *ret_has, sluice_error *err);
 /* A value of this type for the property's column, which is `at` or -1 and keeps its type. */
 st_offer bind_describe_offer(const bind_field *field, const st_type_def *type, int at, st_type value);
 /* Does that column take the value? A vector converts what it can, as in a statement, so it needs the text. */

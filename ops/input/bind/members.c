@@ -127,13 +127,3 @@ sluice_status bind_check_member(bind_state *binder, uint32_t column, sluice_erro
     refuse_member(field, &offer, &fault);
     return BIND_REFUSE(binder, fault.code, fault.hint, "%s", fault.text);
 }
-
-sluice_status bind_has_member(st_datum extra, const char *name, bool *ret_has, sluice_error *err)
-{
-    st_extra given = {0};
-
-    PF_TRY(st_extra_parse(extra, &given, err));
-    *ret_has = st_extra_find(&given, name, strlen(name)) != NULL;
-    st_tree_free(given.tree);
-    return SLUICE_OK;
-}

@@ -166,11 +166,15 @@ void bind_read_value(const bind_state *binder, uint32_t column)
     const bind_input *input = binder->input;
     bind_field *field = &input->fields.items[column];
     const wk_cell *cell = &input->table->cells[column];
-    const wk_floats *floats = input->table->columns[column].floats;
+    const imp_column *given = &input->table->columns[column];
+    const wk_floats *floats = given->floats;
 
     field->value = (bind_value){field->type, .present = cell->kind > WK_CELL_NULL};
     if (!field->value.present)
         return;
+    if (cell->kind == WK_CELL_QUOTED && given->is_marked && parse_as(input, column, given->marked_type))
+        return;
+    field->value.type = field->type;
     if (floats && floats->value.bytes) {
         PF_ASSERT(floats->type == field->type);
         field->value.datum = floats->value;

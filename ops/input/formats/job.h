@@ -52,6 +52,8 @@ typedef struct imp_column {
     uint64_t used_at;   /* the last row in which a mapping read it */
 
     struct wk_floats *floats; /* if set, a scan puts lists there where it can, and leaves their cells' text empty */
+    bool is_marked; /* it is typed, but its cells that are WK_CELL_QUOTED were exported from a column of this type: */
+    st_type marked_type;
 } imp_column;
 
 typedef struct imp_table {

@@ -264,24 +264,66 @@ sluice_status imp_each_record(const imp_scan *scan, const wk_columns *columns, w
     return read_view(job, table, &view, IMP_ALL_ROWS, each, context, err);
 }
 
-/* Makes the cells null that only show a member of the row's `_extra` (worker/ingest/echo.h). */
-static sluice_status clear_echoes(imp_table *table, const wk_cell *members, sluice_error *err)
+/* The column of the member's property, or IMP_NONE. Echoes and marks are described in worker/ingest/echo.h. */
+static uint32_t find_shown(const imp_table *table, const st_node *member)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (strlen(table->columns[i].name) == member->name_length && strcmp(table->columns[i].name, member->name) == 0)
+            return i;
+    return IMP_NONE;
+}
+
+/* Makes a cell of a typed column text again, if the mark gives it another type. */
+static void restore_types(imp_table *table, const st_node *mark)
+{
+    IMP_EACH (const st_node, entry, mark->first) {
+        const uint32_t i = find_shown(table, entry);
+        if (i == IMP_NONE || table->cells[i].kind != WK_CELL_STORED ||
+            !st_type_parse(entry->text, &table->columns[i].marked_type))
+            continue;
+        table->columns[i].is_marked = true;
+        table->cells[i].kind = WK_CELL_QUOTED;
+    }
+}
+
+/* Makes the row's echoes null. If it has a mark, `kept` becomes its `_extra`. */
+static sluice_status sift_members(const imp_scan *scan, const st_extra *extra, wk_cell *members, pf_buffer *kept,
+                                  sluice_error *err)
+{
+    const wk_cell null = {WK_CELL_NULL, "", 0}, absent = {WK_CELL_ABSENT, "", 0};
+    const bool is_upsert = scan->job->options.mode == CO_LOAD_UPSERT;
+    const st_node *mark = wk_find_mark(extra);
+    imp_table *table = scan->table;
+
+    IMP_EACH (const st_node, member, extra->first) {
+        const uint32_t i = find_shown(table, member);
+        bool is_echo = false;
+        PF_TRY(wk_sift_member(member, mark, i == IMP_NONE ? absent : table->cells[i], is_upsert, kept, &is_echo, err));
+        const bool may_be_endpoint = imp_is_one_of(member->name, member->name_length, "from to") &&
+                                     !(mark && st_node_member(mark, member->name));
+        if (is_echo && !may_be_endpoint && &table->cells[i] != members)
+            table->cells[i] = null;
+    }
+    if (!mark)
+        return SLUICE_OK;
+    restore_types(table, mark);
+    *members = kept->length > 0 ? (wk_cell){members->kind, (const char *)kept->data, kept->length} : null;
+    return SLUICE_OK;
+}
+
+/* Delivers a row that has `_extra`. If that is malformed, it is reported where it is loaded. */
+static sluice_status deliver_without_echoes(const imp_scan *scan, wk_cell *members, sluice_error *err)
 {
     st_extra extra = {0};
-    sluice_status status = SLUICE_OK;
+    pf_buffer kept = {0};
 
     if (st_extra_parse((st_datum){members->text, members->length}, &extra, NULL) == SLUICE_RESOURCE_LIMIT)
-        return pf_fail_memory(err); /* a malformed cell is reported where it is loaded */
-    for (uint32_t i = 0; i < table->count && status == SLUICE_OK; i++) {
-        wk_cell *cell = &table->cells[i];
-        const st_node *member = st_extra_find(&extra, table->columns[i].name, strlen(table->columns[i].name));
-        bool is_echo = false;
-        if (member && cell != members && imp_has_value(table, i))
-            status = wk_is_echo(member, (st_datum){cell->text, cell->length}, &is_echo, err);
-        if (is_echo)
-            *cell = (wk_cell){WK_CELL_NULL, "", 0};
-    }
+        return pf_fail_memory(err);
+    sluice_status status = sift_members(scan, &extra, members, &kept, err);
+    if (status == SLUICE_OK)
+        status = scan->each(scan->context, scan->table, err);
     st_tree_free(extra.tree);
+    pf_buffer_free(&kept);
     return status;
 }
 
@@ -303,7 +345,7 @@ sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, slui
         const imp_column *column = &table->columns[i];
         if (column->name[0] == '_' && imp_has_value(table, i) && !column->ignored &&
             strcmp(column->name, ST_PROPERTY_EXTRA) == 0)
-            PF_TRY(clear_echoes(table, &table->cells[i], err));
+            return deliver_without_echoes(scan, &table->cells[i], err);
     }
     if (!fault->present || scan->with_malformed)
         return scan->each(scan->context, table, err);
