@@ -117,6 +117,12 @@ static uint64_t derive_property_id(const st_schema *schema, uint64_t table, st_t
     return derive_id(schema, description, strlen(description));
 }
 
+bool st_property_was_dropped(const st_schema *schema, const st_type_def *type, const st_property *like)
+{
+    const uint64_t first_id = derive_property_id(&(st_schema){0}, type->table, like->type, like->name);
+    return st_type_find_property(type, like->name) < 0 && st_schema_is_retired(schema, first_id);
+}
+
 void st_property_assign_id(const st_schema *schema, st_type_def *type, uint32_t index, uint64_t counted)
 {
     st_property *property = &type->properties[index];

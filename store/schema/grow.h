@@ -71,6 +71,8 @@ sluice_status st_schema_derive_missing_ids(st_schema *schema, sluice_error *err)
 /* ---- for whatever drops types or properties ---- */
 
 bool st_schema_is_retired(const st_schema *schema, uint64_t id);
+/* Has the type lost an inferred column with the name and the type of this property? */
+bool st_property_was_dropped(const st_schema *schema, const st_type_def *type, const st_property *like);
 /* Does nothing if the id is in use, or below ST_DERIVED_ID_FIRST. */
 sluice_status st_schema_retire(st_schema *schema, uint64_t id, sluice_error *err);
 /* Retires in `schema` the derived ids that `older` has or has retired, unless `schema` uses them. */

@@ -1,5 +1,6 @@
 /* See label_changes.h. */
 #include "store/schema/label_changes.h"
+#include "store/schema/grow.h"
 #include "store/schema/indexes.h"
 #include <string.h>
 
@@ -157,17 +158,35 @@ static sluice_status recall_rename(const st_schema *older, const st_label_change
     return SLUICE_OK;
 }
 
+/* Has a type of the file omitted this column of `before`, and has the graph already dropped it from both? */
+static bool has_followed_drop(const st_schema *older, const st_schema *parsed, const st_type_def *before,
+                              const st_property *property)
+{
+    if (!property->inferred || !st_property_was_dropped(older, before, property))
+        return false;
+    for (const st_type_def *origin = older->types; origin < older->types + older->type_count; origin++) {
+        const st_type_def *given = st_schema_find(parsed, origin->name);
+        if (given && st_type_find_property(given, property->name) < 0 &&
+            st_label_change_reaches(&(st_label_change){.own = labels_of(origin)}, before) &&
+            st_property_was_dropped(older, origin, property))
+            return true;
+    }
+    return false;
+}
+
 sluice_status st_label_changes_recall(const st_schema *older, st_schema *parsed, sluice_error *err)
 {
-    for (const st_type_def *type = parsed->types; older->open && type < parsed->types + parsed->type_count; type++) {
+    for (st_type_def *type = parsed->types; older->open && type < parsed->types + parsed->type_count; type++) {
         const st_type_def *origin = st_schema_find(older, type->name);
-        for (uint32_t i = 0; origin && i < type->property_count; i++) {
+        for (uint32_t i = type->property_count; origin && i-- > 0;) {
             const st_label_change change = {.origin = origin,
                                             .name = type->properties[i].renamed_from,
                                             .new_name = type->properties[i].name,
                                             .own = labels_of(origin)};
             if (change.name && has_new_name(origin, &change))
                 PF_TRY(recall_rename(older, &change, parsed, err));
+            else if (has_followed_drop(older, parsed, origin, &type->properties[i]))
+                PF_TRY(st_label_change_repeat(&(st_label_change){.name = type->properties[i].name}, type, err));
         }
     }
     return SLUICE_OK;

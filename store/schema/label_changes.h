@@ -45,7 +45,8 @@ bool st_label_change_concerns_row(const st_label_change *change, const st_proper
 /* Drops or renames the column of the change's name in a type of a schema that has been parsed, but not yet accepted. It does
  * nothing if that column has a rule or an index, or if the new name is taken. */
 sluice_status st_label_change_repeat(const st_label_change *change, st_type_def *type, sluice_error *err);
-/* Lets a file with a rename be applied again: where the graph has already repeated that rename, `parsed` repeats it too. */
+/* Lets a file be applied again: where the graph has already repeated one of its renames or drops, `parsed` repeats it too.
+ * Only inferred columns leave a trace of their drop. */
 sluice_status st_label_changes_recall(const st_schema *older, st_schema *parsed, sluice_error *err);
 
 typedef struct st_following {        /* the members of one row after the other */

@@ -122,6 +122,14 @@ class LabelProperties(ProgramTest):
         self.graph.apply_schema(schema, allow_data_loss=True)
         self.assertEqual(self.values("line")["b"], "in-column")
 
+    def test_a_drop_may_be_applied_again_and_the_older_file_adds_the_columns(self) -> None:
+        self.graph.query("CREATE (:P {ssn: '1'}), (:P:Staff {ssn: '2'})")
+        older, schema = self.graph.schema(), self.changed("P", ssn=None)
+        self.graph.apply_schema(schema, allow_data_loss=True)
+        self.assertEqual(self.command("plan", schema, "--json").document["steps"], [])
+        self.graph.apply_schema(older)
+        self.assertEqual(self.graph.schema(), older)
+
     def test_the_column_of_a_type_without_the_label_never_follows(self) -> None:
         """Another branch may have rows in it that lack the label."""
         self.graph.query("CREATE (:P {ssn: '1'}), (:Q {k: 2, ssn: '2'}), (:Q {k: 3})")
