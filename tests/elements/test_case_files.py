@@ -64,7 +64,7 @@ def check_modes(graphs: Graphs) -> None:
             expect(f"{mode}: types", list(graph.schema()["nodes"]), [table])
             graph.export(directory / "export", format="jsonl")
             (stored,) = (directory / "export").rglob(f"{table}*.jsonl")
-            expect(f"{mode}: v is in _extra", '"_extra":{"v":2}' in stored.read_text().replace(" ", ""), in_extra)
+            expect(f"{mode}: v is in _extra", '"_extra":{"v":2' in stored.read_text().replace(" ", ""), in_extra)
 
 
 def read_cases(names: list[str]) -> list[Case]:

@@ -48,7 +48,7 @@ class BareNames(ProgramTest):
     def test_other_names_are_tables(self) -> None:
         graph = self.create(DOCS, "CREATE (:Doc:X {n: 3, t: 5})")
         self.assertEqual(self.numbers(graph.to_arrow("type:Doc")), [1])
-        self.assertEqual(self.done("describe", "G", "Doc", "--json").document["rows"], 1)
+        self.assertEqual(self.done("describe", "G", "type:Doc", "--json").document["rows"], 1)
         self.assertEqual(graph.to_arrow("Doc_X")["t"].to_pylist(), ["two fish", "5"])
         self.assertEqual(graph.to_arrow("type:Doc_X")["t"].to_pylist(), ["two fish", None])
         self.assertEqual(self.numbers(graph.sql("FROM Doc_X WHERE t = 5")), [3])

@@ -71,6 +71,18 @@ class ExportKinds(ProgramTest):
                     self.done("load", "G", *inputs, "--mode", mode, "--branch", branch)
                     self.assertEqual(self.dump("G", branch), [] if mode == "delete" else self.expected)
 
+    def test_a_typed_file_keeps_every_kind_under_its_label(self) -> None:
+        text = "MATCH (a:Item) RETURN properties(a) ORDER BY a.n"
+        for format in "arrow", "parquet":
+            self.done("export", "G", format, "--format", format)
+            self.done("load", "G", f":Item={format}/Item.{format}", "--mode", "upsert")
+            self.assertEqual(self.dump("G"), self.expected)
+            with sluice.Graph.create(self.path(f"fresh-{format}"), {"open": True}) as fresh:
+                self.done("schema", "open", f"fresh-{format}", "--points")
+                self.done("load", f"fresh-{format}", f":Item={format}/Item.{format}")
+                rows = [{name: repr(value) for name, value in row[0].items()} for row in fresh.query(text)]
+                self.assertEqual(rows, self.expected[::2])
+
     def test_an_edited_cell_replaces_the_value(self) -> None:
         self.done("export", "G", "out", "--format", "jsonl")
         file = pathlib.Path(self.path("out/Item.jsonl"))
@@ -107,7 +119,7 @@ class EditedExports(ProgramTest):
             self.assertIn(old, file.read_text())
             file.write_text(file.read_text().replace(old, new, 1))
             expected = [first, {name: value for name, value in {**second, **changed}.items() if value}]
-            for count, (name, mode) in enumerate(itertools.product(("P", ":P"), ("upsert", "sync", "overwrite"))):
+            for count, (name, mode) in enumerate(itertools.product(("type:P", ":P"), ("upsert", "sync", "overwrite"))):
                 with self.subTest(new=new, name=name, mode=mode):
                     self.graph.create_branch(branch := f"b{number}-{count}")
                     self.done("load", "G", f"{name}={file}", "--mode", mode, "--branch", branch)

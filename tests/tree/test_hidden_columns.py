@@ -19,7 +19,7 @@ USE_NAMES = """
     ops/input/bind/headings.c ops/input/import/names.c ops/input/formats/table.c ops/read/traverse.c
     store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
-    store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/input/import/plan.c
+    store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/input/import/plan.c worker/ingest/echo.c
 """
 CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(extra|labels)_column)\b"
 CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
@@ -32,7 +32,7 @@ USE_CELLS = """
     store/index/build.c store/index/vector.c store/index/vector.h store/labels/element_text.c store/read/memos.c
     store/rules/rule_check.c store/labels/rule_values.c store/labels/source_shapes.c store/schema/extra.h
     store/schema/scope.c store/schema/scope.h store/search/search.c store/search/values.c store/search/vector_search.c
-    worker/ingest/check.c worker/ingest/echo.c worker/ingest/rows.c worker/load/upsert.c store/schema/row_properties.c
+    worker/ingest/check.c worker/ingest/rows.c worker/load/upsert.c store/schema/row_properties.c
     store/schema/row_properties.h
 """
 

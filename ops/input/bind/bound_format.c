@@ -502,6 +502,8 @@ static sluice_status add_offer(wk_rows *rows, bound_reader *reader, uint32_t i, 
     if (may_fit && bind_fits_column(route->binder, route->input, given, rows->columns->schema, type, at,
                                     (st_typed){offer->type, offer->text}))
         return add_text(rows, reader, i, fault, err);
+    if (reader->fields[reader->count + BIND_ADDED_EXTRA].tag != BIND_TAG_NULL) /* the cell replaces a given member */
+        PF_TRY(bind_remove_member(&reader->extra, given->member ? given->member : given->name, err));
     if (!rows->columns->schema->open || rows->extra < 0)
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column \"%s\": type %s has no such property", given->name,
                      type->name);
@@ -545,22 +547,6 @@ static sluice_status add_extra(wk_rows *rows, bound_reader *reader, wk_fault *fa
                : wk_rows_nothing(rows, target, true, fault, err);
 }
 
-/* Starts the row's `_extra` with the given members, except those that a cell replaces. */
-static sluice_status copy_members(bound_reader *reader, st_datum given, sluice_error *err)
-{
-    st_extra extra = {0};
-    sluice_status status = SLUICE_OK;
-
-    PF_TRY(st_extra_parse(given, &extra, err));
-    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
-        const uint32_t i = bind_find_field(reader->route->input, member->name);
-        if (i == IMP_NONE || reader->fields[i].tag != BIND_TAG_OFFER)
-            status = st_extra_put(&reader->extra, member, err);
-    }
-    st_tree_free(extra.tree);
-    return status;
-}
-
 static sluice_status add_record(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     bound_reader *reader = (bound_reader *)record;
@@ -574,7 +560,7 @@ static sluice_status add_record(wk_rows *rows, wk_record *record, wk_fault *faul
     }
     reader->extra.length = 0;
     if (extra->tag != BIND_TAG_NULL)
-        PF_TRY(copy_members(reader, extra->content.text, err));
+        PF_TRY(pf_buffer_append(&reader->extra, extra->content.text.bytes, extra->content.text.length, err));
     for (uint32_t i = 0; i < reader->count + BIND_ADDED_EXTRA && !fault->present; i++)
         if (reader->record.mapping->targets[i].kind != WK_TARGET_IGNORE ||
             (i < reader->count && input->fields.items[i].role == BIND_PROPERTY))

@@ -122,6 +122,7 @@ sluice_status bind_put_member(bind_state *binder, const bind_field *field, const
                               wk_fault *fault, sluice_error *err);
 /* Refuses the current row if its value for this column could not be added. */
 sluice_status bind_check_member(bind_state *binder, uint32_t column, sluice_error *err);
+sluice_status bind_remove_member(pf_buffer *extra, const char *name, sluice_error *err); /* it may be absent */
 /* A value of this type for the property's column, which is `at` or -1 and keeps its type. */
 st_offer bind_describe_offer(const bind_field *field, const st_type_def *type, int at, st_type value);
 /* Does that column take the value? A vector converts what it can, as in a statement, so it needs the text. */

@@ -127,3 +127,22 @@ sluice_status bind_check_member(bind_state *binder, uint32_t column, sluice_erro
     refuse_member(field, &offer, &fault);
     return BIND_REFUSE(binder, fault.code, fault.hint, "%s", fault.text);
 }
+
+sluice_status bind_remove_member(pf_buffer *extra, const char *name, sluice_error *err)
+{
+    st_extra given = {0};
+    pf_buffer rest = {0};
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(st_extra_parse(st_bytes_of(extra), &given, err));
+    const st_node *removed = st_extra_find(&given, name, strlen(name));
+    for (const st_node *member = given.first; removed && member && status == SLUICE_OK; member = member->next)
+        if (member != removed)
+            status = st_extra_put(&rest, member, err);
+    if (removed) {
+        pf_buffer_free(extra);
+        *extra = rest;
+    }
+    st_tree_free(given.tree);
+    return status;
+}
