@@ -492,25 +492,22 @@ static sluice_status add_offer(wk_rows *rows, bound_reader *reader, uint32_t i, 
     const bind_route *route = reader->route;
     const bind_field *given = &route->input->fields.items[i];
     const bind_offered *offer = &reader->fields[i].content;
-    const bound_field *extra = &reader->fields[reader->count + BIND_ADDED_EXTRA];
     const wk_target *target = &reader->record.mapping->targets[i];
     const st_type_def *type = rows->columns->type;
     const int at = target->kind == WK_TARGET_COLUMN ? (int)(target->column - rows->ends) : -1;
     const bool may_fit = at >= 0 && !(offer->flags & BIND_MUST_SPILL);
-    bool repeated = false;
 
     if (may_fit && type->properties[at].type == offer->type)
         return offer->value.bytes ? add_value(rows, reader, i, fault, err) : add_text(rows, reader, i, fault, err);
-    if (extra->tag != BIND_TAG_NULL && !(offer->flags & BIND_MUST_SPILL))
-        PF_TRY(bind_has_member(extra->content.text, given->name, &repeated, err));
-    if (!repeated && may_fit &&
-        bind_fits_column(route->binder, route->input, given, rows->columns->schema, type, at,
-                         (st_typed){offer->type, offer->text}))
+    if (may_fit && bind_fits_column(route->binder, route->input, given, rows->columns->schema, type, at,
+                                    (st_typed){offer->type, offer->text}))
         return add_text(rows, reader, i, fault, err);
-    if (!repeated && (!rows->columns->schema->open || rows->extra < 0))
+    if (reader->fields[reader->count + BIND_ADDED_EXTRA].tag != BIND_TAG_NULL) /* the cell replaces a given member */
+        PF_TRY(bind_remove_member(&reader->extra, given->member ? given->member : given->name, err));
+    if (!rows->columns->schema->open || rows->extra < 0)
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column \"%s\": type %s has no such property", given->name,
                      type->name);
-    else if (!repeated)
+    else
         PF_TRY(bind_put_member(route->binder, given, offer, &reader->extra, fault, err));
     return at < 0 || fault->present ? SLUICE_OK : wk_rows_nothing(rows, target, true, fault, err);
 }
