@@ -17,7 +17,11 @@ static sluice_status choose_kind(imp_job *job, co_part_kind *ret_kind, sluice_er
     job->as_loaded = job->schema_only = true;
     PF_TRY(imp_read_base(job, err));
     PF_TRY(bind_find_need(job, &need, err));
-    *ret_kind = need == BIND_NEVER ? CO_PART_STAGED : CO_PART_UNBOUND;
+    *ret_kind = need == BIND_NEVER && !job->base->open ? CO_PART_STAGED : CO_PART_UNBOUND;
+    co_load_input *inputs = (void *)job->inputs.data;
+    for (uint32_t i = 0; *ret_kind == CO_PART_UNBOUND && i < job->options.input_count; i++)
+        if (inputs[i].given_name) /* the commit resolves the name again, in its own schema */
+            inputs[i].type = inputs[i].given_name;
     return SLUICE_OK;
 }
 

@@ -198,7 +198,7 @@ class Statements(IndexTest):
         properties = graph.schema()["nodes"]["Doc"]["properties"]
         self.assertEqual([properties[name] for name in ("year", "title", "v")], ["int64?", "string?", "list<float64>?"])
         self.assertEqual(graph.query("MATCH (d:Doc {year: 1962}) RETURN d.title").all(), [(7,)])
-        self.assertEqual(graph.to_arrow("type:Doc")["v"].null_count, 0)
+        self.assertEqual(graph.to_arrow("Doc")["v"].to_pylist(), [None, [0.1, 2.0]])
         labels = sorted(row[3] for row in self.shown(graph) if row[0] == "by_year")
         self.assertEqual(labels, [["Doc"]])
         graph.query("DROP INDEX by_year")
