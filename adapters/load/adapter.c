@@ -235,7 +235,7 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
     PF_TRY(annotate(job, write, err));
     if (reads)
         PF_TRY(reads->declare(reads->context, st_snapshot_view(write->base)->schema, &write->reads, err));
-    if (job->layout)
+    if (job->given)
         PF_TRY(job->given->spec->options->binder->add_reads(job, &write->reads, err));
     PF_TRY(load_review_plan(job, err));
     return job->given ? load_layout_note(job, &write->delta.commit.id, err) : SLUICE_OK;

@@ -73,6 +73,7 @@ typedef struct load_binder {
     sluice_status (*holds)(struct load_job *job, st_snapshot *base, bool *ret_holds, sluice_error *err);
     /* The leader, in each plan of a layout that is not empty: */
     sluice_status (*check_limits)(struct load_job *job, st_snapshot *base, sluice_error *err);
+    /* The leader, in each plan: */
     sluice_status (*add_reads)(struct load_job *job, co_read_set *reads, sluice_error *err);
     /* The owner: reports the warnings, and turns the counts by type into counts by the given names. With result->is_planned
      * it may also run in the leader, and must do only the former. */

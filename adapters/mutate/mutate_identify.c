@@ -281,10 +281,14 @@ static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned
     const st_type_def *declared = NULL;
     if (is_label(draft->name) && draft->name->source && binder->schema->open && !among)
         declared = st_declared_end(draft->name->source, end == MUT_TO);
-    if (declared)
+    st_scope declared_nodes = {.count = 1, .labels = &kind};
+    if (declared) {
         kind = st_type_label(declared, 0);
-    const st_scope declared_label = {.count = 1, .labels = &kind};
-    PF_TRY(mut_find_by_name(binder, among ? &among->scope : declared ? &declared_label : scope, name, &match, err));
+        if (st_type_holds_label(binder->job->schema, declared))
+            declared_nodes = (st_scope){.type = declared->name};
+        scope = &declared_nodes;
+    }
+    PF_TRY(mut_find_by_name(binder, among ? &among->scope : scope, name, &match, err));
     if (!match.element)
         return match.by_value || !edge ? miss(binder, draft, among ? among->text : kind, name, err) : SLUICE_OK;
     *ret_table = match.element->table;

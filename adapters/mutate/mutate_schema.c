@@ -89,7 +89,8 @@ static sluice_status define_name(const mut_binder *binder, mut_name *name, bool 
     }
     if (source) {
         name->source = source;
-        name->direct = st_label_is_table(source) ? source->parts->type : NULL;
+        if (st_sole_table(source) && source->parts->whole)
+            name->direct = source->parts->type;
         return keep_labels(binder, &source->scope, &name->scope, err);
     }
     if (!creates && binder->bound->grown)

@@ -56,10 +56,9 @@ const st_type_def *st_declared_end(const st_source *label, bool is_target)
     return NULL;
 }
 
-/* Has this node type one label, and exactly the nodes with that label? */
-static bool holds_its_label(const st_schema *schema, const st_type_def *node)
+bool st_type_holds_label(const st_schema *schema, const st_type_def *node)
 {
-    if (!st_type_is_declared(node) || st_type_label_count(node) != 1 || st_type_stores_labels(node))
+    if (!st_type_is_declared(node) || st_type_label_count(node) != 1)
         return false;
     const char *label = st_type_label(node, 0);
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count && !type->edge; type++)
@@ -68,13 +67,16 @@ static bool holds_its_label(const st_schema *schema, const st_type_def *node)
     return true;
 }
 
-bool st_label_is_table(const st_source *label)
+const st_type_def *st_sole_table(const st_source *label)
 {
     const st_schema *schema = label->schema;
     const st_type_def *type = st_declared_table(label);
 
-    if (!type || label->part_count != 1 || !label->parts[0].whole || pf_test_switch("SLUICE_TEST_BY_LABEL", 0))
-        return false;
-    return !type->edge ||
-           (holds_its_label(schema, &schema->types[type->from]) && holds_its_label(schema, &schema->types[type->to]));
+    if (!type || label->part_count != 1 || pf_test_switch("SLUICE_TEST_BY_LABEL", 0))
+        return NULL;
+    if (!type->edge)
+        return type;
+    const bool has_sole_ends = st_type_holds_label(schema, &schema->types[type->from]) &&
+                               st_type_holds_label(schema, &schema->types[type->to]);
+    return has_sole_ends ? type : NULL;
 }

@@ -23,12 +23,15 @@ const st_type_def *st_declared_table(const st_source *label);
 /* The node type that all tables of a source have at one end, or NULL. */
 const st_type_def *st_common_end(const st_source *edges, bool is_target);
 /* The same, but only if that type and one of those tables are declared.
- * An endpoint that states no label has the labels of that type. Keys are unique only within a label, so a search of all nodes
+ * An endpoint that states no label is a node of that type, or of its label if that has other tables too. Keys are unique only within a label, so a search of all nodes
  * would be ambiguous, and would connect a node of another label where the intended one is missing. */
 const st_type_def *st_declared_end(const st_source *label, bool is_target);
 
-/* Has the declared table exactly the elements of the label, and have its endpoints' tables those of theirs? A writer may then
- * take the faster route by type, which gives the same rows. SLUICE_TEST_BY_LABEL=1 makes the answer false. */
-bool st_label_is_table(const st_source *label);
+/* Is this a declared node type with one label, which no other table can have? */
+bool st_type_holds_label(const st_schema *schema, const st_type_def *node);
+
+/* The declared table, if the label and those of its endpoints have no others. Otherwise NULL, and always with
+ * SLUICE_TEST_BY_LABEL=1. While all its rows have the label, a writer may take the faster route by type, which gives the same rows. */
+const st_type_def *st_sole_table(const st_source *label);
 
 #endif

@@ -175,14 +175,25 @@ class BareNames(ProgramTest):
         self.assertEqual(found, ["Former,2,Bo", "Person,2,Anna"])
 
     def test_a_sync_by_type_notices_that_a_node_loses_its_label_meanwhile(self):
-        self.import_people_and_cities("H")
-        words = "load", "H", "Person=" + self.write("Person.csv", "id,First Name\n1,Ann\n"), "--mode", "sync"
-        process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_TEST_BULK": "1"})
-        stopped = self.stopped_process(process)
-        self.finish(self.start("query", "H", "MATCH (p:Person {id: 2}) REMOVE p:Person SET p:Former"))
-        os.kill(stopped, signal.SIGCONT)
-        self.assertEqual(self.finish(process).code, 0)
-        self.assertEqual(self.ask("H", "MATCH (p:Former) RETURN p.id"), ["2"])
+        for graph, before in ("H", "RETURN 1"), ("I", "MATCH (p:Person {id: 1}) SET p:Former"):
+            self.import_people_and_cities(graph)
+            self.done("query", graph, before)
+            words = "load", graph, "Person=" + self.write("Person.csv", "id,First Name\n1,Ann\n"), "--mode", "sync"
+            process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_TEST_BULK": "1"})
+            stopped = self.stopped_process(process)
+            self.finish(self.start("query", graph, "MATCH (p:Person {id: 2}) REMOVE p:Person SET p:Former"))
+            os.kill(stopped, signal.SIGCONT)
+            self.assertEqual(self.finish(process).code, 0)
+            self.assertEqual(self.ask(graph, "MATCH (p:Former) WHERE NOT p:Person RETURN p.id"), ["2"])
+
+    def test_a_node_keeps_its_other_labels_on_every_route(self):
+        routes = ("load", "0"), ("load", "1"), ("import", "0")
+        for number, ((command, forced), mode) in enumerate(itertools.product(routes, ("upsert", "sync", "overwrite"))):
+            self.import_people_and_cities(graph := f"H{number}")
+            self.done("query", graph, "MATCH (p:Person {id: 1}) SET p:Vip")
+            people = "Person=" + self.write("Person.csv", "id,First Name\n1,Anna\n2,Bo\n")
+            self.done(command, graph, people, "--mode", mode, "--strict", env={"SLUICE_TEST_BY_LABEL": forced})
+            self.assertEqual(self.ask(graph, "MATCH (p:Person:Vip) RETURN p.`First Name` AS name"), ["Anna"])
 
     def test_the_files_of_an_export_name_their_tables_in_every_mode(self):
         self.done("query", "G", "MATCH (a {k: 'a'}), (b {k: 'b'}) CREATE (a)-[:R {at: date('2026-01-31')}]->(b)")

@@ -36,7 +36,7 @@ sluice_status wk_keep_open(const st_schema *schema, const char *const *arguments
     pf_buffer spelled = {0};
     sluice_status status = SLUICE_OK;
 
-    *ret_keep = (wk_keep){.embeddings = embeddings};
+    *ret_keep = (wk_keep){.embeddings = embeddings, .labels = embeddings && schema->open};
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         const char *text = arguments[i];
         status = PF_ARRAY_PUSH(&ret_keep->entries, err, (wk_keep_entry){i, NULL, text});
@@ -153,6 +153,8 @@ bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *
     if (find_listed(keep, stored, property) == ST_ALL_ROWS)
         return true;
     if (property->column < 0 ? keeps_all_members(keep, stored, given) : strcmp(property->name, ST_PROPERTY_TWINS) == 0)
+        return true;
+    if (keep->labels && property->column >= 0 && strcmp(property->name, ST_PROPERTY_LABELS) == 0)
         return true;
     return keep->embeddings && is_half_of_embedding(stored, property) && keeps_other_half(stored, property, given);
 }

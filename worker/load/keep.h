@@ -6,6 +6,7 @@
  *   | named by --keep, for all rows or a name of this one   | is kept                                            |
  *   | without a column, under --keep _extra                 | is kept, unless the record gives `_extra` itself   |
  *   | `_twins`                                              | is kept                                            |
+ *   | `_labels`, in an open graph                           | is kept                                            |
  *   | a vector P and the string P_source, as `embed` writes | both are kept, unless the record gives one         |
  *   | any other                                             | becomes the default or null, and is named as lost  |
  *
@@ -26,7 +27,7 @@ typedef struct
 
 typedef struct wk_keep { /* of one sync, under one schema */
     PF_ARRAY(wk_keep_entry) entries;
-    bool embeddings;
+    bool embeddings, labels;
 } wk_keep;
 
 /* Each argument is PROPERTY or NAME.PROPERTY, with the name of a type, a label or a relationship type. They and the schema are

@@ -454,8 +454,10 @@ bool bind_states_table(const imp_job *job, const char *name); /* although the na
 /* As st_source_find, for a name that was given to this job. */
 sluice_status bind_find_source(const imp_job *job, const st_schema *schema, const char *name, st_wanted wanted,
                                st_source **ret_source, sluice_error *err);
-/* Has a table of the label other rows than those that the inputs reach as rows of tables? */
-sluice_status bind_label_differs(imp_job *job, const st_source *label, bool *ret_differs, sluice_error *err);
+/* Would the load give the same rows if it took the label's declared table for the label? An import also asks for that if the label
+ * has other tables, but those are empty or have inputs of their own. */
+sluice_status bind_equals_table(const imp_job *job, st_snapshot *snapshot, const char *name, bool *ret_equals,
+                                sluice_error *err);
 /* bind_check_names for a later base of a load that is bound. */
 sluice_status bind_check_covered(const imp_job *job, st_snapshot *base, bind_need need, sluice_error *err);
 
@@ -463,6 +465,8 @@ sluice_status bind_check_covered(const imp_job *job, st_snapshot *base, bind_nee
 
 /* Does the survey show that the loader would store the same rows as the binder, if it took this input as it is? */
 sluice_status bind_is_plain(bind_state *binder, const bind_input *input, bool *ret_plain, sluice_error *err);
+/* Does each label among the names equal its table in this base? That is the other condition for the loader's route. */
+sluice_status bind_labels_equal_tables(const bind_state *binder, st_snapshot *base, bool *ret_equal, sluice_error *err);
 
 /* ---- survey.c ---- */
 

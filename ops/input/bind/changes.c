@@ -198,21 +198,6 @@ static sluice_status compare_bases(comparison *all, st_snapshot *later, sluice_e
     return all->is_void || all->names.count == 0 ? SLUICE_OK : search_logs(all, err);
 }
 
-/* The inputs of a plain load were staged as they are, because each label lay in one table. Does it in this schema too? */
-static sluice_status keeps_tables(const bind_state *binder, const st_schema *schema, bool *ret_keeps, sluice_error *err)
-{
-    for (const bind_input *input = binder->inputs; *ret_keeps && input < binder->inputs + binder->input_count;
-         input++) {
-        st_source *label = NULL;
-        if (input->source->type || !input->starts_name)
-            continue;
-        PF_TRY(bind_find_source(binder->request->job, schema, input->name, ST_WANT_ANY, &label, err));
-        *ret_keeps = label && st_label_is_table(label);
-        st_source_close(label);
-    }
-    return SLUICE_OK;
-}
-
 sluice_status bind_holds(load_job *job, st_snapshot *base, bool *ret_holds, sluice_error *err)
 {
     bind_state *binder = job->binding;
@@ -221,12 +206,11 @@ sluice_status bind_holds(load_job *job, st_snapshot *base, bool *ret_holds, slui
     *ret_holds = true;
     if (!binder || !binder->leader)
         return SLUICE_OK;
-    if (!binder->leader->is_complete)
-        return binder->request->binder.declines ? SLUICE_OK
-                                                : keeps_tables(binder, st_snapshot_view(base)->schema, ret_holds, err);
     const st_view *earlier = st_snapshot_view(binder->snapshot), *later = st_snapshot_view(base);
     if (pf_id_equal(&earlier->head, &later->head))
         return SLUICE_OK;
+    if (!binder->leader->is_complete) /* the inputs were staged as they are */
+        return bind_labels_equal_tables(binder, base, ret_holds, err);
     all.is_void = !pf_sha256_equal(&earlier->schema_identity, &later->schema_identity);
     const sluice_status status = all.is_void ? SLUICE_OK : compare_bases(&all, base, err);
     *ret_holds = status == SLUICE_OK && !all.is_void;
@@ -290,11 +274,23 @@ static bool was_searched(const bind_state *binder, const bind_listed *listed)
     return total->names_by_value || total->checks_values || (binder->rows[0] > 0 && binder->mode != CO_LOAD_INSERT);
 }
 
+/* Inputs that were staged as they are rely on each row's having its table's label. */
+static sluice_status read_labels(const bind_state *binder, co_read_set *reads, sluice_error *err)
+{
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        if (!input->source->type && input->starts_name && binder->mode != CO_LOAD_INSERT)
+            PF_TRY(
+                read_column(reads, input->declared, st_type_find_property(input->declared, ST_PROPERTY_LABELS), err));
+    return SLUICE_OK;
+}
+
 sluice_status bind_add_reads(load_job *job, co_read_set *reads, sluice_error *err)
 {
     const bind_state *binder = job->binding;
     const bind_leader *leader = binder->leader;
 
+    if (!leader->is_complete)
+        return read_labels(binder, reads, err);
     for (size_t i = 0; i < leader->retyped.count; i++)
         PF_TRY(co_read_set_add(reads, &(co_read){CO_READ_WHOLE_TABLE, {.table = leader->retyped.items[i]}}, err));
     for (const bind_listed *listed = binder->listed.items; listed < binder->listed.items + binder->listed.count;

@@ -3,6 +3,7 @@
  * covers one table, the survey may then show that the loader can take the inputs as they are (plain.c).
  */
 #include "ops/input/bind/leader.h"
+#include "ops/input/passes/stored.h"
 #include "ops/write/inputs.h"
 
 /* ---- imports ---- */
@@ -63,13 +64,28 @@ static bind_need need_of_other_name(const imp_job *job, const char *name, const 
     return means_label ? BIND_ALWAYS : BIND_NEVER;
 }
 
-/* An import keeps its own steps as long as the declared table has exactly the label's rows. */
+/* Might the label's declared table stand for it? The binder asks again for the base of a plain load, so its rows need not be read
+ * here, unless the inputs lack the names that the binder needs. */
+static sluice_status may_take_table(imp_job *job, const char *name, const st_source *label, bool has_names,
+                                    bool *ret_may, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+
+    *ret_may = st_sole_table(label) != NULL;
+    if ((*ret_may && label->parts->whole) || (bind_is_plain_load(job) && has_names))
+        return SLUICE_OK;
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    const sluice_status status = bind_equals_table(job, snapshot, name, ret_may, err);
+    imp_close_unread(snapshot);
+    return status;
+}
+
 static sluice_status need_of_source(imp_job *job, const char *name, const st_source *source, bind_need *ret_need,
                                     sluice_error *err)
 {
     const wk_dialect *dialect = &job->options.dialect;
     const bool has_names = !dialect->no_header || dialect->columns;
-    bool differs = false;
+    bool is_table = true;
 
     if (!source && imp_without_type_prefix(name) != name) /* an import adds that type, and a load refuses it */
         return SLUICE_OK;
@@ -77,12 +93,9 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
         *ret_need = need_of_other_name(job, name, source);
         return SLUICE_OK;
     }
-    if (!source->type && !st_label_is_table(source)) {
-        differs = true;
-        if (!bind_is_plain_load(job) || !has_names)
-            PF_TRY(bind_label_differs(job, source, &differs, err));
-    }
-    if (differs)
+    if (!source->type)
+        PF_TRY(may_take_table(job, name, source, has_names, &is_table, err));
+    if (!is_table)
         *ret_need = BIND_ALWAYS;
     else if (has_names && (job->base->open || st_type_spills(source->type)))
         *ret_need = BIND_IF_NEEDED;

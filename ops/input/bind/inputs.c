@@ -132,6 +132,12 @@ static sluice_status open_end(bind_state *binder, bind_input *input, bind_role e
         name = source->ends[end]->name;
     else
         name = node ? node->name : find_end_label(binder, input, end);
+    const st_type_def *declared = st_declared_end(source, end == BIND_TO);
+    if (!source->alias && !node && declared && st_type_has_label(declared, name) &&
+        st_type_holds_label(binder->base, declared)) {
+        node = declared;
+        name = node->name;
+    }
     const bool by_type = source->alias || node;
     const uint64_t hash = hash_name(name, by_type ? OF_END_TYPE : OF_END_LABEL);
     if ((*own = recall_source(binder, hash)))

@@ -130,7 +130,7 @@ static sluice_status takes_inputs_as_given(bind_state *binder, bool *ret_takes, 
     *ret_takes = binder->request->binder.is_optional && !binder->has_shared_labels;
     for (uint32_t i = 0; *ret_takes && !binder->request->label_columns && i < binder->input_count; i++)
         PF_TRY(bind_is_plain(binder, &binder->inputs[i], ret_takes, err));
-    return SLUICE_OK;
+    return *ret_takes ? bind_labels_equal_tables(binder, binder->snapshot, ret_takes, err) : SLUICE_OK;
 }
 
 static sluice_status add_binding(const bind_state *binder, const st_view *base, uint32_t *ret_number, sluice_error *err)

@@ -105,7 +105,8 @@ static sluice_status has_unlabelled_row(st_snapshot *snapshot, const st_source *
     const st_type_def *type = st_schema_find(label->schema, label->scope.labels[0]);
     uint64_t labelled = 0, all = 0;
 
-    if (type && st_source_part(label, type->table)) {
+    const st_part *part = type ? st_source_part(label, type->table) : NULL;
+    if (part && !part->whole) {
         PF_TRY(count_part(snapshot, label, type, &labelled, err));
         PF_TRY(st_snapshot_count(snapshot, type, &all, err));
     }
@@ -113,31 +114,33 @@ static sluice_status has_unlabelled_row(st_snapshot *snapshot, const st_source *
     return SLUICE_OK;
 }
 
-static sluice_status compare_rows(const imp_job *job, st_snapshot *snapshot, const char *name, bool *ret_differs,
-                                  sluice_error *err)
+static sluice_status compare_with_table(const imp_job *job, st_snapshot *snapshot, const st_source *label,
+                                        bool *ret_equals, sluice_error *err)
 {
-    const st_type_def *unnamed = NULL;
-    st_source *label = NULL;
-    sluice_status status = SLUICE_OK;
+    const st_type_def *type = st_declared_table(label), *unnamed = NULL;
+    const co_load_mode mode = job->options.mode;
+    bool has_unlabelled = false;
 
-    *ret_differs = true;
-    PF_TRY(st_source_find(st_snapshot_view(snapshot)->schema, name, ST_WANT_ANY, &label, err));
-    if (label && st_declared_table(label)) {
-        status = find_unnamed_table(job, snapshot, label, &unnamed, err);
-        if (status == SLUICE_OK && !unnamed)
-            status = has_unlabelled_row(snapshot, label, ret_differs, err);
-    }
-    st_source_close(label);
-    return status;
+    if (!type || (bind_is_plain_load(job) && !st_sole_table(label)))
+        return SLUICE_OK;
+    if (mode == CO_LOAD_OVERWRITE && st_type_stores_labels(type)) /* a label keeps the other labels of its nodes */
+        return SLUICE_OK;
+    PF_TRY(find_unnamed_table(job, snapshot, label, &unnamed, err));
+    if (!unnamed && mode != CO_LOAD_INSERT)
+        PF_TRY(has_unlabelled_row(snapshot, label, &has_unlabelled, err));
+    *ret_equals = !unnamed && !has_unlabelled;
+    return SLUICE_OK;
 }
 
-sluice_status bind_label_differs(imp_job *job, const st_source *label, bool *ret_differs, sluice_error *err)
+sluice_status bind_equals_table(const imp_job *job, st_snapshot *snapshot, const char *name, bool *ret_equals,
+                                sluice_error *err)
 {
-    st_snapshot *snapshot = NULL;
+    st_source *label = NULL;
 
-    PF_TRY(imp_snapshot(job, &snapshot, err));
-    const sluice_status status = compare_rows(job, snapshot, label->name, ret_differs, err);
-    imp_close_unread(snapshot);
+    *ret_equals = false;
+    PF_TRY(bind_find_source(job, st_snapshot_view(snapshot)->schema, name, ST_WANT_ANY, &label, err));
+    const sluice_status status = label ? compare_with_table(job, snapshot, label, ret_equals, err) : SLUICE_OK;
+    st_source_close(label);
     return status;
 }
 

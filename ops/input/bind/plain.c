@@ -121,23 +121,29 @@ static bool may_skip_more(const bind_state *binder, const bind_input *input)
 
 /* ---- an input ---- */
 
-/* The owner of an import has compared the rows of the label with those of its table (bind_find_need). */
-static bool covers_one_table(const bind_state *binder, const bind_input *input)
+static bool has_only_columns_of_table(const bind_input *input)
 {
-    if (input->source->type)
-        return true;
-    if (!input->declared || input->columns[BIND_LABELS] != IMP_NONE || input->columns[BIND_EXTRA] != IMP_NONE)
-        return false;
-    return binder->request->binder.declines || st_label_is_table(input->source);
+    return input->source->type ||
+           (input->declared && input->columns[BIND_LABELS] == IMP_NONE && input->columns[BIND_EXTRA] == IMP_NONE);
 }
 
 sluice_status bind_is_plain(bind_state *binder, const bind_input *input, bool *ret_plain, sluice_error *err)
 {
-    *ret_plain = covers_one_table(binder, input) && identifies_by_key(binder, input) && !may_skip_more(binder, input);
+    *ret_plain = has_only_columns_of_table(input) && identifies_by_key(binder, input) && !may_skip_more(binder, input);
     for (bind_role end = BIND_FROM; *ret_plain && input->edge && end <= BIND_TO; end++)
         *ret_plain = names_end_by_key(binder, input, end);
     for (uint32_t i = 0; *ret_plain && i < input->fields.count; i++)
         if (input->fields.items[i].role == BIND_PROPERTY)
             PF_TRY(fits_column(binder, input, i, ret_plain, err));
+    return SLUICE_OK;
+}
+
+/* The owner of an import has done this before it chose its own steps (bind_find_need). */
+sluice_status bind_labels_equal_tables(const bind_state *binder, st_snapshot *base, bool *ret_equal, sluice_error *err)
+{
+    *ret_equal = true;
+    for (uint32_t i = 0; *ret_equal && !binder->request->binder.declines && i < binder->input_count; i++)
+        if (!binder->inputs[i].source->type && binder->inputs[i].starts_name)
+            PF_TRY(bind_equals_table(binder->request->job, base, binder->inputs[i].name, ret_equal, err));
     return SLUICE_OK;
 }
