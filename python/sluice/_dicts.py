@@ -121,8 +121,10 @@ def _key(definition: Document) -> Target:
 class Encoder:
     """Writes the dicts of one operation. It reads the schema once, when a value first needs it."""
 
-    def __init__(self, read_schema: Callable[[], Document] | None, infers: bool = False) -> None:
-        self._read_schema, self._infers = read_schema, infers
+    def __init__(self, read_schema: Callable[[], Document] | None, infers: bool = False,
+                 has_tags: bool = True) -> None:
+        """`has_tags` is False for an operation that reads no tagged JSON, even in an open graph."""
+        self._read_schema, self._infers, self._has_tags = read_schema, infers, has_tags
         self._columns: dict[str, dict[str, Target]] = {}
         self._converted: dict[str, set[str] | None] = {}
         self._point_columns: set[tuple[str, str]] = set()  # that check_points has accepted
@@ -131,7 +133,11 @@ class Encoder:
     def _schema(self) -> Document:
         return self._read_schema() if self._read_schema else {}
 
-    def _definition(self, type: str) -> Document | None:
+    def _definition(self, name: str) -> Document | None:
+        """The type of that name. In an open graph, a colon makes no difference."""
+        type = name.removeprefix("type:")
+        if self._schema.get("open"):
+            type = type.strip("[:]")
         return next(
             (self._schema[part][type] for part in ("nodes", "edges") if type in self._schema.get(part, ())), None
         )
@@ -148,23 +154,26 @@ class Encoder:
         return self._columns[type]
 
     def _under_label(self, name: str, values: Any) -> dict[str, Target] | None:
-        """The targets of properties if the name is a label of an open graph, where a JSON string stays a string."""
+        """The targets of properties in an open graph, where a JSON string stays a string. Otherwise None."""
         if name not in self._converted:
             self._converted[name] = self._find_converted(name)
         converted = self._converted[name]
         if converted is None or not isinstance(values, Mapping):
             return None
-        return {each: _TAGGED for each in values if str(each).partition(".")[0] not in converted}
+        tagged = {each: _TAGGED for each in values if str(each).partition(".")[0] not in converted}
+        return {**self._columns_of(name), **tagged}
 
     def _list_types(self, labels: set[str]) -> list[Document]:
         return [each for part in ("nodes", "edges") for own, each in self._schema.get(part, {}).items()
                 if labels.intersection(each.get("labels", [each.get("label", own)]))]
 
     def _find_converted(self, name: str) -> set[str] | None:
-        schema, labels = self._schema, set(name.strip("[:]").split(":"))
-        types = self._list_types(labels)
+        schema, labels, own = self._schema, set(name.strip("[:]").split(":")), self._definition(name)
+        types = self._list_types(labels) + ([own] if own else [])
         edge = any("from" in each for each in types) or labels.intersection(schema.get("shared_labels", ()))
-        if not schema.get("open") or self._definition(name) or not (edge or name.startswith((":", "["))):
+        is_known = types or edge or any(name in each.get("other_labels", ()) for each in schema.get("nodes", {}).values())
+        adds_type = self._infers and not is_known and not name.startswith((":", "["))
+        if not schema.get("open") or not self._has_tags or adds_type:
             return None
         return {column for each in types for column, type in each.get("properties", {}).items()
                 if column not in each.get("inferred", ()) or not str(type).endswith("?")
@@ -189,7 +198,9 @@ class Encoder:
                     f"and then load the rows under the label {label!r}")
         elif any(column in _properties(each) and column not in each.get("inferred", ()) for each in types):
             hint = "the schema declares another type for this property, so put the points into a new one"
-        elif self._columns_of(name).get(column) == "json" or (self._infers and not name.startswith((":", "["))):
+        elif self._under_label(name, {}) is None or (
+            name.startswith("type:") and self._columns_of(name).get(column) == "json"
+        ):
             hint = f"name the label {label!r} instead of the type"
         else:
             self._point_columns.add((name, column))

@@ -36,6 +36,9 @@ from .errors import SluiceError, advise, refusal
 if TYPE_CHECKING:
     import pyarrow
 
+# With these options, the library reads rows into their tables, whose columns convert text and take no tags.
+_READ_AS_TABLES = ("if_same", "key", "edge_key", "endpoints", "label", "link", "positions", "create_nodes",
+                   "omit_dangling", "drop_duplicates")
 _T = TypeVar("_T")
 POOL_BYTES = 16 << 20  # of inputs or stored rows, from which starting the command pays off
 _SMALL_BYTES = 14336  # of a mutation that fits the commit queue
@@ -326,7 +329,8 @@ def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
     names: dict[str, str] = {}  # of the files, which mean nothing to the caller
     planned = "plan" in operation.request  # its columns need not be named like their properties
     infers = operation.name in ("import", "infer") or bool(operation.request.get("evolve"))
-    encoder = Encoder(None if planned else operation.read_schema, infers and not planned)
+    has_tags = not any(operation.request.get(name) for name in _READ_AS_TABLES)
+    encoder = Encoder(None if planned else operation.read_schema, infers and not planned, has_tags)
     known = len(operation.rejects or ())
     with contextlib.ExitStack() as files:
         operation.inputs = [in_file(given) for given in operation.inputs]

@@ -149,7 +149,7 @@ static sluice_status append_marked(st_projection *projection, st_column_builder 
         mark.first = &own->mark;
         mark.count++;
     }
-    if (mark.count == 0)
+    if (mark.count == 0 || st_extra_find(extra, mark.name, mark.name_length)) /* a property may have that name */
         return st_append_from(target, stored[projection->extra], row, err);
     json->length = 0;
     for (const st_node *member = extra->first; member; member = member->next)

@@ -98,6 +98,16 @@ class OwnTypes(ProgramTest):
         self.graph.mutate([edge("update", edge=":L", key=other, set={"w": 5}), edge("upsert", set={"w": 6})])
         self.assertCountEqual(self.ask("MATCH ()-[r]->() RETURN [type(r), r.w]"), [["L", 5], ["K", 6]])
 
+    def test_python_values_keep_their_kinds_under_every_spelling(self) -> None:
+        values = {"d": datetime.date(2021, 1, 1), "i": datetime.date(2021, 1, 2), "new": b"x"}
+        self.ask("CREATE (:P:X {name: 'x'})")
+        tables = [f"type:{name}" for name in self.graph.schema()["nodes"] if name == "P"]
+        for name in [":P", "P", "X", "Fresh", *tables]:
+            self.graph.load({name: [{"way": 1, **values}]})
+            self.graph.mutate([{"op": "insert", "node": name, "set": {"way": 2, **values}}])
+            found = self.ask("MATCH (n) WHERE n.way > 0 WITH n, n {.d, .i, .new} AS v DELETE n RETURN v")
+            self.assertEqual(found, [values, values], name)
+
     def test_a_label_column_overwrites_its_label_sets(self) -> None:
         self.ask("CREATE (:A {k: 'a'}), (:A:X {k: 'ax'}), (:B {k: 'b', v: 1})")
         file, operation = self.write("n.csv", "k:ID,:LABEL,v\n1,A,\n2,B,02\n3,A,\n"), str(uuid.uuid4())

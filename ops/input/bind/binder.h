@@ -163,6 +163,12 @@ typedef struct bind_input {
     bool may_repeat;  /* in an upsert: another input can name the same elements */
 } bind_input;
 
+/* Is an object in this field a map, whatever its keys? A json column must load what its scan has written. */
+static inline bool bind_holds_maps(const bind_input *input, const bind_field *field)
+{
+    return field->type == ST_JSON && (!field->loose || (input->as_stored && field->stored_type == ST_JSON));
+}
+
 /* Can the loader itself find the stored row with a key? Otherwise that row may lie in another table, or lack the label. */
 static inline bool bind_covers_table(const bind_input *input)
 {

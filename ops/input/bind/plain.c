@@ -35,13 +35,12 @@ static bool takes_all_values(const bind_input *input, uint32_t column, st_type t
 static bool has_special_values(const bind_state *binder, const bind_input *input, const bind_field *field)
 {
     const bool may_keep_stored = bind_keeps_stored(binder, input) && field->scanned && !field->uniform;
-    const bool is_map = field->type == ST_JSON && !field->loose;
 
     if (bind_has_point_heading(field) || may_keep_stored)
         return true;
     if (bind_has_point_maps(binder, input, field)) /* an import has its own warning */
         return !binder->request->binder.declines;
-    return field->values.has_point || (field->values.has_tag && !input->as_stored && !is_map);
+    return field->values.has_point || (field->values.has_tag && !bind_holds_maps(input, field));
 }
 
 /* Do an import's own steps give this inferred column of a declared table the type that the field needs? Only they can also

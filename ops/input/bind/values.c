@@ -324,19 +324,16 @@ static sluice_status read_tagged(bind_state *binder, uint32_t column, sluice_err
     const st_datum json = field->value.datum;
     st_tree *tree = NULL;
 
-    if (binder->input->as_stored && bind_keeps_point_maps(binder, binder->input, field))
-        return SLUICE_OK;
-    if (field->value.type != ST_JSON || (field->type == ST_JSON && !field->loose) || !json.bytes ||
+    if (field->value.type != ST_JSON || bind_holds_maps(binder->input, field) || !json.bytes ||
         !memchr(json.bytes, '$', json.length))
         return SLUICE_OK;
     PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
     const st_node *root = st_tree_root(tree);
-    const bool by_type = binder->input->as_stored; /* then the only tag is that of a point */
-    const bool tagged = is_tagged(root) && (!by_type || st_node_holds_point(root));
+    const bool is_map =
+        binder->input->as_stored && st_node_holds_point(root) && bind_keeps_point_maps(binder, binder->input, field);
+    const bool tagged = is_tagged(root) && !is_map;
     st_tree_free(tree);
     field->value.tagged |= tagged && field->loose;
-    if (by_type)
-        return SLUICE_OK;
     binder->value.length = 0;
     PF_TRY(st_canonical_json(json.bytes, json.length, false, &binder->value, err));
     for (size_t i = 0; tagged && i < sizeof types / sizeof *types && field->value.type == ST_JSON; i++) {

@@ -5,6 +5,7 @@
 #include "ops/input/formats/job.h"
 #include "platform/files/user_tree.h"
 #include "platform/reason.h"
+#include "store/labels/source.h"
 #include "store/schema/extra.h"
 #include "worker/ingest/arrow_floats.h"
 #include "worker/ingest/echo.h"
@@ -327,6 +328,17 @@ static sluice_status deliver_without_echoes(const imp_scan *scan, wk_cell *membe
     return status;
 }
 
+/* An import that infers a new type takes `_extra` for an ordinary column, and gives it another name. */
+static bool loads_extra(const imp_job *job, const imp_table *table)
+{
+    const char *name = table->given.type[0] ? table->given.type : table->stem;
+    char label[ST_LABEL_NAME_BYTES];
+
+    if (job->as_loaded || job->exported || job->entries || table->schema || strchr(name, ':'))
+        return true;
+    return job->base && (st_schema_find(job->base, name) || st_spell_label(job->base, name, ST_WANT_ANY, label));
+}
+
 sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, sluice_error *err)
 {
     imp_table *table = scan->table;
@@ -344,7 +356,7 @@ sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, slui
     for (uint32_t i = 0; i < table->count && !fault->present; i++) {
         const imp_column *column = &table->columns[i];
         if (column->name[0] == '_' && imp_has_value(table, i) && !column->ignored &&
-            strcmp(column->name, ST_PROPERTY_EXTRA) == 0)
+            strcmp(column->name, ST_PROPERTY_EXTRA) == 0 && loads_extra(scan->job, table))
             return deliver_without_echoes(scan, &table->cells[i], err);
     }
     if (!fault->present || scan->with_malformed)
