@@ -171,7 +171,8 @@ class Encoder:
         schema, labels, own = self._schema, set(name.strip("[:]").split(":")), self._definition(name)
         types = self._list_types(labels) + ([own] if own else [])
         edge = any("from" in each for each in types) or labels.intersection(schema.get("shared_labels", ()))
-        is_known = types or edge or any(name in each.get("other_labels", ()) for each in schema.get("nodes", {}).values())
+        nodes = schema.get("nodes", {}).values()
+        is_known = types or edge or any(name in each.get("other_labels", ()) for each in nodes)
         adds_type = self._infers and not is_known and not name.startswith((":", "["))
         if not schema.get("open") or not self._has_tags or adds_type:
             return None
@@ -188,9 +189,9 @@ class Encoder:
         """Refuses points that would be stored as maps or text. The library cannot tell them from such values."""
         if (name, column) in self._point_columns:
             return
-        own = self._definition(name)
-        types = [own] if own else self._list_types(set(name.strip("[:]").split(":")))
-        label = ":" + ":".join((own or {}).get("labels", [(own or {}).get("label", name.strip("[:]"))]))
+        own, bare = self._definition(name), name.removeprefix("type:").strip("[:]")
+        types = [own] if own else self._list_types(set(bare.split(":")))
+        label = ":" + ":".join((own or {}).get("labels", [(own or {}).get("label", bare)]))
         if self._read_schema is None and not self._infers:  # only a plan does without both
             hint = f"load the rows into an open graph under the label {label!r}, without a plan"
         elif not self._schema.get("open"):

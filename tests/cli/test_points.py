@@ -399,14 +399,15 @@ class Points(ProgramTest):
                 check_refusal("Graph.create", sluice.import_graph, self.path("new"), {"P": rows}, open=True)
                 check_refusal("':Q'", graph.load, {"Q": rows}, evolve=True)
                 check_refusal("a new one", graph.load, {":D": rows})
-                check_refusal("':P'", graph.load, {"P": rows})
+                check_refusal("':P'", graph.load, {"type:P": rows})
                 graph.load({":P": rows})
+                graph.load({"P": rows})
             check_refusal("Graph.create", sluice.infer_schema, {"P": [row]})
             for rows in [{"at": {"a": point}}], {"at": [[[point]]]}:
                 check_refusal("of its own", graph.load, {":P": rows})
-            check_refusal("':P'", graph.mutate, [{"op": "insert", "node": "P", "set": row}])
-            graph.mutate([{"op": "insert", "node": ":P", "set": row}])
-        self.assertEqual(self.values(), [{"a": 1}, TAG, TAG, TAG])
+            check_refusal("':P'", graph.mutate, [{"op": "insert", "node": "type:P", "set": row}])
+            graph.mutate([{"op": "insert", "node": name, "set": row} for name in (":P", "P")])
+        self.assertEqual(self.values(), [{"a": 1}, *[TAG] * 6])
 
     def test_a_json_property_keeps_a_tag_as_a_map_with_a_warning(self):
         for number, (command, name, *flags) in enumerate(

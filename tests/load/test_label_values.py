@@ -100,7 +100,7 @@ class OwnTypes(ProgramTest):
 
     def test_python_values_keep_their_kinds_under_every_spelling(self) -> None:
         values = {"d": datetime.date(2021, 1, 1), "i": datetime.date(2021, 1, 2), "new": b"x"}
-        self.ask("CREATE (:P:X {name: 'x'})")
+        self.ask("CREATE (:P:X {name: 'other'})")
         tables = [f"type:{name}" for name in self.graph.schema()["nodes"] if name == "P"]
         for name in [":P", "P", "X", "Fresh", *tables]:
             self.graph.load({name: [{"way": 1, **values}]})

@@ -104,16 +104,21 @@ class EditedExports(ProgramTest):
             return [{name: repr(value) for name, value in row[0].items()} for row in rows]
 
     def test_no_edit_is_lost(self) -> None:
-        self.create("price: 5, n: 1", "price: 9.99, n: '5'")
+        self.create("price: 5, n: 1, zip: 10115", "price: 9.99, n: '5', zip: '01581'")
         first, second = self.dump("G")
-        edits = [  # the format, the old and the new text, the changed properties, and whether an import takes them
-            ("csv", ",9.99,", ",10.99,", {"price": "10.99"}, False),
-            ("csv", ",9.99,", ",,", {"price": None}, True),
-            ("jsonl", '"price":9.99,"_extra"', '"price":10.99,"_extra"', {"price": "10.99"}, False),
-            ("jsonl", '"price":9.99,"_extra"', '"price":null,"_extra"', {"price": None}, True),
-            ("jsonl", '"n":"5"', '"n":5', {"n": "5"}, True),
+        edits = [  # the format, the old and the new text, and the changed properties
+            ("csv", ",9.99,", ",10.99,", {"price": "10.99"}),
+            ("csv", ",9.99,", ",,", {"price": None}),
+            ("csv", ",01581,", ",01582,", {"zip": "'01582'"}),
+            ("csv", ",01581,", ",none yet,", {"zip": "'none yet'"}),
+            ("csv", ",01581,", ",10117,", {"zip": "10117"}),
+            ("jsonl", '"price":9.99,', '"price":10.99,', {"price": "10.99"}),
+            ("jsonl", '"price":9.99,', '"price":null,', {"price": None}),
+            ("jsonl", '"n":"5"', '"n":5', {"n": "5"}),
+            ("jsonl", '"n":"5"', '"n":"6"', {"n": "'6'"}),
+            ("jsonl", '"zip":"01581"', '"zip":"01582"', {"zip": "'01582'"}),
         ]
-        for number, (format, old, new, changed, imports) in enumerate(edits):
+        for number, (format, old, new, changed) in enumerate(edits):
             self.done("export", "G", out := f"out{number}", "--format", format)
             file = pathlib.Path(self.path(f"{out}/P.{format}"))
             self.assertIn(old, file.read_text())
@@ -124,10 +129,37 @@ class EditedExports(ProgramTest):
                     self.graph.create_branch(branch := f"b{number}-{count}")
                     self.done("load", "G", f"{name}={file}", "--mode", mode, "--branch", branch)
                     self.assertEqual(self.dump("G", branch), expected)
-            if imports:
-                with self.subTest(new=new):
-                    self.done("import", f"copy{number}", out)
-                    self.assertEqual(self.dump(f"copy{number}"), expected)
+            with self.subTest(new=new):
+                self.done("import", f"copy{number}", out)
+                self.assertEqual(self.dump(f"copy{number}"), expected)
+
+    def test_a_code_stays_text_in_a_table_of_numbers(self) -> None:
+        self.create("zip: 10115")
+        self.done("load", "G", "type:P=" + self.write("a.csv", "k,zip\n1,01582\n"))
+        self.done("load", "G", "type:P=" + self.write("b.jsonl", {"k": 2, "zip": "12"}))
+        self.assertEqual([row["zip"] for row in self.dump("G")], ["10115", "'01582'", "'12'"])
+
+    def test_an_import_that_infers_types_keeps_a_value_that_was_spilled(self) -> None:
+        self.create("price: 5", "price: 9.99")
+        self.done("export", "G", "out")
+        self.done("import", "I", "out", "--key", "P=k")
+        with sluice.Graph.open(self.path("I")) as graph:
+            self.assertEqual([row[0] for row in graph.query("MATCH (p) RETURN p.price ORDER BY p.k")], [5, 9.99])
+
+    def test_a_property_may_have_the_name_of_the_mark(self) -> None:
+        self.create("price: 5", "price: 9.99, _stored: 'yes'")
+        self.done("export", "G", "out")
+        self.done("import", "I", "out")
+        self.assertEqual(self.dump("I"), self.dump("G"))
+
+    def test_a_label_is_not_synced_in_place_of_a_table(self) -> None:
+        self.done("init", "S", "--shared-types")
+        self.done("query", "S", "CREATE (:P {k: 1}), (:P:Staff {k: 2})")
+        self.done("query", "S", "CREATE CONSTRAINT FOR (p:P) REQUIRE p.k IS UNIQUE")
+        file = self.write("p.csv", "k\n1\n")
+        for words in (f"type:P={file}",), (f"P={file}", "--tables"):
+            self.assertIn("no table", self.refused(2, "load", "S", *words, "--mode", "sync").err)
+        self.assertEqual(self.dump("S"), [{"k": "1"}, {"k": "2"}])
 
     def test_without_a_mark_a_cell_replaces_its_member_unless_it_is_empty(self) -> None:
         self.create("price: 5")

@@ -1,8 +1,10 @@
 /* See echo.h. */
 #include "worker/ingest/echo.h"
+#include "store/format/utf8.h"
 #include "store/labels/source.h"
 #include "store/schema/families.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/natural.h"
 #include <string.h>
 
 static bool has_text(const pf_buffer *buffer, st_datum text)
@@ -86,6 +88,53 @@ const st_node *wk_find_mark(const st_extra *extra)
     return mark->first ? mark : NULL;
 }
 
+/* Is the cell a string, and no other value without its quotes? */
+static bool is_only_text(wk_cell cell)
+{
+    if (!st_utf8_is_valid(cell.text, cell.length))
+        return false;
+    if (cell.kind >= WK_CELL_STRING)
+        return cell.kind == WK_CELL_STRING;
+    cell.kind = WK_CELL_QUOTED;
+    return cell.length > 0 && !strchr("[{", cell.text[0]) &&
+           wk_nature_of(&(wk_spelling){0}, &cell).possible == 1u << ST_STRING;
+}
+
+static bool is_float(const st_node *number)
+{
+    return strpbrk(number->text, ".eE") != NULL;
+}
+
+/* Puts an edited echo in its member's place if it has that member's kind, which the column does not hold. */
+static sluice_status replace_member(const st_node *member, wk_cell cell, pf_buffer *kept, bool *ret_replaced,
+                                    sluice_error *err)
+{
+    st_node edited = *member;
+    st_tree *tree = NULL;
+
+    if (member->kind == ST_NODE_STRING) {
+        *ret_replaced = is_only_text(cell);
+        edited.text = cell.text;
+        edited.length = cell.length;
+        return *ret_replaced ? st_extra_put(kept, &edited, err) : SLUICE_OK;
+    }
+    if (member->kind != ST_NODE_NUMBER || cell.kind == WK_CELL_STRING)
+        return SLUICE_OK;
+    sluice_status status = st_tree_parse(cell.text, cell.length, 1, &tree, &(const char *){0}, &(uint64_t){0}, NULL);
+    if (status != SLUICE_OK) /* the cell goes to its column, whose reader reports it */
+        return SLUICE_OK;
+    const st_node *number = st_tree_root(tree);
+    *ret_replaced = number->kind == ST_NODE_NUMBER && is_float(number) == is_float(member) &&
+                    (is_float(number) ? st_parse_f64(cell.text, cell.length, &(double){0})
+                                      : st_parse_i64(cell.text, cell.length, &(int64_t){0})) == ST_PARSE_OK;
+    edited.text = number->text;
+    edited.length = number->length;
+    if (*ret_replaced)
+        status = st_extra_put(kept, &edited, err);
+    st_tree_free(tree);
+    return status;
+}
+
 sluice_status wk_sift_member(const st_node *member, const st_node *mark, wk_cell cell, bool is_upsert, pf_buffer *kept,
                              bool *ret_is_echo, sluice_error *err)
 {
@@ -95,9 +144,9 @@ sluice_status wk_sift_member(const st_node *member, const st_node *mark, wk_cell
     if (!mark || member == mark)
         return SLUICE_OK;
     const bool is_unedited = *ret_is_echo || (cell.kind == WK_CELL_ABSENT && is_upsert);
-    if (!is_unedited && st_node_member(mark, member->name))
-        return SLUICE_OK;
-    return st_extra_put(kept, member, err);
+    if (is_unedited || !st_node_member(mark, member->name))
+        return st_extra_put(kept, member, err);
+    return cell.kind > WK_CELL_NULL ? replace_member(member, cell, kept, ret_is_echo, err) : SLUICE_OK;
 }
 
 /* ---- records of the loader ---- */

@@ -1,7 +1,7 @@
 /*
  * An export shows a spilled value twice: in `_extra`, which has its exact kind, and in its property's column, where other
  * programs look for it. That cell is an *echo* of the member. A load reads an echo as null, so the value keeps its kind.
- * A cell that has been edited is no echo, and replaces the member.
+ * A cell that has been edited replaces the member. If it still has the member's kind, it is the echo of the new one.
  *
  * The *mark* is one more member, which is never loaded. It says how the row's cells were stored:
  *
@@ -19,7 +19,7 @@
 /* The mark among the members, or NULL. */
 const st_node *wk_find_mark(const st_extra *extra);
 /* Compares a member with its property's cell. In a row with a mark, it also adds the member to `kept`, the row's new `_extra`,
- * unless it is that mark or its echo has been edited. In an upsert, removing the whole column is no edit. */
+ * unless it is that mark or its echo has been edited to another kind. In an upsert, removing the whole column is no edit. */
 sluice_status wk_sift_member(const st_node *member, const st_node *mark, wk_cell cell, bool is_upsert, pf_buffer *kept,
                              bool *ret_is_echo, sluice_error *err);
 /* Adds the record's values as its format does, but with echoes as null, and with the members that are kept. */

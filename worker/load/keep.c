@@ -154,7 +154,7 @@ bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *
         return true;
     if (property->column < 0 ? keeps_all_members(keep, stored, given) : strcmp(property->name, ST_PROPERTY_TWINS) == 0)
         return true;
-    if (keep->labels && property->column >= 0 && strcmp(property->name, ST_PROPERTY_LABELS) == 0)
+    if (keep->labels && !stored->type->edge && property->column >= 0 && property->column == stored->label_column)
         return true;
     return keep->embeddings && is_half_of_embedding(stored, property) && keeps_other_half(stored, property, given);
 }

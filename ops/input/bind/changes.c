@@ -279,8 +279,8 @@ static sluice_status read_labels(const bind_state *binder, co_read_set *reads, s
 {
     for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
         if (!input->source->type && input->starts_name && binder->mode != CO_LOAD_INSERT)
-            PF_TRY(
-                read_column(reads, input->declared, st_type_find_property(input->declared, ST_PROPERTY_LABELS), err));
+            PF_TRY(read_column(reads, input->declared,
+                               st_type_find_property(input->declared, st_label_property(input->edge)), err));
     return SLUICE_OK;
 }
 

@@ -91,7 +91,7 @@ static sluice_status need_of_source(imp_job *job, const char *name, const st_sou
         return SLUICE_OK;
     if (!source || (!source->type && !st_declared_table(source))) {
         *ret_need = need_of_other_name(job, name, source);
-        return SLUICE_OK;
+        return *ret_need == BIND_NEVER ? SLUICE_OK : bind_check_table(job, name, source, err);
     }
     if (!source->type)
         PF_TRY(may_take_table(job, name, source, has_names, &is_table, err));

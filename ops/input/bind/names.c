@@ -186,6 +186,21 @@ static sluice_status check_label(const imp_job *job, st_snapshot *base, const ch
     return SLUICE_USAGE;
 }
 
+sluice_status bind_check_table(const imp_job *job, const char *name, const st_source *source, sluice_error *err)
+{
+    const char *own = imp_without_type_prefix(name);
+    const bool deletes = job->options.mode == CO_LOAD_SYNC || job->options.mode == CO_LOAD_OVERWRITE;
+
+    if (!source || source->type || source->alias || imp_is_label_name(own) || !job->base->open ||
+        (own == name && !(deletes && imp_option(job, "tables")->given)))
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_USAGE, "a name that must mean a table is only a label",
+                          "%s is a label, but there is no table of that name", own);
+    pf_hint(err, "write %s%s%s=FILE to cover the whole label, or name one of its tables",
+            source->scope.edges ? "[:" : ":", own, source->scope.edges ? "]" : "");
+    return SLUICE_USAGE;
+}
+
 /* With a colon, the user has asked for the whole label, which only the binder can reach. */
 static sluice_status check_name(const imp_job *job, st_snapshot *base, const char *name, bind_need need,
                                 sluice_error *err)

@@ -68,11 +68,11 @@ static bool parse_as(const bind_input *input, uint32_t column, st_type type)
     return false;
 }
 
-/* In a file with its table's layout, the loader reads 007 as 7. It has no say in a value that identifies an element. */
+/* Is 007 a string? The loader reads it as 7, but has no say in a property of several kinds or in a value that identifies an element. */
 static bool keeps_codes(const bind_state *binder, const bind_field *field)
 {
     const bind_input *input = binder->input;
-    bool keeps = input->edge ? field->literal : !input->as_stored && !input->only;
+    bool keeps = !input->only;
 
     if (binder->mode != CO_LOAD_INSERT && binder->mode != CO_LOAD_OVERWRITE && input->columns[BIND_ID] == IMP_NONE)
         for (size_t i = 0; i < input->rules.count && input->rules.items[0]->kind != ST_RULE_KEY; i++)
@@ -97,7 +97,7 @@ static bool is_changed(const bind_state *binder, uint32_t column)
     if (!field->literal && item == ST_FLOAT64 && cell->kind == WK_CELL_STRING &&
         imp_is_one_of(cell->text, cell->length, "NaN Infinity -Infinity"))
         return false;
-    if (field->exact && cell->kind > WK_CELL_STORED)
+    if ((field->exact && cell->kind > WK_CELL_STORED) || (field->loose && cell->kind == WK_CELL_STRING))
         return natural_type(table, column) != field->type;
     return cell->kind != WK_CELL_STORED && item == field->type && keeps_codes(binder, field) &&
            !(wk_nature_of(&table->dialect.spelling, cell).possible & (1u << item | 1u << ST_FLOAT64));
