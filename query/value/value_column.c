@@ -148,7 +148,8 @@ static qy_fit fit_number(st_type type, qy_value value, number *n)
                : integer == (st_decimal_scale(type) == 0) ? QY_FIT_EXACT
                                                           : QY_FIT_EQUAL;
     if (type == ST_FLOAT32 || type == ST_FLOAT64) {
-        double real = n->f64 = qy_real(value);
+        /* Every NaN gets the bits that its text is read as, since a sync compares bits. */
+        double real = n->f64 = isnan(qy_real(value)) ? (double)NAN : qy_real(value);
         if (type == ST_FLOAT32 && isfinite(real) && fabs(real) >= FLOAT32_OVERFLOW)
             return QY_FIT_NONE;
         if (type == ST_FLOAT32)
