@@ -133,6 +133,21 @@ class EditedExports(ProgramTest):
                 self.done("import", f"copy{number}", out)
                 self.assertEqual(self.dump(f"copy{number}"), expected)
 
+    def test_an_edited_cell_is_read_like_its_neighbours(self) -> None:
+        self.create("d: date('2020-01-01'), z: 1", "d: 'soon', z: 'abc'")
+        self.done("export", "G", "out")
+        file = pathlib.Path(self.path("out/P.csv"))
+        text = file.read_text().replace("2020-01-01", "02.01.2020").replace(",soon,", ",31.01.2026,")
+        file.write_text(text.replace(",abc,", ",NULL,"))
+        self.done("load", "G", f"P={file}", "--mode", "upsert", "--date-format", "%d.%m.%Y")
+        self.assertEqual(self.dump("G")[1], {"k": "1", "d": "Date(2026, 1, 31)"})
+
+    def test_a_computed_nan_is_no_change_for_a_sync(self) -> None:
+        self.create("f: 0.0 / 0.0", "f: -(0.0 / 0.0)")
+        self.done("export", "G", "out")
+        synced = self.done("load", "G", "P=out/P.csv", "--mode", "sync", "--json")
+        self.assertEqual(synced.document["updated"], 0, synced.document)
+
     def test_a_code_stays_text_in_a_table_of_numbers(self) -> None:
         self.create("zip: 10115")
         self.done("load", "G", "type:P=" + self.write("a.csv", "k,zip\n1,01582\n"))

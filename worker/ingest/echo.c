@@ -1,5 +1,6 @@
 /* See echo.h. */
 #include "worker/ingest/echo.h"
+#include "store/format/tokens.h"
 #include "store/format/utf8.h"
 #include "store/labels/source.h"
 #include "store/schema/families.h"
@@ -89,54 +90,54 @@ const st_node *wk_find_mark(const st_extra *extra)
 }
 
 /* Is the cell a string, and no other value without its quotes? */
-static bool is_only_text(wk_cell cell)
+static bool is_only_text(const wk_spelling *spelling, wk_cell cell)
 {
-    if (!st_utf8_is_valid(cell.text, cell.length))
+    if (!st_utf8_is_valid(cell.text, cell.length) || memchr(cell.text, 0, cell.length))
         return false;
     if (cell.kind >= WK_CELL_STRING)
         return cell.kind == WK_CELL_STRING;
+    if (cell.kind != WK_CELL_STORED && wk_is_null_word(cell.text, cell.length, cell.kind == WK_CELL_QUOTED))
+        return false;
     cell.kind = WK_CELL_QUOTED;
-    return cell.length > 0 && !strchr("[{", cell.text[0]) &&
-           wk_nature_of(&(wk_spelling){0}, &cell).possible == 1u << ST_STRING;
+    return cell.length > 0 && !strchr("[{", cell.text[0]) && wk_nature_of(spelling, &cell).possible == 1u << ST_STRING;
 }
 
-static bool is_float(const st_node *number)
+static bool is_float(const char *text, size_t length)
 {
-    return strpbrk(number->text, ".eE") != NULL;
+    return memchr(text, '.', length) || memchr(text, 'e', length) || memchr(text, 'E', length);
+}
+
+/* Is the cell a JSON number of the member's kind, an integer or a float? */
+static bool is_number_like(const wk_spelling *spelling, const st_node *member, wk_cell cell)
+{
+    const char *end = cell.text + cell.length;
+    const bool has_fraction = is_float(member->text, member->length);
+    st_token token;
+
+    if (cell.kind == WK_CELL_STRING || (cell.kind < WK_CELL_STORED && spelling->decimal_comma) || cell.length == 0 ||
+        st_token_scalar(cell.text, end, &token) != end || token.kind != ST_TOKEN_NUMBER ||
+        is_float(cell.text, cell.length) != has_fraction)
+        return false;
+    return (has_fraction ? st_parse_f64(cell.text, cell.length, &(double){0})
+                         : st_parse_i64(cell.text, cell.length, &(int64_t){0})) == ST_PARSE_OK;
 }
 
 /* Puts an edited echo in its member's place if it has that member's kind, which the column does not hold. */
-static sluice_status replace_member(const st_node *member, wk_cell cell, pf_buffer *kept, bool *ret_replaced,
-                                    sluice_error *err)
+static sluice_status replace_member(const wk_spelling *spelling, const st_node *member, wk_cell cell, pf_buffer *kept,
+                                    bool *ret_replaced, sluice_error *err)
 {
     st_node edited = *member;
-    st_tree *tree = NULL;
 
-    if (member->kind == ST_NODE_STRING) {
-        *ret_replaced = is_only_text(cell);
-        edited.text = cell.text;
-        edited.length = cell.length;
-        return *ret_replaced ? st_extra_put(kept, &edited, err) : SLUICE_OK;
-    }
-    if (member->kind != ST_NODE_NUMBER || cell.kind == WK_CELL_STRING)
-        return SLUICE_OK;
-    sluice_status status = st_tree_parse(cell.text, cell.length, 1, &tree, &(const char *){0}, &(uint64_t){0}, NULL);
-    if (status != SLUICE_OK) /* the cell goes to its column, whose reader reports it */
-        return SLUICE_OK;
-    const st_node *number = st_tree_root(tree);
-    *ret_replaced = number->kind == ST_NODE_NUMBER && is_float(number) == is_float(member) &&
-                    (is_float(number) ? st_parse_f64(cell.text, cell.length, &(double){0})
-                                      : st_parse_i64(cell.text, cell.length, &(int64_t){0})) == ST_PARSE_OK;
-    edited.text = number->text;
-    edited.length = number->length;
-    if (*ret_replaced)
-        status = st_extra_put(kept, &edited, err);
-    st_tree_free(tree);
-    return status;
+    edited.text = cell.text;
+    edited.length = cell.length;
+    *ret_replaced = member->kind == ST_NODE_STRING
+                        ? is_only_text(spelling, cell)
+                        : member->kind == ST_NODE_NUMBER && is_number_like(spelling, member, cell);
+    return *ret_replaced ? st_extra_put(kept, &edited, err) : SLUICE_OK;
 }
 
-sluice_status wk_sift_member(const st_node *member, const st_node *mark, wk_cell cell, bool is_upsert, pf_buffer *kept,
-                             bool *ret_is_echo, sluice_error *err)
+sluice_status wk_sift_member(const wk_spelling *spelling, const st_node *member, const st_node *mark, wk_cell cell,
+                             bool is_upsert, pf_buffer *kept, bool *ret_is_echo, sluice_error *err)
 {
     *ret_is_echo = false;
     if (cell.kind > WK_CELL_NULL && !has_other_kind(member, cell))
@@ -146,7 +147,7 @@ sluice_status wk_sift_member(const st_node *member, const st_node *mark, wk_cell
     const bool is_unedited = *ret_is_echo || (cell.kind == WK_CELL_ABSENT && is_upsert);
     if (is_unedited || !st_node_member(mark, member->name))
         return st_extra_put(kept, member, err);
-    return cell.kind > WK_CELL_NULL ? replace_member(member, cell, kept, ret_is_echo, err) : SLUICE_OK;
+    return cell.kind > WK_CELL_NULL ? replace_member(spelling, member, cell, kept, ret_is_echo, err) : SLUICE_OK;
 }
 
 /* ---- records of the loader ---- */
@@ -192,7 +193,8 @@ static sluice_status sift_members(const wk_rows *rows, wk_record *record, const 
         if (property >= 0)
             field = find_field(record->mapping, (uint32_t)property + rows->ends);
         PF_TRY(read_cell(rows->input, record, field, &cell, err));
-        PF_TRY(wk_sift_member(member, mark, cell, rows->columns->partial, kept, &is_shown, err));
+        PF_TRY(wk_sift_member(&rows->input->dialect->spelling, member, mark, cell, rows->columns->partial, kept,
+                              &is_shown, err));
         if (is_shown)
             rows->input->format->clear(record, field);
     }

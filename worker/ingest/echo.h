@@ -20,8 +20,8 @@
 const st_node *wk_find_mark(const st_extra *extra);
 /* Compares a member with its property's cell. In a row with a mark, it also adds the member to `kept`, the row's new `_extra`,
  * unless it is that mark or its echo has been edited to another kind. In an upsert, removing the whole column is no edit. */
-sluice_status wk_sift_member(const st_node *member, const st_node *mark, wk_cell cell, bool is_upsert, pf_buffer *kept,
-                             bool *ret_is_echo, sluice_error *err);
+sluice_status wk_sift_member(const wk_spelling *spelling, const st_node *member, const st_node *mark, wk_cell cell,
+                             bool is_upsert, pf_buffer *kept, bool *ret_is_echo, sluice_error *err);
 /* Adds the record's values as its format does, but with echoes as null, and with the members that are kept. */
 sluice_status wk_add_without_echoes(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err);
 

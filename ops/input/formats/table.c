@@ -299,7 +299,8 @@ static sluice_status sift_members(const imp_scan *scan, const st_extra *extra, w
     IMP_EACH (const st_node, member, extra->first) {
         const uint32_t i = find_shown(table, member);
         bool is_echo = false;
-        PF_TRY(wk_sift_member(member, mark, i == IMP_NONE ? absent : table->cells[i], is_upsert, kept, &is_echo, err));
+        PF_TRY(wk_sift_member(&table->dialect.spelling, member, mark, i == IMP_NONE ? absent : table->cells[i],
+                              is_upsert, kept, &is_echo, err));
         const bool may_be_endpoint = imp_is_one_of(member->name, member->name_length, "from to") &&
                                      !(mark && st_node_member(mark, member->name));
         if (is_echo && !may_be_endpoint && &table->cells[i] != members)
