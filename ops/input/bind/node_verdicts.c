@@ -132,7 +132,7 @@ static bool may_mean(const replay *all, const bind_node_name *name, const bind_v
 
 static uint16_t bit_of_rule(const bind_node_name *name)
 {
-    return name->rule == BIND_NO_RULE ? 0 : (uint16_t)(1u << name->rule % 16);
+    return (uint16_t)(name->rule == BIND_NO_RULE ? 0 : 1u << name->rule % 16);
 }
 
 /* Finds the node of an earlier row that gave one of the row's names. The row is refused if that node has another value for one of
