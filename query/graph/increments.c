@@ -28,6 +28,7 @@ static sluice_status add_written(qy_written_properties *written, pf_arena *arena
     qy_written_property *property = find_written(written, added);
     if (property) {
         property->is_assigned |= added->is_assigned;
+        property->uses_former_value |= added->uses_former_value;
         if (added->column)
             property->column = added->column;
         return SLUICE_OK;
@@ -50,19 +51,35 @@ static bool is_nonzero_number(qy_value value)
     return value.kind == QY_FLOAT && fpclassify(value.real) != FP_ZERO;
 }
 
-sluice_status qy_note_written(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
-                              sluice_error *err)
+/* Completes `added`, which has only its flags, and records it. */
+static sluice_status note_property(qy_graph *graph, qy_ref element, qy_name *name, qy_value value,
+                                   qy_written_property added, sluice_error *err)
 {
     if (qy_is_new(element) && !is_nonzero_number(value))
         return SLUICE_OK;
-    qy_written_property added = {.name = pf_xxh64_of(name->text, name->length), .is_assigned = !is_increment};
+    added.name = pf_xxh64_of(name->text, name->length);
     if (!qy_is_new(element)) {
         const qy_table *table = qy_table_of(graph, element);
-        const int column = is_increment ? qy_table_column(table, name) : -1;
+        const int column = added.uses_former_value ? qy_table_column(table, name) : -1;
         added.table = table->id;
         added.column = column < 0 ? 0 : table->type->properties[column].id;
     }
     return add_written(&graph->written, &graph->arena, &added, err);
+}
+
+sluice_status qy_note_written(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
+                              sluice_error *err)
+{
+    const qy_written_property added = {.is_assigned = !is_increment, .uses_former_value = is_increment};
+    return note_property(graph, element, name, value, added, err);
+}
+
+sluice_status qy_note_derived(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err)
+{
+    const qy_written_property added = {.is_assigned = true, .uses_former_value = true};
+    if (!qy_has_kind(value, QY_NUMBERS))
+        return SLUICE_OK;
+    return note_property(graph, element, name, value, added, err);
 }
 
 sluice_status qy_effect_add_written(qy_effect *effect, const qy_graph *graph, sluice_error *err)
@@ -85,7 +102,7 @@ static bool stores_sum(const st_schema *schema)
 sluice_status qy_effect_mark(const qy_effect *effect, const st_schema *schema, st_delta *delta, sluice_error *err)
 {
     const qy_written_properties *written = &effect->written;
-    uint64_t increments[WRITTEN_MAX];
+    st_marked_key keys[WRITTEN_MAX];
     uint32_t first_values = 0;
     size_t count = 0;
     if (written->is_incomplete)
@@ -93,12 +110,12 @@ sluice_status qy_effect_mark(const qy_effect *effect, const st_schema *schema, s
     for (size_t i = 0; i < written->all.count; i++) {
         const qy_written_property *property = &written->all.items[i];
         const uint64_t key = st_property_key(property->table, property->column ? property->column : property->name);
-        if (!property->is_assigned)
-            increments[count++] = key;
-        else if (property->table == 0)
+        if (property->uses_former_value)
+            keys[count++] = (st_marked_key){key, .is_derived = property->is_assigned};
+        if (property->is_assigned && property->table == 0)
             first_values |= st_filter_of(key);
     }
     if (count == 0 && !(written->has_new_rows && stores_sum(schema)))
         return SLUICE_OK;
-    return st_mark_increments(delta, first_values, increments, count, err);
+    return st_mark_increments(delta, first_values, keys, count, err);
 }

@@ -1,6 +1,7 @@
 /*
  * Which properties the statements of a graph have changed only by increments, for the commit's mark
  * (store/state/assignments.h). One assignment to a property, in any row of its table, cancels all its increments.
+ * The property then counts as derived, as it does if an assignment may have used its former value.
  *
  * The *first values* of new rows are recorded apart from the changes of stored rows, because a merge adds them up only if
  * both sides have created the row. Only those that are numbers other than 0 can miscount.
@@ -18,6 +19,7 @@ typedef struct qy_written_property {
     uint64_t name;   /* its XXH3-64 */
     uint64_t column; /* its id; 0: it has none */
     bool is_assigned;
+    bool uses_former_value;
 } qy_written_property;
 
 typedef struct qy_written_properties {
@@ -34,9 +36,11 @@ bool qy_is_new(qy_ref element);
 /* For each write of a property, once it has its column. */
 sluice_status qy_note_written(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
                               sluice_error *err);
+/* After an assignment whose value may have been computed from the property's former one. */
+sluice_status qy_note_derived(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err);
 /* Adds the graph's record to that of the effect, which may be of an earlier run of the same statements. */
 sluice_status qy_effect_add_written(struct qy_effect *effect, const qy_graph *graph, sluice_error *err);
-/* A commit needs the mark if it has an increment, or if it creates rows and `schema` stores a rule `sum`. */
+/* A commit needs the mark if it has used a former value, or if it creates rows and `schema` stores a rule `sum`. */
 sluice_status qy_effect_mark(const struct qy_effect *effect, const st_schema *schema, st_delta *delta,
                              sluice_error *err);
 

@@ -195,7 +195,10 @@ static sluice_status store_assignment(qy_run *run, const qy_update *update, cons
     const bool is_number = qy_has_kind(a->value, QY_NUMBERS);
     if (is_number && (update->is_increment || (update->is_first_increment && qy_is_new(element))))
         return qy_graph_increment(run->graph, element, a->name, a->value, run->cx.err);
-    return qy_graph_set(run->graph, element, a->name, a->value, run->cx.err);
+    PF_TRY(qy_graph_set(run->graph, element, a->name, a->value, run->cx.err));
+    if (update->sources.count == 0)
+        return SLUICE_OK;
+    return qy_note_derived(run->graph, element, a->name, a->value, run->cx.err);
 }
 
 /* All values are computed before the first is stored, so `SET n.a = n.b, n.b = n.a` swaps. */
@@ -214,6 +217,24 @@ static sluice_status assign(qy_run *run, const qy_update *updates, size_t count)
     return SLUICE_OK;
 }
 
+static sluice_status note_entry(qy_run *run, qy_ref element, qy_value key, qy_value value)
+{
+    return qy_note_derived(run->graph, element, &(qy_name){.text = key.text, .length = key.length}, value, run->cx.err);
+}
+
+/* Notes the entries of an assigned map that this read may have supplied with their former values. */
+static sluice_status note_derived_entries(qy_run *run, qy_ref element, qy_value map, const qy_expr *read)
+{
+    if (read->kind == QY_X_PROPERTY) {
+        const qy_value key = qy_string(read->name.text, read->name.length);
+        const qy_value *value = qy_map_find(map, key);
+        return value ? note_entry(run, element, key, *value) : SLUICE_OK;
+    }
+    for (uint32_t i = 0; (read->args.items[1]->kinds & QY_IS(QY_STRING)) && i < map.length; i++)
+        PF_TRY(note_entry(run, element, map.entries[i].key, map.entries[i].value));
+    return SLUICE_OK;
+}
+
 static sluice_status set_properties(qy_run *run, const qy_update *update)
 {
     qy_value element, map;
@@ -225,7 +246,10 @@ static sluice_status set_properties(qy_run *run, const qy_update *update)
         PF_TRY(qy_graph_properties(run->graph, qy_ref_of(map), QY_READ_VALUES, run->cx.arena, &map, run->cx.err));
     if (map.kind != QY_MAP)
         return qy_fail_kind(run, "a map of properties", map);
-    return qy_graph_set_all(run->graph, qy_ref_of(element), map, update->kind == QY_U_REPLACE, run->cx.err);
+    PF_TRY(qy_graph_set_all(run->graph, qy_ref_of(element), map, update->kind == QY_U_REPLACE, run->cx.err));
+    QY_EACH (read, update->sources)
+        PF_TRY(note_derived_entries(run, qy_ref_of(element), map, *read));
+    return SLUICE_OK;
 }
 
 static sluice_status set_labels(qy_run *run, const qy_update *update)

@@ -23,11 +23,13 @@ static sluice_status bind_update(qy_binder *b, qy_update *update)
         if (target->kind == QY_X_BINARY)
             PF_TRY(qy_bind_typed(b, target->args.items[1], QY_IS(QY_STRING), "the name of a property"));
         PF_TRY(qy_bind_expression(b, update->value));
-        return qy_find_increment(b, update);
+        PF_TRY(qy_find_increment(b, update));
+        return qy_find_sources(b, update);
     case QY_U_REPLACE:
     case QY_U_EXTEND:
         PF_TRY(qy_bind_typed(b, target, QY_ENTITIES, "SET"));
-        return qy_bind_typed(b, update->value, QY_ENTITIES | QY_IS(QY_MAP), "SET of all properties");
+        PF_TRY(qy_bind_typed(b, update->value, QY_ENTITIES | QY_IS(QY_MAP), "SET of all properties"));
+        return qy_find_sources(b, update);
     case QY_U_ADD_LABELS:
     case QY_U_REMOVE_LABELS:
         PF_TRY(qy_bind_names(b, &update->computed));

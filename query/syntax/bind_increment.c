@@ -6,6 +6,8 @@
  * independent if the statement has not read a property of that name up to there. Conditions and sort keys of clauses, and the
  * terms of other increments, do not count as reads, since no amount gets their values.
  *
+ * Any other assignment that is not independent is *derived*: it may compute the new value from the former one.
+ *
  * The binder has bounded the depth of every expression here.
  */
 #include "query/syntax/binder.h"
@@ -66,20 +68,25 @@ static bool may_name(const qy_expr *read, const qy_expr *other)
 }
 
 /* A map may be a copy of the element, unless it is input. */
-static bool may_read_target(const qy_binder *b, const qy_expr *read, const qy_expr *target)
+static bool may_read_element(const qy_binder *b, const qy_expr *read, const qy_expr *element)
 {
     const qy_expr *subject = read->args.items[0];
-    return may_name(read, target) && (is_same_expr(subject, target->args.items[0]) || !is_input(b, subject, NULL));
+    return is_same_expr(subject, element) || !is_input(b, subject, NULL);
+}
+
+/* A nested statement gets its elements as parameters, and then their properties pass for input. */
+static bool is_input_alone(const qy_binder *b, const qy_expr *element, const qy_expr *value, const qy_expr *except)
+{
+    return !is_input(b, element, NULL) && is_input(b, value, except);
 }
 
 static bool is_independent(const qy_binder *b, const qy_update *update, const qy_expr *term)
 {
-    /* A nested statement gets its elements as parameters, and then their properties pass for input. */
-    const bool is_element_input = is_input(b, update->target->args.items[0], NULL);
-    if (!is_element_input && is_input(b, update->value, term))
+    const qy_expr *element = update->target->args.items[0];
+    if (is_input_alone(b, element, update->value, term))
         return true;
     QY_EACH (read, b->reads)
-        if (*read != term && may_read_target(b, *read, update->target))
+        if (*read != term && may_name(*read, update->target) && may_read_element(b, *read, element))
             return false;
     return true;
 }
@@ -126,6 +133,34 @@ sluice_status qy_find_increment(qy_binder *b, qy_update *update)
     update->is_increment = is_independent(b, update, term);
     if (update->is_increment)
         forget_read(b, term);
+    return SLUICE_OK;
+}
+
+/* Does the update only copy an element's property of the same name? */
+static bool is_copy(const qy_update *update)
+{
+    const qy_expr *value = update->value;
+    if (update->kind != QY_U_SET_PROPERTY)
+        return !(value->kinds & QY_IS(QY_MAP));
+    return value->kind == QY_X_PROPERTY && update->target->kind == QY_X_PROPERTY &&
+           qy_name_equal(&value->name, &update->target->name) && !(value->args.items[0]->kinds & QY_IS(QY_MAP));
+}
+
+sluice_status qy_find_sources(qy_binder *b, qy_update *update)
+{
+    const bool sets_one = update->kind == QY_U_SET_PROPERTY;
+    const qy_expr *element = sets_one ? update->target->args.items[0] : update->target;
+    if (update->is_increment || is_copy(update) || is_input_alone(b, element, update->value, NULL))
+        return SLUICE_OK;
+    if (b->reads.count > WATCHED_ITEMS)
+        PF_TRY(st_watch_step(b->ast->watch, 0, b->err));
+    QY_EACH (read, b->reads) {
+        if (!may_read_element(b, *read, element) || (sets_one && !may_name(*read, update->target)))
+            continue;
+        PF_TRY(QY_PUSH(b, &update->sources, *read));
+        if (sets_one)
+            break;
+    }
     return SLUICE_OK;
 }
 

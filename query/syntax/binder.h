@@ -85,6 +85,8 @@ sluice_status qy_note_read(qy_binder *b, qy_expr *read);
 /* For a new variable whose value, or whose list of values, is `source`. */
 void qy_note_source(qy_binder *b, uint32_t slot, const qy_expr *source);
 sluice_status qy_find_increment(qy_binder *b, qy_update *update);
+/* For a SET of one property or of a map, after qy_find_increment. */
+sluice_status qy_find_sources(qy_binder *b, qy_update *update);
 sluice_status qy_find_first_increments(qy_binder *b, const qy_clause *merge);
 
 #endif

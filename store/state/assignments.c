@@ -10,7 +10,9 @@
 
 #define MARK          "counters "
 #define FILTER_TEXT   8u
-#define KEY_TEXT      17u /* a space and 16 hex digits */
+#define KEY_TEXT      17u /* a separator and 16 hex digits */
+#define INCREMENTED   ' '
+#define DERIVED       '~'
 #define KNOWS_UPDATED 1u  /* the two lowest bits of a filter; without one, any such value may have been assigned */
 #define KNOWS_FIRST   2u
 #define FILTER_BITS   30u
@@ -29,20 +31,22 @@ uint32_t st_filter_of(uint64_t key)
     return filter;
 }
 
-static const char *format_key(uint64_t key, char text[KEY_TEXT + 1])
+static const char *format_key(char separator, uint64_t key, char text[KEY_TEXT + 1])
 {
-    (void)snprintf(text, KEY_TEXT + 1, " %016" PRIx64, key);
+    (void)snprintf(text, KEY_TEXT + 1, "%c%016" PRIx64, separator, key);
     return text;
 }
 
-sluice_status st_mark_increments(st_delta *delta, uint32_t first_values, const uint64_t *keys, size_t count,
+sluice_status st_mark_increments(st_delta *delta, uint32_t first_values, const st_marked_key *keys, size_t count,
                                  sluice_error *err)
 {
     char text[KEY_TEXT + 1];
     PF_TRY(st_trailer_begin_part(delta, err));
     PF_TRY(pf_buffer_append_format(&delta->trailer, err, MARK "%08" PRIx32, first_values));
-    for (size_t i = 0; i < count; i++)
-        PF_TRY(pf_buffer_append_text(&delta->trailer, format_key(keys[i], text), err));
+    for (size_t i = 0; i < count; i++) {
+        const char separator = keys[i].is_derived ? DERIVED : INCREMENTED;
+        PF_TRY(pf_buffer_append_text(&delta->trailer, format_key(separator, keys[i].key, text), err));
+    }
     return pf_buffer_append_text(&delta->trailer, "\n", err);
 }
 
@@ -63,10 +67,29 @@ bool st_may_assign(const st_assignments *found, uint64_t key)
     return may_hold(found->filter, KNOWS_UPDATED, key);
 }
 
-bool st_only_increments(const st_assignments *found, uint64_t key)
+static bool has_key(const st_assignments *found, char separator, uint64_t key)
 {
     char text[KEY_TEXT + 1];
-    return found->mark_length > 0 && memmem(found->mark, found->mark_length, format_key(key, text), KEY_TEXT);
+    return found->mark_length > 0 &&
+           memmem(found->mark, found->mark_length, format_key(separator, key, text), KEY_TEXT);
+}
+
+bool st_only_increments(const st_assignments *found, uint64_t key)
+{
+    return has_key(found, INCREMENTED, key);
+}
+
+/* The bits by which a summary names a key of the mark. They differ from those of its assignment. */
+static uint32_t filter_of_marked(uint64_t key)
+{
+    return st_filter_of(st_mix(key));
+}
+
+bool st_may_use_former_value(const st_assignments *found, uint64_t key)
+{
+    if (found->is_summary)
+        return st_assigns_nothing(found) || (found->filter & filter_of_marked(key)) == filter_of_marked(key);
+    return has_key(found, INCREMENTED, key) || has_key(found, DERIVED, key);
 }
 
 bool st_may_assign_first(const st_assignments *found, const char *property)
@@ -123,6 +146,7 @@ sluice_status st_assignments_read(st_graph *graph, const st_record *record, cons
     *ret_found = (st_assignments){.filter = filter_of_counts(commit)};
     if (record->collected) {
         ret_found->filter |= commit->changes_attachment;
+        ret_found->is_summary = commit->updated > 0;
         return SLUICE_OK;
     }
     PF_TRY(find_line(graph, record, commit, MARK, &ret_found->mark, &ret_found->mark_length, err));
@@ -157,6 +181,18 @@ sluice_status st_merge_has_mark(st_graph *graph, const st_record *record, const 
     return SLUICE_OK;
 }
 
+/* A commit that assigns nothing keeps its empty filter, which shows that exactly. */
+static void add_marked_keys(st_assignments *found)
+{
+    char digits[KEY_TEXT] = "";
+    if (st_assigns_nothing(found))
+        return;
+    for (size_t at = strlen(MARK) + FILTER_TEXT; at + KEY_TEXT < found->mark_length; at += KEY_TEXT) {
+        memcpy(digits, found->mark + at + 1, KEY_TEXT - 1);
+        found->filter |= filter_of_marked(strtoull(digits, NULL, 16));
+    }
+}
+
 sluice_status st_commit_summarize(st_graph *graph, const st_record *record, const st_commit *commit, uint32_t index,
                                   uint32_t *ret_summary, sluice_error *err)
 {
@@ -169,6 +205,7 @@ sluice_status st_commit_summarize(st_graph *graph, const st_record *record, cons
         *ret_summary = hash_line(line, length);
     } else {
         PF_TRY(st_assignments_read(graph, record, commit, index, (st_known_columns){0}, &found, err));
+        add_marked_keys(&found);
         *ret_summary = found.filter & ~filter_of_counts(commit);
     }
     return SLUICE_OK;

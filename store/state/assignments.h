@@ -8,6 +8,9 @@
  * gc removes both with their segment. So a lineage keeps a *summary* of each commit, in place of the number of its change
  * set: a Bloom filter of all that it has assigned, or for a merge the hash of its own mark (adapters/merge/sums/merge_counters.h).
  *
+ * An assigned value is *derived* if the statement may have computed it from the former one, as in `SET x.p = x.p * 2`. Such
+ * changes cannot be added, but two equal ones are not one change either. The mark and the summary name those properties too.
+ *
  * Invariant: whatever is missing, damaged or unknown counts as an assignment.
  */
 #ifndef STORE_STATE_ASSIGNMENTS_H
@@ -21,7 +24,13 @@ typedef struct st_assignments {
     uint32_t filter;
     const char *mark; /* its keys, in the record's bytes */
     size_t mark_length;
+    bool is_summary; /* of a commit that has updated rows */
 } st_assignments;
+
+typedef struct st_marked_key {
+    uint64_t key;
+    bool is_derived; /* otherwise it was only incremented */
+} st_marked_key;
 
 /* A column gets another id with another type, so one that the reader does not know may be any. */
 typedef struct st_known_columns {
@@ -33,7 +42,7 @@ typedef struct st_known_columns {
 uint64_t st_property_key(uint64_t table, uint64_t property);
 uint32_t st_filter_of(uint64_t key);
 /* Adds the mark to the trailer, after any replay data. */
-sluice_status st_mark_increments(st_delta *delta, uint32_t first_values, const uint64_t *keys, size_t count,
+sluice_status st_mark_increments(st_delta *delta, uint32_t first_values, const st_marked_key *keys, size_t count,
                                  sluice_error *err);
 
 /* Of a commit that is no merge; `index` is its position in the record, which may be collected. */
@@ -44,6 +53,8 @@ bool st_assigns_nothing(const st_assignments *found);
 bool st_may_assign(const st_assignments *found, uint64_t key);
 /* Always false in a lineage, whose filter omits those columns. */
 bool st_only_increments(const st_assignments *found, uint64_t key);
+/* May statements have incremented or derived the property? Never true for a summary that 0.6.0 made of a derived one. */
+bool st_may_use_former_value(const st_assignments *found, uint64_t key);
 bool st_may_assign_first(const st_assignments *found, const char *property);
 
 /* Is this line, with its LF, the mark of the merge? */

@@ -52,6 +52,27 @@ FIRST_ASSIGNMENTS = [
     "ON CREATE SET p.n = 100 SET p.n = p.n + 5",
     "ON CREATE SET p.n = 100 ON MATCH SET p.n = p.n + 5",
 ]
+DERIVED = [
+    "SET p.m = p.m * 2 + 30",
+    "SET p.m = round(p.m - 30)",
+    "SET p.m = coalesce(p.m, 100) - 30",
+    "SET p.m = CASE WHEN p.m < 99 THEN p.m + 30 ELSE p.m END",
+    "WITH p, p.m - 30 AS rest SET p.m = rest",
+    "WITH p, {m: p.m - 30} AS new SET p.m = new.m",
+    "SET p += {m: p.m - 30}",
+    "SET p = p {.*, m: p['m'] - 30}",
+    "SET p.m = p.m - 30 WITH p MATCH (q:P {id: 2}) SET q.m = 0",
+    "MERGE (q:P {id: 3}) SET q.m = coalesce(q.m, 100) - 30",
+]
+STATED = [
+    "SET p.m = 30",
+    "SET p.m = p.id + 30 RETURN p.m",
+    "WITH p WHERE p.m = 0 SET p.m = p.id",
+    "SET p += {m: p.id + 30}",
+    "UNWIND [{m: 30}] AS row SET p.m = row.m * 2",
+    "UNWIND [{m: 30}] AS row SET p += row {.*, o: row.m}",
+    "MERGE (q:P {id: 3}) SET q.o = p.id, q.m = p.m",
+]
 
 
 class Increments(ProgramTest):
@@ -94,6 +115,38 @@ class Increments(ProgramTest):
 
     def test_rows_that_both_sides_create(self):
         self.check_statements("MERGE (p:P {id: 3})", FIRST_INCREMENTS, FIRST_ASSIGNMENTS)
+
+    def needs_a_rule(self, source, target):
+        try:
+            self.graph.merge(source, into=target, dry_run=True)
+        except sluice.MergeConflict:
+            return True
+        return False
+
+    def test_equal_results_of_a_former_value_are_two_changes(self):
+        for number, clause in enumerate(DERIVED + STATED):
+            sides = [f"{side}{number}" for side in "ab"]
+            for side in sides:
+                self.graph.create_branch(side)
+                self.graph.query(f"MATCH (p:P {{id: 1}}) {clause}", branch=side)
+            with self.subTest(clause):
+                self.assertEqual(self.needs_a_rule(*sides), clause in DERIVED)
+
+    def test_a_lineage_remembers_the_use_of_a_former_value(self):
+        """Each branch only states its value, so the commits that gc has expired on main decide."""
+        self.graph.query("MATCH (p:P) SET p.doubled = 1, p.added = 1, p.stated = 1")
+        for name in "doubled", "added", "stated":
+            self.graph.create_branch(name)
+            self.graph.query(f"MATCH (p:P {{id: 1}}) SET p.{name} = 2", branch=name)
+        segment = self.fill_segment()
+        self.graph.query("MATCH (p:P {id: 1}) SET p.doubled = p.doubled * 2, p.stated = 2")
+        self.graph.query("MATCH (p:P {id: 1}) SET p.added = p.added + 1, p.m = 7")
+        self.graph.query("MATCH (p:P {id: 2}) SET p.added = 9")
+        self.fill_segment()
+        self.graph.optimize(workers=0)
+        self.graph.gc(keep=1)
+        self.assertFalse(os.path.exists(segment))
+        self.assertEqual([self.needs_a_rule(name, "main") for name in ("doubled", "added", "stated")], [True, True, False])
 
     def test_transactions_under_an_operation_id(self):
         for second, is_doubtful in ("p.m = 1", False), ("p.n = 20", True):

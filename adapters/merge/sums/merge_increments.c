@@ -29,14 +29,14 @@ static void judge_table(increment_search *search, const st_assignments *assignme
 {
     const char *name = mrg_name_in(mrg_schema(search->job), search->type, search->property, schema);
     const st_type_def *type = st_schema_find_table(schema, table);
-    search->has_increment |= st_only_increments(assignments, hash_property(table, name));
+    search->has_increment |= st_may_use_former_value(assignments, hash_property(table, name));
     if (search->is_new)
-        search->has_increment |= st_only_increments(assignments, hash_property(0, name));
+        search->has_increment |= st_may_use_former_value(assignments, hash_property(0, name));
     if (!type)
         return;
     int column = st_type_find_property(type, name);
     if (column >= 0) {
-        search->has_increment |= st_only_increments(assignments, st_property_key(table, type->properties[column].id));
+        search->has_increment |= st_may_use_former_value(assignments, st_property_key(table, type->properties[column].id));
     } else if (st_type_spills(type)) {
         const st_properties view = st_properties_of(type);
         column = st_type_find_property(type, st_properties_holder(&view).name);

@@ -4,7 +4,7 @@
  * If both sides have changed a number to the same value, a merge takes that for one change. That is right if both have
  * assigned it, but it would lose one of two equal increments. So without a rule for the property, it is a conflict if:
  *
- * - a commit that only one side has says that it incremented the property in that type (store/state/assignments.h);
+ * - a commit that only one side has says that it incremented or derived the property in that type (store/state/assignments.h);
  * - gc has expired what a side's commits said, and none of those that remain may have assigned the stored row's value;
  * - or the source has added the rule `sum` for it, which does not apply to its own merge (merge_ruled.c).
  *
