@@ -45,9 +45,8 @@ const cli_command cli_load = {
     .forms = {{&op_load_def, .text = load_text},
               {&op_infer_def, .flag = "infer", .lenient = true, .text = "schema of {types} types in {schema_file}\n"}}};
 
-static const char *const import_everyday[] = {"key",    "endpoints", "link",   "create-nodes", "open",
-                                              "mode",   "as-before", "evolve", "on-error",     "index",
-                                              "branch", "dry-run",   NULL};
+static const char *const import_everyday[] = {"key",    "endpoints", "link",  "create-nodes", "open",    "mode",
+                                              "evolve", "on-error",  "index", "branch",       "dry-run", NULL};
 
 const cli_command cli_import = {"import",
                                 "GRAPH [TYPE=]PATH...",
@@ -62,7 +61,7 @@ static const cli_column imports_columns[] = {
 
 const cli_command cli_imports = {.name = "imports",
                                  .operands = "show|forget GRAPH [NAME...]",
-                                 .summary = "Show or forget what `import --as-before` applies.",
+                                 .summary = "Show or forget what a graph remembers of its imports.",
                                  .least = 2,
                                  .most = UINT32_MAX,
                                  .forms = {{&op_imports_show_def, .operands = "GRAPH", .columns = imports_columns},

@@ -6,7 +6,6 @@
  */
 #include "lib/call.h"
 #include "ops/cypher/statement_columns.h"
-#include "ops/input/import/stale_links.h"
 #include <stdlib.h>
 
 struct sluice_result {
@@ -21,7 +20,6 @@ struct sluice_result {
 struct sluice_transaction {
     sluice_graph *graph;
     co_transaction *transaction;
-    pf_buffer warnings; /* of its commit */
     lib_closer closer;
 };
 
@@ -230,7 +228,7 @@ sluice_status sluice_transaction_defer_unique(sluice_transaction *transaction, s
 static sluice_status commit(op_call *call, sluice_error *err)
 {
     sluice_transaction *transaction = ((step *)call)->transaction;
-    return op_transaction_commit(call, transaction->transaction, &transaction->warnings, err);
+    return op_transaction_commit(call, transaction->transaction, err);
 }
 
 sluice_status sluice_transaction_commit(sluice_transaction *transaction, const sluice_write_options *options,
@@ -247,16 +245,13 @@ sluice_status sluice_transaction_commit(sluice_transaction *transaction, const s
 
 const char *sluice_transaction_warning(const sluice_transaction *transaction, size_t index)
 {
-    const char *text = transaction ? imp_next_warning(&transaction->warnings, NULL) : NULL;
-    for (; text && index > 0; index--)
-        text = imp_next_warning(&transaction->warnings, text);
-    return text;
+    (void)transaction, (void)index;
+    return NULL;
 }
 
 static void release_transaction(void *handle)
 {
     sluice_transaction *transaction = handle;
-    pf_buffer_free(&transaction->warnings);
     op_transaction_close(transaction->transaction);
     lib_graph_release(transaction->graph);
     free(transaction);

@@ -38,7 +38,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(FILE_UNKNOWN, "file-unknown", MISREAD, "A file has a new name, while a remembered type has no input.") \
     X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", ADVICE, "An earlier release did not record the endpoint members of JSON.") \
     X(LINK_UNRECORDED, "link-unrecorded", ADVICE, "Edges look like those of a link, but the graph remembers none.") \
-    X(LINK_STALE, "link-stale", ADVICE, "The edges of a link may no longer agree with its column.") \
+    X(LINK_STALE, "link-stale", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     /* Values */ \
     X(KEPT_AS_TEXT, "kept-as-text", ADVICE, "Values that could have another type are stored as text.") \
     X(NUMBERS_AS_TEXT, "numbers-as-text", MISREAD, "A placeholder word makes text of numbers or times.") \

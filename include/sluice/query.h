@@ -77,8 +77,7 @@ sluice_status sluice_transaction_defer_unique(sluice_transaction *transaction, s
  * fails in either case, here or in sluice_query_importing. */
 sluice_status sluice_transaction_commit(sluice_transaction *transaction, const sluice_write_options *options,
                                         sluice_receipt *ret_receipt, sluice_error *err);
-/* The commit's warning number `index`, from 0, such as that of edges which it has left stale; NULL if there are no more.
- * The text is valid until the transaction is closed. */
+/* Deprecated: a transaction's commit has no warnings, so this returns NULL. */
 const char *sluice_transaction_warning(const sluice_transaction *transaction, size_t index);
 /* Discards whatever is not committed. Its results stay valid. NULL allowed. */
 void sluice_transaction_close(sluice_transaction *transaction);

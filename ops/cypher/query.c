@@ -4,7 +4,6 @@
 #include "ops/cypher/peaks.h"
 #include "ops/cypher/statement.h"
 #include "ops/indexes.h"
-#include "ops/input/import/stale_links.h"
 #include "ops/output/rows.h"
 #include "ops/summary.h"
 #include "platform/process/watch.h"
@@ -101,8 +100,6 @@ static sluice_status print_result(op_call *call, op_statement *statement, uint64
     PF_TRY(op_query_print(call, statement, format, err));
     for (size_t i = 0; i < summary->warning_count; i++)
         op_note(call, "warning: %s", summary->warnings[i]);
-    for (const char *text = NULL; (text = imp_next_warning(&statement->stale, text));)
-        op_note(call, "warning: %s", text);
     for (size_t i = 0; i < summary->analysis.length; i++)
         op_note(call, "%.*s", (int)summary->analysis.items[i].length, summary->analysis.items[i].text);
     if (summary->peaks)
@@ -176,7 +173,7 @@ static sluice_status run_held(op_call *call, sluice_error *err)
     char line[64] = "commit ";
     if (strcmp(op_text(call, "query"), OP_COMMIT_TEXT) != 0)
         return run_in(call, transaction, err);
-    PF_TRY(op_transaction_commit(call, transaction, NULL, err));
+    PF_TRY(op_transaction_commit(call, transaction, err));
     if (co_transaction_access(transaction) == QY_DEFINES && call->receipt.committed)
         op_follow_commit(call);
     if (!call->detail) {

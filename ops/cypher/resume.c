@@ -105,7 +105,7 @@ static sluice_status commit(op_call *call, op_statement *statement, sluice_error
     sluice_status status = call->hosting ? call->hosting->admit(call, frees, err) : SLUICE_OK;
     statement->done = status == SLUICE_OK;
     if (status == SLUICE_OK)
-        status = op_transaction_commit(call, statement->transaction, NULL, err);
+        status = op_transaction_commit(call, statement->transaction, err);
     op_statement_note_refusal(call, statement, status);
     PF_TRY(status);
     if (call->op == &op_query_schema_def && call->receipt.committed)

@@ -4,7 +4,6 @@
 #include "ops/cypher/statement.h"
 #include "ops/cypher/peaks.h"
 #include "ops/indexes.h"
-#include "ops/input/import/stale_links.h"
 #include "ops/pool.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
@@ -111,13 +110,11 @@ static void put_remarks(st_json *json, const op_statement *statement)
     }
     if (summary->peaks)
         op_put_peaks(json, summary->peaks);
-    if (summary->warning_count == 0 && statement->stale.length == 0)
+    if (summary->warning_count == 0)
         return;
     op_put_array(json, "warnings");
     for (size_t i = 0; i < summary->warning_count; i++)
         st_json_lossy_text(json, summary->warnings[i], strlen(summary->warnings[i]));
-    for (const char *text = NULL; (text = imp_next_warning(&statement->stale, text));)
-        st_json_text(json, text);
     st_json_array_end(json);
 }
 
@@ -280,8 +277,6 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
         op_follow_commit(call);
     else
         op_follow_statements(call, before, statement->timeout_ms);
-    if (summary->writes && !options.commit.carrier) /* a host's companions are small writes */
-        imp_find_stale_links(call, call->graph, NULL, &statement->stale);
     return summary->writes ? summarize_write(call, statement, err) : SLUICE_OK;
 }
 
@@ -324,7 +319,6 @@ void op_statement_close(op_statement *statement)
         co_transaction_close(statement->transaction);
     pf_buffer_free(&statement->text);
     pf_buffer_free(&statement->summary);
-    pf_buffer_free(&statement->stale);
 }
 
 /* ---- transactions ---- */
@@ -334,17 +328,13 @@ sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transacti
     return co_transaction_begin(call->graph, op_text(call, "branch"), &op_arg(call, "op-id")->id, ret_transaction, err);
 }
 
-sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, pf_buffer *warnings, sluice_error *err)
+sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err)
 {
     wk_executor executor;
     const co_commit_options options = commit_options(call, &executor);
     const st_fragment_totals before = st_fragments_written();
     PF_TRY(co_transaction_commit(transaction, &options, &call->receipt, err));
     op_follow_statements(call, before, 0);
-    if (warnings)
-        imp_find_stale_links(call, call->graph, NULL, warnings);
-    else
-        imp_warn_of_stale_links(call, call->graph, NULL);
     return SLUICE_OK;
 }
 

@@ -50,7 +50,6 @@ typedef struct op_statement {
     void *context;
     pf_buffer text;    /* what op_statement_read last returned */
     pf_buffer summary; /* of a write: a JSON object and a newline */
-    pf_buffer stale;   /* of a write: its warnings about links (ops/input/import/stale_links.h) */
     bool began, done;
     bool resumed;    /* it owns its transaction, and its summary has a mark and the commit that it read */
     op_kept *keeper; /* takes that transaction at the end, as `kept`; or NULL */
@@ -81,8 +80,7 @@ sluice_status op_query_print(op_call *call, op_statement *statement, uint64_t fo
 
 /* Transactions on call->graph, by the fields "branch" and "op-id", and "message", "if-head" and "dry-run". */
 sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transaction, sluice_error *err);
-/* `warnings` receives those of stale links (ops/input/import/stale_links.h); with NULL they become notes. */
-sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, pf_buffer *warnings, sluice_error *err);
+sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
 sluice_status op_transaction_defer_unique(co_transaction *transaction, sluice_error *err);
 void op_transaction_abort(co_transaction *transaction);
 void op_transaction_close(co_transaction *transaction);

@@ -11,7 +11,6 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
-#include "ops/input/import/stale_links.h"
 #include "ops/input/infer/infer.h"
 #include "ops/input/rdf/rdf.h"
 #include "ops/table.h"
@@ -36,7 +35,6 @@ static const op_field fields[] = {
     {"omit-dangling", 0, OP_FLAG, NULL, "keep a row whose link refers to no node, and omit only that edge", 0},
     {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
     OP_LOAD_FIELDS,
-    {"as-before", 0, OP_FLAG, NULL, "apply the links, formats and other decisions of the graph's earlier imports", 0},
     {"open", 0, OP_FLAG, NULL, "let statements add labels and properties to the new graph", 0},
     {"shared-types", 0, OP_FLAG, NULL, "like --open, but labels share tables: for many sets of labels", 0},
     {0},
@@ -407,7 +405,7 @@ static void add_hints(imp_job *job, sluice_status status, sluice_error *err)
         extend_hint(job, "if the value is right, change the property's type with `schema apply`", err);
     const op_value *links = imp_option(job, "link");
     const bool names_label = status == SLUICE_INVALID_NAME && imp_names_label(job);
-    if (names_label && job->recall && links->number > 0)
+    if (names_label && job->base && links->number > 0)
         pf_hint(err, "the link %s needs a type for every input; import the label in a command of its own",
                 links->items[0]);
     else if (names_label)
@@ -434,7 +432,6 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     if (job->summary)
         op_on_info(call, job->summary);
     call->receipt = result->receipt;
-    imp_warn_of_stale_links(call, job->graph, result);
     if (!job->base && !job->options.dry_run)
         PF_TRY(op_note_filesystem(call, err));
     st_json *json = op_load_begin_report(call, result);

@@ -1,5 +1,5 @@
 /*
- * imports show, imports forget: what a branch remembers for `import --as-before` (ops/input/import/record.h).
+ * imports show, imports forget: what a branch remembers of its imports (ops/input/import/record.h).
  */
 #include "adapters/notes/notes.h"
 #include "ops/input/import/record.h"
@@ -93,7 +93,7 @@ static const op_field forget_fields[] = {
     {0},
 };
 
-/* Also a link that is not recorded, but that --as-before would suggest. */
+/* Also a link that is not recorded, but that an import would suggest. */
 static sluice_status forget_link(const imp_record *record, const char *name, st_delta *delta, sluice_error *err)
 {
     const st_schema *schema = record->schema;

@@ -3,7 +3,7 @@
  */
 #include "adapters/load/load_spec.h"
 #include "ops/input/import/import.h"
-#include "ops/input/import/stale_links.h"
+#include "ops/input/import/links.h"
 #include "ops/write/inputs.h"
 #include "ops/write/review.h"
 #include "platform/process/watch.h"
@@ -332,7 +332,6 @@ static sluice_status run_load(op_call *call, sluice_error *err)
     if (status != SLUICE_OK)
         goto done;
     call->receipt = result.receipt;
-    imp_warn_of_stale_links(call, job.graph, &result);
     status = op_load_report(call, &result, err);
 done:
     co_load_result_free(&result);

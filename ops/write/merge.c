@@ -4,7 +4,6 @@
 #include "ops/write/merge.h"
 #include "adapters/merge/merge.h"
 #include "ops/indexes.h"
-#include "ops/input/import/stale_links.h"
 #include "ops/pool.h"
 #include "ops/write/merge_run.h"
 #include "ops/write/review.h"
@@ -191,7 +190,6 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
         call->receipt.inserted = result->inserted;
         call->receipt.updated = result->updated;
         call->receipt.deleted = result->deleted;
-        imp_warn_of_merged_links(call, result->outcome == CO_MERGE_FAST_FORWARD);
     }
     return status == SLUICE_MERGE_CONFLICT && !call->merge ? report_conflicts(call, result, err) : status;
 }

@@ -3,7 +3,6 @@
  */
 #include "adapters/mutate/mutate_input.h"
 #include "ops/hosting.h"
-#include "ops/input/import/stale_links.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
@@ -110,7 +109,6 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
         return SLUICE_OK;
     if (result.point_map_line > 0)
         op_note(call, "warning: line %u " ST_POINT_MAP_WARNING, (unsigned)result.point_map_line);
-    imp_warn_of_stale_links(call, call->graph, NULL);
     return report(call, err);
 }
 

@@ -1,6 +1,5 @@
 #include "ops/write/parts.h"
 #include "adapters/cluster_worker.h"
-#include "ops/input/import/stale_links.h"
 #include "ops/write/part_inputs.h"
 #include "ops/write/part_steps.h"
 #include "ops/write/review.h"
@@ -128,7 +127,6 @@ sluice_status op_parts_commit(op_call *call, const op_staged_parts *parts, bool 
     *ret_is_unbound = job.options.inputs_are_parts;
     if (status == SLUICE_OK) {
         call->receipt = result.receipt;
-        imp_warn_of_stale_links(call, call->graph, &result);
         status = op_load_report(call, &result, err);
     }
     co_load_result_free(&result);

@@ -46,10 +46,6 @@ def default_strict_fields(strict: bool, allow: str | Iterable[str] | None) -> Do
     return {"no_strict": not strict or None, "allow": names_field(allow)}
 
 
-def log_stale_edges(text: str) -> None:
-    logging.getLogger("sluice.load").warning("%s", text)
-
-
 def log_wait(text: str) -> None:
     """Reports a wait for an open transaction. As a warning, it could become an error and end a write that is sound."""
     logging.getLogger("sluice.waits").warning("%s", text)
@@ -83,15 +79,13 @@ class Operation:
         elif event["event"] == "note" and "holder_pid" in event:
             log_wait(event["text"])
         elif event["event"] in ("info", "note"):
-            if event.keys() & {"input", "option", "stale", "emptied"}:  # the last is in the result too
+            if event.keys() & {"input", "option", "emptied"}:  # the last is in the result too
                 self.reported.add(len(self.info))
             self.info.append(event["text"])
             if "input" in event:
                 log(event["text"].removeprefix("warning: "))
             elif "option" in event:  # as a Python warning, it could become an error and hide the commit
                 logging.getLogger("sluice.schema").warning("%s", event["text"].removeprefix("warning: "))
-            elif "stale" in event:  # likewise
-                log_stale_edges(event["text"].removeprefix("warning: "))
         elif event["event"] == "reject" and self.rejects is not None:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:

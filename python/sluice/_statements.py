@@ -8,7 +8,6 @@ bypasses _call.Call and allocates nothing in cffi.
 from __future__ import annotations
 
 import functools
-import itertools
 import re
 import threading
 import weakref
@@ -18,7 +17,7 @@ from ._call import Call, Handle, Pool, c_text
 from ._cancel import requested
 from ._columns import take_batches
 from ._library import ffi, lib, string
-from ._operation import log_stale_edges, log_wait
+from ._operation import log_wait
 from ._retries import RowGuard, receipt_without_rows
 from ._values import from_microseconds
 from .elements import parameters_text
@@ -247,10 +246,6 @@ class Transaction:
             Call().run(lib.sluice_transaction_commit, self._handle, ffi.addressof(options, "write"), done)
         finally:
             self._session.check(0)
-        for index in itertools.count():
-            if not (warning := lib.sluice_transaction_warning(self._handle.pointer(), index)):
-                break
-            log_stale_edges(string(warning))
         return Receipt(string(done.commit) or None, string(done.operation) or None, done.generation, done.index,
                        from_microseconds(done.time_us), done.inserted, done.updated, done.deleted, done.skipped,
                        done.repeated, done.acknowledged, done.restarts)

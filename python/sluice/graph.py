@@ -89,6 +89,8 @@ def _dialect(columns: str | Sequence[str] | None = None, **fields: Any) -> Docum
             raise ValueError(f"{name} is one ASCII character, not {character!r}")
     if columns is not None and not isinstance(columns, str):
         columns = ",".join('"' + name.replace('"', '""') + '"' for name in columns)
+    if fields.get("as_before") is False:
+        fields["no_as_before"] = True
     return {**fields, "columns": columns}
 
 
@@ -149,7 +151,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
     `path` may also be an open or connected graph. `operation`, `emptied`, `strict` and `allow` are as for Graph.load.
     Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
     flags; repeatable ones take a list, one text, or a dict such as key={"City": "code"}.
-    as_before=True applies the links and formats that the graph remembers (see Graph.imports).
+    The graph remembers links and formats (see Graph.imports); as_before=False ignores the formats.
     workers=0 runs in this process. Returns the command's JSON result, with the
     lines of its report in "decisions". After a refusal, the error's `report` has them, with every question.
     """
@@ -749,7 +751,7 @@ class Graph:
                          op_id=operation, if_head=if_head).receipt_with_warnings()
 
     def imports(self, *, branch: str | None = None, at: Place | None = None) -> list[Document]:
-        """What import_graph(as_before=True) applies: dicts with a "name", a "kind" and the command's "flags"."""
+        """What the branch remembers of its imports: dicts with a "name", a "kind" and the command's "flags"."""
         return self._run("imports_show", branch=branch, at=place(at)).lines
 
     def forget_imports(self, *names: str, branch: str | None = None, message: str | None = None,

@@ -187,8 +187,8 @@ class Import(ProgramTest):
     def test_an_edge_list_makes_its_nodes(self):
         self.write("web.tsv", "1\t2\n1\t3\n3\t3\n")
         self.assertEqual(self.imported({}, "w*.tsv"), {"Node": 3, "web": 3})
-        self.assertIn("web.tsv:1", self.failure({"web.tsv": "3\t4\n"}))
-        self.assertEqual(self.imported({}, "web.tsv", "--create-nodes"), {"Node": 1, "web": 1})
+        self.assertIn("web.tsv:1", self.failure({"web.tsv": "3\t4\n"}, "--no-as-before"))
+        self.assertEqual(self.imported({}, "web.tsv", "--mode", "insert"), {"Node": 1, "web": 1})
 
     def test_ambiguity_is_refused_with_the_way_to_choose(self):
         self.assertIn("--key m=", self.failure({"a.csv": PEOPLE, "m.csv": "owner,mail\n1,x\n1,y\n"}))

@@ -197,18 +197,6 @@ class ImportRaces(ProgramTest):  # type: ignore[misc]
         serial = self.expect_serial(words, query("MATCH (r:Resource {name: 'Ann'}) SET r.mail = 'a'"))
         self.assertEqual(serial.error, "CONSTRAINT_CHECK")
 
-    def test_an_import_of_the_targets_warns_of_stale_edges(self) -> None:
-        self.make_shops()
-        warning = "the edges IN, which an import made from Shop.home"
-        for shops, is_stale in ("", True), ("Shop=new.csv", True), ("Shop.csv", False):
-            inputs = f"City=renamed.csv {shops}"
-            with self.subTest(inputs):
-                mirror(self.path("before"), self.path("G"))
-                messages = self.done("import", "G", *inputs.split(), "--as-before", "--mode", "upsert").err
-                self.assertEqual(warning in messages, is_stale, messages)
-                self.assertEqual(self.done("query", "G", "MATCH (:Shop {id: 10})-[:IN]->(c) RETURN c.code AS code",
-                                           "--json").document, {"code": "OLD" if is_stale else "ROM"})
-
 
 if __name__ == "__main__":
     main()

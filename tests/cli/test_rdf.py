@@ -164,9 +164,12 @@ class Rdf(ProgramTest):
         ]:
             with self.subTest(name):
                 self.assert_unchanged(self.write(name, content), env={"SLUICE_SPLIT": "1", "SLUICE_TEST_CHUNK": "16"})
-        for name, flags in [("named.ttl", ()), ("packed.nt.gz", ("--format", "nt.gz"))]:
-            with subprocess.Popen(["cat", self.path(name)], stdout=subprocess.PIPE) as pipe:
-                self.assert_unchanged("-", *flags, stdin=pipe.stdout)
+        with subprocess.Popen(["cat", self.path("named.ttl")], stdout=subprocess.PIPE) as pipe:
+            self.assert_unchanged("-", stdin=pipe.stdout)
+        with subprocess.Popen(["cat", self.path("packed.nt.gz")], stdout=subprocess.PIPE) as pipe:
+            words = ["-", "--format", "nt.gz", "--mode", "sync", "--json"]  # it commits the flag
+            result = self.done("import", "G", *words, stdin=pipe.stdout).document
+        self.assertEqual([result[count] for count in ("inserted", "updated", "deleted")], [0, 0, 0])
 
     def test_any_order_files_and_workers(self):
         chance = random.Random(seed_of_run())

@@ -69,7 +69,7 @@ class Linked(ProgramTest):
         self.assertIn("--rule city=ours or =theirs\n", report)
         self.assertNotIn("max", report)
         accepted = "--allow=sum-doubtful", "--allow=link-mixed"
-        self.assertIn("import --as-before", self.says("merge", "g", "b", "--rule", "city=sum", "--dry-run", *accepted))
+        self.assertIn("--mode upsert", self.says("merge", "g", "b", "--rule", "city=sum", "--dry-run", *accepted))
         self.says("merge", "g", "b", "--rule", "city=theirs")
         self.assertEqual(self.cities(), {1: 3, 2: 1})
 
@@ -94,25 +94,6 @@ class Linked(ProgramTest):
         self.night({2: (1, 0)})
         self.says("query", "g", "MATCH (s:Shop {id: 1}), (c:City {id: 2}) CREATE (s)-[:IN]->(c)", "--branch", "b")
         self.assertIn("orphan-edge", self.says("merge", "g", "b", status=3))
-
-    def test_a_link_that_only_one_side_has_gets_a_warning(self):
-        cities = self.write("City.csv", "id,name\n1,Oslo\n2,Rome\n")
-        for (linking, changing), grows in itertools.product([("main", "b"), ("b", "main")], [False, True]):
-            shutil.rmtree(self.path("g"), ignore_errors=True)
-            self.says("import", "g", cities, self.shops(FIRST))
-            self.says("branch", "create", "g", "b")
-            link = ["--link", "Shop.city=City:IN"]
-            self.says("import", "g", self.shops(FIRST), "--mode", "sync", "--branch", linking, *link)
-            self.night({**FIRST, 3 if grows else 2: (1, 9)}, branch=changing)
-            self.assertEqual("--as-before" in self.says("merge", "g", "b"), grows, linking)
-
-    def test_a_new_reference_to_a_value_that_has_moved_gets_a_warning(self):
-        for swapping, adding in ("main", "b"), ("b", "main"):
-            self.begin({1: ("Oslo", 0)}, "Shop.city=City.name:IN")
-            self.night({1: ("Oslo", 0), 2: ("Rome", 0)}, branch=adding)
-            files = self.write("City.csv", "id,name\n1,Rome\n2,Oslo\n3,Bern\n4,Riga\n"), self.shops({1: ("Oslo", 0)})
-            self.says("import", "g", *files, "--as-before", "--mode", "sync", "--branch", swapping)
-            self.assertIn("--as-before", self.says("merge", "g", "b"))
 
     def test_undo(self):
         for choice, city in ("ours-value", 3), ("theirs-value", 1):

@@ -1,8 +1,6 @@
-"""What an import remembers: the next night's files, the life of the record, and the writes that ignore a link."""
+"""What an import remembers: the next night's files, and the life of the record."""
 
 import contextlib
-import json
-import logging
 import os
 import signal
 import time
@@ -39,7 +37,7 @@ class Nights(ProgramTest):
         return result
 
     def night(self, files, mode="sync", **flags):
-        return self.run_import(files, mode=mode, as_before=True, **flags)
+        return self.run_import(files, mode=mode, **flags)
 
     def monday(self, **flags):
         self.run_import({"City.csv": CITIES, "Person.csv": MONDAY}, link="Person.city=City", **flags)
@@ -75,7 +73,6 @@ class NextNight(Nights):
                 self.night({"City.csv": CITIES, "Person.csv": TUESDAY})
                 self.assertEqual((self.edges(), self.warnings), (MOVED, ""))
                 self.assertIsNone(self.night({"Person.csv": TUESDAY})["commit"])
-                self.assertIsNone(self.run_import({"Person.csv": TUESDAY}, mode="sync", null="NA")["commit"])
                 self.night({":Person=Person.csv": MONDAY})
                 self.assertEqual(self.edges(), [(1, 1), (2, 1)])
                 self.assertNotIn("link", self.done("schema", "show", self.at).out)
@@ -248,11 +245,16 @@ class NextNight(Nights):
             evolve=True,
             link="Person.city=City:HOME",
         )
-        self.assertIn("did not update the edges Person_city", self.warnings)
         self.night({"Person.csv": "id;name;city\n1;NA;3\n2;?;?\n"})
         self.assertEqual(self.query("MATCH (p:Person) RETURN p.id, p.name"), [(1, "NA"), (2, None)])
         self.assertEqual(self.edges("HOME"), [(1, 3)])
         self.run_import({"Person.csv": "id;name;city\n1;Ann;3\n2;Bo;\n"}, mode="sync")
+        self.assertIn("--null '?'", self.remembered()["Person"])
+
+    def test_the_formats_can_be_ignored_but_not_the_links(self):
+        self.monday(null="?")
+        self.night({"Person.csv": "id,name,city\n1,?,2\n"}, as_before=False)
+        self.assertEqual((self.query("MATCH (p:Person) RETURN p.name"), self.edges()), ([("?",)], [(1, 2)]))
         self.assertIn("--null '?'", self.remembered()["Person"])
 
     def test_neither_the_mode_nor_a_permission_is_remembered(self):
@@ -363,11 +365,9 @@ class Upserts(Nights):
                 first, second = ('[1, "x"]', '[2,"y"]') if key else (row["_row_id"] for row in ids)
                 refer(first, link="M.ref=N")
                 refer(first, link="M.ref=N")
-                with self.assertRaisesRegex(sluice.SluiceError, "the reference changes"):
-                    refer(second, link="M.ref=N")
-                refer(second, as_before=True)
+                refer(second)
                 self.assertEqual(self.query("MATCH (:M)-->(n) RETURN n.b"), [("y",)])
-                self.assertIsNone(refer(second, as_before=True)["commit"])
+                self.assertIsNone(refer(second)["commit"])
 
     def test_edges_that_the_rows_do_not_settle_stay(self):
         self.run_import(
@@ -537,153 +537,9 @@ class Record(Nights):
         for branch, warns in (("main", True), ("main", True), ("own", False)):
             self.night({"Person.csv": MONDAY}, branch=branch)
             self.assertEqual("add --link 'Person.city=City' once" in self.warnings, warns)
-        self.assertIsNone(self.run_import({"Person.csv": MONDAY}, mode="sync", link="Person.city=City")["commit"])
         self.assertIsNotNone(self.night({"Person.csv": MONDAY}, link="Person.city=City")["commit"])
         self.night({"Person.csv": TUESDAY})
         self.assertEqual(self.edges(), MOVED)
-
-
-class OtherWrites(Nights):
-    def warned(self, write):
-        logger = logging.getLogger("sluice.load")
-        with self.assertLogs(logger) as logs:
-            logger.warning("start")
-            write()
-        return any("Person_city" in line and "--as-before" in line for line in logs.output)
-
-    def test_those_that_leave_edges_behind_warn(self):
-        graph = self.monday(open=True)
-
-        def rows(*cities):
-            return [{"id": 1 + at, "name": "x", "city": city} for at, city in enumerate(cities)]
-
-        def update(**values):
-            return [{"op": "update", "node": "Person", "key": key, "set": values} for key in (1, 2)]
-
-        def in_parts():
-            with sluice.DistributedLoad(graph, 1) as load:
-                load.commit([sluice.stage("G", load.ticket, 0, {"Person": rows(3)}, mode="upsert")], mode="upsert")
-
-        def in_transaction(*statements):
-            with graph.transaction() as transaction:
-                for statement in statements:
-                    transaction.query(statement)
-
-        def from_branch(name, write):
-            graph.create_branch(name)
-            self.warned(lambda: write(name))  # so that only the merge can warn below
-            graph.merge(name)
-
-        move = "MATCH (p:Person) SET p.city = 2"
-        relink = "MATCH (p:Person)-[e]->(), (c:City {id: 2}) DELETE e CREATE (p)-[:Person_city]->(c)"
-        writes = {
-            "transaction": (True, lambda: in_transaction(move)),
-            "transaction with the edges": (False, lambda: in_transaction(move, relink)),
-            "merge": (True, lambda: from_branch("a", lambda name: graph.query(move, branch=name))),
-            "merge of a night": (
-                False,
-                lambda: from_branch("b", lambda name: self.night({"Person.csv": TUESDAY}, branch=name)),
-            ),
-            "merge of another column": (
-                False,
-                lambda: from_branch("c", lambda name: graph.mutate(update(name="y"), branch=name)),
-            ),
-            "insert": (True, lambda: graph.load({"Person": rows(1, 1, 2)[2:]})),
-            "upsert": (True, lambda: graph.load({"Person": rows(2)}, mode="upsert")),
-            "dry run": (True, lambda: graph.load({"Person": rows(2)}, mode="upsert", dry_run=True)),
-            "by label": (True, lambda: graph.load({":Person": rows(2)}, mode="upsert")),
-            "evolve": (
-                True,
-                lambda: graph.load({"Person": [{"id": 1, "city": 2, "age": 3}]}, mode="upsert", evolve=True),
-            ),
-            "sync": (True, lambda: graph.load({"Person": rows(2, 1)}, mode="sync")),
-            "overwrite": (True, lambda: graph.load({"Person": rows(2, 1)}, mode="overwrite")),
-            "detached target": (True, lambda: graph.load({"City": [{"id": 1}]}, mode="delete", detach=True)),
-            "mutation": (True, lambda: graph.mutate(update(city=3))),
-            "in parts": (True, in_parts),
-            "import": (True, lambda: self.run_import({"Person.csv": TUESDAY}, mode="sync")),
-            "same references": (False, lambda: graph.load({"Person": rows(1, 1)}, mode="sync")),
-            "other column": (False, lambda: graph.mutate(update(name="y"))),
-            "detached source": (False, lambda: graph.load({"Person": [{"id": 1}]}, mode="delete", detach=True)),
-            "new target": (False, lambda: graph.load({"City": [{"id": 9, "name": "x"}]})),
-            "with the edges": (
-                False,
-                lambda: graph.load({"Person": rows(2), "Person_city": [{"from": 1, "to": 2}]}, mode="sync"),
-            ),
-        }
-        for name, (warns, write) in writes.items():
-            with self.subTest(name):
-                self.assertEqual(self.warned(write), warns)
-                graph.revert(2)
-
-    def test_only_a_write_that_leaves_a_stale_edge_warns(self):
-        cities = "id,code\n1,NO\n2,IT\n3,CH\n"
-        links = [  # the link, and the references to cities 1 and 2, to the same ones again, and to others
-            ("City", 1, 1, 2),
-            ("City", "1", "01", "2"),
-            ("City.code", "NO", "NO", "IT"),
-            ("City", [1, 2], [2, 1, 1], [1]),
-            ("City.code[;]", "NO;IT", "IT; NO", "NO;CH"),
-            ("City.code", ["NO", "IT"], ["IT", "NO"], []),
-        ]
-
-        def people(*rows):
-            return "".join(json.dumps({"id": 1 + at, "city": city}) + "\n" for at, city in enumerate(rows))
-
-        def warns(*rows):
-            path = self.write("next.jsonl", people(*rows))
-            return self.warned(lambda: graph.load({"Person": self.path(path)}, mode="upsert"))
-
-        for number, (target, first, same, other) in enumerate(links):
-            with self.subTest(target=target, first=first):
-                self.at = f"G{number}"
-                self.run_import({"City.csv": cities, "Person.jsonl": people(first, None)}, link=f"Person.city={target}")
-                graph = self.graph()
-                self.assertFalse(warns(same, None, None))  # also a new row without a reference
-                self.assertTrue(warns(other))
-                self.assertFalse(warns(first))  # which repairs it
-                self.assertTrue(warns(None))
-                self.assertTrue(warns(first, first))
-        for key, is_referenced in ((3, False), (1, True)):
-            renamed = {"City": [{"id": key, "code": f"X{key}"}]}
-            self.assertEqual(self.warned(lambda: graph.load(renamed, mode="upsert")), is_referenced)  # noqa: B023
-
-    def test_a_sync_of_many_other_columns_does_not_warn(self):
-        def dump(value):
-            rows = "".join(f"{key},1,{value},{value},{value},{value},{value},{value}\n" for key in range(5000))
-            return {"City.csv": CITIES, "Person.csv": "id,city,a,b,c,d,e,f\n" + rows}
-
-        self.run_import(dump("x"), link="Person.city=City")
-        self.assertEqual((self.run_import(dump("y"), mode="sync")["updated"], self.warnings), (5000, ""))
-
-    def test_each_link_is_judged_by_itself(self):
-        files = {"City.csv": CITIES, "P.csv": "id,a,b,c\n1,1,1,1\n2,1,1,1\n"}
-        self.run_import(files, link=[f"P.{column}=City" for column in "abc"])
-        said = self.done("query", "G", "MATCH (p:P) SET p.a = 2, p.c = 2").err
-        self.assertEqual([f"P_{column}" in said for column in "abc"], [True, False, True])
-
-    def test_a_deleted_target_warns_if_a_node_still_refers_to_it(self):
-        self.run_import({"Person.csv": "id,boss\n1,\n2,1\n3,2\n4,2\n"}, link="Person.boss=Person")
-        for key, warns in ((4, False), (2, True)):
-            said = self.done("query", "G", f"MATCH (p:Person {{id: {key}}}) DETACH DELETE p").err
-            self.assertEqual("deleted some of the edges Person_boss" in said, warns, said)
-
-    def test_a_statement_warns_unless_it_writes_the_edges(self):
-        self.monday()
-        said = self.done("query", "G", "MATCH (p:Person) SET p.city = 2", "--json").document
-        self.assertIn("--as-before", json.dumps(said["warnings"]))
-        both = "MATCH (p:Person)-[e]->(), (c:City {id: 3}) SET p.city = 3 DELETE e CREATE (p)-[:Person_city]->(c)"
-        self.assertEqual(self.done("query", "G", both).err, "")
-
-    def test_the_hint_leads_to_the_flag_and_not_to_detach(self):
-        self.monday()
-        files = {"City.csv": "id,name\n2,Rome\n", "Person.csv": "id,name,city\n1,Ann,2\n2,Bo,2\n"}
-        with self.assertRaises(sluice.SluiceError) as caught:
-            self.run_import(files, mode="sync")
-        self.assertIn("as_before", caught.exception.hint.replace("-", "_"))
-        self.assertNotIn("detach", caught.exception.hint)
-        self.night(files)
-        self.assertEqual(self.edges(), [(1, 2), (2, 2)])
 
 
 if __name__ == "__main__":

@@ -272,7 +272,7 @@ static sluice_status settle_edges(following *all, sluice_error *err)
         return SLUICE_OK;
     return ad_warn(&all->job->result->remaining, AD_WARN_LINK_MIXED, err,
                    "some rows of %s now have references that neither side had, so their edges %s may be "
-                   "wrong; `sluice import --as-before` with those rows updates both",
+                   "wrong; `sluice import --mode upsert` with those rows updates both",
                    all->node->name, table->type->name);
 }
 

@@ -197,8 +197,7 @@ struct imp_job {
     struct imp_inference *inference;
     struct imp_inquiry *inquiry; /* of imp_decide */
     op_value *assumed;           /* the request, with the answers that imp_decide assumes */
-    struct imp_recall *recall;   /* what --as-before applies (ops/input/import/recall.h); NULL: nothing */
-    struct imp_record *record;   /* of earlier imports, once something has needed it; NULL */
+    struct imp_recall *recall;   /* what the record applies (ops/input/import/recall.h); NULL: nothing */
     struct imp_looks *looks;     /* of the tables (ops/input/import/signs.h); NULL: not examined */
     st_schema *recalled_schema;  /* into which that points */
     const op_value *recalled;    /* the request, with the choices of `recall` */

@@ -68,13 +68,11 @@ sluice_status imp_assign_encodings(imp_job *job, bool has_all_inputs, sluice_err
 
 void imp_note_retry(imp_job *job)
 {
-    const bool may_have_encoding =
-        imp_option(job, "encoding")->given || imp_option(job, "as-before")->given || job->entries;
     bool has_committed = false;
     pf_sha256 request;
 
     /* The load looks for the receipt again, and reports a failure to read it. */
-    if (may_have_encoding && job->graph && imp_option(job, "op-id")->given &&
+    if (job->graph && imp_option(job, "op-id")->given &&
         load_find_request(job->graph, &job->options, &has_committed, &request, NULL) == SLUICE_OK)
         job->options.dialect.is_retry = has_committed;
 }

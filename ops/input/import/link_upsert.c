@@ -1,6 +1,6 @@
 /*
- * An upsert deletes nothing, so it would keep the edge of a reference that a row no longer has. Such an upsert is refused.
- * With --as-before it moves the edge instead: the load deletes the stale edges, and gets only those that the graph lacks.
+ * An upsert deletes nothing, so it would keep the edge of a reference that a row no longer has. So it moves the edge:
+ * the load deletes the stale edges, and gets only those that the graph lacks. If it cannot know all edges of a row, it is refused.
  *
  * For each edge type that links fill, the inputs' rows go into a set, and their edges into another that counts them. A stored
  * edge is stale if its source is among those rows, and the inputs have fewer such edges than the graph.
@@ -73,10 +73,8 @@ static sluice_status refuse(const link_check *check, sluice_error *err)
             columns =
                 imp_format(check->job, "%s%s%s", columns, columns[0] ? " or " : "", table->columns[m->keys[1]].name);
     return imp_fail(table, check->refused.line, SLUICE_CONSTRAINT_CARDINALITY,
-                    check->job->recall || check->job->entries || check->job->options.skip_bad_rows
-                        ? "--mode sync replaces such edges, given all rows; or give each row once, and first delete "
-                          "its old edge with `load --mode delete`"
-                        : "with --as-before, the upsert moves such edges; --mode sync replaces them, given all rows",
+                    "--mode sync replaces such edges, given all rows; or give each row once, and first delete "
+                    "its old edge with `load --mode delete`",
                     err, "column %s: the reference changes, and an upsert would keep the row's old edge of %s", columns,
                     check->type->name);
 }

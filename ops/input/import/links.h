@@ -5,6 +5,7 @@
  *
  *   link_items.c   a cell -> its references
  *   link_lookup.c  a reference -> the key of its node
+ *   link_hints.c   explains a failure that its edges have caused
  *   link_upsert.c  moves the edges of an upsert's rows, or refuses one that would leave the edge of a former reference
  *
  * ops/input/infer/link_search.h finds the form and the column of a link. They reach this code as the members "items" and
@@ -72,5 +73,12 @@ sluice_status imp_each_target(imp_job *job, const imp_table *table, const imp_ma
 const char *imp_linked_property(imp_job *job, const imp_table *table, const imp_mapping *edges);
 /* It follows imp_split, for a graph that exists, and may set job->options.moved. */
 sluice_status imp_check_links(imp_job *job, sluice_error *err);
+
+/* ---- link_hints.c ---- */
+
+/* Has the load failed because of --max-deleted? */
+bool imp_exceeds_max_deleted(const imp_job *job, sluice_status status, const sluice_error *err);
+/* After a load of job->options has failed: if the edges of a link may be the cause, the hint says so. */
+void imp_hint_at_links(imp_job *job, sluice_status status, sluice_error *err);
 
 #endif

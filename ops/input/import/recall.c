@@ -2,6 +2,7 @@
 #include "ops/input/import/recall.h"
 #include "coord/stages/commit_outcome.h"
 #include "ops/input/import/syntax.h"
+#include "ops/table.h"
 #include "store/labels/source.h"
 
 typedef struct recalled_input {
@@ -57,6 +58,11 @@ static sluice_status read_record(imp_job *job, imp_record *record, sluice_error 
 }
 
 /* ---- which reading fits an input ---- */
+
+static bool applies_readings(const imp_job *job)
+{
+    return !op_given(job->call, "no-as-before");
+}
 
 static bool is_for(const imp_reading *reading, const char *name)
 {
@@ -326,17 +332,17 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
     co_load_input *inputs = (void *)job->inputs.data;
     imp_recall *recall;
 
-    if (!imp_option(job, "as-before")->given || !job->base || job->entries || job->exported)
+    if (job->call->op != &op_import_def || !job->base || job->entries || job->exported)
         return SLUICE_OK;
     IMP_NEW(job, job->recall, 1);
     recall = job->recall;
     recall->input_count = (uint32_t)(job->inputs.length / sizeof *inputs);
     IMP_NEW(job, recall->inputs, recall->input_count);
-    PF_TRY(read_record(job, job->record = &recall->record, err));
+    PF_TRY(read_record(job, &recall->record, err));
     for (uint32_t i = 0; i < recall->input_count; i++)
         recall->inputs[i].type = inputs[i].type;
     PF_TRY(recall_linked_types(job, inputs, err));
-    for (uint32_t i = 0; i < recall->input_count; i++) {
+    for (uint32_t i = 0; i < recall->input_count && applies_readings(job); i++) {
         recalled_input *recalled = &recall->inputs[i];
         PF_TRY(find_reading(job, &inputs[i], &recalled->stored, err));
         if (!recalled->stored)
@@ -460,19 +466,25 @@ static void warn_of_new_padding(imp_job *job, const imp_table *table, const imp_
         reading->padding == IMP_PADDING_UNKNOWN ? "may not have had" : "did not have");
 }
 
-static bool may_hold_nodes(const imp_job *job, const imp_table *table, const st_type_def *node)
+/* May the table have rows of the link's source? The columns of JSON are not all known yet. */
+static bool may_hold_nodes(const imp_job *job, const imp_table *table, const imp_stored_link *link)
 {
     const imp_reading *stored = job->recall->inputs[table->number].stored;
 
     if (stored && stored->type)
-        return stored->type == node;
-    return !table->given.type[0] || strcmp(table->given.type, node->name) == 0;
+        return stored->type == link->node;
+    if (table->given.type[0])
+        return strcmp(table->given.type, link->node->name) == 0;
+    if (stored || table->json || imp_is_similar(table->stem, link->node->name))
+        return true;
+    return imp_match_column(table, link->heading) != IMP_NONE ||
+           imp_match_column(table, link->column->name) != IMP_NONE;
 }
 
 static sluice_status recall_link(imp_job *job, const imp_stored_link *link, sluice_error *err)
 {
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        if (may_hold_nodes(job, table, link->node)) {
+        if (may_hold_nodes(job, table, link)) {
             job->recall->infers = true;
             return add_choice(job, "link", imp_link_choice(&job->recall->record, link), err);
         }
@@ -498,7 +510,7 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
             continue; /* another part */
         if (input->stored)
             PF_TRY(recall_reading(job, table, &input->reading, err));
-        else
+        else if (applies_readings(job))
             warn_of_new_name(job, table);
         warn_of_unrecorded_links(job, input->reading.type ? input->reading.type
                                                           : st_schema_find(recall->record.schema, name_of(table)));
@@ -722,30 +734,6 @@ const char *imp_renamed_link(const imp_job *job, const imp_table *table, const s
 const imp_record *imp_recalled_record(const imp_job *job)
 {
     return job->recall ? &job->recall->record : NULL;
-}
-
-sluice_status imp_find_earlier_reading(imp_job *job, const imp_table *table, const char *name,
-                                       const imp_reading **ret_reading, sluice_error *err)
-{
-    if (job->recall) {
-        *ret_reading = job->recall->inputs[table->number].stored;
-        return SLUICE_OK;
-    }
-    if (!job->record) {
-        IMP_NEW(job, job->record, 1);
-        PF_TRY(read_record(job, job->record, err));
-    }
-    const uint64_t file = imp_file_hash(job, table->given.path);
-    *ret_reading = find_by_name(job->record, is_for, name, file);
-    for (size_t i = 0; !*ret_reading && i < job->record->readings.count; i++) /* a file with labels has no name */
-        if (job->record->readings.items[i].file == file && !job->record->readings.items[i].name)
-            *ret_reading = &job->record->readings.items[i];
-    return SLUICE_OK;
-}
-
-const imp_record *imp_earlier_record(const imp_job *job)
-{
-    return job->record;
 }
 
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const imp_reading *reading)

@@ -1,9 +1,9 @@
 /*
- * import --as-before: the record of earlier imports (record.h) supplies what the request leaves open.
+ * The record of earlier imports (record.h) supplies what the request leaves open.
  *
  * Each input gets at most one reading. Its name and syntax become the input's defaults before the file is opened. Links,
  * keys, endpoints and positions are appended to the request's own choices. The other decisions apply to single files, so inference
- * asks for them through the functions below, which also answer without --as-before.
+ * asks for them through the functions below.
  */
 #ifndef OPS_INPUT_IMPORT_RECALL_H
 #define OPS_INPUT_IMPORT_RECALL_H
@@ -13,7 +13,7 @@
 struct imp_reading;
 struct imp_record;
 
-/* ---- steps of imp_open, which do nothing without --as-before or a graph ---- */
+/* ---- steps of imp_open, which do nothing without a graph ---- */
 
 sluice_status imp_recall_inputs(imp_job *job, sluice_error *err);  /* changes job->inputs, and sets job->recall */
 sluice_status imp_recall_choices(imp_job *job, sluice_error *err); /* once the tables have their columns */
@@ -39,16 +39,9 @@ bool imp_has_stated_endpoints(const imp_job *job, const imp_table *table,
                               const char *label);                       /* their columns, earlier */
 bool imp_is_detected_again(const imp_job *job, const imp_table *table); /* the remembered syntax does not fit it */
 
-/* ---- the record, also without --as-before ---- */
-
-/* The reading that an import with --as-before uses for the table, whose rows have this name; NULL. */
-sluice_status imp_find_earlier_reading(imp_job *job, const imp_table *table, const char *name,
-                                       const struct imp_reading **ret_reading, sluice_error *err);
-const struct imp_record *imp_earlier_record(const imp_job *job); /* in which that lies */
-
 /* ---- what the record has added ---- */
 
-const struct imp_record *imp_recalled_record(const imp_job *job); /* NULL without --as-before */
+const struct imp_record *imp_recalled_record(const imp_job *job); /* NULL without a graph */
 /* The reading that applies to the table, with what the request overrides; NULL. */
 const struct imp_reading *imp_recalled_reading(const imp_job *job, const imp_table *table);
 /* An item of a list such as --link. Unlike the request's own, it need not fit any input. */

@@ -277,12 +277,6 @@ static sluice_status read_notes(const st_view *view, bool with_readings, imp_rec
     return status == SLUICE_OK && record->arena->failed ? pf_fail_memory(err) : status;
 }
 
-bool imp_has_links(const st_view *view)
-{
-    const st_table_entry *entry = st_view_table(view, ST_NOTES_TABLE);
-    return entry && strstr(entry->name, " " IMP_LINK_KEY " {\"");
-}
-
 sluice_status imp_record_read(const st_view *view, imp_record *record, sluice_error *err)
 {
     return read_notes(view, true, record, err);

@@ -4,9 +4,8 @@
  *
  *   record.c       notes <-> these structs, and their flags
  *   remember.c     an import -> the notes that its commit changes
- *   recall.c       the record -> the defaults of an import with --as-before (syntax.c)
+ *   recall.c       the record -> the defaults of an import (syntax.c)
  *   signs.c        the look of a file, which shows when those defaults no longer fit
- *   stale_links.c  warnings for the writes that ignore a link
  *
  * Invariant: of a file's path, only a hash of its name is stored. Nothing that is stored names a file.
  */
@@ -17,7 +16,7 @@
 #include "store/state/notes.h"
 
 #define IMP_LINK_KEY       ST_NOTE_LINK
-#define IMP_FORGOTTEN_LINK "{}" /* its text, which keeps --as-before from suggesting the link */
+#define IMP_FORGOTTEN_LINK "{}" /* its text, which keeps an import from suggesting the link */
 
 typedef struct imp_stored_link {
     const st_type_def *node, *edges;
@@ -107,7 +106,6 @@ typedef struct imp_record { /* everything lies in the arena, or in the schema */
 
 /* ---- record.c ---- */
 
-bool imp_has_links(const st_view *view); /* quick; it may also be true if there is none */
 /* Fills a record that has only its schema and arena. The schema may be a later one than the view's. */
 sluice_status imp_record_read(const st_view *view, imp_record *record, sluice_error *err);
 sluice_status imp_record_read_links(const st_view *view, imp_record *record, sluice_error *err);

@@ -1,12 +1,12 @@
 /*
  * The notes that an import changes in its commit (record.h). They are computed under each plan, from the notes of its base.
  *
- * An import adds to the record and corrects it, but a flag that it omits stays: otherwise one run without --as-before would
+ * An import adds to the record and corrects it, but a flag that it omits stays: otherwise one run with --no-as-before would
  * undo the first night's flags. A guess never replaces a stated choice, and another spelling of a name replaces nothing. Only `imports forget` removes a link or a flag.
  *
  * Invariants:
  *   1. An import that repeats the recorded decisions for files of recorded names changes no note.
- *   2. An import that changes no row and no type commits its notes only under --as-before, and not merely for a new file name.
+ *   2. An import that changes no row and no type commits its notes only for a new decision, not merely for a new file name.
  *   3. A type has at most READINGS_MAX readings, and the branch at most UNTYPED_READINGS_MAX others. Parallel imports can exceed
  *      that until the next one adds a reading.
  */
@@ -520,6 +520,13 @@ static const imp_reading *find_same(const recording *r, const imp_reading *like)
     return NULL;
 }
 
+static bool states_a_choice(const imp_job *job, const imp_table *table)
+{
+    const wk_dialect stated = imp_stated_dialect(job, &table->given);
+
+    return imp_has_inference_flag(job) || !imp_dialects_are_equal(&stated, &(wk_dialect){0});
+}
+
 static sluice_status record_reading(recording *r, const imp_table *table, sluice_error *err)
 {
     const imp_reading *same = find_same(r, &r->named[table->number]), *earlier = same;
@@ -529,6 +536,8 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
 
     for (size_t i = 0; !earlier && i < r->record.readings.count; i++)
         earlier = imp_was_recalled(r->job, table, &r->record.readings.items[i]) ? &r->record.readings.items[i] : NULL;
+    if (!earlier && !r->changes_graph && !states_a_choice(r->job, table))
+        return SLUICE_OK;
     PF_TRY(observe(r, table, earlier, &reading, err));
     if (earlier)
         PF_TRY(imp_readings_agree(&r->record, earlier, &reading, &agrees, err));
@@ -598,7 +607,7 @@ static sluice_status remember(recording *r, const st_view *base, const st_schema
     imp_job *job = r->job;
 
     r->changes_graph = r->delta->edit_count > 0 || st_delta_changes_schema(r->delta);
-    if ((!r->changes_graph && !imp_option(job, "as-before")->given) || job->exported)
+    if (job->exported)
         return SLUICE_OK;
     r->record = (imp_record){.schema = schema, .arena = &job->arena};
     PF_TRY(imp_record_read(base, &r->record, err));

@@ -47,7 +47,7 @@ static bool is_ignored(const op_field *field, const op_value *value)
 {
     const size_t length = strlen(field->name);
 
-    if (imp_is_one_of(field->name, length, "op-id workers memory message rejects strict allow"))
+    if (imp_is_one_of(field->name, length, "op-id workers memory message rejects strict no-strict allow no-as-before"))
         return true;
     if (field->kind == OP_CHOICE && value->number == 0)
         return true;

@@ -2,7 +2,7 @@
  * Detects that a remembered flag no longer fits a CSV file, although the file loads under it.
  *
  * The *signs* of a file (imp_signs) are facts about its look. The record keeps those of the file for which a flag was stated.
- * With --as-before, an import warns if they have changed:
+ * An import warns if they have changed:
  *
  *   | remembered        | now                                                | at risk                |
  *   | --skip-lines      | the last skipped line has the shape of a row       | that row is dropped    |

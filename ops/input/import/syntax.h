@@ -1,5 +1,5 @@
 /*
- * Chooses how to read a CSV file under import --as-before.
+ * Chooses how to read a CSV file of which the graph has a record.
  *
  * The remembered syntax holds unless detection finds more of the remembered columns in the header row. So a dump that was saved
  * with another separator, with spaces, with quotes or below a new title gives the same rows. Only the head of the file is read.

@@ -1,7 +1,6 @@
 /*
  * Compares the decisions of inference with the record of earlier imports (import/record.h), and warns where a file now means
- * something else. It does so without --as-before too, since such an import writes into the same types. It changes no decision, and
- * says nothing about a choice that the request states.
+ * something else. It changes no decision, and says nothing about a choice that the request states.
  */
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
@@ -19,11 +18,6 @@ static sluice_status warn(const comparison *c, const char *text, sluice_error *e
 {
     return imp_add_finding(c->in, OP_WARN_READING_CHANGED, imp_format(c->job, "%s: %s", c->table->given.path, text),
                            err);
-}
-
-static bool is_recalling(const comparison *c)
-{
-    return imp_option(c->job, "as-before")->given;
 }
 
 /* ---- endpoints ---- */
@@ -85,15 +79,9 @@ static sluice_status compare_endpoints(const comparison *c, const imp_group *gro
     const char *both = imp_format(job, "%s, but before from %s to %s", now, before->columns[0], before->columns[1]);
     if (memcmp(ends, group->ends, sizeof ends) == 0)
         return SLUICE_OK;
-    if (ends[0] != IMP_NONE && ends[1] != IMP_NONE)
-        return warn(c,
-                    imp_format(job, "%s; to read them as before, add %s", both,
-                               endpoints_flag(c, group, imp_column_name(job, c->table, ends[0]),
-                                              imp_column_name(job, c->table, ends[1]))),
-                    err);
     const bool has_stated_names =
         c->job->options.dialect.columns || (c->table->dialect.columns && c->earlier->has_stated_no_header);
-    if (imp_has_named_endpoints(group) && (!is_recalling(c) || has_stated_names))
+    if (imp_has_named_endpoints(group) && has_stated_names)
         return SLUICE_OK;
     return warn(c, imp_format(job, "%s; state the direction with %s", both, either), err);
 }
@@ -109,13 +97,12 @@ static sluice_status compare_type(const comparison *c, const imp_group *group, s
     char word[PF_WORD_BYTES];
 
     if (!before || !before->edge || group->rows == 0 || c->source->group_count > 1 || st_schema_find(job->base, name) ||
-        (!is_recalling(c) && c->earlier->file != imp_file_hash(job, c->table->given.path)) ||
         imp_is_requested(job, "endpoints", group->type->name) || imp_is_requested(job, "key", group->type->name))
         return SLUICE_OK;
     IMP_EACH (const imp_pair, pair, group->pairs)
         if (strcmp(pair->name, before->name) == 0)
             return SLUICE_OK;
-    const st_type_def *types = imp_earlier_record(job)->schema->types;
+    const st_type_def *types = imp_recalled_record(job)->schema->types;
     const char *choice =
         imp_format(job, "%s=%s:COLUMN,%s:COLUMN", group->type->name, types[before->from].name, types[before->to].name);
     return warn(
@@ -168,7 +155,7 @@ static sluice_status compare_label(const comparison *c, sluice_error *err)
 {
     const char *label = c->earlier->label;
 
-    if (!label || !is_recalling(c) || c->table->row == 0 || imp_option(c->job, "label")->given ||
+    if (!label || c->table->row == 0 || imp_option(c->job, "label")->given ||
         imp_match_column(c->table, label) != IMP_NONE)
         return SLUICE_OK;
     return warn(c,
@@ -200,9 +187,7 @@ sluice_status imp_compare_with_record(imp_inference *in, sluice_error *err)
     if (!job->base || job->repeats) /* the record may be that of the first attempt, or a later one */
         return SLUICE_OK;
     for (const imp_source *source = in->sources; source < in->sources + job->table_count; source++) {
-        comparison c = {in, job, source, source->table, .earlier = NULL};
-        const char *name = source->group_count == 1 ? source->groups[0]->type->name : source->table->stem;
-        PF_TRY(imp_find_earlier_reading(job, source->table, name, &c.earlier, err));
+        const comparison c = {in, job, source, source->table, imp_recalled_reading(job, source->table)};
         if (c.earlier)
             PF_TRY(compare_source(&c, err));
     }

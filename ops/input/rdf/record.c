@@ -157,5 +157,5 @@ sluice_status rdf_record_names(void *context, const st_view *base, const st_sche
         status = rdf_record_scopes(import, &notes, nodes->table, delta, err);
     st_notes_free(&notes);
     PF_TRY(status);
-    return imp_remember_mapped(import->job, base, schema, delta, err); /* --format and --encoding, for --as-before */
+    return imp_remember_mapped(import->job, base, schema, delta, err); /* --format and --encoding, for later imports */
 }
