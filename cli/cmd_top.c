@@ -6,6 +6,7 @@
 #include "cli/plot.h"
 #include "host/request/call.h"
 #include "platform/clock.h"
+#include "platform/files/terminal_text.h"
 #include "platform/process/terminal.h"
 #include "platform/utf8_boundary.h"
 #include <stdlib.h>
@@ -150,7 +151,7 @@ static sluice_status look(cli_run *run, co_call *call, bool terminal, sluice_err
         goto done;
     }
     if (terminal)
-        PF_GOTO(status, done, cli_print(run, err, "\033[H\033[J"));
+        PF_GOTO(status, done, pf_output_control(run->out, "\033[H\033[J", err));
     PF_GOTO(status, done,
             cli_print(run, err, "sluice %s, %s for %s s, process %s: %s of %s workers busy, %s clients\n\n",
                       cli_node_text(result, "version"), cli_node_text(result, "state"),

@@ -1,6 +1,7 @@
 #include "ops/output/table.h"
 #include "ops/output/text.h"
 #include "platform/check.h"
+#include "platform/files/terminal_text.h"
 #include "platform/process/terminal.h"
 #include "store/format/utf8.h"
 #include "store/index/unicode.h"
@@ -145,14 +146,14 @@ static sluice_status print_kept(op_table *table, sluice_error *err)
         if (is_dropped(table, column))
             continue;
         if (column == 0 && table->bold)
-            PF_TRY(pf_output_write(table->out, BOLD, strlen(BOLD), err));
+            PF_TRY(pf_output_control(table->out, BOLD, err));
         if (table->right[column])
             PF_TRY(print_padding(table, padding, err));
         PF_TRY(pf_output_write(table->out, (const char *)table->text.data + shown.start, shown.length, err));
         if (cut)
             PF_TRY(pf_output_write(table->out, ELLIPSIS, strlen(ELLIPSIS), err));
         if (last && table->bold) {
-            PF_TRY(pf_output_write(table->out, PLAIN, strlen(PLAIN), err));
+            PF_TRY(pf_output_control(table->out, PLAIN, err));
             table->bold = false;
         }
         if (!last)

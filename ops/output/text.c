@@ -1,4 +1,5 @@
 #include "ops/output/text.h"
+#include "platform/files/terminal_text.h"
 #include "store/format/utf8.h"
 #include "store/value/calendar.h"
 #include <stdbool.h>
@@ -35,17 +36,13 @@ void op_size_text(uint64_t bytes, char ret_text[OP_SIZE_TEXT])
     (void)snprintf(ret_text, OP_SIZE_TEXT, "%.1f %s", value / 1024, units[unit]);
 }
 
-/* Characters that a terminal acts on instead of showing: C0, DEL, C1, and those that turn the writing direction. */
 static bool acts_on_terminal(const unsigned char *bytes, size_t length)
 {
-    if (length == 1)
-        return bytes[0] < 0x20 || bytes[0] == 0x7F;
-    if (length == 2)
-        return bytes[0] == 0xC2 && bytes[1] < 0xA0;
-    if (length == 3 && bytes[0] == 0xE2)
-        return (bytes[1] == 0x80 && ((bytes[2] >= 0xA8 && bytes[2] <= 0xAE) || bytes[2] == 0x8E || bytes[2] == 0x8F)) ||
-               (bytes[1] == 0x81 && bytes[2] >= 0xA6 && bytes[2] <= 0xA9);
-    return false;
+    uint32_t point = bytes[0];
+
+    if (length > 1)
+        (void)st_utf8_get(bytes, length, &point);
+    return pf_acts_on_terminal(point);
 }
 
 sluice_status op_append_visible(pf_buffer *buffer, const void *text, size_t length, sluice_error *err)

@@ -9,6 +9,7 @@
  */
 #include "platform/files/line_limit.h"
 #include "platform/files/shared_output.h"
+#include "platform/files/terminal_text.h"
 #include "platform/files/user_file.h"
 
 #include "platform/check.h"
@@ -16,6 +17,7 @@
 #include "platform/files/path.h"
 #include "platform/flush_ban.h"
 #include "platform/linux/kernel.h"
+#include "platform/process/terminal.h"
 #include "platform/s3/s3_files.h"
 
 #include <errno.h>
@@ -27,6 +29,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utf8proc.h>
 
 #define OUTPUT_BUFFER ((size_t)256 * 1024)
 
@@ -43,6 +46,9 @@ struct pf_output {
     mode_t mode;
     int failed; /* errno of the first failure */
     pf_line_limit *limit;
+    bool is_terminal;
+    uint8_t character[4]; /* for a terminal: the bytes of one that is not complete yet */
+    size_t character_length;
     uint64_t bytes;
     size_t used;
     char *name;
@@ -271,6 +277,8 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
         output_free(output);
         return status;
     }
+    output->is_terminal = pf_is_terminal(output->fd);
+    output->character_length = 0;
     *ret_output = output;
     return SLUICE_OK;
 }
@@ -339,13 +347,8 @@ static size_t take_lines(pf_line_limit *limit, const char *bytes, size_t length)
     return taken;
 }
 
-sluice_status pf_output_write(pf_output *output, const void *bytes, size_t length, sluice_error *err)
+static sluice_status write_buffered(pf_output *output, const void *bytes, size_t length, sluice_error *err)
 {
-    if (output->limit)
-        length = take_lines(output->limit, bytes, length);
-    if (output->failed != 0)
-        return fail_output(output->failed, output->name, err);
-    output->bytes += length;
     if (length > OUTPUT_BUFFER - output->used)
         PF_TRY(pf_output_flush(output, err));
     if (length >= OUTPUT_BUFFER)
@@ -353,6 +356,57 @@ sluice_status pf_output_write(pf_output *output, const void *bytes, size_t lengt
     memcpy(output->buffer + output->used, bytes, length);
     output->used += length;
     return SLUICE_OK;
+}
+
+/* Writes output->character, or its escape. Bytes that are no UTF-8 become the replacement character. */
+static sluice_status show_character(pf_output *output, sluice_error *err)
+{
+    const size_t length = output->character_length;
+    utf8proc_int32_t point = 0;
+    char escape[sizeof "\\u10ffff"];
+
+    output->character_length = 0;
+    if (utf8proc_iterate(output->character, (utf8proc_ssize_t)length, &point) < 0)
+        return write_buffered(output, "\xEF\xBF\xBD", 3, err);
+    if (point == '\n' || point == '\t' || !pf_acts_on_terminal((uint32_t)point))
+        return write_buffered(output, output->character, length, err);
+    return write_buffered(output, escape, (size_t)snprintf(escape, sizeof escape, "\\u%04x", (uint16_t)point), err);
+}
+
+/* A character may be divided between two writes, so its first bytes wait for the others. */
+static sluice_status write_to_terminal(pf_output *output, const uint8_t *bytes, size_t length, sluice_error *err)
+{
+    for (size_t i = 0; i < length; i++) {
+        if (output->character_length > 0 && (bytes[i] & 0xC0) != 0x80)
+            PF_TRY(show_character(output, err));
+        output->character[output->character_length++] = bytes[i];
+        const uint8_t first = output->character[0];
+        if (output->character_length == 1u + (first >= 0xC0) + (first >= 0xE0) + (first >= 0xF0))
+            PF_TRY(show_character(output, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status write_counted(pf_output *output, const void *bytes, size_t length, bool escapes, sluice_error *err)
+{
+    if (output->limit)
+        length = take_lines(output->limit, bytes, length);
+    if (output->failed != 0)
+        return fail_output(output->failed, output->name, err);
+    output->bytes += length;
+    if (escapes)
+        return write_to_terminal(output, bytes, length, err);
+    return write_buffered(output, bytes, length, err);
+}
+
+sluice_status pf_output_write(pf_output *output, const void *bytes, size_t length, sluice_error *err)
+{
+    return write_counted(output, bytes, length, output->is_terminal, err);
+}
+
+sluice_status pf_output_control(pf_output *output, const char *sequence, sluice_error *err)
+{
+    return write_counted(output, sequence, strlen(sequence), false, err);
 }
 
 /* The name of a new file becomes durable with its folder. */

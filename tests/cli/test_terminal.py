@@ -2,6 +2,7 @@
 """On a terminal: headings, errors and hints have colours, tables fit the line; anywhere else nothing is coloured and nothing is cut."""
 
 import fcntl
+import json
 import os
 import pty
 import re
@@ -45,6 +46,20 @@ class Terminal(ProgramTest):
 
     def plain(self, text):
         return re.sub("\x1b\\[[0-9;]*m", "", text)
+
+    def test_no_format_sends_a_stored_control_code(self):
+        text = "\x1b]0;renamed\x07\r\x7f\x9b\u202e\u00e9\U0001f600"
+        self.write("p.csv", f'id,title,text\n3,"{text}",\n')
+        self.load("P=p.csv")
+        reads = [("scan", "G", "P"), ("query", "G", "MATCH (p:P) RETURN p.title")]
+        for words in [(*read, "--format", form) for read in reads for form in ("table", "csv", "jsonl")]:
+            shown, status = self.on_terminal(1000, *words)
+            self.assertEqual(status, 0)
+            self.assertNotRegex(self.plain(shown), "[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]", words)
+            self.assertIn("\u00e9\U0001f600", shown)
+        shown, _ = self.on_terminal(1000, "scan", "G", "P", "--where", "id = 3", "--format", "jsonl")
+        self.assertEqual(json.loads(shown)["title"], text)
+        self.assertIn(text[-4:], self.done("scan", "G", "P", "--format", "csv").out)
 
     def test_tables_fit_the_line_and_nothing_but_texts_is_cut(self):
         for columns in (40, 60, 100, 1000):
