@@ -188,6 +188,13 @@ static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fie
     return qy_list(cx, fields, record->kept, ret_fields);
 }
 
+static uint64_t find_line(const qy_csv *file)
+{
+    uint64_t number, line;
+    wk_csv_place(file->records, &number, &line);
+    return line;
+}
+
 static void close_file(qy_csv *file)
 {
     if (!file)
@@ -201,5 +208,5 @@ static void close_file(qy_csv *file)
 
 qy_csv_reader ad_csv_reader(ad_run *run)
 {
-    return (qy_csv_reader){open_file, next_record, close_file, run};
+    return (qy_csv_reader){open_file, next_record, find_line, close_file, run};
 }

@@ -14,7 +14,8 @@ typedef struct qy_csv_reader {
                           sluice_error *err);
     /* A list of strings and nulls that is valid until the next call; null at the end. */
     sluice_status (*next)(qy_csv *file, qy_context *cx, qy_value *ret_fields);
-    void (*close)(qy_csv *file); /* NULL allowed */
+    uint64_t (*line)(const qy_csv *file); /* on which that record begins */
+    void (*close)(qy_csv *file);          /* NULL allowed */
     void *context;
 } qy_csv_reader;
 

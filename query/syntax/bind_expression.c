@@ -178,6 +178,14 @@ sluice_status qy_bind_condition(qy_binder *b, qy_expr *e)
     return SLUICE_OK;
 }
 
+/* LOAD CSV compares its header with the columns that the statement reads. `name` is a property, or a string literal. */
+static sluice_status note_column(qy_binder *b, const qy_expr *subject, qy_expr *name)
+{
+    if (!b->scope.load || subject->kind != QY_X_VARIABLE || subject->slot != b->scope.load->items.items->slot)
+        return SLUICE_OK;
+    return QY_PUSH(b, &b->scope.load->arguments, name);
+}
+
 static sluice_status bind_property(qy_binder *b, qy_expr *e)
 {
     const qy_expr *subject = e->args.items[0];
@@ -187,8 +195,7 @@ static sluice_status bind_property(qy_binder *b, qy_expr *e)
                          "InvalidArgumentType", "%s has no properties", kind_of(subject));
         return subject->kinds & QY_IS(QY_PATH) ? SLUICE_INPUT_SYNTAX : SLUICE_CONSTRAINT_TYPE;
     }
-    if (b->scope.load && subject->kind == QY_X_VARIABLE && subject->slot == b->scope.load->items.items->slot)
-        PF_TRY(QY_PUSH(b, &b->scope.load->arguments, e));
+    PF_TRY(note_column(b, subject, e));
     PF_TRY(qy_note_read(b, e));
     return qy_mention_names(b, QY_NAME_PROPERTY, &e->name, !(subject->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL))));
 }
@@ -197,6 +204,8 @@ static sluice_status bind_binary(qy_binder *b, qy_expr *e)
 {
     const qy_expr *left = e->args.items[0], *right = e->args.items[1];
     PF_TRY(bind_arguments(b, e));
+    if (e->variant == QY_INDEX && right->kind == QY_X_LITERAL && right->value.kind == QY_STRING)
+        PF_TRY(note_column(b, left, e->args.items[1]));
     if (e->variant == QY_INDEX)
         return qy_note_read(b, e);
     e->kinds = qy_apply_kinds(e->variant, left->kinds, right->kinds);

@@ -56,7 +56,7 @@ class Case(ProgramTest):
 
 class LoadCsv(Case):
     def test_records(self) -> None:
-        content = '\ufeffb;a\r\n"x;""\ny";é\n\n;""\n1\n2;3;4'.encode()
+        content = '\ufeffb;a\r\n"x;""\ny";é\n\n;""\n1\n2;3;'.encode()
         self.write("in/a b.csv", content)
         self.write("in/a.csv.gz", gzip.compress(content))
         self.write("in/empty.csv", "")
@@ -67,13 +67,36 @@ class LoadCsv(Case):
                      "CREATE () WITH r RETURN file(), linenumber(), r", names=names),
             [[name, i, row] for name in names[::2] for i, row in enumerate(rows, 2)])
         self.assertEqual(self.ask("LOAD CSV FROM 'a b.csv' AS r FIELDTERMINATOR ';' RETURN r SKIP 4"),
-                         [[["2", "3", "4"]]])
+                         [[["2", "3", None]]])
 
-    def test_a_missing_column_gives_a_warning(self) -> None:
-        for header in "a,b", "a;b":
-            self.write("a.csv", header + "\n1,2")
-            said = self.done("query", "G", "LOAD CSV WITH HEADERS FROM 'a.csv' AS r WITH r AS s RETURN s.b").err
-            self.assertEqual("a.csv has no column `b`" in said, header == "a;b")
+    def test_a_missing_optional_column_gives_a_warning(self) -> None:
+        self.write("a.csv", "a,c\n1,2")
+        said = self.done("query", "G", "LOAD CSV WITH HEADERS FROM 'a.csv' AS r WITH r AS s RETURN s.a, s.b").err
+        self.assertIn("a.csv has no column `b`", said)
+
+    def test_a_file_that_does_not_fit_its_statement_commits_nothing(self) -> None:
+        named, indexed, whole = "{id: r.id, name: r.first_name}", "{id: r['id'], name: r['first_name']}", "r"
+        for content, properties, said in [
+            ("id;first_name\n1;Ida", named, ":1: the header has none of the columns"),
+            ("id\tfirst_name\n1\tIda", indexed, ":1: the header has none of the columns"),
+            ("id;first_name\n1;Ida", whole, ":1: the header is one column"),
+            ("People,\nid,first_name\n1,Ida", named, ":1: the header has none of the columns"),
+            ("People,\nid,first_name\n1,Ida", whole, ":2: the row has 2 values, but the header has 1"),
+            ("id, first_name\n1, Ida", named, ":1: .*`first_name`, but the header has ` first_name`"),
+            ("id,First Name\n1,Ida", indexed, ":1: .*`first_name`, but the header has `First Name`"),
+            ("id,first_name,id\n1,Ida,2", named, ":1: the header has the column `id` twice"),
+            ("id,first_name\n\n1,Ida\n2,Berg, Olu", named, ":4: the row has 3 values, but the header has 2"),
+        ]:  # fmt: skip
+            self.write("in/a.csv", content)
+            with self.subTest(content), self.assertRaisesRegex(sluice.SluiceError, "a.csv" + said):
+                self.ask(f"LOAD CSV WITH HEADERS FROM 'a.csv' AS r CREATE (n) SET n = {properties}")
+        self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
+
+    def test_harmless_differences_from_the_header(self) -> None:
+        load = "LOAD CSV WITH HEADERS FROM 'a.csv' AS r RETURN "
+        self.write("in/a.csv", "id,Name,\n1,Ida,,\n#2\n")
+        self.assertEqual(self.ask(load + "r"), [[{"id": "1", "Name": "Ida"}], [{"id": "#2", "Name": None}]])
+        self.assertEqual(self.ask(load + "coalesce(r.name, r.Name)"), [["Ida"], [None]])
 
     def test_rows_outlive_the_buffer(self) -> None:
         self.write("in/a.csv", "k\n" + "".join(f"{i:0200}\n" for i in range(3000)))
