@@ -39,6 +39,7 @@ typedef struct co_load_input {
     const st_type_def *planned; /* the type that remap.inferred describes, which another writer may change; or NULL */
     const char *given_name;     /* the label under which its rows were given, for messages; NULL: `type` */
     const struct load_route *route; /* instead of a file (load_bound.h) */
+    bool has_text_marks;            /* whatever the dialect says */
 } co_load_input;
 
 typedef struct co_load_scope { /* rows that a sync or an overwrite replaces */
@@ -147,6 +148,7 @@ static inline wk_dialect co_load_dialect(const co_load_options *options, const c
 
     if (input->encoding)
         dialect.encoding = input->encoding;
+    dialect.has_text_marks |= input->has_text_marks;
     dialect.is_retry = options->dialect.is_retry;
     return dialect;
 }

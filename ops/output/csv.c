@@ -3,26 +3,86 @@
  */
 #include "ops/output/csv.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/text_mark.h"
+#include <string.h>
 
-/* Spreadsheets may skip leading white space. A lone sign and a negative number are not formulas. */
-static bool is_formula(const char *text, size_t length)
+/* The text from its leading sign on; NULL if it has none. Spreadsheets may skip white space before it. */
+static const char *find_sign(const char *text, const char *end)
 {
+    while (text < end && (unsigned char)*text <= ' ')
+        text++;
+    if (text < end && wk_is_formula_sign(*text))
+        return text;
+    return NULL;
+}
+
+/* Is there a word with a letter before a parenthesis, as in SUM( or LOG10 ( but not in +1 (555)? Names of functions are
+ * translated, so any character beyond ASCII counts as a letter. */
+static bool calls_function(const char *text, const char *end)
+{
+    bool has_letter = false, word_has_ended = false;
+
+    for (; text < end; text++) {
+        const unsigned char byte = (unsigned char)*text;
+        if (byte == '(' && has_letter)
+            return true;
+        const bool is_letter = byte >= 0x80 || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
+        const bool continues_word = !word_has_ended && ((byte >= '0' && byte <= '9') || byte == '.' || byte == '_');
+        word_has_ended = byte <= ' ';
+        has_letter = is_letter || (has_letter && (continues_word || word_has_ended));
+    }
+    return false;
+}
+
+/* As in cmd|'/c calc'!A0. */
+static bool calls_program(const char *text, const char *end)
+{
+    const char *bar = memchr(text, '|', (size_t)(end - text));
+    return bar && memchr(bar, '!', (size_t)(end - bar));
+}
+
+static bool would_run(const char *sign, const char *end)
+{
+    return *sign == '=' || calls_function(sign, end) || calls_program(sign, end);
+}
+
+/* Would a spreadsheet compute it, as it does -2+3? A lone sign and a negative number are no formulas. */
+static bool is_formula(const char *sign, const char *end)
+{
+    const size_t length = (size_t)(end - sign);
     double number;
 
-    for (; length > 0 && (unsigned char)*text <= ' '; length--)
-        text++;
     if (length < 2)
         return false;
-    return *text == '=' || *text == '+' || *text == '@' ||
-           (*text == '-' && (text[1] > '9' || st_parse_f64(text, length, &number) == ST_PARSE_BAD));
+    return *sign != '-' || sign[1] > '9' || st_parse_f64(sign, length, &number) == ST_PARSE_BAD;
+}
+
+/* Decides whether a cell gets the mark, and notes the findings. */
+static bool choose_mark(op_csv *csv, const char *text, size_t length)
+{
+    const char *end = text + length, *sign = find_sign(text, end);
+    const bool runs = sign && would_run(sign, end);
+    bool marks = csv->spreadsheet && sign && (runs || is_formula(sign, end));
+
+    if (csv->marks_reversibly && (runs || wk_has_text_mark(text, length)))
+        marks = true;
+    csv->has_formula |= runs && !marks;
+    csv->has_mark |= marks;
+    return marks;
+}
+
+/* Without quotes, a load would take it for null. */
+static bool looks_null(const char *text, size_t length)
+{
+    return length == 0 || (length == 4 && memcmp(text, "NULL", 4) == 0) || (length == 2 && memcmp(text, "\\N", 2) == 0);
 }
 
 sluice_status op_csv_cell(op_csv *csv, const char *text, size_t length, pf_buffer *line, sluice_error *err)
 {
-    bool formula = is_formula(text, length), marked = formula && csv->spreadsheet, plain = length > 0 && !marked;
+    const bool marked = length > 0 && choose_mark(csv, text, length);
+    bool plain = !marked && !looks_null(text, length);
     size_t start = 0;
 
-    csv->has_formula |= formula && !marked;
     for (size_t i = 0; plain && i < length; i++)
         plain = text[i] != ',' && text[i] != '"' && text[i] != '\n' && text[i] != '\r';
     if (plain && text[0] != ' ' && text[length - 1] != ' ' && text[0] != '\t' && text[length - 1] != '\t')

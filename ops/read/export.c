@@ -14,6 +14,9 @@
 #include "ops/read/export_job.h"
 #include "ops/read/shown.h"
 #include "ops/sql/sql.h"
+#include "platform/check.h"
+#include "platform/files/decode.h"
+#include "platform/files/path.h"
 #include "store/state/footprint.h"
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +26,8 @@ static const op_field fields[] = {
      OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
     {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml|cypher", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
-    OP_SPREADSHEET_FIELD,
+    {"verbatim", 0, OP_FLAG, NULL, "CSV: put no ' before text that a spreadsheet would run", 0},
+    {"spreadsheet", 0, OP_FLAG, NULL, "CSV: put ' also before text that it would only compute, such as +47-555", 0},
     OP_POOL_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
@@ -162,17 +166,31 @@ static sluice_status close_file(export_job *job, pf_output *out, sluice_status s
     return status;
 }
 
+static sluice_status write_schema(const pf_buffer *text, bool has_marks, pf_output *out, sluice_error *err)
+{
+    static const char declaration[] = "\n  \"" OP_EXPORT_TEXT_MARKS "\": true,";
+
+    PF_ASSERT(text->data[0] == '{');
+    PF_TRY(pf_output_write(out, text->data, 1, err));
+    if (has_marks)
+        PF_TRY(pf_output_write(out, declaration, strlen(declaration), err));
+    return pf_output_write(out, text->data + 1, text->length - 1, err);
+}
+
 /* Comes last, and replaces the schema of an earlier export, whose files are gone or have other names. */
-static sluice_status export_schema(export_job *job, sluice_error *err)
+static sluice_status export_schema(export_job *job, const exported *files, sluice_error *err)
 {
     pf_buffer text = {0};
+    bool has_marks = false;
     pf_output *out = NULL;
 
+    for (uint32_t i = 0; i < st_snapshot_view(job->call->snapshot)->schema->type_count; i++)
+        has_marks |= files[i].has_mark;
     job->mode = PF_OUTPUT_SWAP;
     PF_TRY(open_path(job, OP_EXPORT_SCHEMA, "", OP_EXPORT_SCHEMA_END, &out, err));
     sluice_status status = op_export_schema_text(job->call, &text, err);
     if (status == SLUICE_OK)
-        status = pf_output_write(out, text.data, text.length, err);
+        status = write_schema(&text, has_marks, out, err);
     pf_buffer_free(&text);
     return close_file(job, out, status, err);
 }
@@ -180,7 +198,7 @@ static sluice_status export_schema(export_job *job, sluice_error *err)
 sluice_status op_export_finish(export_job *job, pf_output *out, exported *file, sluice_status status, sluice_error *err)
 {
     file->bytes = pf_output_bytes(out);
-    file->has_formula = job->csv.has_formula;
+    file->has_mark = job->csv.has_mark;
     job->count.done += file->rows;
     job->count.bytes += file->bytes;
     return close_file(job, out, status, err);
@@ -274,13 +292,11 @@ static sluice_status report_files(op_call *call, bool one_file, const exported *
 {
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
     uint64_t bytes = 0;
-    bool has_formula = false;
     st_json *json = op_begin(call);
     op_put_object(json, "rows");
     for (uint32_t i = 0; i < (one_file ? 1 : schema->type_count); i++) {
         const char *name = one_file ? "graph" : schema->types[i].name;
         bytes += files[i].bytes;
-        has_formula |= files[i].has_formula;
         if (!call->detail) {
             op_put_number(json, name, files[i].rows);
             continue;
@@ -297,24 +313,74 @@ static sluice_status report_files(op_call *call, bool one_file, const exported *
     }
     st_json_object_end(json);
     op_put_number(json, "bytes", bytes);
-    PF_TRY(op_end(call, err));
-    if (has_formula)
-        op_note(call, OP_FORMULA_WARNING);
+    return op_end(call, err);
+}
+
+/* ---- an earlier export ---- */
+
+/* Fails if the directory still has the file of a type that the graph no longer has. */
+static sluice_status check_stale_files(const op_call *call, const st_schema *earlier, pf_arena *arena,
+                                       sluice_error *err)
+{
+    char stem[OP_EXPORT_STEM_MAX];
+
+    for (const st_type_def *type = earlier->types; type < earlier->types + earlier->type_count; type++) {
+        if (st_schema_find(st_snapshot_view(call->snapshot)->schema, type->name))
+            continue;
+        PF_TRY(op_export_stem(earlier, type, stem, err));
+        const char *path =
+            pf_arena_format(arena, "%s/%s.%s", op_text(call, "directory"), stem, extensions[op_number(call, "format")]);
+        if (!path)
+            return pf_fail_memory(err);
+        if (!pf_path_exists(path))
+            continue;
+        (void)pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the directory has a file of an earlier export",
+                              "%s is from an earlier export, and this one has no type %s", path, type->name);
+        pf_hint(err, "remove the earlier export's files, or choose an empty directory");
+        return SLUICE_ALREADY_EXISTS;
+    }
     return SLUICE_OK;
+}
+
+/* A reader of the directory would take the files that remain of it for a part of this export. */
+static sluice_status check_earlier_export(const op_call *call, sluice_error *err)
+{
+    pf_arena arena = {0};
+    pf_buffer text = {0};
+    st_schema *earlier = NULL;
+    sluice_status status = SLUICE_OK;
+    const char *path = pf_arena_format(&arena, "%s/" OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END,
+                                       op_text(call, "directory"), extensions[op_number(call, "format")]);
+
+    if (!path)
+        return pf_fail_memory(err);
+    if (!pf_path_exists(path))
+        goto done;
+    PF_GOTO(status, done, pf_input_read_text(path, ST_SCHEMA_FILE_MAX, &text, err));
+    PF_GOTO(status, done, st_schema_parse((const char *)text.data, text.length, path, &earlier, err));
+    status = check_stale_files(call, earlier, &arena, err);
+done:
+    st_schema_free(earlier);
+    pf_buffer_free(&text);
+    pf_arena_free(&arena);
+    return status;
 }
 
 static sluice_status run_export(op_call *call, sluice_error *err)
 {
-    export_job job = {.call = call,
-                      .mode = op_given(call, "force") ? PF_OUTPUT_SWAP : PF_OUTPUT_NEW,
-                      .count = {.unit = "rows"},
-                      .csv = {.spreadsheet = op_given(call, "spreadsheet")},
-                      .to_s3 = pf_is_s3_url(op_text(call, "directory")),
-                      .s3 = {.proceed = op_on_waiting, .context = call}};
+    export_job job = {
+        .call = call,
+        .mode = op_given(call, "force") ? PF_OUTPUT_SWAP : PF_OUTPUT_NEW,
+        .count = {.unit = "rows"},
+        .csv = {.spreadsheet = op_given(call, "spreadsheet"), .marks_reversibly = false},
+        .to_s3 = pf_is_s3_url(op_text(call, "directory")),
+        .s3 = {.proceed = op_on_waiting, .context = call}};
     uint64_t rows = 0;
     bool one_file = has_format(call, "graphml") || has_format(call, "cypher");
     if (job.csv.spreadsheet && op_number(call, "format") != 0)
         return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
+    if (job.csv.spreadsheet && op_given(call, "verbatim"))
+        return pf_fail(err, SLUICE_USAGE, "--spreadsheet and --verbatim cannot be combined");
     PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(op_pin(call, err));
     if (pf_path_is_inside(op_text(call, "directory"), call->path)) {
@@ -326,6 +392,8 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     sluice_status status = job.to_s3 ? SLUICE_OK : pf_output_make_folder(op_text(call, "directory"), err);
     if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)
         return status;
+    if (!job.to_s3 && !one_file)
+        PF_TRY(check_earlier_export(call, err));
     for (uint32_t i = 0; i < schema->type_count; i++) {
         PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
         job.count.total += rows;
@@ -333,7 +401,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);
     status = files ? export_all(&job, one_file, files, err) : pf_fail_memory(err);
     if (status == SLUICE_OK && !one_file)
-        status = export_schema(&job, err);
+        status = export_schema(&job, files, err);
     if (status == SLUICE_OK)
         status = report_files(call, one_file, files, err);
     free(files);

@@ -15,6 +15,9 @@
 #define OP_EXPORT_SCHEMA     ".schema."
 #define OP_EXPORT_SCHEMA_END ".json"
 
+/* The member of that file which is true if cells of the CSV files have marks (worker/ingest/text_mark.h). */
+#define OP_EXPORT_TEXT_MARKS "text_marks"
+
 #define OP_EXPORT_STEM_MAX (255 + sizeof "=1a2b3c4d")
 
 /* `type` is one of `schema`. */

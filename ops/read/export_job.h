@@ -13,7 +13,7 @@
 
 typedef struct exported {
     uint64_t rows, bytes;
-    bool has_formula;
+    bool has_mark;
     bool is_shared; /* among the workers */
 } exported;
 

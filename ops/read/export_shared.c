@@ -71,7 +71,7 @@ static sluice_status format_slice(const op_task *task, export_job job, const fil
     if (status == SLUICE_OK)
         status = pf_output_flush(out, err);
     written->bytes = pf_output_bytes(out);
-    written->has_formula = job.csv.has_formula;
+    written->has_mark = job.csv.has_mark;
     pf_output_discard(out);
     return status;
 }
@@ -182,7 +182,7 @@ static sluice_status end_round(shared_export *shared, sluice_error *err)
         PF_TRY(pf_output_skip(file->out, slice->written.bytes, err));
         file->rest.first = slice->rows.end;
         file->result->rows += slice->written.rows;
-        shared->job->csv.has_formula |= slice->written.has_formula;
+        shared->job->csv.has_mark |= slice->written.has_mark;
         if (file->rest.first == file->rest.end)
             PF_TRY(finish_shared_file(shared->job, file, err));
     }

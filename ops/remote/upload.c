@@ -59,6 +59,7 @@ sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err
         PF_TRY(imp_plan_inputs(job, err));
         PF_TRY(open_plan(upload, err));
     }
+    PF_TRY(imp_add_mark_declarations(job, err));
     const co_load_input *inputs = (const void *)job->inputs.data;
     size_t count = job->inputs.length / sizeof *inputs;
     if (count == 0) {

@@ -85,6 +85,19 @@ def _is_stream(rows: object) -> bool:
     return hasattr(rows, "__next__")
 
 
+def _mark_declarations(files: list[Input]) -> list[Input]:
+    """The schema files that declare marks in these files, as inputs (ops/input/import/exported.c)."""
+    beside = {os.path.join(os.path.dirname(file.rows), ".schema.csv.json"): file.type for file in files
+              if isinstance(file.rows, str) and file.rows.endswith((".csv", ".csv.gz", ".csv.zst"))}
+    found = []
+    for path, type_name in beside.items():
+        if os.path.isfile(path):
+            with open(path, "rb") as schema:
+                if b'"text_marks"' in schema.read():  # the host parses it
+                    found.append(Input(type_name or "Schema", path))
+    return found
+
+
 def _list_files(operation: Operation, by_time: bool = False) -> list[Input]:
     said = {warning.text for warning in operation.listing}
 
@@ -103,8 +116,9 @@ def _list_files(operation: Operation, by_time: bool = False) -> list[Input]:
                           operation.name == "import" or bool(plan), plan, operation.request.get("mode") == "upsert",
                           by_time)
     _refuse_if_strict(operation)
-    return [given._replace(rows=rows) for number, given in enumerate(operation.inputs)
-            for rows in paths.get(number, [given.rows])]
+    files = [given._replace(rows=rows) for number, given in enumerate(operation.inputs)
+             for rows in paths.get(number, [given.rows])]
+    return files + _mark_declarations(files)
 
 
 class Host(abc.ABC):

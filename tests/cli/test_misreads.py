@@ -98,7 +98,6 @@ class Misreads(ProgramTest):
             (safe.out, safe.err), ("""id,s\n1,"'=1+1"\n2,"'\t@a"\n3,"'-2+3"\n4,"'+a"\n-5,-5\n-6,a=b\n""", "")
         )
         self.assertEqual(self.done(*scan, "--where", "id < 0").err, "")
-        self.assertEqual(self.done("export", "G", "out").err.count("formula"), 1)
         self.done("export", "G", "safe", "--spreadsheet")
         self.assertIn("'=1+1", self.read("safe/M.csv"))
         self.refused(2, "scan", "G", "P", "--spreadsheet")

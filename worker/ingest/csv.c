@@ -3,6 +3,7 @@
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "platform/reason.h"
+#include "worker/ingest/text_mark.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -362,6 +363,15 @@ static sluice_status end_of_file(wk_csv *csv, bool *ret_whole, sluice_error *err
     return SLUICE_OK;
 }
 
+static void remove_text_marks(wk_record *record)
+{
+    for (wk_field *field = record->fields; field < record->fields + record->kept; field++)
+        if (wk_has_text_mark((const char *)record->text + field->start, field->length)) {
+            field->start++;
+            field->length--;
+        }
+}
+
 sluice_status wk_csv_next(wk_csv *csv, wk_record **ret_record, sluice_error *err)
 {
     bool whole = take_plain(csv);
@@ -389,6 +399,8 @@ sluice_status wk_csv_next(wk_csv *csv, wk_record **ret_record, sluice_error *err
     csv->record.text = csv->buffer + csv->begin;
     csv->record.length = csv->at - csv->begin;
     csv->record.offset = csv->base + csv->begin;
+    if (csv->lexer->has_text_marks)
+        remove_text_marks(&csv->record);
     *ret_record = &csv->record;
     return SLUICE_OK;
 }

@@ -21,6 +21,7 @@ typedef struct wk_dialect {
     bool no_quote;
     bool allow_nul; /* strings may hold U+0000, as those of an export may. Elsewhere it is a sign of another encoding */
     bool annotated; /* Arrow that Sluice wrote, with the columns of wk_annotation. No option sets it */
+    bool has_text_marks; /* CSV whose export declares them (text_mark.h). No option sets it */
     wk_spelling spelling;
     /* See tidy.h: */
     const char *encoding; /* NULL: UTF-8; a byte order mark overrides it */

@@ -84,6 +84,7 @@ static const struct dialect_member {
     {"no_header", MEMBER_FLAG, offsetof(wk_dialect, no_header)},
     {"no_quote", MEMBER_FLAG, offsetof(wk_dialect, no_quote)},
     {"allow_nul", MEMBER_FLAG, offsetof(wk_dialect, allow_nul)},
+    {"text_marks", MEMBER_FLAG, offsetof(wk_dialect, has_text_marks)},
     {"decimal_comma", MEMBER_FLAG, offsetof(wk_dialect, spelling.decimal_comma)},
     {"cr_lines", MEMBER_FLAG, offsetof(wk_dialect, cr_lines)},
     {"whitespace", MEMBER_FLAG, offsetof(wk_dialect, whitespace)},

@@ -54,9 +54,8 @@ static sluice_status note_found(void *context, const pf_found *found, sluice_err
     return SLUICE_OK;
 }
 
-static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice_error *err)
+static sluice_status read_text(const co_load_input *file, pf_buffer *text, sluice_error *err)
 {
-    pf_buffer *text = &job->schema_text;
     pf_input *input = NULL;
     sluice_status status;
 
@@ -66,11 +65,18 @@ static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice
         PF_GOTO(status, done, pf_buffer_reserve(text, PIECE, err));
         PF_GOTO(status, done, pf_input_read(input, text->data + text->length, PIECE, &got, err));
     }
-    PF_GOTO(status, done, pf_decode_buffer(file->path, text, err));
-    status = st_schema_parse((const char *)text->data, text->length, file->path, &job->exported, err);
+    status = pf_decode_buffer(file->path, text, err);
 done:
     pf_input_close(input);
     return status;
+}
+
+static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice_error *err)
+{
+    pf_buffer *text = &job->schema_text;
+
+    PF_TRY(read_text(file, text, err));
+    return st_schema_parse((const char *)text->data, text->length, file->path, &job->exported, err);
 }
 
 /* An object that the credentials may not read counts as missing, because they may allow only the inputs that were named. */
@@ -230,6 +236,122 @@ sluice_status imp_open_export(imp_job *job, sluice_error *err)
         inputs[i].dialect = &job->options.dialect; /* so that none is detected */
     }
     return SLUICE_OK;
+}
+
+/* ---- marks on text ---- */
+
+#define CSV_SCHEMA OP_EXPORT_SCHEMA "csv" OP_EXPORT_SCHEMA_END
+
+static size_t count_inputs(const imp_job *job)
+{
+    return job->inputs.length / sizeof(co_load_input);
+}
+
+static co_load_input *input_at(const imp_job *job, size_t number)
+{
+    return (co_load_input *)(void *)job->inputs.data + number;
+}
+
+static bool share_directory(const char *a, const char *b)
+{
+    const size_t length = (size_t)(pf_path_name(a) - a);
+    return pf_path_name(b) == b + length && strncmp(a, b, length) == 0;
+}
+
+/* Appends the schema file that lies beside a CSV input, unless it is an input already. It gets a type, which distinguishes it
+ * from the one that imp_open_export applies. */
+static sluice_status add_schema_beside(imp_job *job, const char *file, const char *type, sluice_error *err)
+{
+    const char *path = imp_format(job, "%.*s" CSV_SCHEMA, (int)(pf_path_name(file) - file), file);
+    bool found = false;
+
+    PF_TRY(find_file(job, path, &found, err));
+    for (size_t i = 0; found && i < count_inputs(job); i++)
+        found = strcmp(input_at(job, i)->path, path) != 0;
+    if (!found)
+        return SLUICE_OK;
+    const co_load_input schema = {type[0] ? type : "Schema", .path = path};
+    return pf_buffer_append(&job->inputs, &schema, sizeof schema, err);
+}
+
+/* Each look at S3 is a request, so there it looks only in the first directory of each type. */
+static sluice_status add_schemas(imp_job *job, sluice_error *err)
+{
+    co_load_input last = {"", .path = NULL};
+
+    for (size_t i = 0, count = count_inputs(job); i < count; i++) {
+        const co_load_input input = *input_at(job, i);
+        if (type_length(pf_path_name(input.path), "csv") == 0)
+            continue;
+        if (last.path && share_directory(last.path, input.path))
+            continue;
+        if (last.path && pf_is_s3_url(input.path) && strcmp(last.type, input.type) == 0)
+            continue;
+        PF_TRY(add_schema_beside(job, input.path, input.type, err));
+        last = input;
+    }
+    return imp_fetch_inputs(job, err);
+}
+
+static bool lists_file(imp_job *job, const st_node *schema, const char *path)
+{
+    const char *name = pf_path_name(path), *stem = imp_format(job, "%.*s", (int)type_length(name, "csv"), name);
+    const bool is_substitute = strchr(stem, '=') != NULL;
+
+    return is_substitute || op_member(op_member(schema, "nodes"), stem) || op_member(op_member(schema, "edges"), stem);
+}
+
+static sluice_status apply_declaration(imp_job *job, const co_load_input *file, sluice_error *err)
+{
+    pf_buffer text = {0};
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0;
+    sluice_status status;
+
+    PF_GOTO(status, done, read_text(file, &text, err));
+    status = st_tree_parse((const char *)text.data, text.length, ST_SCHEMA_VALUES_MAX, &tree, &problem, &line, err);
+    if (status != SLUICE_OK && problem)
+        (void)pf_fail_private(err, status, "the schema file is not valid JSON", "%s:%llu: not valid JSON: %s",
+                              file->path, (unsigned long long)line, problem);
+    if (status != SLUICE_OK)
+        goto done;
+    const bool is_declared = op_member_bool(st_tree_root(tree), OP_EXPORT_TEXT_MARKS);
+    for (size_t i = 0; is_declared && i < count_inputs(job); i++) {
+        co_load_input *input = input_at(job, i);
+        if (share_directory(file->path, input->path) && lists_file(job, st_tree_root(tree), input->path))
+            input->has_text_marks = true;
+    }
+done:
+    st_tree_free(tree);
+    pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status imp_find_text_marks(imp_job *job, sluice_error *err)
+{
+    size_t kept = 0;
+
+    if (!job->call->hosted)
+        PF_TRY(add_schemas(job, err));
+    for (size_t i = 0; i < count_inputs(job); i++)
+        if (strcmp(pf_path_name(input_at(job, i)->path), CSV_SCHEMA) == 0)
+            PF_TRY(apply_declaration(job, input_at(job, i), err));
+    for (size_t i = 0; i < count_inputs(job); i++)
+        if (!input_at(job, i)->type[0] || strcmp(pf_path_name(input_at(job, i)->path), CSV_SCHEMA) != 0)
+            *input_at(job, kept++) = *input_at(job, i);
+    job->inputs.length = kept * sizeof(co_load_input);
+    job->options.inputs = (const void *)job->inputs.data;
+    job->options.input_count = (uint32_t)kept;
+    return SLUICE_OK;
+}
+
+sluice_status imp_add_mark_declarations(imp_job *job, sluice_error *err)
+{
+    for (size_t i = 0, count = count_inputs(job); i < count; i++)
+        if (input_at(job, i)->has_text_marks)
+            PF_TRY(add_schema_beside(job, input_at(job, i)->path, input_at(job, i)->type, err));
+    return imp_fetch_inputs(job, err);
 }
 
 /* ---- the plan ---- */

@@ -300,6 +300,8 @@ sluice_status imp_plan_inputs(imp_job *job, sluice_error *err)
     IMP_EACH (const st_node, listed, entry)
         PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = op_member_text(listed, "file")},
                                 sizeof(co_load_input), err));
+    if (own_files)
+        PF_TRY(imp_find_text_marks(job, err));
     co_load_input *inputs = (void *)job->inputs.data;
     size_t count = job->inputs.length / sizeof *inputs;
     IMP_NEW(job, job->entries, count);
