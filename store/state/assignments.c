@@ -13,7 +13,7 @@
 #define KEY_TEXT      17u /* a separator and 16 hex digits */
 #define INCREMENTED   ' '
 #define DERIVED       '~'
-#define KNOWS_UPDATED 1u  /* the two lowest bits of a filter; without one, any such value may have been assigned */
+#define KNOWS_UPDATED 1u /* the two lowest bits of a filter; without one, any such value may have been assigned */
 #define KNOWS_FIRST   2u
 #define FILTER_BITS   30u
 #define FILTER_HASHES 3u

@@ -146,7 +146,8 @@ class Increments(ProgramTest):
         self.graph.optimize(workers=0)
         self.graph.gc(keep=1)
         self.assertFalse(os.path.exists(segment))
-        self.assertEqual([self.needs_a_rule(name, "main") for name in ("doubled", "added", "stated")], [True, True, False])
+        conflicts = [name for name in ("doubled", "added", "stated") if self.needs_a_rule(name, "main")]
+        self.assertEqual(conflicts, ["doubled", "added"])
 
     def test_transactions_under_an_operation_id(self):
         for second, is_doubtful in ("p.m = 1", False), ("p.n = 20", True):

@@ -36,7 +36,8 @@ static void judge_table(increment_search *search, const st_assignments *assignme
         return;
     int column = st_type_find_property(type, name);
     if (column >= 0) {
-        search->has_increment |= st_may_use_former_value(assignments, st_property_key(table, type->properties[column].id));
+        search->has_increment |=
+            st_may_use_former_value(assignments, st_property_key(table, type->properties[column].id));
     } else if (st_type_spills(type)) {
         const st_properties view = st_properties_of(type);
         column = st_type_find_property(type, st_properties_holder(&view).name);
