@@ -81,8 +81,10 @@ sluice_status st_tally_measure(st_tally *tally, st_typed value, pf_buffer *scrat
         const unsigned precision = (unsigned)tally->integer_digits + tally->scale;
         const st_parse fit =
             st_parse_decimal((const char *)scratch->data, scratch->length, precision, tally->scale, &digits);
-        if (fit == ST_PARSE_OK)
+        if (fit == ST_PARSE_OK) {
+            tally->inexact = digits == 0 && scratch->data[0] == '-'; /* a decimal has no negative zero */
             break;
+        }
         tally->inexact = fit == ST_PARSE_BAD || precision == ST_DECIMAL_DIGITS_MAX;
         ++*(fit == ST_PARSE_INEXACT ? &tally->scale : &tally->integer_digits);
     }

@@ -51,6 +51,13 @@ class ExportKinds(ProgramTest):
             self.assertEqual(table["price"].to_pylist()[:2], [10.0, 9.99])
             self.assertEqual([name for name in table.column_names if table[name].null_count and name[0] != "_"], [])
 
+    def test_a_negative_zero_beside_a_large_integer_keeps_its_sign(self) -> None:
+        self.graph.query("MATCH (a:Item {n: 0}) SET a.mixed = -0.0")
+        self.graph.query("MATCH (a:Item {n: 1}) SET a.mixed = 9007199254740993")
+        self.done("export", "G", "out", "--format", "parquet")
+        self.done("import", "copy", "out")
+        self.assertEqual([node["mixed"] for node in self.dump("copy")[0:4:2]], ["-0.0", "9007199254740993"])
+
     def test_imports_and_loads_restore_the_kinds(self) -> None:
         for format in FORMATS:
             with self.subTest(format):
