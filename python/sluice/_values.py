@@ -58,8 +58,8 @@ def to_json(value: Any) -> str:
     except ValueError as error:
         if "float" not in str(error):
             raise
-        raise ValueError('NaN and infinity are ambiguous here: use None for a missing value, or the strings "NaN", '
-                         '"Infinity" and "-Infinity" for floats') from None
+        raise ValueError('NaN and infinity are ambiguous here: use None for a missing value. For a float, write "NaN", '
+                         '"Infinity" or "-Infinity" if the property is declared, and else {"$float": "NaN"}') from None
 
 
 def _parameter_type(values: list[Any]) -> str | None:
