@@ -46,10 +46,16 @@ def to_table(source: Any) -> Any:
         return pyarrow.Table.from_batches([source])
     if _is_a(source, "pandas", "DataFrame"):
         named = [name for name in source.index.names if name is not None and name not in source.columns]
-        return _table((source.reset_index(named) if named else source).items())
+        return _table([*(source.reset_index(named) if named else source).items(), *_unnamed_levels(source.index)])
     if _is_a(source, "polars", "DataFrame"):
         return _table((column.name, column) for column in source.get_columns())
     return _table(source.items()) if isinstance(source, dict) else source
+
+
+def _unnamed_levels(index: Any) -> list[tuple[str, Any]]:
+    """The levels of a pandas index that may hold data, named as in a Parquet file. The library renames them."""
+    levels = [(i, index.get_level_values(i)) for i, name in enumerate(index.names) if name is None]
+    return [(f"__index_level_{i}__", level.to_series()) for i, level in levels if level.dtype.kind not in "iu"]
 
 
 def _table(columns: Iterable[tuple[Any, Any]]) -> pyarrow.Table:

@@ -85,15 +85,32 @@ static sluice_status add_range(wk_arrow_state *state, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Of a leaf; NULL for an unnamed index of pandas that only numbers the rows. */
+static const char *name_column(const st_arrow_input *input, uint32_t leaf)
+{
+    const char *name = input->leaves[leaf].name;
+
+    if (!is_unnamed_index(name))
+        return name;
+    if (input->leaves[leaf].field->kind == ST_ARROW_INT || input->leaves[leaf].field->kind == ST_ARROW_NULL)
+        return NULL;
+    for (uint32_t i = 0; i < input->leaf_count; i++)
+        if (strcmp(input->leaves[i].name, "index") == 0)
+            return name;
+    return strcmp(name, "__index_level_0__") == 0 ? "index" : name;
+}
+
 static sluice_status find_columns(wk_arrow_state *state, uint32_t annotations, sluice_error *err)
 {
     const st_arrow_input *input = state->input;
 
     if (!(state->columns = calloc((size_t)input->leaf_count + 1, sizeof *state->columns)))
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i + annotations < input->leaf_count; i++)
-        if (!is_unnamed_index(input->leaves[i].name))
-            state->columns[state->column_count++] = (wk_arrow_column){input->leaves[i].name, input->leaves[i].field, i};
+    for (uint32_t i = 0; i + annotations < input->leaf_count; i++) {
+        const char *name = name_column(input, i);
+        if (name)
+            state->columns[state->column_count++] = (wk_arrow_column){name, input->leaves[i].field, i};
+    }
     return add_range(state, err);
 }
 

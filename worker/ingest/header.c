@@ -343,17 +343,7 @@ static bool is_foreign(const resolver *r, const wk_name *whole)
     return !known;
 }
 
-bool wk_is_loosely(const wk_name *name, const char *word)
-{
-    for (size_t i = 0; i < name->length; i++) {
-        word += strspn(word, " _-");
-        if (!strchr(" _-", name->text[i]) && (!*word || !st_ascii_is(name->text + i, 1, (char[]){*word++, '\0'})))
-            return false;
-    }
-    return !*word;
-}
-
-/* The only property or endpoint that has this name but for case, spaces, "_" and "-", if nothing else fills it. */
+/* Takes the only property or endpoint that has this name in another spelling, unless a column has its exact name. */
 static bool take_loosely(resolver *r, uint32_t field, const wk_name *name)
 {
     static const char *const words[] = {"from", "to", "src", "dst", "source", "target"};
@@ -364,11 +354,12 @@ static bool take_loosely(resolver *r, uint32_t field, const wk_name *name)
             column = i < 3 * ends ? i % 2 : i - 2 * ends;
             matches++;
         }
-    if (matches != 1 || r->filled_by[column] != UNFILLED ||
-        (column >= ends && st_property_is_hidden(&r->type->properties[column - ends])))
+    if (matches != 1 || (column >= ends && st_property_is_hidden(&r->type->properties[column - ends])))
+        return false;
+    if (r->filled_by[column] != UNFILLED && !r->mapping->targets[r->filled_by[column]].is_respelled)
         return false;
     take_column(r, field, column, name);
-    r->mapping->loose = true;
+    r->mapping->loose = r->mapping->targets[field].is_respelled = true;
     return true;
 }
 
@@ -401,7 +392,7 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
         if (r->mapping->targets[i].kind != WK_TARGET_NAMELESS || names[i].length == 0)
             continue;
         r->mapping->targets[i].kind = WK_TARGET_IGNORE;
-        if (take_synonym(r, i, &name) || (!ignore_unknown && take_loosely(r, i, &name)))
+        if (take_synonym(r, i, &name) || take_loosely(r, i, &name))
             continue;
         if (ignore_unknown) {
             skip_unknown(r, i);

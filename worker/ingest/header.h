@@ -40,6 +40,7 @@ typedef struct wk_target {
     wk_spelling spelling;
     bool spelled; /* it is not zero */
     bool empty_is_null;
+    bool is_respelled; /* its name matches only by wk_is_loosely */
     bool unknown; /* ignored because of WK_MAP_UNKNOWN */
     char *name;   /* as the header has it, for messages (owned) */
 } wk_target;
@@ -68,7 +69,9 @@ typedef struct wk_name {
     const char *text;
     size_t length;
 } wk_name;
-bool wk_is_loosely(const wk_name *name, const char *word); /* equal but for case, spaces, "_" and "-" */
+/* Are they one name? They may differ in padding, in case, and in the spaces, "_" and "-" between words. Such a character next to
+ * a digit is part of the name, as in Q1_1 and "temp -1", and so is the case of a single letter. */
+bool wk_is_loosely(const wk_name *name, const char *word);
 
 /* The parts of `name:word[](space){options}`; each may be empty. */
 typedef struct wk_heading {

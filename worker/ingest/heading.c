@@ -1,9 +1,45 @@
 /*
- * Typed column headings in the style of neo4j-admin (header.h): their parts, type words and id spaces.
+ * Column headings (header.h): the matching of their names, and the parts, type words and id spaces of neo4j-admin's style.
  */
 #include "store/format/utf8.h"
 #include "worker/ingest/header.h"
 #include "worker/ingest/hints.h"
+#include "worker/ingest/padding.h"
+
+/* ---- names ---- */
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* The position after the separators at `at`, if they stand between two words. Otherwise `at`. */
+static size_t skip_separators(wk_name name, size_t at)
+{
+    size_t end = at;
+
+    while (end < name.length && memchr(" _-", name.text[end], 3))
+        end++;
+    if (at == 0 || end == name.length || memchr(" _-", name.text[at - 1], 3))
+        return at;
+    return is_digit(name.text[at - 1]) || is_digit(name.text[end]) ? at : end;
+}
+
+bool wk_is_loosely(const wk_name *name, const char *word)
+{
+    const wk_name a = wk_strip_padding(*name), b = wk_strip_padding((wk_name){word, strlen(word)});
+    size_t i = 0, k = 0;
+
+    if (a.length == 1 && b.length == 1)
+        return a.text[0] == b.text[0];
+    while (i < a.length && k < b.length && st_ascii_is(a.text + i, 1, (char[]){b.text[k], '\0'})) {
+        i = skip_separators(a, i + 1);
+        k = skip_separators(b, k + 1);
+    }
+    return i == a.length && k == b.length;
+}
+
+/* ---- parts ---- */
 
 /* Takes what `brackets` enclose off the front of *rest. */
 static bool take_enclosed(wk_name *rest, const char brackets[2], wk_name *ret_inside)

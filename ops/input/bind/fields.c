@@ -113,7 +113,7 @@ static const char *find_renamed(const bind_state *binder, const st_type_def *typ
     const int exact = st_type_find_property(type, name);
     for (uint32_t i = exact < 0 ? 0 : (uint32_t)exact; i < type->property_count; i++) {
         const char *stored = type->properties[i].name;
-        if (st_ascii_is(name, strlen(name), stored))
+        if (wk_is_loosely(&(wk_name){name, strlen(name)}, stored))
             return imp_column_find(binder->input->table, stored, 0) == IMP_NONE ? stored : NULL;
     }
     return NULL;
@@ -132,7 +132,7 @@ static const char *property_of(const bind_state *binder, const bind_field *field
         return is_id && !name[0] ? "id" : name;
     if (is_id)
         return type->key_count == 1 ? type->properties[type->key[0]].name : "";
-    for (uint32_t i = 0; i < type->property_count && !binder->job->options.ignore_unknown; i++)
+    for (uint32_t i = 0; i < type->property_count; i++)
         if (!st_property_is_hidden(&type->properties[i]) &&
             wk_is_loosely(&field->parts.name, type->properties[i].name) &&
             imp_column_find(binder->input->table, type->properties[i].name, 0) == IMP_NONE)
@@ -182,42 +182,50 @@ static bool has_rule(const bind_state *binder, const char *name)
     return false;
 }
 
-/* Without a declared table, names are exact. So a column CODE would silently escape a constraint on `code`. */
-static void warn_of_similar_rule(const bind_state *binder, const bind_field *field)
-{
-    const bind_input *input = binder->input;
+typedef struct spellings { /* of a column's name, among the properties that the input's label has */
+    const char *first, *other;
+} spellings;
 
-    for (const st_rule *rule = binder->base->rules; rule < binder->base->rules + binder->base->rule_count; rule++)
-        for (uint32_t i = 0; st_rule_is_constraint(rule) && i < rule->count; i++)
-            if (wk_is_loosely(&field->parts.name, rule->properties[i]) &&
-                st_scopes_shared(&rule->scope, &input->source->scope) &&
-                imp_column_find(input->table, rule->properties[i], 0) == IMP_NONE)
-                op_warn(binder->job->call, OP_WARN_NAME_SIMILAR,
-                        "warning: %s.%s is a new property, which the constraint on %s does not cover; rename the "
-                        "column if it means that one",
-                        input->name, field->name, rule->properties[i]);
+static sluice_status offer_spelling(bind_state *binder, const bind_field *field, const char *name, spellings *found,
+                                    sluice_error *err)
+{
+    if (!wk_is_loosely(&field->parts.name, name) || imp_column_find(binder->input->table, name, 0) != IMP_NONE)
+        return SLUICE_OK;
+    bool is_known = has_rule(binder, name);
+    PF_TRY(find_stored_type(binder, &(bind_field){.name = name}, &is_known, err));
+    if (is_known && !found->first)
+        found->first = name;
+    else if (is_known && strcmp(found->first, name) != 0)
+        found->other = name;
+    return SLUICE_OK;
 }
 
-/* A respelled column would become a second property. One with a constraint has its own warning. */
-static void warn_of_similar_property(const bind_state *binder, const bind_field *field)
+/* Gives a column the name of the label's property that it spells otherwise, unless the label also has its exact name. */
+static sluice_status match_name(bind_state *binder, bind_field *field, sluice_error *err)
 {
     const bind_input *input = binder->input;
+    const st_schema *base = binder->base;
+    spellings found = {0};
+    bool is_known = has_rule(binder, field->name);
 
+    PF_TRY(find_stored_type(binder, &(bind_field){.name = field->name}, &is_known, err));
+    if (is_known || input->from_scan)
+        return SLUICE_OK;
     for (uint32_t part = 0; part < input->source->part_count; part++) {
         const st_type_def *type = input->source->parts[part].type;
         for (const st_property *each = type->properties; each < type->properties + type->property_count; each++)
-            if (!st_property_is_hidden(each) && wk_is_loosely(&field->parts.name, each->name) &&
-                !has_rule(binder, each->name) && imp_column_find(input->table, each->name, 0) == IMP_NONE)
-                op_warn(binder->job->call, OP_WARN_NAME_SIMILAR,
-                        "warning: %s.%s is a new property beside %s; rename the column if it means that one",
-                        input->name, field->name, each->name);
+            if (!st_property_is_hidden(each))
+                PF_TRY(offer_spelling(binder, field, each->name, &found, err));
     }
-}
-
-static void warn_of_similar_names(const bind_state *binder, const bind_field *field)
-{
-    warn_of_similar_rule(binder, field);
-    warn_of_similar_property(binder, field);
+    for (const st_rule *rule = base->rules; rule < base->rules + base->rule_count; rule++)
+        for (uint32_t i = 0; i < rule->count; i++)
+            PF_TRY(offer_spelling(binder, field, rule->properties[i], &found, err));
+    if (found.other)
+        return imp_fail(input->table, 1, SLUICE_INPUT_SYNTAX, "give the column the exact name of its property", err,
+                        "column \"%s\" may be %s or %s", field->name, found.first, found.other);
+    if (found.first)
+        field->name = found.first;
+    return SLUICE_OK;
 }
 
 /* The output of `scan` and `export` has no tags. */
@@ -370,6 +378,7 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     const bind_input *input = binder->input;
     bool known = false;
 
+    PF_TRY(match_name(binder, field, err));
     if (bind_find_field(input, field->name) != column)
         return imp_fail(input->table, 1, SLUICE_INPUT_SYNTAX, "remove one of them, or name it x:IGNORE", err,
                         "column \"%s\" is named twice", field->name);
@@ -384,8 +393,6 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
                         "column \"%s\" has a type that no property can hold", field->name);
     if (!known && !adds_property(binder, input, column))
         field->role = BIND_PASSED;
-    else if (!known && !input->source->type)
-        warn_of_similar_names(binder, field);
     const bool is_added = !known && field->role == BIND_PROPERTY && input->declared && !imp_evolves(binder->job);
     if (is_added && !binder->job->as_loaded) /* an import reports its decisions */
         op_warn(binder->job->call, OP_WARN_PROPERTY_NEW, "%s.%s is a new property; --ignore-unknown skips such columns",

@@ -230,8 +230,7 @@ static const char *key_of_ids(imp_job *job, const imp_group *group, uint32_t col
     return has_edges && strcmp(key, name) == 0 ? key : NULL;
 }
 
-/* As a load matches it: the only property that has this name but for case, spaces, "_" and "-", unless another column has it too.
- * NULL if there is none. */
+/* The only property that has the column's name in some spelling, unless another column has its exact name. NULL if there is none. */
 static const char *match_property(const imp_table *table, uint32_t column, const st_type_def *type)
 {
     const char *found = NULL;
@@ -242,7 +241,32 @@ static const char *match_property(const imp_table *table, uint32_t column, const
             found = each->name;
             count++;
         }
-    return count == 1 && imp_match_column(table, found) == column ? found : NULL;
+    if (count != 1)
+        return NULL;
+    const uint32_t best = imp_match_column(table, found);
+    return best == column || best == IMP_NONE ? found : NULL;
+}
+
+static const st_type_def *find_stored_type(const imp_job *job, const imp_group *group)
+{
+    return group->edge && !group->type->known ? imp_stored_edges(job, group->type->name) : group->type->known;
+}
+
+/* Refuses a column that is one of several other spellings of a stored property. */
+static sluice_status check_one_spelling(const imp_job *job, const imp_group *group, uint32_t column, const char *name,
+                                        sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    const st_type_def *stored = find_stored_type(job, group);
+
+    if (!stored || imp_equals(imp_heading_of(table, column).name, name) || st_type_find_property(stored, name) < 0)
+        return SLUICE_OK;
+    const uint32_t other = imp_column_of(group, imp_property_find(group->type, name));
+    if (other == IMP_NONE)
+        return SLUICE_OK;
+    return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "remove one of them, or name it x:IGNORE", err,
+                    "columns \"%s\" and \"%s\" supply the same value twice", table->columns[other].heading,
+                    table->columns[column].heading);
 }
 
 static const char *property_name(imp_job *job, const imp_group *group, uint32_t column)
@@ -272,12 +296,11 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
         return known->properties[position].name;
     else if (job->schema_only && own[0] != '~' && st_name_is_valid(own, strlen(own), false))
         name = own;
-    for (uint32_t i = 0; known && i < known->property_count && st_type_find_property(known, name) < 0; i++)
-        if (st_ascii_is(name, strlen(name), known->properties[i].name))
-            name = known->properties[i].name;
-    const st_type_def *stored = group->edge && !known ? imp_stored_edges(job, group->type->name) : known;
+    const st_type_def *stored = find_stored_type(job, group);
     const char *respelled =
         stored && st_type_find_property(stored, name) < 0 ? match_property(table, column, stored) : NULL;
+    if (respelled && imp_match_column(table, respelled) == IMP_NONE)
+        return respelled; /* for check_one_spelling */
     if (respelled)
         name = respelled;
     if (!name[0])
@@ -314,10 +337,7 @@ bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *
         !st_name_is_valid(name, strlen(name), type->edge) ||
         strcmp(name, imp_valid_name(job, imp_heading_of(table, column).name)) != 0)
         return false;
-    for (const st_property *each = type->properties; each < type->properties + type->property_count; each++)
-        if (st_ascii_is(name, strlen(name), each->name))
-            return false;
-    if (match_property(table, column, type))
+    if (st_type_find_property(type, name) >= 0 || match_property(table, column, type))
         return false;
     imp_find_layout(job, table, &layout);
     return !layout.mixed && !has_role(&layout, column);
@@ -456,6 +476,7 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
         return imp_fail(table, 1, cause.code, imp_format(job, "%s with --ignore-unknown", cause.hint), err, "%s",
                         cause.text);
     }
+    PF_TRY(check_one_spelling(job, group, column, name, err));
     PF_TRY(imp_property_get(job, group->type, name, &field->property, err));
     if (group->type->property_count > ST_SCHEMA_PROPERTIES_MAX + (group->edge ? 2 : 0))
         return refuse_column(group, column, SLUICE_RESOURCE_LIMIT, "exceeds the property limit", err);
