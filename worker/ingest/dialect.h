@@ -13,7 +13,7 @@ typedef struct wk_dialect {
     char delimiter;         /* 0: by the file's extension, ',' or tab */
     char quote;             /* 0: '"' */
     char escape;            /* 0: none (a quote is doubled) */
-    const char *null_token; /* NULL: only the unquoted empty field */
+    const char *null_token; /* words for null, with line feeds between them; NULL: only the unquoted empty field */
     bool no_header;         /* names come from `columns` */
     bool header_first_only; /* only the first file of a type has a header */
     const char *columns;    /* "a,b,c" for no_header; NULL: the type's own order */
@@ -23,6 +23,9 @@ typedef struct wk_dialect {
     bool annotated; /* Arrow that Sluice wrote, with the columns of wk_annotation. No option sets it */
     bool has_text_marks; /* CSV whose export declares them (text_mark.h). No option sets it */
     wk_spelling spelling;
+    bool null_words;          /* NULL and \N without quotes are null in text too, except in a key */
+    const char *stated_types; /* the items of --type, with line feeds between them; NULL: none */
+    const char *column_types; /* likewise, as earlier imports have settled them */
     /* See tidy.h: */
     const char *encoding; /* NULL: UTF-8; a byte order mark overrides it */
     uint32_t skip_lines;

@@ -38,6 +38,8 @@ static const struct option {
     {"skip_initial_space", OPTION_FLAG, offsetof(wk_dialect, skip_initial_space)},
     {"trim", OPTION_FLAG, offsetof(wk_dialect, trim)},
     {"quoted_nulls", OPTION_FLAG, offsetof(wk_dialect, quoted_nulls)},
+    {"null_words", OPTION_FLAG, offsetof(wk_dialect, null_words)},
+    {"column_types", OPTION_TEXT, offsetof(wk_dialect, column_types)},
     {"allow_nul", OPTION_FLAG, offsetof(wk_dialect, allow_nul)},
     {"matrix_rows", OPTION_COUNT, offsetof(wk_dialect, matrix_size[0])},
     {"matrix_columns", OPTION_COUNT, offsetof(wk_dialect, matrix_size[1])},
