@@ -93,6 +93,7 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
         .skip_lines = (uint32_t)op_number(call, "skip-lines"),
         .comment = (char)op_number(call, "comment"),
         .short_rows = op_given(call, "short-rows"),
+        .may_repeat_header = op_field_index(call->op, "allow") >= 0 && op_allows(call, OP_WARN_HEADER_DOUBTFUL),
         .trim = op_given(call, "trim"),
         .spelling = {.date_format = op_text(call, "date-format"), .decimal_comma = op_given(call, "decimal-comma")},
         .null_token = op_text(call, "null"),

@@ -27,7 +27,7 @@ _AUXILIARY = re.compile(
     r"^(readme|licen[sc]e|copying|notice|makefile|schema)([.-]|$)|^(desktop\.ini|thumbs\.db)$"
     r"|\.(md|rst|pdf|html|png|jpg|svg|py|sh|ipynb|sql|cypher|ya?ml|crc)$"
 )
-_LEFTOVER = re.compile(r"~$|^#(.*#)?$|\.(bak|tmp|orig|old|swp|crdownload)$")
+_LEFTOVER = re.compile(r"~$|^~\$|^#(.*#)?$|\.(bak|tmp|orig|old|swp|crdownload)$")
 _SPECIAL = re.compile(r"[*?[\\]")
 _MEMBER = r"\[:([a-z]{1,7}):\]|\\?(.)(?:-(?!\])\\?(.))?"
 _CLASSES = {

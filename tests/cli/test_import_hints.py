@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Each flag or command that an import or a load suggests leads to the right nodes and edges.
 
-The cases are in import_hints.txt. Each starts in an empty directory, and has lines of these kinds:
+The cases are in import_hints.txt, load_hints.txt and shape_hints.txt. Each starts in an empty directory, and has
+lines of these kinds:
 
     == TITLE
     file NAME: TEXT   writes a file; TEXT has Python's escapes for bytes
@@ -198,7 +199,8 @@ class ImportHints(ProgramTest):
 
     def test_every_hint_leads_to_the_right_graph(self):
         common, *cases = Path(__file__).with_name("import_hints.txt").read_text().split("\n== ")
-        cases += Path(__file__).with_name("load_hints.txt").read_text().split("\n== ")[1:]
+        for name in "load_hints.txt", "shape_hints.txt":
+            cases += Path(__file__).with_name(name).read_text().split("\n== ")[1:]
         self.is_after_hint = False
         self.run_lines([*common.splitlines(), "$ import base p.csv e.csv"])
         for case in cases[::4] if SAMPLED else cases:

@@ -70,19 +70,18 @@ class Trim(ProgramTest):
     def test_a_strict_import_examines_the_rows_after_its_sample(self) -> None:
         rows = "".join(f"k{i},v\n" for i in range(10_050))
         self.done("import", "G", self.write("t.csv", "id,name\n" + rows), "--strict")
-        for last, code in ("late ,v", "keys-padded"), ("id,name", "header-doubtful"):
-            self.write("t.csv", f"id,name\n{rows}{last}\n")
-            result = self.run_program("import", "G", "t.csv", "--as-before", "--mode", "sync", "--strict")
-            self.assertRegex(result.err, f"refuses the warning {code}: t.csv:10052: ")
-            self.assertNotIn("reading all rows", result.err)
+        self.write("t.csv", f"id,name\n{rows}late ,v\n")
+        result = self.run_program("import", "G", "t.csv", "--as-before", "--mode", "sync", "--strict")
+        self.assertRegex(result.err, "refuses the warning keys-padded: t.csv:10052: ")
+        self.assertNotIn("reading all rows", result.err)
 
     def test_any_import_warns_of_the_rows_after_its_sample(self) -> None:
         rows = "id,name\n" + "".join(f"k{i},v\n" for i in range(10_050))
         self.assertNotIn("reading all rows", self.done("import", "G", self.write("t.csv", rows)).err)
-        for last, said in ("late\u00a0,v", "has spaces around it"), ("id,name", "repeats the header row"):
-            self.write("t.csv", f"{rows}{last}\n")
-            for words in ["G", "--as-before", "--mode", "sync"], [f"new{len(said)}"]:
-                self.assertRegex(self.done("import", words[0], "t.csv", *words[1:]).err, f"t.csv:10052: .*{said}")
+        self.write("t.csv", f"{rows}late\u00a0,v\n")
+        for words in ["G", "--as-before", "--mode", "sync"], ["H"]:
+            said = self.done("import", words[0], "t.csv", *words[1:]).err
+            self.assertRegex(said, "t.csv:10052: .*has spaces around it")
 
     def test_padding_beyond_ascii(self) -> None:
         # Rows of an odd length divide some character between two pieces of the input.

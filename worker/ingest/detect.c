@@ -6,6 +6,7 @@
 #include "platform/files/decode.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
+#include "worker/ingest/usual_names.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,6 +67,7 @@ static sluice_status read_head(sample *s, const char *name, wk_packing packing, 
 typedef struct row {
     const char *next;
     uint32_t fields, filled, numbers; /* numbers: fields that start like one */
+    uint32_t used;                    /* fields up to the last filled one */
     uint32_t spaced, tight;           /* values after a delimiter and a space; unquoted ones without the space */
 } row;
 
@@ -85,6 +87,7 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
             opened = empty ? *at == d->quote && !d->no_quote : opened;
             quoted ^= opened && *at == d->quote;
             r.filled += empty;
+            r.used = r.fields;
             r.spaced += empty && r.fields > 1 && at[-1] != delimiter;
             r.tight += empty && !opened && at > start && at[-1] == delimiter;
             if (empty && delimiter == ' ' && *at == '{' && at > start) /* one value, as in tidy.c */
@@ -97,7 +100,8 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
                 at++;
         }
     }
-    r.fields = delimiter == ' ' ? r.filled : r.fields;
+    if (delimiter == ' ')
+        r.fields = r.used = r.filled;
     r.next = at + (*at != '\0');
     return r;
 }
@@ -140,11 +144,32 @@ typedef struct reading { /* of the sample under one delimiter */
     uint32_t agreeing; /* rows with as many fields; 0: this is not the delimiter */
 } reading;
 
-/* A title has one value, or fewer than the header and a blank row below. The header under it has no number. A lone name
- * directly above rows without numbers is no title, but the header of one column. Unless the rows must be
- * `counted`, the vote on the first row ends with a majority. */
+/* Does one of the first row's fields have a usual name of a column? */
+static bool has_usual_name(const char *at, const wk_dialect *d, char delimiter)
+{
+    const char marks[] = {delimiter, d->quote, '\r', '\n', '\0'};
+
+    for (size_t length; *at && *at != '\n'; at += length + (length == 0)) {
+        length = strcspn(at, marks);
+        if (wk_is_usual_name(at, length))
+            return true;
+    }
+    return false;
+}
+
+/* Has the row at `text` the columns of the first row, apart from empty fields at the end of either? */
+static bool differs_by_spare_delimiters(const char *text, row first, const wk_dialect *d, char delimiter)
+{
+    const row r = read_row(text, d, delimiter);
+    return first.used > 1 && r.fields != first.fields && r.fields >= first.used && r.used <= first.used;
+}
+
+/* A title has one value, or fewer than the header and a blank row below. The header under it has no number. Directly above rows
+ * without numbers, a lone value may be the header of one column, so it is a title only if the usual names are below it. Unless the
+ * rows must be `counted`, the vote on the first row ends with a majority. */
 static reading try_delimiter(const char *text, const wk_dialect *d, char delimiter, bool counted)
 {
+    const char *top = text;
     reading best = {0};
     uint32_t widest = 0;
     bool after_blank = false;
@@ -153,15 +178,21 @@ static reading try_delimiter(const char *text, const wk_dialect *d, char delimit
         reading here = {text, read_row(text, d, delimiter), 0};
         uint32_t rows = 0, numbers = 0;
         for (row r = {.next = text}; *r.next && rows<ROWS; rows += r.filled> 0) {
+            const char *start = r.next;
             if (!counted && !widest && here.agreeing * 2 > ROWS)
                 break;
-            r = (widest ? read_row : count_fields)(r.next, d, delimiter); /* numbers count only below a title */
+            r = (widest ? read_row : count_fields)(start, d, delimiter); /* numbers count only below a title */
             numbers += r.numbers;
-            here.agreeing += r.filled && (r.fields == here.first.fields ||
-                                          (d->short_rows && r.fields > 1 && r.fields < here.first.fields));
+            const bool is_short = d->short_rows && r.fields > 1 && r.fields < here.first.fields;
+            here.agreeing += r.filled && (r.fields == here.first.fields || is_short ||
+                                          differs_by_spare_delimiters(start, here.first, d, delimiter));
         }
-        bool below_title = !d->no_header && delimiter != ' ' && !here.first.numbers && here.first.filled > widest &&
-                           (after_blank || (widest == 1 && numbers >= rows - 1)) && rows > 1;
+        const bool may_be_header =
+            !d->no_header && delimiter != ' ' && !here.first.numbers && here.first.filled > widest && rows > 1;
+        const bool is_below_lone_value =
+            widest == 1 &&
+            (numbers >= rows - 1 || (has_usual_name(text, d, delimiter) && !has_usual_name(top, d, delimiter)));
+        const bool below_title = may_be_header && (after_blank || is_below_lone_value);
         if (here.first.fields > 1 && here.first.filled && here.agreeing * 2 > rows && (!widest || below_title)) {
             best = here;
             if (here.first.filled > 1 || here.first.numbers || *text == delimiter)
@@ -299,6 +330,26 @@ static bool has_blank_row(const char *text, const wk_dialect *d)
     return false;
 }
 
+/* Do the rows end with more or fewer delimiters than the first? All must do so alike, since a single long row has rather a value
+ * that lacks its quotes. The last one may be unfinished. */
+static bool has_spare_delimiters(const reading *table, const wk_dialect *d)
+{
+    uint32_t fields = 0, rows = 0;
+
+    for (const char *at = table->first.next; *at;) {
+        const row r = read_row(at, d, d->delimiter);
+        const bool is_alike =
+            differs_by_spare_delimiters(at, table->first, d, d->delimiter) && (!fields || r.fields == fields);
+        if (r.filled && !is_alike)
+            return rows > 1 && r.next[-1] != '\n' && !*r.next;
+        if (r.filled)
+            fields = r.fields;
+        rows += r.filled > 0;
+        at = r.next;
+    }
+    return rows > 0;
+}
+
 /* "id, name": a space follows each delimiter of the first row, and most others. Quotes may stand in for it. */
 static bool has_initial_spaces(const char *text, const wk_dialect *d)
 {
@@ -350,19 +401,33 @@ static bool has_single_quotes(const char *text, const wk_dialect *d)
     return false;
 }
 
+bool wk_has_cr_lines(const char *text, size_t length, char quote)
+{
+    bool is_quoted = false;
+
+    for (size_t i = 0; i + 1 < length; i++) {
+        if (text[i] == quote && (is_quoted || i == 0 || text[i - 1] == quote || strchr(",;|\t", text[i - 1])))
+            is_quoted = !is_quoted;
+        else if (!is_quoted && (text[i] == '\r' || text[i] == '\n'))
+            return text[i] == '\r' && text[i + 1] != '\n';
+    }
+    return false;
+}
+
 static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_dialect *d, sluice_error *err)
 {
     char *text = s->start;
-    const char *top = text, *cr = strchr(text, '\r');
+    const char *top = text;
     reading best;
 
     if (d->encoding) /* again, now that it is decoded */
         PF_TRY(wk_detect_foreign(name, text, d, err));
     if (wk_is_graph_format(d->format))
         return SLUICE_OK;
-    d->cr_lines = cr && cr[1] && !d->escape && !strchr(text, '\n');
-    for (char *at = text; d->cr_lines && (at = strchr(at, '\r'));)
-        *at = '\n';
+    d->cr_lines = !d->escape && wk_has_cr_lines(text, strlen(text), d->no_quote ? '\0' : d->quote);
+    for (char *at = text; d->cr_lines && (at = strchr(at, '\r')); at++)
+        if (at[1] != '\n')
+            *at = '\n';
     bool matrix = strncmp(text + strspn(text, "%"), "MatrixMarket ", 13) == 0 && *text == '%';
     if ((d->no_header || d->header_first_only) && !d->infers && !matrix) /* any line may be a value */
         return SLUICE_OK;
@@ -406,6 +471,7 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
         (body == top || prose || read_row(top, d, d->delimiter).fields != best.first.fields) && best.start > top)
         d->skip_lines = count_lines(text, best.start);
     d->skip_blank_rows |= has_blank_row(best.start, d);
+    d->spare_delimiters = !d->short_rows && has_spare_delimiters(&best, d);
     d->skip_initial_space |= has_initial_spaces(best.start, d);
     if (!seekable || s->length < HEAD || s->source->size < HEAD)
         return SLUICE_OK;

@@ -153,6 +153,7 @@ sluice_status wk_dialect_resolve(const wk_dialect *given, const char *path, wk_d
     found = found ? found : extensions;
     *ret_format = found->format;
     ret_dialect->quote_given = given->quote != 0;
+    ret_dialect->doubts_quotes |= !ret_dialect->quote_given;
     wk_dialect_limit(ret_dialect, found->format);
     ret_dialect->format = found->name;
     if (ret_dialect->quote == 0)

@@ -22,6 +22,9 @@ typedef struct wk_dialect {
     bool allow_nul; /* strings may hold U+0000, as those of an export may. Elsewhere it is a sign of another encoding */
     bool annotated; /* Arrow that Sluice wrote, with the columns of wk_annotation. No option sets it */
     bool has_text_marks; /* CSV whose export declares them (text_mark.h). No option sets it */
+    /* See format_csv.c: */
+    bool doubts_quotes; /* set by wk_dialect_resolve unless a quote is given; resolving again keeps it */
+    bool may_repeat_header;
     wk_spelling spelling;
     bool null_words;          /* NULL and \N without quotes are null in text too, except in a key */
     const char *stated_types; /* the items of --type, with line feeds between them; NULL: none */
@@ -33,6 +36,7 @@ typedef struct wk_dialect {
     bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows, skip_initial_space;
     bool trim;               /* spaces around a field are not part of it */
     bool quoted_nulls;       /* quotes do not keep a field from being null */
+    bool spare_delimiters;   /* the rows and the header row differ by empty fields at their ends */
     uint64_t stated_rows;    /* by the file itself; 0: not stated */
     uint32_t matrix_size[2]; /* of Matrix Market: rows and columns, at most UINT32_MAX; else 0 */
     /* For detection: */

@@ -25,9 +25,7 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     bool sampled;            /* types were inferred from a sample: a value that would have changed them is a fault */
     const uint8_t *inferred; /* with `sampled`, per column of the type: 0, or what natural.h checks */
     const wk_partition *partitions;
-    /* The sample had no sign that deserves a warning, so these fail the load, and all rows are surveyed: */
-    bool refuses_padded_keys;
-    const char *refused_heading; /* as the first field of a row; NULL: none */
+    bool refuses_padded_keys; /* the sample had none, so one fails the load, and all rows are surveyed */
 } wk_remap;
 
 typedef enum wk_cell_kind {

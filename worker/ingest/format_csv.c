@@ -1,6 +1,10 @@
 /*
  * CSV as a format: columns by the header, records by the record reader (csv.h), fields into rows.
+ *
+ * Two kinds of well-formed records are faults too, since they are hardly ever meant as one row: a record that repeats the header
+ * row, as where files were concatenated, and one in which two stray quotes enclose other rows. Exports are exempt.
  */
+#include "platform/files/decode.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/quick.h"
 #include "worker/ingest/rows_build.h"
@@ -8,9 +12,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define FIELD_FAULTS (WK_FIELD_JUNK | WK_FIELD_BARE_CR | WK_FIELD_HOLDS_ROWS | WK_FIELD_HEADING)
+#define HEADER_PIECE 4096u /* bytes per read */
+
 typedef struct csv_reader {
     const wk_columns *columns;
     wk_csv *csv;
+    char delimiter;
+    bool doubts_quotes, doubts_header;
+    pf_buffer header; /* the text of a header row that no record may repeat; else empty */
 } csv_reader;
 
 static void prepare(wk_input *input)
@@ -63,6 +73,104 @@ done:
     return status;
 }
 
+/* ---- doubtful records ---- */
+
+/* Without its line end, and without the byte order mark that a concatenated file may begin with. */
+static wk_name trim_record(const wk_record *record)
+{
+    wk_name text = {(const char *)record->text, record->length};
+
+    while (text.length > 0 && (text.text[text.length - 1] == '\n' || text.text[text.length - 1] == '\r'))
+        text.length--;
+    const size_t mark = pf_utf8_mark_length(text.text, text.length);
+    return (wk_name){text.text + mark, text.length - mark};
+}
+
+/* A row may well equal a header of one name, or of only numbers and single letters. */
+static sluice_status keep_header(csv_reader *r, const wk_record *header, sluice_error *err)
+{
+    const wk_name text = trim_record(header);
+    bool has_word = false;
+
+    for (size_t i = 1; i < text.length; i++)
+        has_word |= text.text[i - 1] != r->delimiter && text.text[i] != r->delimiter &&
+                    (uint8_t)text.text[i - 1] >= 'A' && (uint8_t)text.text[i] >= 'A';
+    if (header->count < 2 || !has_word)
+        return SLUICE_OK;
+    return pf_buffer_append(&r->header, text.text, text.length, err);
+}
+
+/* For a chunk that does not begin with it. */
+static sluice_status fetch_header(csv_reader *r, const wk_input *input, sluice_error *err)
+{
+    const wk_csv_start start = {.offset = input->mark, .line = 1, .piece = HEADER_PIECE, .fields = 1};
+    wk_record *header = NULL;
+    wk_csv *csv = NULL;
+
+    PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
+    sluice_status status = wk_csv_next(csv, &header, err);
+    if (status == SLUICE_OK && header)
+        status = keep_header(r, header, err);
+    wk_csv_close(csv);
+    return status;
+}
+
+static bool repeats_header(const csv_reader *r, const wk_record *record)
+{
+    const size_t longest_frame = strlen("\xEF\xBB\xBF\r\n");
+
+    if (r->header.length == 0 || record->length < r->header.length || record->length > r->header.length + longest_frame)
+        return false;
+    if (record->text[0] != r->header.data[0] && record->text[0] != 0xEF)
+        return false;
+    const wk_name text = trim_record(record);
+    return text.length == r->header.length && memcmp(text.text, r->header.data, text.length) == 0;
+}
+
+/* Would each line of the record be a row of the table if quotes were plain text? */
+static bool has_lines_like_rows(const csv_reader *r, const wk_record *record)
+{
+    const wk_name text = trim_record(record);
+    const uint32_t wanted = r->columns->mapping.field_count;
+    uint64_t fields = 1;
+
+    for (size_t i = 0; i < text.length; i++) {
+        const bool ends_row = text.text[i] == '\n' && fields == wanted;
+        const bool ends_empty_line = text.text[i] == '\n' && i > 0 && text.text[i - 1] == '\n';
+        if (ends_row)
+            fields = 1;
+        else if (text.text[i] == '\n' && !ends_empty_line)
+            return false;
+        fields += text.text[i] == r->delimiter;
+    }
+    return fields == wanted;
+}
+
+/* Text seldom has tabs. It does have the other delimiters, so those must be several, and not all followed by a space. */
+static bool may_hold_rows(const csv_reader *r, const char *text, size_t length)
+{
+    uint64_t delimiters = 0, spaced = 0;
+
+    for (size_t i = 0; i < length; i++) {
+        delimiters += text[i] == r->delimiter;
+        spaced += text[i] == r->delimiter && i + 1 < length && text[i + 1] == ' ';
+    }
+    if (delimiters == 0 || !memchr(text, '\n', length))
+        return false;
+    return r->delimiter == '\t' || (delimiters > 1 && spaced < delimiters);
+}
+
+static void mark_stray_quotes(const csv_reader *r, wk_record *record)
+{
+    const wk_name text = trim_record(record);
+
+    if (!memchr(text.text, '\n', text.length) || !has_lines_like_rows(r, record))
+        return;
+    for (wk_field *field = record->fields; field < record->fields + record->kept; field++)
+        if (may_hold_rows(r, (const char *)record->text + field->start, field->length))
+            field->flags |= WK_FIELD_HOLDS_ROWS;
+}
+
 /* ---- records ---- */
 
 static void close_reader(void *reader)
@@ -72,17 +180,25 @@ static void close_reader(void *reader)
     if (r == NULL)
         return;
     wk_csv_close(r->csv);
+    pf_buffer_free(&r->header);
     free(r);
 }
 
 static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, sluice_error *err)
 {
+    const wk_dialect *dialect = view->input->dialect;
+    const bool has_own_header = !dialect->no_header && !dialect->header_first_only, is_export = dialect->allow_nul;
     csv_reader *r = calloc(1, sizeof *r);
 
     if (r == NULL)
         return pf_fail_memory(err);
-    r->columns = view->columns;
+    *r = (csv_reader){.columns = view->columns,
+                      .delimiter = dialect->delimiter,
+                      .doubts_quotes = dialect->doubts_quotes && !is_export,
+                      .doubts_header = has_own_header && !dialect->may_repeat_header && !is_export};
     sluice_status status = wk_text_open(view, view->columns->mapping.field_count, &r->csv, err);
+    if (status == SLUICE_OK && r->doubts_header && view->place->first_record > 0)
+        status = fetch_header(r, view->input, err);
     if (status == SLUICE_OK)
         *ret_reader = r;
     else
@@ -95,8 +211,16 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     csv_reader *r = reader;
 
     PF_TRY(wk_csv_next(r->csv, ret_record, err));
-    if (*ret_record)
-        (*ret_record)->mapping = &r->columns->mapping;
+    wk_record *record = *ret_record;
+    if (!record)
+        return SLUICE_OK;
+    record->mapping = &r->columns->mapping;
+    if (record->number == 0 && r->doubts_header)
+        return keep_header(r, record, err);
+    if (repeats_header(r, record) && record->kept > 0)
+        record->fields[0].flags |= WK_FIELD_HEADING;
+    else if (record->open_quote >= record->offset && r->doubts_quotes)
+        mark_stray_quotes(r, record);
     return SLUICE_OK;
 }
 
@@ -133,14 +257,22 @@ static void refuse_field(const wk_input *input, const wk_record *record, uint32_
 {
     const wk_target *target = &record->mapping->targets[i];
     const wk_field *field = &record->fields[i];
+    const char *name = target->name[0] ? target->name : "without a name";
 
-    wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name[0] ? target->name : "without a name",
-                   (field->flags & WK_FIELD_JUNK) ? "there is text after the closing quote"
-                                                  : "there is a carriage return without a line feed outside quotes");
-    if (field->flags & WK_FIELD_JUNK)
+    if (field->flags & WK_FIELD_HEADING) {
+        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row repeats the header row");
+        wk_hint(fault, "remove it, or give the parts as separate files; if it is data, add --allow header-doubtful");
+    } else if (field->flags & WK_FIELD_HOLDS_ROWS) {
+        wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name, "a quote opens here, and encloses lines that look like rows");
+        wk_hint(fault, "if quotes are plain text, add --quote ''; if those lines are one value, add --quote '\"'");
+    } else if (field->flags & WK_FIELD_JUNK) {
+        wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name, "there is text after the closing quote");
         wk_hint_quote((const char *)record->text + field->start, field->length, input->lexer.has_escape, fault);
-    else
+    } else {
+        wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name,
+                       "there is a carriage return without a line feed outside quotes");
         wk_hint_line_end(fault);
+    }
 }
 
 static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fault)
@@ -154,9 +286,15 @@ static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fau
     if (record->number == 1 && record->count == (uint64_t)wanted + 1 && record->length > 3 &&
         memcmp(record->text, "\"1\"", 3) == 0) /* R's write.table */
         wk_hint(fault, "if the first column holds row names, name it in the header row (the name x:IGNORE skips it)");
+    if (record->number == 1 && wanted == 1)
+        wk_hint(fault,
+                "if the line above is a title, add --skip-lines %llu; a value that contains the delimiter needs quotes",
+                (unsigned long long)record->line - 1);
     for (uint32_t i = 0; i < record->kept; i++)
         if (record->fields[i].flags & WK_FIELD_BARE_CR) /* rather one that was meant to end a line */
             wk_hint_line_end(fault);
+        else if (record->fields[i].flags & WK_FIELD_HOLDS_ROWS)
+            wk_hint(fault, "a quote encloses lines that look like rows; if quotes are plain text, add --quote ''");
 }
 
 /* Could --null make this cell of a number or a time null? That flag takes one word. */
@@ -227,7 +365,7 @@ static sluice_status add_field(wk_rows *rows, wk_record *record, uint32_t i, wk_
     wk_cell cell = {WK_CELL_BARE, (const char *)record->text + field->start, field->length};
 
     fault->column = i;
-    if (field->flags & (WK_FIELD_JUNK | WK_FIELD_BARE_CR)) {
+    if (field->flags & FIELD_FAULTS) {
         refuse_field(rows->input, record, i, fault);
         return SLUICE_OK;
     }
@@ -295,7 +433,7 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
         refuse_count(record, record->mapping->field_count, fault);
     } else if (field->flags == 0 && field->length > 0 && !input->dialect->null_token) { /* most fields */
         *ret_cell = (wk_cell){WK_CELL_BARE, (const char *)record->text + field->start, field->length};
-    } else if (field->flags & (WK_FIELD_JUNK | WK_FIELD_BARE_CR)) {
+    } else if (field->flags & FIELD_FAULTS) {
         refuse_field(input, record, i, fault);
     } else if ((field->length > 0 || field->flags & WK_FIELD_QUOTED) &&
                !is_null_token(input->dialect, field, (const char *)record->text + field->start)) {

@@ -226,8 +226,10 @@ void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *ty
 {
     char list[160];
     bool any_known = false, all_plain = true, from = false, to = false;
+    uint32_t filled = 0;
 
     for (uint32_t i = 0; i < count; i++) {
+        filled += names[i].length > 0;
         any_known |= is_known(&names[i], type);
         all_plain &= is_plain_name(&names[i]);
         from |= is_word(&names[i], "from");
@@ -244,8 +246,10 @@ void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *ty
     }
     if (count == 1 && hint_at_delimiter(&names[0], fault))
         return;
-    if (!any_known && !all_plain && count == type->property_count + (type->edge ? 2 : 0) &&
-        list_columns(type, list, sizeof list))
+    if (!any_known && filled == 1 && type->property_count + (type->edge ? 2 : 0) > 1)
+        wk_hint(fault, "if this line is a title, add --skip-lines %llu", (unsigned long long)fault->line);
+    else if (!any_known && !all_plain && count == type->property_count + (type->edge ? 2 : 0) &&
+             list_columns(type, list, sizeof list))
         wk_hint(fault,
                 "if an earlier file has the header row, use --header first; if the file has no header row, add: "
                 "--no-header --columns %s",

@@ -20,7 +20,9 @@ typedef enum wk_field_flag {
     WK_FIELD_NULL = 64,
     WK_FIELD_LIST = 128,
     WK_FIELD_OBJECT = 256,
-    WK_FIELD_AMBIGUOUS = 512 /* CSV, once resolved: it has a backslash sequence that may or may not be literal */
+    WK_FIELD_AMBIGUOUS = 512,   /* CSV, once resolved: it has a backslash sequence that may or may not be literal */
+    WK_FIELD_HOLDS_ROWS = 1024, /* CSV: its quotes span lines that are each as wide as the table */
+    WK_FIELD_HEADING = 2048     /* CSV: it begins a record that repeats the header row */
 } wk_field_flag;
 
 typedef struct wk_field {
@@ -38,7 +40,7 @@ typedef struct wk_record {
     uint32_t kept;  /* how many of them are in `fields`: at most as many as were asked for */
     uint64_t count; /* how many there are */
     bool unclosed;  /* the file ended inside quotes that opened at offset open_quote and on line open_line */
-    uint64_t open_quote, open_line;
+    uint64_t open_quote, open_line;   /* also, open_quote is at least `offset` in any record whose quotes span lines */
     const struct wk_mapping *mapping; /* what its fields are (set by the reader of a chunk) */
     const wk_fault *fault;            /* what is wrong with it as a whole (then it has no mapping); NULL: nothing */
 } wk_record;

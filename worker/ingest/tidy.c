@@ -21,7 +21,9 @@ typedef struct tidier {
     wk_lexer lexer;
     wk_lex_state state;
     uint64_t lines, rows, delimiters, wanted; /* wanted: fields per row; 0 before the first */
-    size_t row;                               /* where the current one starts in `out` */
+    uint64_t spare,
+        usual;    /* delimiters that are held back, since only empty fields may follow; those of the second row */
+    size_t row;   /* where the current one starts in `out` */
     size_t field; /* likewise; NO_FIELD: it is too long to be null, and its start was flushed */
     bool has_text, started, filled, dropping, gap, after_cr;
     uint32_t braces; /* open in a value among spaces, which is being quoted */
@@ -31,7 +33,7 @@ static bool rewrites_rows(wk_format format, const wk_dialect *d)
 {
     return format == WK_FORMAT_CSV &&
            (d->skip_lines || d->comment || d->cr_lines || d->whitespace || d->skip_blank_rows || d->short_rows ||
-            d->skip_initial_space || d->trim || d->quoted_nulls);
+            d->skip_initial_space || d->trim || d->quoted_nulls || d->spare_delimiters);
 }
 
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect)
@@ -94,8 +96,28 @@ static sluice_status put(tidier *t, uint8_t byte, sluice_error *err)
     return flush_in_row(t, err);
 }
 
+static sluice_status release_delimiters(tidier *t, sluice_error *err)
+{
+    for (; t->spare > 0; t->spare--)
+        PF_TRY(put(t, t->lexer.delimiter, err));
+    return SLUICE_OK;
+}
+
+/* At the end of a row. One that is not as long as the second keeps its delimiters, so that the reader reports it. */
+static sluice_status drop_spare_delimiters(tidier *t, sluice_error *err)
+{
+    if (t->rows == 1 && t->filled)
+        t->usual = t->delimiters + t->spare;
+    if (t->rows > 1 && t->delimiters + t->spare != t->usual)
+        return release_delimiters(t, err);
+    t->spare = 0;
+    return SLUICE_OK;
+}
+
 static sluice_status end_row(tidier *t, sluice_error *err)
 {
+    if (t->dialect->spare_delimiters)
+        PF_TRY(drop_spare_delimiters(t, err));
     if (t->braces)
         PF_TRY(put(t, (uint8_t)t->dialect->quote, err));
     t->braces = 0;
@@ -165,6 +187,12 @@ static sluice_status rewrite(tidier *t, uint8_t byte, bool is_padding, sluice_er
         return hold_blank(t, byte, err);
     if (t->blanks.length > 0)
         PF_TRY(release_blanks(t, byte, err));
+    if (d->spare_delimiters && byte == t->lexer.delimiter && t->delimiters + 1 >= t->wanted) {
+        t->spare++;
+        t->started = true;
+        return SLUICE_OK;
+    }
+    PF_TRY(release_delimiters(t, err));
     if (t->gap)
         PF_TRY(put(t, t->lexer.delimiter, err));
     if ((t->braces = t->gap && byte == '{' && !d->no_quote && !d->escape)) /* NetworkX: 1 2 {'weight': 4} */

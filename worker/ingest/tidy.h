@@ -12,6 +12,8 @@
  * completes it: what the user gave stays, and so does any reading under which the first row fits. */
 sluice_status wk_detect(const wk_source *packed, const char *name, bool planned, wk_packing *packing, wk_format *format,
                         wk_dialect *dialect, sluice_error *err);
+/* Does the first line of this head of a file end with a lone CR? Then CR, LF and CR LF each end a line. */
+bool wk_has_cr_lines(const char *text, size_t length, char quote);
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect);
 /* wk_unpack, followed for text by pf_decode and whatever else the dialect asks for. */
 sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *dialect, const wk_flow *flow,

@@ -61,15 +61,6 @@ static bool has_padded_keys(const st_type_def *type, const st_column *columns, u
     return false;
 }
 
-static bool begins_with_heading(const wk_record *record, const char *heading)
-{
-    if (!heading || !record->fields || record->kept == 0)
-        return false;
-    const char *text = (const char *)record->text + record->fields[0].start;
-    const size_t length = record->fields[0].length;
-    return strlen(heading) == length && memcmp(text, heading, length) == 0;
-}
-
 /* ---- batches ---- */
 
 static sluice_status write_names(staging *s, uint64_t rows, sluice_error *err)
@@ -223,8 +214,6 @@ static sluice_status take_record(staging *s, uint64_t number, uint64_t *alike, s
     s->seen += input_bytes;
     if (number == 0 && s->input->has_header)
         return SLUICE_OK;
-    if (begins_with_heading(record, s->input->view.input->remap.refused_heading))
-        return refuse_unlike_sample(err);
     if (stage->lines)
         PF_TRY(note_line(s, record, err));
     if (fault->present)

@@ -91,6 +91,8 @@ static const struct dialect_member {
     {"skip_blank_rows", MEMBER_FLAG, offsetof(wk_dialect, skip_blank_rows)},
     {"short_rows", MEMBER_FLAG, offsetof(wk_dialect, short_rows)},
     {"skip_initial_space", MEMBER_FLAG, offsetof(wk_dialect, skip_initial_space)},
+    {"may_repeat_header", MEMBER_FLAG, offsetof(wk_dialect, may_repeat_header)},
+    {"spare_delimiters", MEMBER_FLAG, offsetof(wk_dialect, spare_delimiters)},
     {"trim", MEMBER_FLAG, offsetof(wk_dialect, trim)},
     {"quoted_nulls", MEMBER_FLAG, offsetof(wk_dialect, quoted_nulls)},
     {"null_words", MEMBER_FLAG, offsetof(wk_dialect, null_words)},

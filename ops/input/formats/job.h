@@ -89,7 +89,6 @@ typedef struct imp_table {
     sluice_error *doubt;                /* the open question about its header row or delimiter; NULL */
     const char *doubted;                /* the field that answers it */
     const struct imp_table *next_owner; /* see list_owners in headers.c */
-    bool has_text_for_data;             /* its first row is all text, and was taken for data */
     wk_chunk *chunks;                   /* once a pass has divided it (passes/pass.c); else NULL */
     uint32_t chunk_count;
     uint64_t chunk_bytes;

@@ -264,24 +264,10 @@ static bool update_layout(group_scan *s, const imp_table *table)
     return memcmp(layout, &before, sizeof before) != 0;
 }
 
-static bool repeats_header(const imp_table *table)
-{
-    const uint32_t count = table->count - table->partition_columns;
-
-    if (table->format != WK_FORMAT_CSV || table->dialect.no_header || count < 2)
-        return false;
-    for (uint32_t i = 0; i < count; i++)
-        if (!imp_equals((wk_name){table->cells[i].text, table->cells[i].length}, table->columns[i].heading))
-            return false;
-    return true;
-}
-
 void imp_note_signs(imp_job *job, imp_group *group)
 {
     const imp_table *table = group->source->table;
 
-    if (!group->repeated_header.shown && repeats_header(table))
-        group->repeated_header = imp_example_of(job, table, table->cells);
     for (uint32_t i = 0; i < table->count; i++)
         if (wk_is_padded(table->cells[i].text, table->cells[i].length) && !group->fields[i].first_padded.shown)
             group->fields[i].first_padded = imp_example_of(job, table, &table->cells[i]);
@@ -493,7 +479,6 @@ static sluice_status append_group(imp_inference *in, imp_source *source, taken_g
     PF_TRY(get_group(in, source, &taken.name, &group, err));
     PF_TRY(fit_fields(in, group, err));
     group->rows += taken.group.rows;
-    imp_merge_example(in->job, &group->repeated_header, NULL, &taken.group.repeated_header, 0);
     for (uint32_t i = 0; i < taken.count; i++) {
         imp_values_append(in->job, &group->fields[i].values, &taken.fields[i].values);
         group->fields[i].nulls += taken.fields[i].nulls;

@@ -52,10 +52,12 @@ static bool is_auxiliary(const imp_job *job, const char *path)
             has_extension(name, OTHER_EXTENSIONS) || imp_is_one_of(name, strlen(name), "desktop.ini thumbs.db"));
 }
 
+/* Excel and Word keep ~$NAME beside a file that is open. */
 static bool is_leftover(const char *path)
 {
     const char *name = pf_path_name(path), *last = *name ? name + strlen(name) - 1 : name;
-    return *last == '~' || (*name == '#' && *last == '#') || has_extension(name, LEFTOVER_EXTENSIONS);
+    return *last == '~' || (*name == '#' && *last == '#') || strncmp(name, "~$", 2) == 0 ||
+           has_extension(name, LEFTOVER_EXTENSIONS);
 }
 
 /* The directories named COLUMN=VALUE directly above a file. */

@@ -68,11 +68,14 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
             op_warn(job->call, OP_WARN_FILES_OVERLAP, "warning: %s and %s may hold the same rows; both are read",
                     table[-1].given.path, table->given.path);
     PF_TRY(imp_warn_of_apoc_export(job, err));
-    if (job->exported ||
-        (job->as_loaded && !imp_option(job, "evolve")->given && !job->options.dialect.header_first_only))
+    if (job->exported)
         return SLUICE_OK;
-    if (!job->entries)
+    if (job->as_loaded && !imp_option(job, "evolve")->given && !job->options.dialect.header_first_only)
+        return imp_check_odd_rows(job, err);
+    if (!job->entries) {
         PF_TRY(imp_find_headers(job, err));
+        PF_TRY(imp_check_odd_rows(job, err));
+    }
     for (imp_table *table = job->tables; !job->schema_only && table < job->tables + count; table++)
         if (table->format == WK_FORMAT_CSV && !table->dialect.trim)
             PF_TRY(imp_mark_padded_columns(job, table, err));

@@ -36,6 +36,7 @@ static const struct option {
     {"skip_blank_rows", OPTION_FLAG, offsetof(wk_dialect, skip_blank_rows)},
     {"short_rows", OPTION_FLAG, offsetof(wk_dialect, short_rows)},
     {"skip_initial_space", OPTION_FLAG, offsetof(wk_dialect, skip_initial_space)},
+    {"spare_delimiters", OPTION_FLAG, offsetof(wk_dialect, spare_delimiters)},
     {"trim", OPTION_FLAG, offsetof(wk_dialect, trim)},
     {"quoted_nulls", OPTION_FLAG, offsetof(wk_dialect, quoted_nulls)},
     {"null_words", OPTION_FLAG, offsetof(wk_dialect, null_words)},

@@ -5,7 +5,6 @@
 #include "ops/table.h"
 #include "store/value/scalar.h"
 #include <inttypes.h>
-#include <math.h>
 
 #define EXAMINED_ROWS    64u
 #define EXAMINED_COLUMNS 32u
@@ -13,9 +12,6 @@
 #define PATTERN_ROWS     2u /* values that must share a trait before its absence counts */
 #define RECURRENCE_ROWS  4u /* likewise, for values that occur several times */
 #define WORD_BYTES       32u
-#define TAIL_BYTES       1024u /* that hold a line of totals */
-#define AMOUNT_SCALE     1e4   /* amounts are added as integers, so that the order of the rows does not matter */
-#define AMOUNT_MAX       1e14
 
 typedef struct imp_looks {
     uint32_t count;
@@ -448,162 +444,6 @@ static sluice_status check_names(imp_job *job, const imp_table *table, imp_signs
     return imp_fail_unless_misfit(status, &cause, err);
 }
 
-/* ---- a last row that may be a line of totals ---- */
-
-typedef struct total_search {
-    imp_job *job;
-    const imp_table *table;
-    uint32_t columns;
-    uint64_t last[EXAMINED_COLUMNS]; /* the amounts in the last line; 0: none */
-    unsigned lacking;                /* traits that its first value lacks, and that of each row above it has */
-    unsigned pending;                /* those of the latest row, which may be the last */
-    struct column_sum {
-        uint64_t amount, terms;
-    } sums[EXAMINED_COLUMNS]; /* a tally */
-} total_search;
-
-/* 0 unless the text is a positive number. */
-static uint64_t read_amount(const imp_table *table, const char *text, size_t length)
-{
-    char spelled[WK_SPELLED_MAX];
-    const size_t size = wk_respell(&table->dialect.spelling, ST_FLOAT64, text, length, spelled);
-    double value;
-
-    if (length == 0 || st_parse_f64(size ? spelled : text, size ? size : length, &value) != ST_PARSE_OK)
-        return 0;
-    return value > 0 && value < AMOUNT_MAX ? (uint64_t)llround(value * AMOUNT_SCALE) : 0;
-}
-
-static sluice_status read_last_line(const imp_table *table, char tail[TAIL_BYTES], wk_name *ret_line, sluice_error *err)
-{
-    const wk_source *source = &table->input.source;
-    size_t end = source->size < TAIL_BYTES ? (size_t)source->size : TAIL_BYTES;
-
-    if (end > 0)
-        PF_TRY(wk_source_read(source, source->size - end, tail, end, err));
-    while (end > 0 && (tail[end - 1] == '\n' || tail[end - 1] == '\r'))
-        end--;
-    size_t start = end;
-    while (start > 0 && tail[start - 1] != '\n')
-        start--;
-    *ret_line = (wk_name){tail + start, start > 0 ? end - start : 0};
-    return SLUICE_OK;
-}
-
-/* A line of totals has no delimiter within quotes. Returns whether it has an amount. */
-static bool split_last_line(wk_name line, total_search *search)
-{
-    const imp_table *table = search->table;
-    const char *at = line.text, *end = at + line.length;
-    bool has_amount = false;
-
-    for (uint32_t i = 0; i < search->columns && at < end; i++) {
-        const char *next = memchr(at, table->dialect.delimiter, (size_t)(end - at));
-        wk_cell cell = {WK_CELL_BARE, at, (size_t)((next ? next : end) - at)};
-        at = next ? next + 1 : end;
-        if (cell.length >= 2 && cell.text[0] == table->dialect.quote)
-            cell = (wk_cell){WK_CELL_QUOTED, cell.text + 1, cell.length - 2};
-        if (i == 0)
-            search->lacking = cell.length > 0 ? ~find_traits(table, &cell) : ~0u;
-        else
-            search->last[i] = read_amount(table, cell.text, cell.length);
-        has_amount |= search->last[i] > 0;
-    }
-    return has_amount;
-}
-
-static sluice_status add_amounts(void *context, imp_table *table, sluice_error *err)
-{
-    total_search *search = context;
-
-    (void)err;
-    for (uint32_t i = 0; i < search->columns && !table->fault; i++) {
-        const uint64_t amount = search->last[i] ? read_amount(table, table->cells[i].text, table->cells[i].length) : 0;
-        search->sums[i].amount += amount; /* it may wrap */
-        search->sums[i].terms += amount > 0;
-    }
-    return SLUICE_OK;
-}
-
-/* Most tables end this scan in their second row. */
-static sluice_status compare_first_value(void *context, imp_table *table, sluice_error *err)
-{
-    total_search *search = context;
-
-    search->lacking &= search->pending;
-    search->pending = table->fault ? ~0u : find_traits(table, &table->cells[0]);
-    table->stop = search->lacking == 0;
-    return add_amounts(search, table, err);
-}
-
-static uint64_t count_summed_rows(void *context, const imp_table *table)
-{
-    return ((const total_search *)context)->table == table ? IMP_ALL_ROWS : 0;
-}
-
-static sluice_status sum_piece(void *context, imp_piece *piece, sluice_error *err)
-{
-    total_search *search = context;
-
-    PF_TRY(imp_tally(search->job, search->sums, sizeof search->sums, imp_merge_counts, err));
-    piece->scan.each = add_amounts;
-    piece->scan.context = search;
-    piece->scan.with_malformed = true;
-    return imp_scan_run(&piece->scan, err);
-}
-
-/* All rows are read only if the first ones leave room for a sum. */
-static sluice_status sum_all_rows(total_search *search, sluice_error *err)
-{
-    bool has_room = false;
-
-    for (uint32_t i = 0; i < search->columns; i++)
-        has_room |= search->last[i] > 0 && search->sums[i].amount <= search->last[i];
-    memset(search->sums, 0, sizeof search->sums);
-    const imp_pass pass = {search, count_summed_rows, .read = sum_piece};
-    return has_room ? imp_pass_run(search->job, &pass, err) : SLUICE_OK;
-}
-
-/* A new row is often the last, and may be unlike the others. So it must also hold the sum of a column. *ret_column: that one, or
- * IMP_NONE. */
-static sluice_status find_total(imp_job *job, imp_table *table, wk_name line, uint32_t *ret_column, sluice_error *err)
-{
-    const uint32_t width = count_own_columns(table);
-    total_search search = {job, table, width < EXAMINED_COLUMNS ? width : EXAMINED_COLUMNS, .pending = ~0u};
-
-    if (!split_last_line(line, &search))
-        return SLUICE_OK;
-    PF_TRY(scan_first_rows(job, table, compare_first_value, &search, err));
-    if (!search.lacking)
-        return SLUICE_OK;
-    if (table->truncated)
-        PF_TRY(sum_all_rows(&search, err));
-    for (uint32_t i = 0; i < search.columns && *ret_column == IMP_NONE; i++)
-        if (search.sums[i].terms > PATTERN_ROWS && search.sums[i].amount == 2 * search.last[i])
-            *ret_column = i;
-    return SLUICE_OK;
-}
-
-static sluice_status check_last_row(imp_job *job, imp_table *table, imp_signs *signs, sluice_error *err)
-{
-    const imp_reading *reading = imp_recalled_reading(job, table);
-    char tail[TAIL_BYTES], shown[WK_SHOWN_ROOM];
-    sluice_error cause = {0};
-    uint32_t column = IMP_NONE;
-    wk_name line;
-
-    PF_TRY(read_last_line(table, tail, &line, err));
-    PF_TRY(imp_fail_unless_misfit(find_total(job, table, line, &column, &cause), &cause, err));
-    signs->has_total = column != IMP_NONE;
-    if (signs->has_total && reading && !reading->signs.has_total)
-        op_warn(job->call, OP_WARN_READING_DOUBTFUL,
-                "warning: %s: the last line, %s, is read as a row, but it may be a footer, since it is unlike the "
-                "others and has the sum of column %s; remove it if it is one, and otherwise add --allow "
-                "reading-doubtful once",
-                table->given.path, wk_shown(line.text, line.length, shown), table->columns[column].name);
-    return SLUICE_OK;
-}
-
 /* ---- quotes around nulls ---- */
 
 static bool is_bare_null(const wk_cell *cell)
@@ -788,7 +628,6 @@ sluice_status imp_check_signs(imp_job *job, sluice_error *err)
             continue;
         PF_TRY(check_top(job, table, signs, err));
         PF_TRY(check_names(job, table, signs, err));
-        PF_TRY(check_last_row(job, table, signs, err));
         if (!table->dialect.quoted_nulls)
             PF_TRY(scan_first_rows(job, table, examine_quotes, &signs->is_quoted, err));
     }
@@ -812,6 +651,5 @@ void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs)
         signs->names = own->names;
         signs->name_order = own->name_order;
     }
-    signs->has_total |= own->has_total;
     signs->is_quoted |= own->is_quoted;
 }

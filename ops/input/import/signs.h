@@ -8,7 +8,6 @@
  *   | --skip-lines      | the last skipped line has the shape of a row       | that row is dropped    |
  *   | --no-header       | the first row is unlike the others, as names are   | a header becomes a row |
  *   | names above rows  | the last skipped line has them in another order    | edges are reversed     |
- *   | no line of totals | the last row has an odd first value, and a sum     | a footer becomes a row |
  *   | text lacks quotes | all text has quotes, also where it would be null   | null becomes text      |
  *
  * A title often has a date, so a title is recognized only by its first word. null_words.c compares a file with the graph instead.

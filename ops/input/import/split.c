@@ -37,14 +37,11 @@ static bool has_finding(const imp_inference *in, op_warning code)
 }
 
 /* The loader reads the rows after a sample anyway, so it looks for the signs of infer/checks.c. A strict import has examined them. */
-static void watch_for_signs(const imp_job *job, const imp_table *table, wk_remap *remap)
+static void watch_for_signs(const imp_job *job, wk_remap *remap)
 {
     if (!job->sampled || !job->inference || job->schema_only || op_is_strict(job->call))
         return;
     remap->refuses_padded_keys = !has_finding(job->inference, OP_WARN_KEYS_PADDED);
-    const bool has_header = table->format == WK_FORMAT_CSV && !table->dialect.no_header && table->count > 1;
-    if (table->sampled && has_header && !has_finding(job->inference, OP_WARN_HEADER_DOUBTFUL))
-        remap->refused_heading = table->columns[0].heading;
 }
 
 /* Sets input->dialect if the loader can read the table itself. */
@@ -84,7 +81,7 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
     input->dialect = table->input.dialect;
     input->format = NULL;
     input->remap = (wk_remap){understood ? NULL : headings, understood ? 0 : table->count, .sampled = job->sampled};
-    watch_for_signs(job, table, &input->remap);
+    watch_for_signs(job, &input->remap);
     return job->sampled ? imp_list_inferred(job, table, mapping->type, &input->remap.inferred, err) : SLUICE_OK;
 }
 

@@ -140,8 +140,7 @@ typedef struct imp_group {
     wk_cell label;
     imp_text *label_texts; /* of nodes: the different texts in its label column, unless it has many */
     bool has_many_labels;
-    imp_example repeated_header; /* the first row that equals the header row */
-    uint32_t ends[2];            /* the endpoint columns */
+    uint32_t ends[2]; /* the endpoint columns */
     uint64_t rows;
     imp_field *fields;
     uint32_t room;
@@ -188,10 +187,14 @@ const char *imp_type_name(imp_inference *in, imp_group *group);
 void imp_chosen_columns(imp_job *job, const char *choice, const char *ret_names[2]);
 const char *imp_choice(const imp_job *job, const char *field, const char *type); /* VALUE of --field TYPE=VALUE; NULL */
 
+/* first_row.c */
+bool imp_names_columns(const imp_job *job, const imp_table *table); /* its headings name endpoints, or are all usual */
+
+/* odd_rows.c */
+sluice_status imp_check_odd_rows(imp_job *job, sluice_error *err); /* once the header rows are known */
+
 /* headers.c */
 sluice_status imp_find_headers(imp_job *job, sluice_error *err);
-bool imp_names_columns(const imp_job *job,
-                       const imp_table *table);              /* its headings name endpoints, or are all usual names */
 void imp_warn_of_new_header(imp_job *job, const char *path); /* in a file that is read without one, as remembered */
 
 /* values.c */
@@ -217,7 +220,7 @@ sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_t
 
 /* groups.c */
 sluice_status imp_survey(imp_inference *in, sluice_error *err);
-void imp_note_signs(imp_job *job, imp_group *group); /* of the current row: sets repeated_header and first_padded */
+void imp_note_signs(imp_job *job, imp_group *group); /* of the current row: sets first_padded */
 
 typedef sluice_status imp_group_fn(imp_inference *in, imp_group *group, sluice_error *err);
 typedef struct imp_group_pass { /* over the rows of the groups whose `work` is set (passes/pass.h) */

@@ -10,21 +10,6 @@
 
 #define LOOPS_AT_LEAST 2u
 
-/* ---- files that were concatenated ---- */
-
-static sluice_status check_repeated_header(imp_inference *in, const imp_group *group, sluice_error *err)
-{
-    if (!group->repeated_header.shown)
-        return SLUICE_OK;
-    return imp_add_finding(in, OP_WARN_HEADER_DOUBTFUL,
-                           imp_format(in->job,
-                                      "%s:%" PRIu64
-                                      ": this row repeats the header row, but is read as data; remove it, or "
-                                      "give the parts as separate files",
-                                      group->source->table->given.path, group->repeated_header.line),
-                           err);
-}
-
 /* ---- keys with spaces around them ---- */
 
 static bool is_text_key(const imp_type *node)
@@ -143,11 +128,9 @@ static bool fits_stored_type(const imp_job *job, const imp_group *group)
     return stored != NULL;
 }
 
-/* Without a key of text, no key is padded, and the loader refuses a repeated header row. */
+/* Without a key of text, no key is padded. */
 static bool may_hide_signs(const imp_group *group)
 {
-    if (group->type->key_count == 0 && !group->edge)
-        return true;
     IMP_EACH (const imp_property, property, group->type->properties)
         if (holds_text_keys(group, property))
             return true;
@@ -165,7 +148,7 @@ static sluice_status declare_signs(imp_inference *in, imp_group *group, sluice_e
 {
     for (imp_field *field = group->fields; field < group->fields + group->source->table->count; field++)
         PF_TRY(imp_tally(in->job, &field->first_padded, sizeof(imp_example), imp_merge_example, err));
-    return imp_tally(in->job, &group->repeated_header, sizeof(imp_example), imp_merge_example, err);
+    return SLUICE_OK;
 }
 
 /* A strict import must not miss a warning. The values of a new property can cause many, so they need a full survey. The others
@@ -191,18 +174,8 @@ sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
         return SLUICE_OK;
     if (job->sampled && op_is_strict(job->call))
         PF_TRY(examine_all_rows(in, err));
-    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        if (table->has_text_for_data && !table->dialect.columns)
-            PF_TRY(imp_add_finding(in, OP_WARN_HEADER_DOUBTFUL,
-                                   imp_format(job,
-                                              "%s: the first row is only text, but is read as data; if it names the "
-                                              "columns, add --header each, and otherwise --no-header",
-                                              table->given.path),
-                                   err));
-    IMP_EACH (const imp_group, group, in->groups) {
-        PF_TRY(check_repeated_header(in, group, err));
+    IMP_EACH (const imp_group, group, in->groups)
         PF_TRY(check_padding(in, group, err));
-    }
     IMP_EACH (const imp_type, type, in->types)
         if (type->edge && type->first)
             PF_TRY(check_loops(in, type, err));

@@ -1,0 +1,401 @@
+/*
+ * See ops/input/import/first_row.h. The verdict follows from three kinds of signs:
+ *
+ *   | a cell is unlike its column | a cell is like data | a cell is a usual name | verdict                                 |
+ *   |-----------------------------|---------------------|------------------------|-----------------------------------------|
+ *   | yes                         | no                  | either                 | header                                  |
+ *   | yes                         | yes                 | yes / no               | header / doubtful                       |
+ *   | no                          | yes                 | yes / no               | doubtful / data                         |
+ *   | no                          | no                  | yes / no               | header, unless two are equal / doubtful |
+ */
+#include "ops/input/import/first_row.h"
+#include "store/value/scalar.h"
+#include "worker/ingest/usual_names.h"
+
+#define SAMPLE_ROWS    2000u
+#define FEW_ROWS       64u /* suffice for a wide table with usual names, which is no list of edges or triples */
+#define COLUMNS_SEEN   64u
+#define TRIPLE_COLUMNS 4u /* at most, with a graph or a time */
+#define FRACTIONS_MIN  10u
+#define SERIES_MIN     3u /* consecutive integers that may be names */
+
+/* ---- cells ---- */
+
+/* Of text that has digits and no letters. Two hyphens or slashes between digits make a date. */
+static imp_shape shape_of_figures(const wk_cell *cell)
+{
+    unsigned digits = 0, separators = 0;
+
+    for (size_t i = 0; i < cell->length; i++) {
+        const char c = cell->text[i];
+        if (c >= '0' && c <= '9')
+            digits++;
+        else if (c == '/' || c == '-')
+            separators += digits > 0;
+        else if (!strchr(digits > 0 ? " .,:'$%" : " .+$", c))
+            return IMP_TEXT;
+    }
+    if (digits == 0)
+        return IMP_TEXT;
+    if (separators == 2)
+        return IMP_DATE;
+    return separators == 0 ? IMP_NUMBER : IMP_TEXT;
+}
+
+imp_shape imp_shape_of(const imp_table *table, const wk_cell *cell)
+{
+    if (cell->length == 0 || imp_is_null_word(cell))
+        return IMP_NO_VALUE;
+    const imp_shape figures = shape_of_figures(cell);
+    if (figures != IMP_TEXT)
+        return figures;
+    const wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
+    if (!nature.typed)
+        return IMP_TEXT;
+    if (nature.natural & 1u << ST_BOOL)
+        return IMP_TRUTH;
+    return nature.natural & 1u << ST_TIMESTAMP ? IMP_DATE : IMP_NUMBER;
+}
+
+static wk_cell first_cell(const imp_table *table, uint32_t column)
+{
+    const char *text = table->columns[column].heading;
+    return (wk_cell){text[0] ? WK_CELL_BARE : WK_CELL_NULL, text, strlen(text)};
+}
+
+static imp_shape first_shape(const imp_table *table, uint32_t column)
+{
+    const wk_cell cell = first_cell(table, column);
+    return imp_shape_of(table, &cell);
+}
+
+/* UINT64_MAX if the cell is none. */
+static uint64_t read_integer(const wk_cell *cell)
+{
+    uint64_t integer;
+    return st_parse_u64(cell->text, cell->length, &integer) == ST_PARSE_OK ? integer : UINT64_MAX;
+}
+
+static bool is_year(uint64_t integer)
+{
+    return integer >= 1800 && integer < 2200;
+}
+
+/* A URL or a mail address. */
+static bool is_address(const char *text)
+{
+    const char *at = strchr(text, '@');
+    return !strchr(text, ' ') && (strstr(text, "://") || (at && at > text && strchr(at, '.')));
+}
+
+/* ---- names ---- */
+
+/* The head of a file (head.h) has no type. */
+static bool is_stored_name(const imp_job *job, const imp_table *table, const char *text)
+{
+    if (!job->base || !table->stem)
+        return false;
+    const st_type_def *known = st_schema_find(job->base, table->given.type[0] ? table->given.type : table->stem);
+    return known && st_type_find_property(known, text) >= 0;
+}
+
+static bool is_usual_name(const imp_job *job, const imp_table *table, uint32_t column)
+{
+    const char *text = table->columns[column].heading;
+    const wk_heading heading = imp_heading_of(table, column);
+    const bool has_role = imp_has_word(&heading, "ID START_ID END_ID LABEL TYPE") &&
+                          (heading.name.length == 0 || heading.word.text[0] <= 'Z'); /* unlike rdf:type */
+    st_type declared;
+
+    return wk_is_usual_name(text, strlen(text)) || has_role || wk_heading_type(&heading, &declared) ||
+           is_stored_name(job, table, text);
+}
+
+static bool names_endpoints(const imp_job *job, const imp_table *table)
+{
+    imp_column_pairs pairs;
+
+    imp_find_pairs(job, table, &pairs);
+    return pairs.count > 0;
+}
+
+bool imp_has_usual_name(const imp_job *job, const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (is_usual_name(job, table, i))
+            return true;
+    return names_endpoints(job, table);
+}
+
+bool imp_names_columns(const imp_job *job, const imp_table *table)
+{
+    uint32_t usual = 0;
+
+    while (usual < table->count && is_usual_name(job, table, usual))
+        usual++;
+    return usual == table->count || names_endpoints(job, table);
+}
+
+bool imp_is_first_row_text(const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (first_shape(table, i) > IMP_TEXT)
+            return false;
+    return true;
+}
+
+/* ---- the values of all tables ---- */
+
+typedef struct collection {
+    imp_job *job;
+    uint32_t set;
+} collection;
+
+static sluice_status collect_row(void *context, imp_table *table, sluice_error *err)
+{
+    const collection *c = context;
+
+    for (uint32_t i = 0; i < table->count && i < COLUMNS_SEEN && !table->fault; i++) {
+        imp_key *added;
+        if (!imp_has_value(table, i))
+            continue;
+        PF_TRY(imp_key_set(c->job, &table->cells[i], ST_STRING, err));
+        const imp_key *found = imp_key_find(c->job, c->set);
+        PF_TRY(imp_key_add(c->job, c->set + (found && found->table != table->number), &added, err));
+        if (added)
+            added->table = table->number & 0xFFFFFF;
+    }
+    return SLUICE_OK;
+}
+
+/* A first row with a number in it is most likely data, too. */
+sluice_status imp_collect_first_rows(imp_job *job, imp_table *table, uint32_t set, sluice_error *err)
+{
+    collection c = {job, set};
+
+    if (table->format == WK_FORMAT_CSV && !imp_is_first_row_text(table)) {
+        table->fault = NULL;
+        for (uint32_t i = 0; i < table->count; i++)
+            table->cells[i] = first_cell(table, i);
+        PF_TRY(collect_row(&c, table, err));
+    }
+    return imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, collect_row, &c, .with_malformed = true}, err);
+}
+
+/* ---- the rows below the first ---- */
+
+typedef struct column_evidence {
+    uint64_t values, shapes[IMP_SHAPES], integers, years;
+    uint64_t foreign;             /* values that another table has too; only in the columns of endpoints */
+    bool recurs, recurs_opposite; /* its first cell occurs below it; as the other endpoint */
+} column_evidence;
+
+typedef struct evidence {
+    imp_job *job;
+    uint32_t set, count; /* of the columns that are seen */
+    column_evidence columns[COLUMNS_SEEN];
+    uint64_t rows, malformed;
+    uint64_t numbered;     /* rows that start with their number, from 0 or 1 */
+    uint32_t second_names; /* the values of the second row, if all are text */
+    bool has_usual_second; /* one of them is a usual name */
+} evidence;
+
+/* The first column holds the sources of edges. Their targets are in the second, or in the third of a triple. */
+static bool may_be_target(const imp_table *table, uint32_t column)
+{
+    return column == 1 || (column == 2 && table->count <= TRIPLE_COLUMNS);
+}
+
+static sluice_status is_foreign(const evidence *e, const imp_table *table, const wk_cell *cell, bool *ret_is,
+                                sluice_error *err)
+{
+    PF_TRY(imp_key_set(e->job, cell, ST_STRING, err));
+    const imp_key *found = imp_key_find(e->job, e->set);
+    *ret_is = found && (found->table != table->number || imp_key_find(e->job, e->set + 1));
+    return SLUICE_OK;
+}
+
+static void note_second_row(evidence *e, const imp_table *table)
+{
+    for (uint32_t i = 0; i < e->count; i++) {
+        const wk_cell *cell = &table->cells[i];
+        if (imp_shape_of(table, cell) > IMP_TEXT) {
+            e->second_names = 0;
+            return;
+        }
+        e->second_names += cell->length > 0;
+        e->has_usual_second |= wk_is_usual_name(cell->text, cell->length);
+    }
+}
+
+static sluice_status note_cell(evidence *e, const imp_table *table, uint32_t i, sluice_error *err)
+{
+    column_evidence *column = &e->columns[i];
+    const wk_cell *cell = &table->cells[i];
+    const wk_name value = {cell->text, cell->length};
+    const imp_shape shape = imp_shape_of(table, cell);
+    bool foreign = false;
+
+    if (shape == IMP_NO_VALUE)
+        return SLUICE_OK;
+    column->values++;
+    column->shapes[shape]++;
+    const uint64_t integer = read_integer(cell);
+    column->integers += integer != UINT64_MAX;
+    column->years += is_year(integer);
+    column->recurs |= imp_equals(value, table->columns[i].heading);
+    if (may_be_target(table, i))
+        e->columns[0].recurs_opposite |= imp_equals(value, table->columns[0].heading);
+    for (uint32_t target = 1; i == 0 && target < e->count && may_be_target(table, target); target++)
+        e->columns[target].recurs_opposite |= imp_equals(value, table->columns[target].heading);
+    if (e->job->table_count > 1 && (i == 0 || may_be_target(table, i)))
+        PF_TRY(is_foreign(e, table, cell, &foreign, err));
+    column->foreign += foreign;
+    return SLUICE_OK;
+}
+
+/* A row that repeats a first row of words has a fault, so it proves nothing. */
+static sluice_status note_row(void *context, imp_table *table, sluice_error *err)
+{
+    evidence *e = context;
+
+    if (table->fault) {
+        e->malformed++;
+        return SLUICE_OK;
+    }
+    if (e->rows++ == 0)
+        note_second_row(e, table);
+    const uint64_t number = read_integer(&table->cells[0]);
+    e->numbered += number == table->row || number == table->row - 1;
+    for (uint32_t i = 0; i < e->count; i++)
+        PF_TRY(note_cell(e, table, i, err));
+    return SLUICE_OK;
+}
+
+/* ---- the verdict ---- */
+
+typedef struct row_signs {
+    bool is_unlike_columns, is_like_data, has_usual_name;
+    bool has_lone_year; /* above other numbers, which leaves even a usual name in doubt */
+} row_signs;
+
+/* That of nine in ten of its values, or else text. */
+static imp_shape column_shape(const column_evidence *column)
+{
+    if (column->values == 0)
+        return IMP_NO_VALUE;
+    for (imp_shape shape = IMP_NUMBER; shape < IMP_SHAPES; shape++)
+        if (column->shapes[shape] * 10 >= column->values * 9)
+            return shape;
+    return IMP_TEXT;
+}
+
+/* Is a number or a date of the first row like the values below it? Wide tables have years or a series of integers for names, as in
+ * country,2019,2020, so those are no sign of data. Nor is an integer above many fractions. */
+static void weigh_typed(const evidence *e, const imp_table *table, row_signs *signs)
+{
+    uint32_t alike = 0, odd_years = 0, successors = 0;
+    uint64_t before = UINT64_MAX;
+
+    for (uint32_t i = 0; i < e->count; i++) {
+        const column_evidence *column = &e->columns[i];
+        const imp_shape own = first_shape(table, i), below = column_shape(column);
+        if (own <= IMP_TEXT || (below != own && below != IMP_NO_VALUE))
+            continue;
+        const wk_cell cell = first_cell(table, i);
+        const uint64_t integer = read_integer(&cell);
+        if (integer != UINT64_MAX && column->integers == 0 && column->values >= FRACTIONS_MIN)
+            continue;
+        alike++;
+        odd_years += is_year(integer) && column->years * 2 < column->values;
+        successors += before != UINT64_MAX && integer == before + 1;
+        before = integer;
+    }
+    const bool is_series = alike >= SERIES_MIN && successors == alike - 1;
+    signs->is_like_data = alike > odd_years && !is_series;
+    signs->has_lone_year = odd_years == 1;
+}
+
+/* Of a cell that is not a number or a date above others. */
+static sluice_status weigh_text(const evidence *e, const imp_table *table, uint32_t i, row_signs *signs,
+                                sluice_error *err)
+{
+    const column_evidence *column = &e->columns[i];
+    const wk_cell cell = first_cell(table, i);
+    const bool is_typed = column_shape(column) > IMP_TEXT;
+    const bool recurs = column->recurs || (column->recurs_opposite && !is_typed);
+    bool is_key = false;
+
+    if (column->foreign * 2 > column->values)
+        PF_TRY(is_foreign(e, table, &cell, &is_key, err));
+    /* A schema is inferred for a load, which takes a first row of text for the header. */
+    if (!e->job->schema_only && (recurs || is_key || is_address(cell.text))) {
+        signs->is_like_data = true;
+        return SLUICE_OK;
+    }
+    const bool holds_keys = column->values > 1 && column->foreign == column->values;
+    signs->is_unlike_columns |= is_typed || holds_keys;
+    signs->has_usual_name |= is_usual_name(e->job, table, i);
+    return SLUICE_OK;
+}
+
+static bool has_equal_cells(const evidence *e, const imp_table *table)
+{
+    for (uint32_t i = 1; i < e->count; i++)
+        for (uint32_t other = 0; other < i && first_shape(table, i) != IMP_NO_VALUE; other++)
+            if (strcmp(table->columns[i].heading, table->columns[other].heading) == 0)
+                return true;
+    return false;
+}
+
+/* It has gaps above a row of names. R and pandas leave only the first name of a header row empty. */
+static bool may_be_title(const evidence *e, const imp_table *table)
+{
+    uint32_t filled = 0;
+
+    for (uint32_t i = 0; i < e->count; i++)
+        filled += table->columns[i].heading[0] != '\0';
+    const bool lacks_first_name = !table->columns[0].heading[0] && filled + 1 == e->count;
+    return filled < e->second_names && !lacks_first_name && (filled == 1 || e->has_usual_second);
+}
+
+static imp_first_row weigh_signs(const evidence *e, const imp_table *table, row_signs signs)
+{
+    if (signs.is_unlike_columns && (!signs.is_like_data || signs.has_usual_name))
+        return IMP_ROW_HEADER;
+    if (signs.is_like_data && !signs.is_unlike_columns && !signs.has_usual_name)
+        return IMP_ROW_DATA;
+    if (!signs.is_like_data && signs.has_usual_name && !signs.has_lone_year && !has_equal_cells(e, table))
+        return IMP_ROW_HEADER;
+    return IMP_ROW_DOUBTFUL;
+}
+
+sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, imp_first_row *ret_verdict,
+                                  sluice_error *err)
+{
+    evidence e = {job, set, .count = table->count < COLUMNS_SEEN ? table->count : COLUMNS_SEEN};
+    const char *first = table->columns[0].heading;
+
+    *ret_verdict = IMP_ROW_HEADER;
+    if (imp_is_one_of(first, strlen(first), "id ~id :ID") || imp_names_columns(job, table))
+        return SLUICE_OK;
+    const uint64_t limit = table->count > TRIPLE_COLUMNS && imp_has_usual_name(job, table) ? FEW_ROWS : SAMPLE_ROWS;
+    PF_TRY(imp_scan_run(&(imp_scan){job, table, limit, note_row, &e, .with_malformed = true}, err));
+    const bool has_row_numbers = !first[0] && e.numbered > 0 && e.numbered == e.rows;        /* of R and pandas */
+    const bool fits_no_row = e.rows == 0 && e.malformed > 0 && imp_is_first_row_text(table); /* that is reported */
+    if (has_row_numbers || fits_no_row)
+        return SLUICE_OK;
+    if (may_be_title(&e, table)) {
+        *ret_verdict = IMP_ROW_MAY_BE_TITLE;
+        return SLUICE_OK;
+    }
+    row_signs signs = {0};
+    weigh_typed(&e, table, &signs);
+    for (uint32_t i = 0; i < e.count; i++) {
+        const imp_shape own = first_shape(table, i);
+        if (own == IMP_TEXT || (own != IMP_NO_VALUE && column_shape(&e.columns[i]) == IMP_TEXT))
+            PF_TRY(weigh_text(&e, table, i, &signs, err));
+    }
+    *ret_verdict = weigh_signs(&e, table, signs);
+    return SLUICE_OK;
+}
