@@ -39,6 +39,7 @@ typedef struct co_load_input {
     const st_type_def *planned; /* the type that remap.inferred describes, which another writer may change; or NULL */
     const char *given_name;     /* the label under which its rows were given, for messages; NULL: `type` */
     const struct load_route *route; /* instead of a file (load_bound.h) */
+    bool is_exported;               /* CSV that the schema file of an export lists */
     bool has_text_marks;            /* whatever the dialect says */
 } co_load_input;
 

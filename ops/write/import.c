@@ -1,5 +1,5 @@
 /*
- * import, and a load with --evolve or --plan: the steps in order, and the rule for starting again.
+ * import, and a load with --evolve, --plan or a linked column: the steps in order, and the rule for starting again.
  *
  *   detect   imp_open finds the syntax of each file, once
  *   decide   inference, which alone may guess. Its result is the plan
@@ -45,6 +45,7 @@ typedef enum import_kind {
     TRIPLES, /* an import of RDF */
     COLUMNS, /* a load with --evolve alone: the inputs stay as they are, and only the schema grows */
     PLANNED, /* a load with --plan alone */
+    LINKED,  /* a load with neither, whose inputs have the column of a link */
     KINDS
 } import_kind;
 
@@ -141,9 +142,32 @@ static sluice_status bind_plan(import_run *run, sluice_error *err)
     return imp_plan_bind(run->job, err);
 }
 
+/* The plan of a load is to read each file as it is. */
+static sluice_status map_as_given(import_run *run, sluice_error *err)
+{
+    imp_job *job = run->job;
+
+    if (run->kind == LINKED) {
+        st_schema_free(job->schema);
+        job->schema = st_schema_share(job->base);
+    }
+    PF_TRY(imp_digest_inputs(job, err));
+    return imp_map_as_given(job, err);
+}
+
 static sluice_status extract_rows(import_run *run, sluice_error *err)
 {
+    PF_TRY(imp_add_link_mappings(run->job, err));
     return imp_split(run->job, err);
+}
+
+/* The types may still have to grow, so these steps follow the decision. */
+static sluice_status extract_linked_rows(import_run *run, sluice_error *err)
+{
+    if (!run->job->meets_links)
+        return SLUICE_OK;
+    PF_TRY(map_as_given(run, err));
+    return extract_rows(run, err);
 }
 
 static sluice_status guard_values(import_run *run, sluice_error *err)
@@ -193,7 +217,9 @@ static sluice_status report_columns(import_run *run, sluice_error *err)
 static sluice_status move_links(import_run *run, sluice_error *err)
 {
     imp_choose_record(run->job, imp_remember_mapped);
-    return run->job->base ? imp_check_links(run->job, err) : SLUICE_OK;
+    if (!run->job->base || (run->kind == COLUMNS && !run->job->meets_links))
+        return SLUICE_OK;
+    return imp_check_links(run->job, err);
 }
 
 static sluice_status load_or_create(import_run *run, sluice_error *err)
@@ -219,15 +245,15 @@ static sluice_status load_as_planned(import_run *run, sluice_error *err)
 
 /* clang-format off */
 static step_fn *const steps[][KINDS] = {
-    /* TABLES         TRIPLES         COLUMNS          PLANNED */
-    {find_receipt,   find_receipt,   find_receipt,    NULL},            /* a retry may end here */
-    {decide_tables,  decide_triples, decide_columns,  NULL},            /* the plan */
-    {bind_plan,      NULL,           bind_plan,       bind_plan},       /* its schema and mappings */
-    {extract_rows,   NULL,           NULL,            extract_rows},    /* the loader's inputs */
-    {guard_values,   NULL,           guard_values,    NULL},            /* what it must refuse under the inferred types */
-    {report_tables,  report_triples, report_columns,  NULL},            /* the decisions and warnings */
-    {move_links,     NULL,           NULL,            NULL},            /* the edges that an upsert replaces */
-    {load_or_create, load_or_create, load_and_evolve, load_as_planned}, /* one commit */
+    /* TABLES         TRIPLES         COLUMNS              PLANNED          LINKED */
+    {find_receipt,   find_receipt,   find_receipt,        NULL,            NULL},            /* a retry may end here */
+    {decide_tables,  decide_triples, decide_columns,      NULL,            NULL},            /* the plan */
+    {bind_plan,      NULL,           bind_plan,           bind_plan,       map_as_given},    /* its schema and mappings */
+    {extract_rows,   NULL,           extract_linked_rows, extract_rows,    extract_rows},    /* the loader's inputs */
+    {guard_values,   NULL,           guard_values,        NULL,            NULL},            /* values that must be refused */
+    {report_tables,  report_triples, report_columns,      NULL,            NULL},            /* the decisions and warnings */
+    {move_links,     NULL,           move_links,          move_links,      move_links},      /* the edges that an upsert replaces */
+    {load_or_create, load_or_create, load_and_evolve,     load_as_planned, load_as_planned}, /* one commit */
 };
 /* clang-format on */
 
@@ -363,6 +389,8 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
     if (run.kind == COLUMNS &&
         op_is_strict(job->call)) /* its first attempt would skip inference, and the warnings of that */
         run.samples = false;
+    if (job->meets_links) /* its first attempt would load the inputs without the edges */
+        run.samples = false;
     const sluice_status status = run_attempts(&run, err);
     if (!imp_blames_input(status, err) || !job->repeats || !job->options.request)
         return status;
@@ -374,6 +402,11 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
 sluice_status op_load_planned(imp_job *job, co_load_result *result, sluice_error *err)
 {
     return run_attempts(&(import_run){job, result, .kind = PLANNED}, err);
+}
+
+sluice_status op_load_linked(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    return run_attempts(&(import_run){job, result, .kind = LINKED}, err);
 }
 
 /* ---- the operations ---- */

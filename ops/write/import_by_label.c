@@ -2,6 +2,8 @@
  * Loads and imports whose inputs may name labels instead of types (ops/input/bind/bind.h).
  */
 #include "coord/recovery/recovery.h"
+#include "ops/input/import/links.h"
+#include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
 #include "ops/outcome.h"
 #include "ops/write/import_steps.h"
@@ -23,6 +25,8 @@ void imp_use_copies(imp_job *job)
 
 static sluice_status load_as_given(imp_job *job, co_load_result *result, sluice_error *err)
 {
+    if (job->meets_links)
+        return op_load_linked(job, result, err);
     return op_load_run(job->call, &job->options, result, err);
 }
 
@@ -60,9 +64,10 @@ static sluice_status load_as_needed(imp_job *job, bind_need need, imp_load_fn *b
 {
     pf_sha256 first;
 
-    if (!job->base || (need == BIND_NEVER && !job->base->open))
+    if (!job->base || (need == BIND_NEVER && !job->base->open && !job->meets_links))
         return by_type(job, result, err);
     PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
+    job->meets_links &= !job->repeats; /* a receipt with the load's own digest is of a load without them */
     if (job->repeats)
         return imp_repeat_by_name(job, &first, by_type, result, err);
     PF_TRY(bind_check_names(job, need, err));
@@ -97,6 +102,10 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
 {
     bind_need need;
 
+    if (job->as_loaded && imp_may_meet_links(job)) {
+        PF_TRY(imp_open_for_loader(job, err));
+        PF_TRY(imp_find_linked_inputs(job, err));
+    }
     PF_TRY(bind_find_need(job, &need, err));
     PF_TRY(load_as_needed(job, need, by_type, result, err));
     restore_names(job, result);
@@ -133,7 +142,9 @@ sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error 
         return load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
     imp_note_retry(job);
     st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
-    const sluice_status status = imp_load_by_name(job, load_as_given, result, err);
+    sluice_status status = imp_recall_inputs(job, err);
+    if (status == SLUICE_OK)
+        status = imp_load_by_name(job, load_as_given, result, err);
     st_bucket_set_fresh(st_graph_volume(job->graph), false);
     return status;
 }

@@ -65,7 +65,7 @@ sluice_status imp_decide_growth(imp_job *job, bool samples, co_load_result *resu
     if ((*ret_is_done = samples || !job->base || job->repeats))
         return load_unchanged(job, result, err);
     const sluice_status status = imp_infer(job, false, err);
-    if (!imp_blames_input(status, err) || !imp_loads_once(job) || !imp_detects_misfits(job))
+    if (!imp_blames_input(status, err) || !imp_loads_once(job) || !imp_detects_misfits(job) || job->meets_links)
         return status;
     *ret_is_done = true;
     const sluice_status unchanged = load_unchanged(job, result, &cause); /* a writer ahead may add the endpoints */

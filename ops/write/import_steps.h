@@ -26,6 +26,8 @@ void imp_forget_failure(imp_job *job, co_load_result *result, sluice_error *err)
 /* What the load's commit records of the import. A load with a plan is no import, and records nothing. */
 void imp_choose_record(imp_job *job, co_load_annotate_fn *remember);
 
+imp_load_fn op_load_linked; /* a load whose job->meets_links is set */
+
 /* ---- import_new_graph.c ---- */
 
 bool imp_can_draft(const char *path); /* can a new graph be built under another name, and renamed to it? */

@@ -58,9 +58,10 @@ static sluice_status put_record(op_call *call, const imp_record *record, sluice_
     }
     for (size_t i = 0; i < record->links.count; i++) {
         const imp_stored_link *link = &record->links.items[i];
-        const char *name = pf_arena_format(record->arena, "%s.%s", link->node->name, link->column->name);
+        if (link->member > 0)
+            continue;
         const char *flag = pf_arena_format(record->arena, "--link %s", pf_word(word, imp_link_choice(record, link)));
-        PF_TRY(name && flag ? put_item(call, name, "link", flag, err) : pf_fail_memory(err));
+        PF_TRY(flag ? put_item(call, imp_link_name(record, link), "link", flag, err) : pf_fail_memory(err));
     }
     return record->arena->failed ? pf_fail_memory(err) : SLUICE_OK;
 }
@@ -98,6 +99,9 @@ static sluice_status forget_link(const imp_record *record, const char *name, st_
 {
     const st_schema *schema = record->schema;
 
+    for (const imp_stored_link *link = record->links.items; link < record->links.items + record->links.count; link++)
+        if (link->members > 0 && strcmp(imp_link_name(record, link), name) == 0)
+            PF_TRY(st_notes_put(delta, &(st_note){link->node->table, link->column->id, link->key, ""}, err));
     for (const st_type_def *node = schema->types; node < schema->types + schema->type_count; node++) {
         const size_t length = strlen(node->name);
         const int at = strncmp(name, node->name, length) == 0 && name[length] == '.'

@@ -1,9 +1,11 @@
 /*
- * Chooses the kind of a part (part_inputs.h). It is unbound exactly if an ordinary load of its inputs might have to bind rows,
- * which follows from their names and the schema.
+ * Chooses the kind of a part (part_inputs.h). It is unbound exactly if an ordinary load of its inputs might have to bind rows or
+ * to make the edges of a link, which follows from their names, the schema and the record of imports.
  */
 #include "ops/write/part_inputs.h"
 #include "ops/input/bind/bind.h"
+#include "ops/input/import/links.h"
+#include "ops/input/import/recall.h"
 #include "store/labels/source.h"
 
 #define COPY_STEP ((size_t)64 << 10)
@@ -16,8 +18,10 @@ static sluice_status choose_kind(imp_job *job, co_part_kind *ret_kind, sluice_er
     job->graph = job->call->graph;
     job->as_loaded = job->schema_only = true;
     PF_TRY(imp_read_base(job, err));
+    PF_TRY(imp_recall_inputs(job, err));
+    const bool may_have_links = imp_may_meet_links(job);
     PF_TRY(bind_find_need(job, &need, err));
-    *ret_kind = need == BIND_NEVER && !job->base->open ? CO_PART_STAGED : CO_PART_UNBOUND;
+    *ret_kind = need == BIND_NEVER && !job->base->open && !may_have_links ? CO_PART_STAGED : CO_PART_UNBOUND;
     co_load_input *inputs = (void *)job->inputs.data;
     for (uint32_t i = 0; *ret_kind == CO_PART_UNBOUND && i < job->options.input_count; i++)
         if (inputs[i].given_name) /* the commit resolves the name again, in its own schema */

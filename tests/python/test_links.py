@@ -123,10 +123,9 @@ class Links(ProgramTest):
         self.assertEqual(self.again({"countries.csv": swapped, "regions.csv": REGIONS}, link, mode="sync"),
                          "1 72, 2 71, 3 73")
         moved = {"countries.csv": "id,code,iso3,name\n73,XX,NAM,Namibia\n74,NA,NEW,New\n"}
-        self.assertIn("old edge of regions_country",
-                      self.refusal(self.again, {**moved, "regions.csv": REGIONS}, link, mode="upsert"))
-        self.assertEqual(self.again({**moved, "regions.csv": "id,name,country\n5,x,NA\n6,y,NO\n"}, link, mode="upsert"),
-                         "1 72, 2 71, 3 73, 5 74, 6 72")
+        new = {**moved, "regions.csv": "id,name,country\n5,x,NA\n6,y,NO\n"}
+        self.assertIn("stored edges that refer to the old one", self.refusal(self.again, new, link, mode="upsert"))
+        self.assertEqual(self.again({**moved, "regions.csv": REGIONS}, link, mode="upsert"), "1 72, 2 71, 3 74")
 
     def test_references_without_a_single_node(self):
         files = {"countries.csv": COUNTRIES, "regions.csv": REGIONS + "5,Lost,ZZ\n"}
@@ -207,9 +206,8 @@ class Links(ProgramTest):
         self.imported({"works.jsonl": works(CITES)}, link, mode="upsert")
         self.assertEqual(self.again({"works.jsonl": works({"b": ["a", "c"]})}, link, mode="upsert"),
                          "a b, a c, b a, b c")
-        for shorter in ["c"], []:
-            self.assertIn("old edge of CITES",
-                          self.refusal(self.again, {"works.jsonl": works({"b": shorter})}, link, mode="upsert"))
+        for shorter, edges in (["c"], "a b, a c, b c"), ([], "a b, a c"):
+            self.assertEqual(self.again({"works.jsonl": works({"b": shorter})}, link, mode="upsert"), edges)
         self.assertEqual(self.again({"works.jsonl": works({"a": ["c", "c"], "c": ["a"]})}, link, mode="sync"),
                          "a c, c a")
         self.assertEqual(self.again({"works.jsonl": works({"a": [], "c": []})}, link, mode="sync", max_deleted="100%"),

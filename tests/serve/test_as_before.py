@@ -37,14 +37,13 @@ class AsBefore(ApiTest):
                 "nothing to do", self.sluice("import", graph, shops(9, city), "--as-before", "--mode", "sync").out
             )
             self.assertIn("--link 'Shop.city=City'", self.sluice("imports", "show", graph).out)
-            stale = self.sluice("load", graph, "Shop=" + shops(8, 1), "--mode", "upsert", "--null", "?")
-            self.assertIn("--as-before", stale.err)
+            self.sluice("load", graph, "Shop=" + shops(8, 1), "--mode", "upsert")
+            self.assertEqual(edges(), [(1, 1), (2, 1)])
         with sluice.connect(self.url(), token="G-admin") as graph:
             sluice.import_graph(graph, shops(4, 2), as_before=True, mode="sync")
             self.assertEqual(edges(), [(1, 2), (2, 1)])
-            with self.assertLogs("sluice.load") as logs, graph.transaction() as transaction:
-                transaction.query("MATCH (s:Shop) SET s.city = 3")
-            self.assertIn("Shop_city", logs.output[0])
+            graph.load({"Shop": [{"id": 2, "city": 3}]}, mode="upsert")
+            self.assertEqual(edges(), [(1, 2), (2, 3)])
             graph.forget_imports("Shop.city")
             self.assertEqual([item["name"] for item in graph.imports()], ["City", "Shop"])
         self.sluice("imports", "forget", "G", "City", "Shop")

@@ -76,7 +76,7 @@ sluice_status mrg_find_links(const mrg_job *job, mrg_links *links, sluice_error 
     st_notes notes;
     sluice_status status = st_notes_read(st_snapshot_view(job->write->base), mrg_schema(job), &notes, err);
     for (size_t i = 0; i < notes.count && status == SLUICE_OK; i++)
-        if (notes.items[i].property && strcmp(notes.items[i].key, ST_NOTE_LINK) == 0)
+        if (notes.items[i].property && strncmp(notes.items[i].key, ST_NOTE_LINK, strlen(ST_NOTE_LINK)) == 0)
             status = add_link(job, &notes.items[i], links, err);
     st_notes_free(&notes);
     return status;

@@ -38,7 +38,7 @@ static bool overwrites_label_sets(const imp_job *job)
 /* An import must find nothing in its files but what a load would. */
 static bool has_plain_inputs(const imp_job *job)
 {
-    if (job->entries || job->exported || (!job->as_loaded && imp_has_inference_flag(job)))
+    if (job->entries || job->exported || job->meets_links || (!job->as_loaded && imp_has_inference_flag(job)))
         return false;
     for (uint32_t i = 0; !job->as_loaded && i < job->table_count; i++) {
         const imp_table *table = &job->tables[i];
@@ -72,7 +72,7 @@ static sluice_status may_take_table(imp_job *job, const char *name, const st_sou
     st_snapshot *snapshot = NULL;
 
     *ret_may = st_sole_table(label) != NULL;
-    if ((*ret_may && label->parts->whole) || (bind_is_plain_load(job) && has_names))
+    if ((*ret_may && label->parts->whole) || (bind_is_plain_load(job) && has_names && !job->meets_links))
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
     const sluice_status status = bind_equals_table(job, snapshot, name, ret_may, err);
@@ -154,6 +154,15 @@ static sluice_status check_identify_by(const imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* The edges of a link are made for the rows of one table, before the load. */
+static sluice_status refuse_beside_links(const char *name, sluice_error *err)
+{
+    (void)pf_fail_private(err, SLUICE_USAGE, "a load with a linked column needs a type for each input",
+                          "the load has a linked column, so each input needs a type, but %s is not exactly one", name);
+    pf_hint(err, "load it without that column or in a command of its own, or name its table as type:NAME");
+    return SLUICE_USAGE;
+}
+
 /* Decides for the inputs that have the name of `*input`, and moves on to the next name. */
 static sluice_status take_name(imp_job *job, uint32_t *input, bind_need *ret_need, bool *ret_is_new, sluice_error *err)
 {
@@ -167,6 +176,13 @@ static sluice_status take_name(imp_job *job, uint32_t *input, bind_need *ret_nee
     }
     const char *table = find_spelled_table(job, name, source);
     *ret_is_new = *ret_need == BIND_NEVER && !(source && (source->type || st_declared_table(source)));
+    if (status == SLUICE_OK && job->meets_links && *ret_need == BIND_ALWAYS) {
+        *ret_need = BIND_NEVER;
+        if (source && source->part_count == 1 && source->parts->whole)
+            table = imp_format(job, "%s", source->parts->type->name);
+        else
+            status = refuse_beside_links(name, err);
+    }
     for (; *input < job->options.input_count && strcmp(bind_name_of(job, *input), name) == 0; ++*input)
         if (table)
             name_table(job, *input, table);

@@ -108,6 +108,10 @@ typedef struct imp_condition {
     const st_node *value; /* a string: equal to it; true: not null; null: null */
 } imp_condition;
 
+typedef struct imp_key_columns { /* that together give a key, in the order of its members */
+    uint32_t count, columns[ST_KEY_MEMBERS_MAX];
+} imp_key_columns;
+
 typedef struct imp_mapping { /* rows of a table -> rows of a type */
     const st_type_def *type;
     wk_name *headings; /* zero-terminated; one more, for the line of an extracted row */
@@ -117,18 +121,23 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     imp_condition *where;
     uint32_t where_count;
     bool distinct, if_missing, by_endpoints;
-    bool as_is;          /* it has no columns: the loader goes by the file's own */
-    bool has_labels;     /* the last heading is _labels or _label, made from a label column */
-    uint32_t keys[2];    /* the column of a node's key, or those of the endpoints */
-    bool by_position[2]; /* the endpoint is the number of a node's row */
+    bool as_is;                 /* it has no columns: the loader goes by the file's own */
+    bool has_labels;            /* the last heading is _labels or _label, made from a label column */
+    uint32_t keys[2];           /* the column of a node's key, or those of the endpoints */
+    imp_key_columns members[2]; /* the same, also if a key has several */
+    bool is_link;               /* the plan says so; see imp_list_linked */
+    bool is_recorded;           /* the record has added this link */
+    bool from_row;              /* the edges start at the node of the same row, which has no key */
+    bool by_position[2];        /* the endpoint is the number of a node's row */
     uint32_t first_position[2];
     uint32_t target_field; /* the heading "to", or that of a node's key; IMP_NONE */
     char form;             /* of the references in that field (ops/input/import/links.h); 0: it is taken as it is */
     const char *to_column; /* of the target, that they refer to; NULL: its key */
     bool omits_dangling;   /* a reference to no node makes no edge, and is no error */
     struct imp_lookup *lookup;
-    uint32_t link_rows; /* in an upsert, the set of the rows with this link (link_upsert.c); 0: it is none */
-    imp_stream *stream; /* NULL: the loader reads the table itself */
+    uint32_t skipped_sources; /* the set of stored nodes, if their rows are skipped and so get no edges; else 0 */
+    uint32_t link_rows;       /* in an upsert, the set of the rows with this link (link_upsert.c); 0: it is none */
+    imp_stream *stream;       /* NULL: the loader reads the table itself */
 } imp_mapping;
 
 /* An entry of a set of keys. Its user may keep anything in the last three members, which by default describe the first row. */
@@ -175,18 +184,20 @@ typedef struct imp_task {         /* what a worker has made for the caller so fa
 
 struct imp_job {
     op_call *call;
-    co_load_options options; /* of the request; after imp_split, of the load */
-    bool as_loaded;          /* a load without a plan: the inputs are named and read as by `load` */
-    bool schema_only;        /* that, or --infer: the files are meant for a load without a plan */
-    bool sampled;            /* the plan rests on the first rows of some table */
-    bool retypes;            /* a column without values may get another type */
-    bool remapped;           /* a load without the plan would read the files differently */
-    st_schema *base;         /* of the graph; NULL: there is none */
-    pf_sha256 digest;        /* of an import that has an operation id */
-    bool repeats;            /* that id has a receipt */
-    st_schema *schema;       /* of the plan, with the graph's types */
-    st_schema *grown;        /* --evolve: the graph's types, loosened; else NULL */
-    st_schema *exported;     /* of the export whose files are the inputs; else NULL */
+    co_load_options options;   /* of the request; after imp_split, of the load */
+    bool as_loaded;            /* a load without a plan: the inputs are named and read as by `load` */
+    bool schema_only;          /* that, or --infer: the files are meant for a load without a plan */
+    bool meets_links;          /* a load's inputs have columns of recorded links (import/link_inputs.c) */
+    bool sampled;              /* the plan rests on the first rows of some table */
+    bool retypes;              /* a column without values may get another type */
+    bool remapped;             /* a load without the plan would read the files differently */
+    st_schema *base;           /* of the graph; NULL: there is none */
+    pf_sha256 digest;          /* of an import that has an operation id */
+    bool repeats;              /* that id has a receipt */
+    st_schema *schema;         /* of the plan, with the graph's types */
+    st_schema *grown;          /* --evolve: the graph's types, loosened; else NULL */
+    st_schema *exported;       /* of the export whose files are the inputs; else NULL */
+    const char *exported_text; /* of that schema, or of the one in an exported GraphML file; else NULL */
     imp_table *tables;
     uint32_t table_count;
     bool has_triples;       /* some table is RDF, which ops/input/rdf reads instead of inference and imp_split */

@@ -317,10 +317,12 @@ static sluice_status apply_declaration(imp_job *job, const co_load_input *file, 
     if (status != SLUICE_OK)
         goto done;
     const bool is_declared = op_member_bool(st_tree_root(tree), OP_EXPORT_TEXT_MARKS);
-    for (size_t i = 0; is_declared && i < count_inputs(job); i++) {
+    for (size_t i = 0; i < count_inputs(job); i++) {
         co_load_input *input = input_at(job, i);
-        if (share_directory(file->path, input->path) && lists_file(job, st_tree_root(tree), input->path))
-            input->has_text_marks = true;
+        if (!share_directory(file->path, input->path) || !lists_file(job, st_tree_root(tree), input->path))
+            continue;
+        input->is_exported = true;
+        input->has_text_marks = is_declared;
     }
 done:
     st_tree_free(tree);
@@ -349,7 +351,7 @@ sluice_status imp_find_text_marks(imp_job *job, sluice_error *err)
 sluice_status imp_add_mark_declarations(imp_job *job, sluice_error *err)
 {
     for (size_t i = 0, count = count_inputs(job); i < count; i++)
-        if (input_at(job, i)->has_text_marks)
+        if (input_at(job, i)->is_exported)
             PF_TRY(add_schema_beside(job, input_at(job, i)->path, input_at(job, i)->type, err));
     return imp_fetch_inputs(job, err);
 }

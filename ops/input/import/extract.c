@@ -22,8 +22,10 @@ typedef struct reference_counts { /* of the links that omit dangling ones */
 typedef struct splitter {
     imp_job *job;
     imp_extraction *all;
-    uint32_t row_sets;  /* plus the type's number: its distinct rows */
-    uint32_t made_sets; /* likewise: the keys of the nodes that are made from endpoints */
+    uint32_t row_sets;    /* plus the type's number: its distinct rows */
+    uint32_t made_sets;   /* likewise: the keys of the nodes that are made from endpoints */
+    uint32_t source_sets; /* likewise: the keys of the rows with links, under --on-error skip */
+    bool is_skipped;      /* the loader will skip the node of the current row, so its link makes no edge */
     struct sought {
         uint64_t row;
         uint32_t column;
@@ -140,8 +142,19 @@ static sluice_status number_row(imp_job *job, imp_numbered_rows *rows, const imp
         PF_TRY(imp_put_field(&job->key, key.text, key.length, false, err));
     else
         key = mapping->keys[0] == IMP_NONE ? (wk_cell){WK_CELL_NULL, "", 0} : table->cells[mapping->keys[0]];
+    if (!rows->has_positions)
+        return SLUICE_OK;
     PF_TRY(pf_buffer_append(&rows->keys, key.text, key.length, err));
     return pf_buffer_append(&rows->ends, &rows->keys.length, sizeof(size_t), err);
+}
+
+/* Appends the _row_id of the node that the current row has just made, at which the edges of its links start. */
+static sluice_status put_own_row(splitter *s, const imp_mapping *mapping, sluice_error *err)
+{
+    char text[ST_SCALAR_TEXT_MAX];
+    const size_t length = st_format_u64(s->all->numbered[mapping->type->from].count - 1, text);
+
+    return imp_put_field(&s->job->key, text, length, false, err);
 }
 
 /* Appends the key of the node at the position that an endpoint gives; under --on-error skip, null if there is none. */
@@ -271,12 +284,14 @@ static sluice_status extract_row(splitter *s, const imp_table *table, const imp_
     PF_TRY(put_fields(s, table, mapping, target, err));
     if (numbered->wanted)
         PF_TRY(number_row(job, numbered, table, mapping, err));
+    if (mapping->from_row)
+        PF_TRY(put_own_row(s, mapping, err));
     if (is_distinct(mapping))
         PF_TRY(is_first_such_row(s, table, mapping, &is_first, err));
     s->counts[table->number].missing_nodes += mapping->if_missing;
     /* A retry stores nothing, and a receipt of 0.3.0 has the load's digest, of unmarked rows (retry.c). */
     const bool marks_absent = job->options.mode == CO_LOAD_SYNC && !job->repeats;
-    return is_first ? end_row(job, table, mapping, marks_absent, err) : SLUICE_OK;
+    return is_first && !s->is_skipped ? end_row(job, table, mapping, marks_absent, err) : SLUICE_OK;
 }
 
 /* Has the loader reject the current record, so that it counts and is reported like any other bad row. */
@@ -326,6 +341,25 @@ static sluice_status extract_target(void *context, const wk_cell *key, const wk_
                     err, "%s", fault->text);
 }
 
+/* Has the graph or an earlier row the key at which the edges of a link start? */
+static sluice_status has_repeated_source(splitter *s, const imp_table *table, const imp_mapping *link, bool *ret_has,
+                                         sluice_error *err)
+{
+    imp_job *job = s->job;
+    const imp_key *stored;
+    bool is_first;
+
+    *ret_has = false;
+    if (!imp_has_link_source(table, link))
+        return SLUICE_OK;
+    PF_TRY(imp_key_of_row(job, table, &job->schema->types[link->type->from], &link->members[0], err));
+    PF_TRY(imp_key_seek(job, link->skipped_sources, &stored, err));
+    const imp_key source = imp_key_digest(job, s->source_sets + link->type->from);
+    PF_TRY(imp_rank_mention(job, table, source, 1, &is_first, err));
+    *ret_has = stored || !is_first;
+    return SLUICE_OK;
+}
+
 static sluice_status extract(splitter *s, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
 {
     return mapping->form || mapping->omits_dangling
@@ -339,7 +373,7 @@ static sluice_status extract_malformed(splitter *s, const imp_table *table, slui
     const imp_mapping *first = table->mappings;
 
     for (uint32_t i = 0; i < table->mapping_count; i++)
-        if (s->all->numbered[imp_type_number(s->job, table->mappings[i].type)].wanted)
+        if (s->all->numbered[imp_type_number(s->job, table->mappings[i].type)].has_positions)
             return imp_fail(table, table->line, table->fault->code,
                             "repair this row: edges give positions, which skipping it could shift", err, "%s",
                             table->fault->text);
@@ -415,13 +449,15 @@ sluice_status imp_check_used(const imp_extraction *extraction, const imp_table *
 
 static bool is_in_pass(const splitter *s, const imp_mapping *mapping)
 {
+    if (mapping->from_row) /* together with its node */
+        return !s->second_pass;
     return (mapping->type->edge || mapping->if_missing) == s->second_pass;
 }
 
 /* Does a rehearsal need its rows? */
 static bool mentions_keys(const splitter *s, const imp_mapping *mapping)
 {
-    return is_distinct(mapping) || s->all->key_sets[imp_type_number(s->job, mapping->type)];
+    return is_distinct(mapping) || mapping->skipped_sources || s->all->key_sets[imp_type_number(s->job, mapping->type)];
 }
 
 static sluice_status split_row(void *context, imp_table *table, sluice_error *err)
@@ -434,8 +470,15 @@ static sluice_status split_row(void *context, imp_table *table, sluice_error *er
     if (table->fault)
         return extract_malformed(s, table, err);
     s->all->rows++;
+    const st_type_def *judged = NULL; /* the node type for which is_repeated holds */
+    bool is_repeated = false;
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         int found = 0;
+        if (m->skipped_sources && s->second_pass && judged != &s->job->schema->types[m->type->from]) {
+            judged = &s->job->schema->types[m->type->from];
+            PF_TRY(has_repeated_source(s, table, m, &is_repeated, err));
+        }
+        s->is_skipped = m->skipped_sources && is_repeated;
         if (lacks_source(s, m) || !imp_selects(s->job, table, m))
             continue;
         selected = true;
@@ -550,7 +593,7 @@ static sluice_status run_pass(splitter *s, sluice_error *err)
 
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
-            pass.combiner.ranks |= is_in_pass(s, m) && (m->if_missing || is_distinct(m));
+            pass.combiner.ranks |= is_in_pass(s, m) && (m->if_missing || is_distinct(m) || m->skipped_sources);
     PF_TRY(imp_pass_run(job, &pass, err));
     for (uint32_t i = 0; i < job->table_count; i++) {
         if (s->counts[i].duplicates)
@@ -585,9 +628,10 @@ sluice_status imp_extract(imp_extraction *extraction, sluice_error *err)
 {
     imp_job *job = extraction->job;
     const uint32_t types = job->schema->type_count;
-    splitter s = {job, extraction, job->sets + 1, .made_sets = job->sets + 1 + types};
+    splitter s = {job, extraction, job->sets + 1, .made_sets = job->sets + 1 + types,
+                  .source_sets = job->sets + 1 + 2 * types};
 
-    job->sets += 2 * types;
+    job->sets += 3 * types;
     IMP_NEW(job, s.sought, types);
     IMP_NEW(job, s.references, types);
     IMP_NEW(job, s.counts, job->table_count);

@@ -7,8 +7,9 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/survey.h"
 
-typedef struct imp_numbered_rows { /* of a node type whose positions some edges give */
+typedef struct imp_numbered_rows { /* of a node type whose positions some edges give, or that has links but no key */
     bool wanted;
+    bool has_positions; /* some edges give them; otherwise only the current row is needed (imp_mapping.from_row) */
     uint64_t count;
     pf_buffer keys, ends; /* the texts of their keys, and where each ends (size_t); without a key, the positions */
 } imp_numbered_rows;

@@ -5,6 +5,7 @@
  * A worker surveys its piece from nothing, and the caller appends those groups to the table's. Only the first piece of a table may
  * add columns or change the layout in a worker, since the others do not know what came before them.
  */
+#include "ops/input/import/recall.h"
 #include "ops/input/import/survey.h"
 #include "worker/ingest/arrow_floats.h"
 #include "worker/ingest/padding.h"
@@ -308,7 +309,8 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
     return SLUICE_OK;
 }
 
-/* The type that a header gives all rows: :ID{label:T}, or :ID(T) in a file called T, where labels are subtypes. */
+/* The type that a header gives all rows: :ID{label:T}, or :ID(T) in a file called T or one that updates T. Labels are then
+ * subtypes. */
 static const char *header_type(imp_job *job, const imp_table *table)
 {
     for (uint32_t i = 0; i < table->count; i++) {
@@ -317,7 +319,7 @@ static const char *header_type(imp_job *job, const imp_table *table)
             continue;
         const char *label = heading.options.length ? strstr(heading.options.text, "label:") : NULL;
         const char *name = imp_valid_name(job, label ? (wk_name){label + 6, strcspn(label + 6, ",}")} : heading.space);
-        if (name[0] && (label || imp_is_similar(name, table->stem)))
+        if (name[0] && (label || imp_is_similar(name, table->stem) || imp_updates_id_space(job, table, name)))
             return name;
     }
     return NULL;

@@ -50,7 +50,7 @@ bool imp_has_inference_flag(const imp_job *job);
 sluice_status imp_detect_exported_tables(imp_job *job, sluice_error *err);
 /* Takes that file out again. If the other inputs are the export's, gives them their types and sets job->exported. */
 sluice_status imp_open_export(imp_job *job, sluice_error *err);
-/* Sets has_text_marks of the inputs whose export declares marks. Its schema file lies beside them, or has reached a host as one
+/* Sets is_exported of an export's CSV files, and has_text_marks if it declares marks. Its schema file lies beside them, or has reached a host as one
  * more input with a type, which this takes out again. */
 sluice_status imp_find_text_marks(imp_job *job, sluice_error *err);
 sluice_status imp_add_mark_declarations(imp_job *job, sluice_error *err);          /* those inputs, for a host */

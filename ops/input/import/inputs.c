@@ -438,6 +438,7 @@ sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_er
         PF_TRY(imp_detect_exported_tables(job, err));
     imp_check_partitions(job);
     PF_TRY(imp_fetch_inputs(job, err));
+    PF_TRY(imp_find_text_marks(job, err));
     for (uint32_t i = 0; i < job->options.input_count && job->call->namesakes == OP_NAMESAKES_DIFFER; i++)
         if (!can_be_read_twice(&job->options.inputs[i])) /* so the call cannot run again */
             job->call->namesakes = OP_NAMESAKES_BY_NAME;

@@ -85,11 +85,9 @@ typedef struct filling {
 /* The column from which a mapping fills the lookup's property; IMP_NONE. */
 static uint32_t source_of(const imp_mapping *mapping, const imp_lookup *lookup)
 {
-    for (uint32_t i = 0; i < mapping->count && strcmp(mapping->type->name, lookup->node) == 0; i++)
-        if (mapping->keys[0] != IMP_NONE &&
-            imp_equals((wk_name){mapping->headings[i].text, strcspn(mapping->headings[i].text, ":")}, lookup->column))
-            return mapping->sources[i];
-    return IMP_NONE;
+    if (strcmp(mapping->type->name, lookup->node) != 0 || mapping->keys[0] == IMP_NONE)
+        return IMP_NONE;
+    return imp_source_of(mapping, lookup->column);
 }
 
 static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
@@ -125,7 +123,7 @@ static sluice_status fill(imp_job *job, imp_lookup *lookup, const st_type_def *n
 
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-            if (m->type == node && m->as_is)
+            if (m->type == node && m->as_is && !m->headings)
                 return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, NULL, err,
                                 "edges refer to %s.%s, so its mapping needs \"columns\"", node->name, lookup->column);
             has_input |= m->type == node;

@@ -39,30 +39,6 @@ typedef struct link_check {
     uint64_t targets; /* the sum of their hashes */
 } link_check;
 
-/* A plan without "items" has a link if it makes the edges TYPE_COLUMN from a property of the same rows. */
-const char *imp_linked_property(imp_job *job, const imp_table *table, const imp_mapping *edges)
-{
-    const st_type_def *types = job->schema->types, *type = edges->type;
-
-    if (!type->edge || edges->keys[0] == IMP_NONE || types[type->from].key_count != 1)
-        return NULL;
-    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
-        for (uint32_t i = 0; m->type == &types[type->from] && m->keys[0] == edges->keys[0] && i < m->count; i++) {
-            if (m->sources[i] != edges->keys[1])
-                continue;
-            const char *name = imp_format(job, "%.*s", (int)strcspn(m->headings[i].text, ":"), m->headings[i].text);
-            if (edges->form || strcmp(type->name, imp_format(job, "%s_%s", m->type->name, name)) == 0)
-                return name;
-        }
-    return NULL;
-}
-
-static st_type key_type(const imp_job *job, uint32_t node)
-{
-    const st_type_def *type = &job->schema->types[node];
-    return type->properties[type->key[0]].type;
-}
-
 static sluice_status refuse(const link_check *check, sluice_error *err)
 {
     const imp_table *table = check->refused.table;
@@ -70,8 +46,8 @@ static sluice_status refuse(const link_check *check, sluice_error *err)
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
         if (m->type == check->type && imp_linked_property(check->job, table, m))
-            columns =
-                imp_format(check->job, "%s%s%s", columns, columns[0] ? " or " : "", table->columns[m->keys[1]].name);
+            columns = imp_format(check->job, "%s%s%s", columns, columns[0] ? " or " : "",
+                                 table->columns[m->members[1].columns[0]].name);
     return imp_fail(table, check->refused.line, SLUICE_CONSTRAINT_CARDINALITY,
                     "--mode sync replaces such edges, given all rows; or give each row once, and first delete "
                     "its old edge with `load --mode delete`",
@@ -86,16 +62,17 @@ static sluice_status append_source(imp_job *job, const imp_key *source, sluice_e
     return pf_buffer_append(&job->key, &source->check, sizeof source->check, err);
 }
 
-/* As imp_split writes the rows of an inferred link. */
+/* As imp_split writes the rows of a link. `to` replaces the cell of a reference in one column. */
 static sluice_status write_edge(const link_check *check, const wk_cell *to, sluice_error *err)
 {
-    const wk_cell *from = &check->table->cells[check->mapping->keys[0]];
+    const imp_mapping *mapping = check->mapping;
     pf_buffer *row = &check->job->key;
 
-    PF_ASSERT(check->mapping->count == 2 && check->mapping->target_field == 1);
     row->length = 0;
-    PF_TRY(imp_put_field(row, from->text, from->length, from->kind > WK_CELL_BARE, err));
-    PF_TRY(imp_put_field(row, to->text, to->length, to->kind > WK_CELL_BARE, err));
+    for (uint32_t i = 0; i < mapping->count; i++) {
+        const wk_cell *cell = i == mapping->target_field ? to : &check->table->cells[mapping->sources[i]];
+        PF_TRY(imp_put_field(row, cell->text, cell->length, cell->kind > WK_CELL_BARE, err));
+    }
     PF_TRY(pf_buffer_append_format(row, err, "%llu\n", (unsigned long long)check->table->line));
     return imp_stream_put(check->mapping->stream, row->data, row->length, err);
 }
@@ -106,6 +83,9 @@ static sluice_status set_target_key(const link_check *check, const wk_cell *key,
     sluice_error error = {0};
     st_column parsed;
 
+    if (check->mapping->members[1].count > 1)
+        return imp_key_of_row(check->job, check->table, &check->job->schema->types[check->type->to],
+                              &check->mapping->members[1], err);
     if (!check->composite)
         return imp_key_set(check->job, key, check->target->type == ST_ROW_ID ? ST_UINT64 : check->target->type, err);
     st_builder_truncate(check->composite, 0);
@@ -221,13 +201,22 @@ static sluice_status add_edge(void *context, const wk_cell *key, const wk_fault 
                        err);
 }
 
-static bool has_link_value(const imp_table *table, const imp_mapping *mapping)
+/* Counts the columns of the reference that the row omits, and those that it gives besides its own key. */
+static void count_references(const imp_table *table, const imp_mapping *mapping, uint32_t *ret_absent,
+                             uint32_t *ret_given)
 {
-    for (const imp_condition *c = mapping->where; c < mapping->where + mapping->where_count; c++)
-        if (c->value->kind == ST_NODE_STRING &&
-            !imp_equals((wk_name){table->cells[c->column].text, table->cells[c->column].length}, c->value->text))
-            return false; /* a row of another type */
-    return imp_has_value(table, mapping->keys[0]) && table->cells[mapping->keys[1]].kind != WK_CELL_ABSENT;
+    const imp_key_columns *from = &mapping->members[0], *to = &mapping->members[1];
+
+    *ret_absent = *ret_given = 0;
+    for (uint32_t i = 0; i < to->count; i++) {
+        bool is_key = false;
+        for (uint32_t k = 0; k < from->count; k++)
+            is_key |= from->columns[k] == to->columns[i];
+        if (table->cells[to->columns[i]].kind == WK_CELL_ABSENT)
+            ++*ret_absent;
+        else if (!is_key)
+            ++*ret_given;
+    }
 }
 
 /* job->key is the key of the row. */
@@ -237,9 +226,11 @@ static sluice_status add_edges(link_check *check, sluice_error *err)
 
     check->source = imp_key_digest(check->job, 0);
     check->targets = 0;
-    if (mapping->form || mapping->omits_dangling || !imp_selects(check->job, check->table, mapping))
+    if (mapping->form || mapping->omits_dangling)
         return imp_each_target(check->job, check->table, mapping, add_edge, check, err);
-    return add_edge(check, &check->table->cells[mapping->keys[1]], NULL, err); /* the empty text is a key too */
+    if (!imp_selects(check->job, check->table, mapping) || !imp_has_values(check->table, &mapping->members[1]))
+        return SLUICE_OK;
+    return add_edge(check, &check->table->cells[mapping->members[1].columns[0]], NULL, err); /* "" is a key too */
 }
 
 /* The files of one link share a set, so that a row in two of them is compared with itself. */
@@ -265,10 +256,17 @@ static sluice_status read_row(void *context, imp_table *table, sluice_error *err
 
     check->table = table;
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-        if (m->type != check->type || !m->link_rows || !has_link_value(table, m))
+        if (m->type != check->type || !m->link_rows || !imp_has_link_source(table, m))
+            continue;
+        uint32_t absent, given;
+        count_references(table, m, &absent, &given);
+        if (absent > 0 && given > 0)
+            return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, "add the others", err,
+                            "the row has only some of the columns from which the edges %s come", check->type->name);
+        if (absent > 0)
             continue;
         check->mapping = m;
-        PF_TRY(imp_key_set(check->job, &table->cells[m->keys[0]], key_type(check->job, check->type->from), err));
+        PF_TRY(imp_key_of_row(check->job, table, &check->job->schema->types[check->type->from], &m->members[0], err));
         if (check->pass == ADD_ALL_ROWS) {
             PF_TRY(add_linked_row(check, err));
             continue;
@@ -311,12 +309,15 @@ static sluice_status read_rows(link_check *check, link_pass pass, sluice_error *
 
 /* ---- one type of edges ---- */
 
-/* Is it a link whose references are the endpoints? A plan may also give a composite key's members, or positions of rows
- * without a key. */
+/* Is it a link whose references are the endpoints? A plan may also give the positions of rows. */
 static bool is_comparable_link(imp_job *job, const imp_table *table, const imp_mapping *m)
 {
-    return imp_linked_property(job, table, m) &&
-           (job->schema->types[m->type->to].key_count == 1 || (m->count == 2 && !m->by_position[1]));
+    return imp_linked_property(job, table, m) && !m->from_row && !m->by_position[1];
+}
+
+static bool has_only_endpoints(const imp_mapping *m)
+{
+    return m->count == m->members[0].count + m->members[1].count;
 }
 
 /* Does each row of the inputs say what all its edges of this type are? Not if it may be skipped, or if another column or file
@@ -331,7 +332,7 @@ static bool can_move(imp_job *job, const st_type_def *type)
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         uint32_t links = 0;
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-            if (m->type == type && !is_comparable_link(job, table, m))
+            if (m->type == type && !(is_comparable_link(job, table, m) && has_only_endpoints(m)))
                 return false;
             links += m->type == type;
         }
@@ -351,7 +352,9 @@ static bool mark_links(imp_job *job, const st_type_def *type)
         for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
             if (m->type != type || !is_comparable_link(job, table, m))
                 continue;
-            m->link_rows = previous && previous->keys[1] == m->keys[1] ? previous->link_rows : ++job->sets;
+            m->link_rows = previous && memcmp(&previous->members[1], &m->members[1], sizeof *m->members) == 0
+                               ? previous->link_rows
+                               : ++job->sets;
             previous = m;
         }
     return previous != NULL;
@@ -442,10 +445,30 @@ static sluice_status check_type(imp_job *job, const st_type_def *type, co_load_m
     return status;
 }
 
+/* A sync replaces all edges of a type, but keeps the values of a column that it lacks. So it needs every link of those edges. */
+static sluice_status check_shared_edges(imp_job *job, const imp_table *table, sluice_error *err)
+{
+    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+        uint32_t links = 0;
+        for (const imp_mapping *other = table->mappings; other < table->mappings + table->mapping_count; other++)
+            links += other->type == m->type;
+        if (links < imp_count_recalled_links(job, m->type->name) && imp_linked_property(job, table, m))
+            return imp_fail(
+                table, 0, SLUICE_CONSTRAINT_CHECK, "add the missing column, even if it has no values", err,
+                "several linked columns fill the edges %s, and the file lacks one, whose edges a sync would "
+                "delete",
+                m->type->name);
+    }
+    return SLUICE_OK;
+}
+
 sluice_status imp_check_links(imp_job *job, sluice_error *err)
 {
     co_load_moved *moved;
 
+    for (uint32_t i = 0; job->options.mode == CO_LOAD_SYNC && i < job->table_count; i++)
+        PF_TRY(check_shared_edges(job, &job->tables[i], err));
+    PF_TRY(imp_check_link_targets(job, err));
     if (job->options.mode != CO_LOAD_UPSERT)
         return SLUICE_OK;
     imp_forget_moves(job);

@@ -1,10 +1,13 @@
 /*
  * Links: edges that a property of nodes implies, as a foreign key does (docs/reference/import-rules.md#links).
  *
- * A *reference* names one node, by its key or by the value of another column. A cell holds one reference or a list of them.
+ * A *reference* names one node, by its key or by the value of another column. A cell holds one reference or a list of them, and
+ * several cells may hold the members of a composite key.
  *
+ *   link_inputs.c  which mappings are links, and those that the record adds to a load or a plan
  *   link_items.c   a cell -> its references
  *   link_lookup.c  a reference -> the key of its node
+ *   link_targets.c refuses a change of a referenced value that would leave other rows with wrong edges
  *   link_hints.c   explains a failure that its edges have caused
  *   link_upsert.c  moves the edges of an upsert's rows, or refuses one that would leave the edge of a former reference
  *
@@ -16,6 +19,30 @@
 
 #include "ops/input/import/import.h"
 #include "ops/input/passes/stored.h"
+
+/* ---- link_inputs.c ---- */
+
+void imp_find_key_columns(const imp_job *job, imp_mapping *mapping);      /* sets its `members`, from its headings */
+uint32_t imp_source_of(const imp_mapping *mapping, const char *property); /* the column that fills it; IMP_NONE */
+/* Sets job->key to the key of a node of this type, from the current row. */
+sluice_status imp_key_of_row(imp_job *job, const imp_table *table, const st_type_def *node, const imp_key_columns *key,
+                             sluice_error *err);
+bool imp_has_values(const imp_table *table, const imp_key_columns *key); /* in the current row */
+bool imp_has_link_source(const imp_table *table,
+                         const imp_mapping *link); /* that row is a node at which it may start */
+
+/* Lists the properties of the same rows from which a mapping makes edges. Returns their number, or 0 if it is no link. */
+uint32_t imp_list_linked(imp_job *job, const imp_table *table, const imp_mapping *edges,
+                         const char *ret_names[ST_KEY_MEMBERS_MAX]);
+const char *imp_linked_property(imp_job *job, const imp_table *table, const imp_mapping *edges); /* the first; NULL */
+
+/* Does a load name a type with a linked or a referenced column? It reads no input. */
+bool imp_may_meet_links(const imp_job *job);
+sluice_status imp_find_linked_inputs(imp_job *job, sluice_error *err); /* sets job->meets_links, from its open tables */
+/* Gives each table of a load one mapping, under which the loader reads the file as it is. */
+sluice_status imp_map_as_given(imp_job *job, sluice_error *err);
+/* Adds a mapping for each recorded link that the tables have, unless some mapping already fills its edges. */
+sluice_status imp_add_link_mappings(imp_job *job, sluice_error *err);
 
 /* ---- link_items.c ---- */
 
@@ -69,12 +96,18 @@ sluice_status imp_each_target(imp_job *job, const imp_table *table, const imp_ma
 
 /* ---- link_upsert.c ---- */
 
-/* The property of the same rows from which a mapping makes edges; NULL if it is no link. */
-const char *imp_linked_property(imp_job *job, const imp_table *table, const imp_mapping *edges);
 /* It follows imp_split, for a graph that exists, and may set job->options.moved. */
 sluice_status imp_check_links(imp_job *job, sluice_error *err);
 
+/* ---- link_targets.c ---- */
+
+sluice_status imp_check_link_targets(imp_job *job, sluice_error *err); /* it follows imp_split too */
+
 /* ---- link_hints.c ---- */
+
+/* Does an input's name cover rows of the type? */
+bool imp_names_rows_of(const imp_job *job, uint32_t input, const st_type_def *type);
+bool imp_has_input_for(const imp_job *job, const st_type_def *type);
 
 /* Has the load failed because of --max-deleted? */
 bool imp_exceeds_max_deleted(const imp_job *job, sluice_status status, const sluice_error *err);

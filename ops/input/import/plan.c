@@ -467,6 +467,7 @@ static sluice_status bind_columns(imp_job *job, imp_table *table, const st_node 
         if (strcmp(name, type->edge ? "to" : key) == 0)
             mapping->target_field = i;
     }
+    imp_find_key_columns(job, mapping);
     return SLUICE_OK;
 }
 
@@ -535,6 +536,8 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
                                      {"items", ST_NODE_STRING, false},
                                      {"to_column", ST_NODE_STRING, false},
                                      {"omit_dangling", ST_NODE_BOOL, false},
+                                     {"link", ST_NODE_BOOL, false},
+                                     {"from_row", ST_NODE_BOOL, false},
                                      {0}};
 
     PF_TRY(check_object(job, node, members, err));
@@ -543,6 +546,8 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
                              .distinct = op_member_bool(node, "distinct"),
                              .if_missing = op_member_bool(node, "if_missing"),
                              .by_endpoints = op_member_bool(node, "by_endpoints"),
+                             .is_link = op_member_bool(node, "link"),
+                             .from_row = op_member_bool(node, "from_row"),
                              .target_field = IMP_NONE};
     if (!mapping->type)
         return refuse(job, op_member(node, "type"), "neither the graph nor the plan's schema has this type", err);
@@ -565,6 +570,9 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
         return refuse(job, node, "if_missing is for nodes with one key column", err);
     if (mapping->by_endpoints && (!mapping->type->edge || mapping->keys[0] == IMP_NONE || mapping->keys[1] == IMP_NONE))
         return refuse(job, node, "by_endpoints is for edges with the columns from and to", err);
+    if (mapping->from_row && (!mapping->type->edge || job->schema->types[mapping->type->from].key_count > 0 ||
+                              mapping->members[0].count > 0))
+        return refuse(job, node, "from_row replaces the column from, for edges that start at nodes without a key", err);
     PF_TRY(bind_positions(job, node, mapping, err));
     PF_TRY(bind_references(job, node, mapping, err));
     const st_node *where = op_member(node, "where");

@@ -3,6 +3,7 @@
 #include "coord/stages/commit_outcome.h"
 #include "ops/input/import/syntax.h"
 #include "ops/table.h"
+#include "platform/files/path.h"
 #include "store/labels/source.h"
 
 typedef struct recalled_input {
@@ -30,8 +31,8 @@ static sluice_status find_first_base(imp_job *job, st_view **ret_view, sluice_er
     st_log *log = NULL;
     bool found = false;
 
-    PF_TRY(co_peek_receipt_by_name(job->graph, op_branch(job->call), &job->options.operation, &log, &found, &receipt,
-                                   err));
+    PF_TRY(co_peek_receipt_by_name(job->graph, job->options.branch ? job->options.branch : op_branch(job->call),
+                                   &job->options.operation, &log, &found, &receipt, err));
     const sluice_status status =
         found ? st_view_load_at(job->graph, log, receipt.generation - 1, ST_INDEX_LAST, ret_view, err) : SLUICE_OK;
     if (status != SLUICE_NOT_FOUND)
@@ -48,7 +49,8 @@ static sluice_status read_record(imp_job *job, imp_record *record, sluice_error 
 
     /* The job keeps its own reference, since imp_read_base may replace job->base. */
     *record = (imp_record){.schema = job->recalled_schema = st_schema_share(job->base), .arena = &job->arena};
-    PF_TRY(find_first_base(job, &earlier, err));
+    if (!pf_id_is_nil(&job->options.operation))
+        PF_TRY(find_first_base(job, &earlier, err));
     if (!earlier)
         PF_TRY(imp_snapshot(job, &snapshot, err));
     status = imp_record_read(earlier ? earlier : st_snapshot_view(snapshot), record, err);
@@ -61,7 +63,15 @@ static sluice_status read_record(imp_job *job, imp_record *record, sluice_error 
 
 static bool applies_readings(const imp_job *job)
 {
-    return !op_given(job->call, "no-as-before");
+    return !imp_option(job, "no-as-before")->given && !job->entries && !job->exported;
+}
+
+static bool is_pipe(const co_load_input *input)
+{
+    if (!input->scratch && !pf_input_is_given(input->path))
+        return !pf_path_is_input(input->path, input->path);
+    /* Of a copy, or of what a client has sent, only the name tells. */
+    return strcmp(pf_input_name_of(input->path), pf_input_name_of("-")) == 0 || strncmp(input->path, "/dev/", 5) == 0;
 }
 
 static bool is_for(const imp_reading *reading, const char *name)
@@ -134,6 +144,18 @@ static sluice_status find_reading(imp_job *job, const co_load_input *input, cons
     if (!*ret_reading)
         *ret_reading = of_name ? of_name : find_by_name(record, is_similar_to, stem, file);
     return SLUICE_OK;
+}
+
+/* A load names its type, so that says nothing about the origin of the rows. Only a file of the same name and format is read as
+ * before. */
+static const imp_reading *find_reading_for_load(imp_job *job, const co_load_input *input)
+{
+    const uint64_t file = imp_file_hash(job, input->path);
+    const imp_reading *reading = find_by_name(&job->recall->record, is_for, imp_without_type_prefix(input->type), file);
+
+    if (!reading || reading->file != file || input->dialect || input->is_exported || is_pipe(input))
+        return NULL;
+    return strcmp(imp_implied_format(input), reading->format) == 0 ? reading : NULL;
 }
 
 /* ---- its defaults ---- */
@@ -224,12 +246,20 @@ static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_
     if (stated ? strncmp(stated, reading->dialect.format ? reading->dialect.format : reading->format, 3) != 0
                : strcmp(format, reading->format) != 0)
         forget_syntax(reading, stated ? stated : format);
+    if (input->is_exported) { /* it has the name of the dumps, but not their syntax */
+        reading->dialect = (wk_dialect){0};
+        reading->header = IMP_HEADER_FOUND;
+        recalled->is_detected = true;
+        return SLUICE_OK;
+    }
+    if (job->as_loaded && !reading->has_stated_delimiter) /* a load detects it, and asks if it cannot */
+        reading->dialect.delimiter = 0;
     const wk_dialect flags = imp_stated_dialect(job, input);
     imp_reading_override(reading, job, &flags, true);
     IMP_NEW(job, defaults, 1);
     *defaults = reading->dialect;
     defaults->infers = job->options.dialect.infers;
-    defaults->header_first_only = reading->header == IMP_HEADER_FIRST;
+    defaults->header_first_only = job->as_loaded ? flags.header_first_only : reading->header == IMP_HEADER_FIRST;
     input->defaults = defaults;
     if (input->format || input->source || !is_csv(defaults->format ? defaults->format : format))
         return SLUICE_OK;
@@ -237,56 +267,6 @@ static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_
 }
 
 /* ---- what the record cannot supply ---- */
-
-static bool has_input_for(const imp_recall *recall, const imp_reading *reading)
-{
-    for (uint32_t i = 0; i < recall->input_count; i++)
-        if (recall->inputs[i].stored && imp_have_same_target(recall->inputs[i].stored, reading))
-            return true;
-    return false;
-}
-
-/* Higher is better. Shared columns count first, and then a file name that contains the type's. */
-static uint32_t rate_fit(imp_job *job, const imp_table *table, const imp_reading *reading)
-{
-    const char *name = imp_reading_name(reading);
-    uint32_t shared = 0;
-
-    for (uint32_t i = 0; reading->type && i < table->count; i++)
-        shared += st_type_find_property(reading->type, imp_column_name(job, table, i)) >= 0;
-    return 2 * shared + (name && strcasestr(table->stem, name + (name[0] == ':')));
-}
-
-/* A renamed file would become a new type, while the old one keeps its rows. */
-static void warn_of_new_name(imp_job *job, const imp_table *table)
-{
-    const imp_record *record = &job->recall->record;
-    const co_load_input *input = &table->given;
-    const imp_reading *best = NULL;
-    uint32_t best_fit = 0;
-    char word[PF_WORD_BYTES];
-
-    if (input->type[0] || st_schema_find(record->schema, imp_file_stem(job, input->path)))
-        return;
-    for (size_t i = 0; i < record->readings.count; i++) {
-        const imp_reading *idle = &record->readings.items[i];
-        if (has_input_for(job->recall, idle))
-            continue;
-        const uint32_t fit = rate_fit(job, table, idle);
-        if (!best || fit > best_fit) {
-            best = idle;
-            best_fit = fit;
-        }
-    }
-    if (!best)
-        return;
-    const char *name = imp_reading_name(best);
-    op_warn(job->call, OP_WARN_FILE_UNKNOWN, "warning: %s: no earlier import has read a file of this name; %s",
-            input->path,
-            name ? imp_format(job, "if it has the rows of %s, which has no input, write %s", name,
-                              pf_word(word, imp_format(job, "%s=%s", name, input->path)))
-                 : "if it replaces a file with labels, repeat that file's flags, which `sluice imports show` lists");
-}
 
 static bool is_chosen(const op_value *list, uint64_t first, uint64_t end, const char *item)
 {
@@ -332,7 +312,7 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
     co_load_input *inputs = (void *)job->inputs.data;
     imp_recall *recall;
 
-    if (job->call->op != &op_import_def || !job->base || job->entries || job->exported)
+    if (!job->base || job->recall || (job->schema_only && !job->as_loaded))
         return SLUICE_OK;
     IMP_NEW(job, job->recall, 1);
     recall = job->recall;
@@ -341,10 +321,14 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
     PF_TRY(read_record(job, &recall->record, err));
     for (uint32_t i = 0; i < recall->input_count; i++)
         recall->inputs[i].type = inputs[i].type;
-    PF_TRY(recall_linked_types(job, inputs, err));
-    for (uint32_t i = 0; i < recall->input_count && applies_readings(job); i++) {
+    if (!job->as_loaded && !job->entries && !job->exported)
+        PF_TRY(recall_linked_types(job, inputs, err));
+    for (uint32_t i = 0; i < recall->input_count && recall->record.readings.count > 0 && applies_readings(job); i++) {
         recalled_input *recalled = &recall->inputs[i];
-        PF_TRY(find_reading(job, &inputs[i], &recalled->stored, err));
+        if (job->as_loaded)
+            recalled->stored = find_reading_for_load(job, &inputs[i]);
+        else
+            PF_TRY(find_reading(job, &inputs[i], &recalled->stored, err));
         if (!recalled->stored)
             continue;
         recalled->reading = *recalled->stored;
@@ -497,10 +481,13 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
 
     if (!recall || job->has_triples) /* RDF has no choices, and refuses those of tables */
         return SLUICE_OK;
+    if (job->call->op != &op_import_def || job->entries || job->exported) /* their links come from link_inputs.c */
+        return SLUICE_OK;
     memcpy(recall->values, job->call->values, sizeof recall->values);
     job->recalled = recall->values;
     for (size_t i = 0; i < recall->record.links.count; i++)
-        PF_TRY(recall_link(job, &recall->record.links.items[i], err));
+        if (recall->record.links.items[i].member == 0)
+            PF_TRY(recall_link(job, &recall->record.links.items[i], err));
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         const recalled_input *input = &recall->inputs[table->number];
         table->as_text |= input->reading.as_text && table->format != WK_FORMAT_CSV;
@@ -510,8 +497,6 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
             continue; /* another part */
         if (input->stored)
             PF_TRY(recall_reading(job, table, &input->reading, err));
-        else if (applies_readings(job))
-            warn_of_new_name(job, table);
         warn_of_unrecorded_links(job, input->reading.type ? input->reading.type
                                                           : st_schema_find(recall->record.schema, name_of(table)));
     }
@@ -668,7 +653,8 @@ uint32_t imp_count_recalled_links(const imp_job *job, const char *edges)
     uint32_t count = 0;
 
     for (size_t i = 0; job->recall && i < job->recall->record.links.count; i++)
-        count += strcmp(job->recall->record.links.items[i].edges->name, edges) == 0;
+        count += job->recall->record.links.items[i].member == 0 &&
+                 strcmp(job->recall->record.links.items[i].edges->name, edges) == 0;
     return count;
 }
 
@@ -708,6 +694,21 @@ const char *imp_describe_remembered_spelling(imp_job *job)
     return NULL;
 }
 
+bool imp_updates_id_space(const imp_job *job, const imp_table *table, const char *space)
+{
+    const imp_record *record = imp_recalled_record(job);
+    const st_type_def *type = record ? st_schema_find(record->schema, space) : NULL;
+
+    if (!type || type->edge || type->key_count != 1 || job->options.mode == CO_LOAD_INSERT)
+        return false;
+    if (imp_recalled_reading(job, table) || st_schema_find(record->schema, table->stem))
+        return false;
+    for (size_t i = 0; i < record->readings.count; i++)
+        if (!record->readings.items[i].name) /* labels may have put some of those nodes into other types */
+            return false;
+    return true;
+}
+
 bool imp_recalls_inference(const imp_job *job)
 {
     return job->recall && job->recall->infers;
@@ -715,14 +716,14 @@ bool imp_recalls_inference(const imp_job *job)
 
 const char *imp_requested_type(const imp_job *job, const imp_table *table)
 {
-    if (job->recall)
+    if (job->recall && !job->as_loaded)
         return job->recall->inputs[table->number].type;
     return table->given.given_name ? table->given.given_name : table->given.type;
 }
 
 const char *imp_renamed_link(const imp_job *job, const imp_table *table, const st_type_def *type, const char *heading)
 {
-    for (size_t i = 0; job->recall && type && i < job->recall->record.links.count; i++) {
+    for (size_t i = 0; job->recall && !job->as_loaded && type && i < job->recall->record.links.count; i++) {
         const imp_stored_link *link = &job->recall->record.links.items[i];
         if (link->node->table == type->table && wk_is_loosely(&(wk_name){heading, strlen(heading)}, link->heading) &&
             imp_match_column(table, link->column->name) == IMP_NONE)

@@ -51,6 +51,8 @@ bool imp_is_requested(imp_job *job, const char *field, const char *name); /* the
 bool imp_requests_endpoint_columns(imp_job *job, const char *name);       /* and that is --endpoints with columns */
 /* For the hint of a refused value: the flags for numbers and dates that only the record gives; NULL. */
 const char *imp_describe_remembered_spelling(imp_job *job);
+/* Is the table a new file with rows for the stored type that has all nodes of this id space? */
+bool imp_updates_id_space(const imp_job *job, const imp_table *table, const char *space);
 bool imp_recalls_inference(const imp_job *job); /* a choice that only inference can follow */
 const char *imp_requested_type(const imp_job *job, const imp_table *table); /* of TYPE=FILE; else "" */
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const struct imp_reading *reading); /* of any state */

@@ -106,6 +106,9 @@ static const char *text_of(const imp_record *record, const st_node *node)
 static const st_type_def *type_of(const imp_record *record, const st_node *id)
 {
     uint64_t table;
+
+    if (record->has_names)
+        return id && id->kind == ST_NODE_STRING ? st_schema_find(record->schema, id->text) : NULL;
     return id && id->kind == ST_NODE_NUMBER && st_json_text_is_u64(id->text, &table)
                ? st_schema_find_table(record->schema, table)
                : NULL;
@@ -133,13 +136,22 @@ static sluice_status read_link(void *context, const st_node *root, sluice_error 
     imp_stored_link link = {.node = st_schema_find_table(record->schema, note->table),
                             .edges = type_of(record, op_member(root, "edges")),
                             .heading = text_of(record, op_member(root, "column")),
-                            .form = text_of(record, op_member(root, "items"))};
+                            .form = text_of(record, op_member(root, "items")),
+                            .is_form_guessed = op_member_bool(root, "guessed"),
+                            .key = format(record, "%s", note->key)};
+    const uint64_t member = op_member_number(root, "member"), members = op_member_number(root, "members");
 
     if (!link.node || !note->property)
         return SLUICE_OK;
+    if (members > ST_KEY_MEMBERS_MAX || (member > 0 && member >= members))
+        return pf_fail(err, record->has_names ? SLUICE_INPUT_SYNTAX : SLUICE_CORRUPT,
+                       "the record of a link has too many columns");
+    link.member = (uint32_t)member;
+    link.members = (uint32_t)members;
     link.column = &link.node->properties[st_type_find_property_id(link.node, note->property)];
     if (!link.heading || !link.edges || !link.edges->edge || &record->schema->types[link.edges->from] != link.node ||
-        (op_member(root, "target") && !(link.target = find_target(&record->schema->types[link.edges->to], root)))) {
+        ((op_member(root, "target") || op_member(root, "target_name")) &&
+         !(link.target = find_target(&record->schema->types[link.edges->to], root)))) {
         PF_TRY(PF_ARENA_RESERVE(record->arena, &record->unlinked, 1, err));
         record->unlinked.items[record->unlinked.count++] = link.column;
         return SLUICE_OK;
@@ -261,6 +273,41 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
     return SLUICE_OK;
 }
 
+uint32_t imp_list_link_members(const imp_record *record, const imp_stored_link *link,
+                               const imp_stored_link *ret_members[ST_KEY_MEMBERS_MAX])
+{
+    uint32_t found = 0; /* bits by member */
+
+    ret_members[0] = link;
+    if (link->members == 0)
+        return 1;
+    for (const imp_stored_link *other = record->links.items; other < record->links.items + record->links.count; other++)
+        if (other->node == link->node && strcmp(other->key, link->key) == 0) {
+            ret_members[other->member] = other;
+            found |= 1u << other->member;
+        }
+    const bool fits_key = link->members == record->schema->types[link->edges->to].key_count;
+    return fits_key && found == (1u << link->members) - 1 ? link->members : 0;
+}
+
+static void drop_incomplete_links(imp_record *record)
+{
+    const imp_stored_link *members[ST_KEY_MEMBERS_MAX];
+
+    for (size_t i = record->links.count; i-- > 0;)
+        if (imp_list_link_members(record, &record->links.items[i], members) == 0)
+            record->links.items[i] = record->links.items[--record->links.count];
+}
+
+sluice_status imp_read_note(imp_record *record, const st_note *note, const st_node *text, sluice_error *err)
+{
+    if (strncmp(note->key, IMP_LINK_KEY, strlen(IMP_LINK_KEY)) == 0)
+        return read_link(&(note_reader){record, note}, text, err);
+    if (strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0)
+        return read_reading(&(note_reader){record, note}, text, err);
+    return SLUICE_OK;
+}
+
 static sluice_status read_notes(const st_view *view, bool with_readings, imp_record *record, sluice_error *err)
 {
     st_notes notes;
@@ -268,12 +315,13 @@ static sluice_status read_notes(const st_view *view, bool with_readings, imp_rec
 
     for (size_t i = 0; i < notes.count && status == SLUICE_OK; i++) {
         const st_note *note = &notes.items[i];
-        const bool is_link = strcmp(note->key, IMP_LINK_KEY) == 0;
+        const bool is_link = strncmp(note->key, IMP_LINK_KEY, strlen(IMP_LINK_KEY)) == 0;
         if (is_link || (with_readings && strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0))
             status = op_with_document(note->text, strlen(note->text), is_link ? read_link : read_reading,
                                       &(note_reader){record, note}, err);
     }
     st_notes_free(&notes);
+    drop_incomplete_links(record);
     return status == SLUICE_OK && record->arena->failed ? pf_fail_memory(err) : status;
 }
 
@@ -290,7 +338,7 @@ sluice_status imp_record_read_links(const st_view *view, imp_record *record, slu
 const imp_stored_link *imp_find_link(const imp_record *record, const st_property *column)
 {
     for (size_t i = 0; i < record->links.count; i++)
-        if (record->links.items[i].column == column)
+        if (record->links.items[i].column == column && record->links.items[i].members == 0)
             return &record->links.items[i];
     return NULL;
 }
@@ -329,7 +377,16 @@ static void put_word(st_json *json, const char *name, uint32_t word)
         op_put_number(json, name, word);
 }
 
-static void put_types(st_json *json, const char *name, const imp_stored_types *types, uint32_t first_position)
+static void put_type(st_json *json, const imp_record *record, const st_type_def *type)
+{
+    if (record->has_names)
+        st_json_text(json, type->name);
+    else
+        st_json_unsigned(json, type->table);
+}
+
+static void put_types(st_json *json, const imp_record *record, const char *name, const imp_stored_types *types,
+                      uint32_t first_position)
 {
     bool any = false;
 
@@ -339,26 +396,28 @@ static void put_types(st_json *json, const char *name, const imp_stored_types *t
         if (!any)
             op_put_array(json, name);
         any = true;
-        st_json_unsigned(json, types->items[i].type->table);
+        put_type(json, record, types->items[i].type);
     }
     if (any)
         st_json_array_end(json);
 }
 
-static void put_endpoints(st_json *json, const imp_stored_endpoints *ends)
+static void put_endpoints(st_json *json, const imp_record *record, const imp_stored_endpoints *ends)
 {
     st_json_object(json);
     put_text(json, "label", ends->label);
     for (int end = 0; end < 2; end++) {
-        if (ends->types[end])
-            op_put_number(json, end ? "to" : "from", ends->types[end]->table);
+        if (ends->types[end]) {
+            st_json_name(json, end ? "to" : "from");
+            put_type(json, record, ends->types[end]);
+        }
         put_text(json, end ? "to_column" : "from_column", ends->columns[end]);
     }
     put_flag(json, "stated", ends->are_stated);
     st_json_object_end(json);
 }
 
-static void put_decisions(st_json *json, const void *value)
+static void put_decisions(st_json *json, const imp_record *record, const void *value)
 {
     const imp_reading *reading = value;
 
@@ -377,15 +436,15 @@ static void put_decisions(st_json *json, const void *value)
     if (reading->signs.is_row_skipped)
         put_word(json, "skipped_word", reading->signs.skipped_word);
     put_word(json, "odd_word", reading->signs.odd_word);
-    put_types(json, "implied", &reading->implied, 0);
-    put_types(json, "keyed", &reading->keyed, 0);
-    put_types(json, "positions_0", &reading->numbered, 0);
-    put_types(json, "positions_1", &reading->numbered, 1);
+    put_types(json, record, "implied", &reading->implied, 0);
+    put_types(json, record, "keyed", &reading->keyed, 0);
+    put_types(json, record, "positions_0", &reading->numbered, 0);
+    put_types(json, record, "positions_1", &reading->numbered, 1);
     if (reading->endpoints.count == 0)
         return;
     op_put_array(json, "endpoints");
     for (size_t i = 0; i < reading->endpoints.count; i++)
-        put_endpoints(json, &reading->endpoints.items[i]);
+        put_endpoints(json, record, &reading->endpoints.items[i]);
     st_json_array_end(json);
 }
 
@@ -399,7 +458,7 @@ static void put_padded_columns(st_json *json, const imp_reading *reading)
     st_json_array_end(json);
 }
 
-static void put_reading(st_json *json, const void *value)
+static void put_reading(st_json *json, const imp_record *record, const void *value)
 {
     const imp_reading *reading = value;
 
@@ -407,8 +466,8 @@ static void put_reading(st_json *json, const void *value)
     put_text(json, "name", reading->name);
     put_flag(json, "name_is_label", reading->name_is_label);
     put_flag(json, "name_was_given", reading->name_was_given);
-    put_types(json, "filled", &reading->filled, 0);
-    put_decisions(json, reading);
+    put_types(json, record, "filled", &reading->filled, 0);
+    put_decisions(json, record, reading);
     op_put_bool(json, "padded", reading->padding == IMP_PADDED);
     put_padded_columns(json, reading);
     put_flag(json, "stated_delimiter", reading->has_stated_delimiter);
@@ -422,20 +481,26 @@ static void put_reading(st_json *json, const void *value)
         put_word(json, "skipped_word", reading->signs.skipped_word);
 }
 
-static void put_link(st_json *json, const void *value)
+static void put_link(st_json *json, const imp_record *record, const void *value)
 {
     const imp_stored_link *link = value;
 
-    op_put_number(json, "edges", link->edges->table);
+    st_json_name(json, "edges");
+    put_type(json, record, link->edges);
     op_put_text(json, "column", link->heading);
     put_text(json, "items", link->form);
+    put_flag(json, "guessed", link->is_form_guessed);
+    put_word(json, "member", link->member);
+    put_word(json, "members", link->members);
     if (!link->target)
         return;
-    op_put_number(json, "target", link->target->id);
+    if (!record->has_names)
+        op_put_number(json, "target", link->target->id);
     op_put_text(json, "target_name", link->target->name);
 }
 
-static sluice_status encode(const imp_record *record, void (*put)(st_json *json, const void *value), const void *value,
+static sluice_status encode(const imp_record *record,
+                            void (*put)(st_json *json, const imp_record *record, const void *value), const void *value,
                             const char **ret_text, sluice_error *err)
 {
     pf_buffer text = {0};
@@ -443,7 +508,7 @@ static sluice_status encode(const imp_record *record, void (*put)(st_json *json,
 
     st_json_begin(&json, &text);
     st_json_object(&json);
-    put(&json, value);
+    put(&json, record, value);
     st_json_object_end(&json);
     const sluice_status status = st_json_end(&json, false, err);
     *ret_text = status == SLUICE_OK ? format(record, "%.*s", (int)text.length, (const char *)text.data) : "";
@@ -451,9 +516,18 @@ static sluice_status encode(const imp_record *record, void (*put)(st_json *json,
     return status == SLUICE_OK && record->arena->failed ? pf_fail_memory(err) : status;
 }
 
+const char *imp_link_key(const imp_record *record, const st_property *const *columns, uint32_t count)
+{
+    const char *key = IMP_LINK_KEY;
+
+    for (uint32_t i = 0; count > 1 && i < count; i++)
+        key = format(record, "%s-%" PRIu64, key, (uint64_t)columns[i]->id);
+    return key;
+}
+
 sluice_status imp_link_note(const imp_record *record, const imp_stored_link *link, st_note *ret_note, sluice_error *err)
 {
-    *ret_note = (st_note){link->node->table, link->column->id, IMP_LINK_KEY, ""};
+    *ret_note = (st_note){link->node->table, link->column->id, link->key, ""};
     return encode(record, put_link, link, &ret_note->text, err);
 }
 
@@ -508,12 +582,28 @@ sluice_status imp_readings_are_equal(const imp_record *record, const imp_reading
 
 /* ---- as flags ---- */
 
+/* The type of a link's rows and its columns, joined by these two separators. */
+static const char *join_columns(const imp_record *record, const imp_stored_link *link, char first, char other)
+{
+    const imp_stored_link *members[ST_KEY_MEMBERS_MAX];
+    const uint32_t count = imp_list_link_members(record, link, members);
+    const char *text = link->node->name;
+
+    for (uint32_t i = 0; i < count; i++)
+        text = format(record, "%s%c%s", text, i ? other : first, members[i]->column->name);
+    return text;
+}
+
+const char *imp_link_name(const imp_record *record, const imp_stored_link *link)
+{
+    return join_columns(record, link, '.', ',');
+}
+
 const char *imp_link_choice(const imp_record *record, const imp_stored_link *link)
 {
-    const char *usual = format(record, "%s_%s", link->node->name, link->column->name);
+    const char *usual = join_columns(record, link, '_', '_');
 
-    return format(record, "%s.%s=%s%s%s%s", link->node->name, link->column->name,
-                  record->schema->types[link->edges->to].name,
+    return format(record, "%s=%s%s%s%s", imp_link_name(record, link), record->schema->types[link->edges->to].name,
                   link->target ? format(record, ".%s", link->target->name) : "",
                   link->form ? format(record, "[%s]", link->form) : "",
                   strcmp(usual, link->edges->name) != 0 ? format(record, ":%s", link->edges->name) : "");

@@ -5,6 +5,7 @@
  *   record.c       notes <-> these structs, and their flags
  *   remember.c     an import -> the notes that its commit changes
  *   recall.c       the record -> the defaults of an import (syntax.c)
+ *   record_export.c  the record in the schema of an export
  *   signs.c        the look of a file, which shows when those defaults no longer fit
  *
  * Invariant: of a file's path, only a hash of its name is stored. Nothing that is stored names a file.
@@ -24,6 +25,10 @@ typedef struct imp_stored_link {
     const char *heading;       /* of that column in the file */
     const st_property *target; /* of the other node type, to which they refer; NULL: its key */
     const char *form;          /* of a list of references, as --link writes it; NULL */
+    bool is_form_guessed;      /* it is "one" only because no value looked like a list */
+    /* A link to a composite key may have a column for each member. It then has one of these structs, and a note, for each. */
+    uint32_t member, members; /* its position, and their number; both 0 in a link of one column */
+    const char *key;          /* of those notes */
 } imp_stored_link;
 
 typedef enum imp_header_row {
@@ -99,6 +104,7 @@ typedef struct imp_reading { /* how the files of one name were read */
 typedef struct imp_record { /* everything lies in the arena, or in the schema */
     const st_schema *schema;
     pf_arena *arena;
+    bool has_names; /* its notes have the names of types instead of their ids, as in an export */
     PF_ARRAY(imp_stored_link) links;
     PF_ARRAY(const st_property *) unlinked; /* whose link was forgotten, or has lost its edges */
     PF_ARRAY(imp_reading) readings;
@@ -109,8 +115,15 @@ typedef struct imp_record { /* everything lies in the arena, or in the schema */
 /* Fills a record that has only its schema and arena. The schema may be a later one than the view's. */
 sluice_status imp_record_read(const st_view *view, imp_record *record, sluice_error *err);
 sluice_status imp_record_read_links(const st_view *view, imp_record *record, sluice_error *err);
+/* Adds one note, whose subject is in the record's schema. `text` is its parsed text. */
+sluice_status imp_read_note(imp_record *record, const st_note *note, const st_node *text, sluice_error *err);
 
-const imp_stored_link *imp_find_link(const imp_record *record, const st_property *column); /* NULL */
+const imp_stored_link *imp_find_link(const imp_record *record, const st_property *column); /* of it alone; NULL */
+/* Lists the columns of a link in their order. Returns their number, or 0 if one has been dropped. */
+uint32_t imp_list_link_members(const imp_record *record, const imp_stored_link *link,
+                               const imp_stored_link *ret_members[ST_KEY_MEMBERS_MAX]);
+/* The `key` of a link from these columns. */
+const char *imp_link_key(const imp_record *record, const st_property *const *columns, uint32_t count);
 /* The edges that are named as --link would name those of the column, if the record says nothing about either; NULL. Earlier
  * releases recorded no link. */
 const st_type_def *imp_find_unrecorded_link(const imp_record *record, const st_type_def *node,
@@ -138,10 +151,20 @@ sluice_status imp_stored_types_add(pf_arena *arena, imp_stored_types *types, imp
 bool imp_stored_types_have(const imp_stored_types *types, const char *name);
 
 /* These texts lie in the record's arena, and are "" without memory. */
+const char *imp_link_name(const imp_record *record, const imp_stored_link *link);          /* TYPE.COLUMN */
 const char *imp_link_choice(const imp_record *record, const imp_stored_link *link);        /* the value of --link */
 const char *imp_key_choice(const imp_record *record, const st_type_def *type);             /* of --key or --edge-key */
 const char *imp_endpoints_choice(const imp_record *record, const imp_stored_endpoints *e); /* what follows TYPE= */
 const char *imp_reading_flags(const imp_record *record, const imp_reading *reading);       /* quoted for a shell */
+
+/* ---- record_export.c ---- */
+
+#define IMP_EXPORTED_RECORD "imports" /* the member of an export's schema that has the record */
+
+/* Adds that member to the text of a schema, unless the state has no record. */
+sluice_status imp_record_export(const st_view *view, pf_buffer *schema_text, sluice_error *err);
+/* Adds the notes in the text of an export's schema to the delta, except where `record` has its own or lacks their types. */
+sluice_status imp_record_adopt(const imp_record *record, const char *schema_text, st_delta *delta, sluice_error *err);
 
 /* ---- remember.c ---- */
 

@@ -556,34 +556,72 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
     return st_notes_put(r->delta, &note, err);
 }
 
-static sluice_status record_link(recording *r, const imp_table *table, const imp_mapping *mapping, const char *property,
-                                 sluice_error *err)
+/* Has inference taken each cell for one reference, without being told so? */
+static bool is_form_guessed(const recording *r, const imp_mapping *mapping, const char *property)
 {
-    const wk_name heading = imp_heading_of(table, mapping->keys[1]).name;
-    imp_stored_link link = {.edges = stored_type(r, mapping->type->name),
-                            .heading = imp_format(r->job, "%.*s", (int)heading.length, heading.text),
-                            .form = mapping->form ? imp_form_text(r->job, mapping->form) : NULL};
+    if (mapping->form != IMP_FORM_ONE || !r->job->inference || r->job->entries)
+        return false;
+    IMP_EACH (const imp_link, link, r->job->inference->links)
+        if (strcmp(link->name, mapping->type->name) == 0 && strcmp(link->property->name, property) == 0)
+            return !link->names_form;
+    return false;
+}
+
+/* Records one column of a link, unless the record has it so already. */
+static sluice_status record_link_column(recording *r, imp_stored_link link, sluice_error *err)
+{
+    imp_stored_link *earlier = r->record.links.items, *end = earlier + r->record.links.count;
     st_note note, old = {.text = ""};
 
-    link.node = link.edges ? &r->record.schema->types[link.edges->from] : NULL;
-    const st_type_def *other = link.edges ? &r->record.schema->types[link.edges->to] : NULL;
-    const int column = link.node ? st_type_find_property(link.node, property) : -1;
-    const int target = other && mapping->to_column ? st_type_find_property(other, mapping->to_column) : 0;
-    if (column < 0 || target < 0) /* another writer has changed the schema, so the plan is about to fail */
-        return SLUICE_OK;
-    link.column = &link.node->properties[column];
-    link.target = mapping->to_column ? &other->properties[target] : NULL;
-    const imp_stored_link *earlier = imp_find_link(&r->record, link.column);
-    const size_t at = earlier ? (size_t)(earlier - r->record.links.items) : r->record.links.count;
-    if (earlier && wk_is_loosely(&heading, earlier->heading))
-        link.heading = earlier->heading;
-    if (earlier)
+    while (earlier < end && (earlier->column != link.column || strcmp(earlier->key, link.key) != 0))
+        earlier++;
+    if (earlier < end) {
+        if (wk_is_loosely(&(wk_name){link.heading, strlen(link.heading)}, earlier->heading))
+            link.heading = earlier->heading;
         PF_TRY(imp_link_note(&r->record, earlier, &old, err));
+        *earlier = link;
+    } else {
+        PF_TRY(PF_ARENA_RESERVE(r->record.arena, &r->record.links, 1, err));
+        r->record.links.items[r->record.links.count++] = link;
+    }
     PF_TRY(imp_link_note(&r->record, &link, &note, err));
-    PF_TRY(PF_ARENA_RESERVE(r->record.arena, &r->record.links, 1, err));
-    r->record.links.count += at == r->record.links.count;
-    r->record.links.items[at] = link;
     return strcmp(note.text, old.text) != 0 ? st_notes_put(r->delta, &note, err) : SLUICE_OK;
+}
+
+/* If another writer has changed the schema, some names may be missing. The plan is then about to fail. */
+static sluice_status record_link(recording *r, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
+{
+    const char *names[ST_KEY_MEMBERS_MAX];
+    const st_property *columns[ST_KEY_MEMBERS_MAX];
+    const uint32_t count = imp_list_linked(r->job, table, mapping, names);
+    imp_stored_link link = {.edges = stored_type(r, mapping->type->name), .members = count > 1 ? count : 0};
+
+    if (count == 0 || !link.edges || mapping->is_recorded)
+        return SLUICE_OK;
+    link.node = &r->record.schema->types[link.edges->from];
+    for (uint32_t i = 0; i < count; i++) {
+        const int at = st_type_find_property(link.node, names[i]);
+        if (at < 0)
+            return SLUICE_OK;
+        columns[i] = &link.node->properties[at];
+    }
+    if (mapping->to_column) {
+        const st_type_def *other = &r->record.schema->types[link.edges->to];
+        const int at = st_type_find_property(other, mapping->to_column);
+        if (at < 0)
+            return SLUICE_OK;
+        link.target = &other->properties[at];
+    }
+    link.form = mapping->form ? imp_form_text(r->job, mapping->form) : NULL;
+    link.is_form_guessed = is_form_guessed(r, mapping, names[0]);
+    link.key = imp_link_key(&r->record, columns, count);
+    for (; link.member < count; link.member++) {
+        const wk_name heading = imp_heading_of(table, mapping->members[1].columns[link.member]).name;
+        link.column = columns[link.member];
+        link.heading = imp_format(r->job, "%.*s", (int)heading.length, heading.text);
+        PF_TRY(record_link_column(r, link, err));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status record_table(recording *r, const imp_table *table, sluice_error *err)
@@ -594,11 +632,8 @@ static sluice_status record_table(recording *r, const imp_table *table, sluice_e
         is_first_part = !is_same_reading(&r->named[i], &r->named[table->number]);
     if (is_first_part)
         PF_TRY(record_reading(r, table, err));
-    for (uint32_t i = 0; r->is_mapped && i < table->mapping_count; i++) {
-        const char *property = imp_linked_property(r->job, table, &table->mappings[i]);
-        if (property)
-            PF_TRY(record_link(r, table, &table->mappings[i], property, err));
-    }
+    for (uint32_t i = 0; r->is_mapped && i < table->mapping_count; i++)
+        PF_TRY(record_link(r, table, &table->mappings[i], err));
     return SLUICE_OK;
 }
 
@@ -607,18 +642,17 @@ static sluice_status remember(recording *r, const st_view *base, const st_schema
     imp_job *job = r->job;
 
     r->changes_graph = r->delta->edit_count > 0 || st_delta_changes_schema(r->delta);
-    if (job->exported)
-        return SLUICE_OK;
     r->record = (imp_record){.schema = schema, .arena = &job->arena};
     PF_TRY(imp_record_read(base, &r->record, err));
+    if (job->exported || job->tables->schema)
+        return SLUICE_OK;
     for (size_t i = 0; i < r->record.readings.count; i++)
         r->order = r->record.readings.items[i].order >= r->order ? r->record.readings.items[i].order + 1 : r->order;
     IMP_NEW(job, r->named, job->table_count);
     for (uint32_t i = 0; i < job->table_count; i++)
         r->named[i] = identify(r, &job->tables[i]);
     for (uint32_t i = 0; i < job->table_count; i++)
-        if (!job->tables[i].schema) /* an export needs no flags */
-            PF_TRY(record_table(r, &job->tables[i], err));
+        PF_TRY(record_table(r, &job->tables[i], err));
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 

@@ -58,7 +58,8 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
     }
     if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints ||
         mapping->by_position[0] || mapping->by_position[1] || mapping->has_labels || mapping->form ||
-        mapping->omits_dangling || table->partitions || table->document || table->envelope || table->as_text)
+        mapping->omits_dangling || mapping->from_row || table->partitions || table->document || table->envelope ||
+        table->as_text)
         return SLUICE_OK;
     IMP_NEW(job, headings, table->count + 1);
     for (uint32_t i = 0; i < mapping->count; i++) {
@@ -129,6 +130,20 @@ static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table
                     listed ? "--where covers only some of them" : "it would erase their other properties");
 }
 
+/* Under --on-error skip, an insert skips the row of a key that exists. The edges of its links would start at the other node. */
+static sluice_status need_skipped_sources(imp_job *job, const imp_table *table, imp_mapping *mapping, sluice_error *err)
+{
+    mapping->skipped_sources = 0;
+    if (!job->options.skip_bad_rows || job->options.mode == CO_LOAD_UPSERT || mapping->from_row ||
+        !imp_linked_property(job, table, mapping))
+        return SLUICE_OK;
+    mapping->skipped_sources = ++job->sets;
+    if (imp_replaces_types(job))
+        return SLUICE_OK;
+    return imp_include_stored_keys(job, mapping->skipped_sources, job->schema->types[mapping->type->from].name,
+                                   IMP_ON_SOUGHT, err);
+}
+
 static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping *mapping, sluice_error *err)
 {
     imp_job *job = s->job;
@@ -152,8 +167,11 @@ static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping 
         PF_TRY(imp_stream_new(job, &mapping->stream, err));
         IMP_NEW(job, dialect, 1);
         *dialect = imp_extracted_dialect(table);
-        const uint32_t fields = mapping->count > 0 ? mapping->count + named : 1; /* before the line; see end_row */
+        const bool has_row_id = named || mapping->from_row;
+        const uint32_t fields = mapping->count > 0 ? mapping->count + has_row_id : 1; /* before the line; see end_row */
         mapping->headings[mapping->count] = (wk_name){named ? "_row_id" : ":IGNORE", 7};
+        if (mapping->from_row)
+            mapping->headings[mapping->count] = (wk_name){"from", 4};
         mapping->headings[fields] = (wk_name){":IGNORE", 7};
         input = (co_load_input){input.type,
                                 input.path,
@@ -168,6 +186,7 @@ static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping 
         PF_TRY(check_synced_endpoints(job, table, mapping->type, err));
     if (mapping->if_missing)
         PF_TRY(need_keys(s, imp_type_number(job, mapping->type), IMP_LIKE_LOADER, err));
+    PF_TRY(need_skipped_sources(job, table, mapping, err));
     for (int end = 0; mapping->by_endpoints && end < 2; end++)
         PF_TRY(need_keys(s, end ? mapping->type->to : mapping->type->from, IMP_ON_SOUGHT, err));
     return pf_buffer_append(&job->inputs, &input, sizeof input, err);
@@ -187,7 +206,7 @@ static imp_table *find_unlinked_table(imp_job *job, const imp_stored_link *link)
             for (uint32_t i = 0; i < m->count; i++)
                 if (imp_equals(wk_heading_split(m->headings[i].text, m->headings[i].length).name, link->column->name))
                     return NULL;
-            found = m->as_is ? found : table;
+            found = table;
         }
     return found;
 }
@@ -246,10 +265,13 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
     IMP_NEW(job, s.reliances, job->schema->type_count);
     IMP_NEW(job, s.numbered, job->schema->type_count);
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
             for (int end = 0; end < 2; end++)
                 if (m->by_position[end])
-                    s.numbered[end ? m->type->to : m->type->from].wanted = true;
+                    s.numbered[end ? m->type->to : m->type->from] = (imp_numbered_rows){true, .has_positions = true};
+            if (m->from_row)
+                s.numbered[m->type->from].wanted = true;
+        }
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         for (uint32_t i = 0; i < table->mapping_count; i++)
             PF_TRY(add_input(&s, table, &table->mappings[i], err));

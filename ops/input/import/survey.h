@@ -79,13 +79,15 @@ typedef struct imp_link { /* edges from each node to those that one of its prope
     const char *option; /* as it was given; NULL in a suggestion */
     imp_type *source, *target;
     imp_property *property;
-    const char *column;           /* of the target; NULL: its key */
-    char form;                    /* 0: each cell is taken as it is */
-    const char *label;            /* that the user gave the edges; NULL */
-    const char *name;             /* of their type */
-    bool names_key, names_form;   /* the flag does so, although it need not */
-    const char *warning;          /* for the report; NULL */
-    uint64_t references, missing; /* of a suggestion, as far as they were compared */
+    imp_property *members[ST_KEY_MEMBERS_MAX]; /* if several give a composite key: all of them, in its order */
+    uint32_t member_count;                     /* else 0 */
+    const char *column;                        /* of the target; NULL: its key */
+    char form;                                 /* 0: each cell is taken as it is */
+    const char *label;                         /* that the user gave the edges; NULL */
+    const char *name;                          /* of their type */
+    bool names_key, names_form;                /* the flag does so, although it need not */
+    const char *warning;                       /* for the report; NULL */
+    uint64_t references, missing;              /* of a suggestion, as far as they were compared */
 } imp_link;
 
 typedef struct imp_column_pairs { /* that are named like endpoints, the most usual first */

@@ -180,16 +180,86 @@ static sluice_status compare_source(const comparison *c, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* ---- a file without a record ---- */
+
+static bool has_input_for(const imp_job *job, const imp_reading *reading)
+{
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const imp_reading *own = imp_recalled_reading(job, table);
+        if (own && imp_have_same_target(own, reading))
+            return true;
+    }
+    return false;
+}
+
+/* How well the file fits the reading of another name; 0 if it is no renamed file. Unrelated files often share a few columns, and
+ * a new type may have all those of another. So most columns must be the same, and either the mode expects stored rows, or the
+ * file's name contains the type's. */
+static uint32_t rate_fit(const comparison *c, const imp_reading *reading)
+{
+    const char *name = imp_reading_name(reading);
+    const bool has_name = name && strcasestr(c->table->stem, name + (name[0] == ':'));
+    uint32_t shared = 0;
+
+    for (uint32_t i = 0; i < c->table->count; i++)
+        shared += imp_is_remembered_column(c->job, reading, c->table, i);
+    if (2 * shared <= c->table->count || (!has_name && c->job->options.mode == CO_LOAD_INSERT))
+        return 0;
+    return 2 * shared + has_name;
+}
+
+/* A renamed file would become a new type, while the old one keeps its rows. */
+static sluice_status check_new_name(const comparison *c, sluice_error *err)
+{
+    imp_job *job = c->job;
+    const imp_record *record = imp_recalled_record(job);
+    const char *path = c->table->given.path;
+    const imp_reading *best = NULL;
+    uint32_t best_fit = 0;
+    char words[2][PF_WORD_BYTES];
+
+    if (c->table->given.type[0] || c->source->group_count == 0 || imp_is_requested(job, "key", c->table->stem) ||
+        imp_is_requested(job, "endpoints", c->table->stem))
+        return SLUICE_OK;
+    const imp_group *first = c->source->groups[0];
+    if (first->type->known || (first->edge && imp_stored_edges(job, first->type->name)))
+        return SLUICE_OK;
+    for (const imp_reading *idle = record->readings.items; idle < record->readings.items + record->readings.count;
+         idle++) {
+        const bool is_same_kind = !idle->type || idle->type->edge == first->edge;
+        const uint32_t fit =
+            is_same_kind && imp_reading_name(idle) && !has_input_for(job, idle) ? rate_fit(c, idle) : 0;
+        if (fit > best_fit) {
+            best = idle;
+            best_fit = fit;
+        }
+    }
+    if (!best)
+        return SLUICE_OK;
+    const char *name = imp_reading_name(best);
+    return imp_add_finding(
+        c->in, OP_WARN_FILE_UNKNOWN,
+        imp_format(job,
+                   "%s: no earlier import has read a file of this name; if it has the rows of %s, which has no input, "
+                   "write %s, and for a new type %s",
+                   path, name, pf_word(words[0], imp_format(job, "%s=%s", name, path)),
+                   pf_word(words[1], imp_format(job, "%s=%s", first->type->name, path))),
+        err);
+}
+
 sluice_status imp_compare_with_record(imp_inference *in, sluice_error *err)
 {
     imp_job *job = in->job;
 
-    if (!job->base || job->repeats) /* the record may be that of the first attempt, or a later one */
+    if (!imp_recalled_record(job) || job->as_loaded ||
+        job->repeats) /* the record may be that of the first attempt, or a later one */
         return SLUICE_OK;
     for (const imp_source *source = in->sources; source < in->sources + job->table_count; source++) {
         const comparison c = {in, job, source, source->table, imp_recalled_reading(job, source->table)};
         if (c.earlier)
             PF_TRY(compare_source(&c, err));
+        else if (!imp_option(job, "no-as-before")->given)
+            PF_TRY(check_new_name(&c, err));
     }
     return SLUICE_OK;
 }

@@ -142,9 +142,9 @@ static sluice_status put_schema(imp_inference *in, st_json *json, sluice_error *
             PF_TRY(
                 put_edge_type(in, json, pair->name, pair->ends[0]->name, pair->ends[1]->name, type->name, type, err));
         IMP_EACH (const imp_property, p, type->properties)
-            if (p->link)
-                PF_TRY(put_edge_type(in, json, p->link->name, type->name, p->link->target->name, p->link->label, NULL,
-                                     err));
+            IMP_EACH (const imp_link, link, in->links)
+                if (link->property == p)
+                    PF_TRY(put_edge_type(in, json, link->name, type->name, link->target->name, link->label, NULL, err));
     }
     st_json_object_end(json);
     st_json_object_end(json);
@@ -161,9 +161,9 @@ static bool is_loaded(const imp_group *group, uint32_t column)
     return field->suffix && (!group->pairs || (!group->pairs->next && group->pairs->name == group->type->name));
 }
 
-/* `required`: a column that must have a value. `pair`: of edges; NULL. */
+/* `required`: the columns that must have values; NULL. `pair`: of edges; NULL. */
 static void put_mapping_head(st_json *json, const imp_group *group, const char *type, const char *flag,
-                             uint32_t required, const imp_pair *pair)
+                             const imp_key_columns *required, const imp_pair *pair)
 {
     const imp_source *source = group->source;
     const imp_column *columns = source->table->columns;
@@ -174,7 +174,7 @@ static void put_mapping_head(st_json *json, const imp_group *group, const char *
         label = IMP_NONE;
     st_json_object(json);
     op_put_text(json, "type", type);
-    if (label != IMP_NONE || marker != IMP_NONE || required != IMP_NONE || group->section) {
+    if (label != IMP_NONE || marker != IMP_NONE || required || group->section) {
         op_put_object(json, "where");
         if (group->section)
             op_put_text(json, columns[source->layout.section].name, group->section);
@@ -185,8 +185,9 @@ static void put_mapping_head(st_json *json, const imp_group *group, const char *
             op_put_text(json, columns[label].name, group->label.kind == WK_CELL_NULL ? NULL : group->label.text);
         if (marker != IMP_NONE && marker != label)
             op_put_json(json, columns[marker].name, group->edge ? "true" : NULL);
-        if (required != IMP_NONE && required != label)
-            op_put_bool(json, columns[required].name, true);
+        for (uint32_t i = 0; required && i < required->count; i++)
+            if (required->columns[i] != label)
+                op_put_bool(json, columns[required->columns[i]].name, true);
         st_json_object_end(json);
     }
     if (flag)
@@ -208,21 +209,52 @@ static void end_mapping(st_json *json, bool distinct)
     st_json_object_end(json);
 }
 
+/* False if the group lacks one of the properties. */
+static bool find_columns(const imp_group *group, imp_property *const *properties, uint32_t count,
+                         imp_key_columns *ret_key)
+{
+    ret_key->count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        ret_key->columns[i] = imp_column_of(group, properties[i]);
+        if (ret_key->columns[i] == IMP_NONE)
+            return false;
+    }
+    return true;
+}
+
+static void put_endpoint(imp_job *job, st_json *json, const imp_column *columns, const char *end, const imp_type *node,
+                         const imp_key_columns *key)
+{
+    if (key->count == 1) {
+        op_put_text(json, end, columns[key->columns[0]].name);
+        return;
+    }
+    for (uint32_t i = 0; i < key->count; i++)
+        op_put_text(json, imp_format(job, "%s.%s", end, node->key[i]->name), columns[key->columns[i]].name);
+}
+
 static void put_link_mappings(imp_job *job, st_json *json, const imp_group *group, const imp_link *link)
 {
     const imp_column *columns = group->source->table->columns;
-    const uint32_t key = imp_column_of(group, link->source->key[0]), column = imp_column_of(group, link->property);
+    imp_key_columns from, to;
 
-    if (key == IMP_NONE || column == IMP_NONE)
+    if (!find_columns(group, link->source->key, link->source->key_count, &from))
+        return;
+    if (link->member_count > 0 ? !find_columns(group, link->members, link->member_count, &to)
+                               : !find_columns(group, &link->property, 1, &to))
         return;
     if (link->target->implied && !link->column) {
-        put_mapping_head(json, group, link->target->name, "if_missing", column, NULL);
+        put_mapping_head(json, group, link->target->name, "if_missing", &to, NULL);
         op_put_text(json, "items", imp_form_text(job, link->form ? link->form : (char)IMP_FORM_ONE));
         op_put_object(json, "columns");
-        op_put_text(json, link->target->key[0]->name, columns[column].name);
+        op_put_text(json, link->target->key[0]->name, columns[to.columns[0]].name);
         end_mapping(json, false);
     }
-    put_mapping_head(json, group, link->name, NULL, column, NULL);
+    put_mapping_head(json, group, link->name, NULL, &to, NULL);
+    if (!link->form && (link->label || link->member_count > 0))
+        op_put_bool(json, "link", true);
+    if (from.count == 0)
+        op_put_bool(json, "from_row", true);
     if (link->form)
         op_put_text(json, "items", imp_form_text(job, link->form));
     if (link->column)
@@ -231,8 +263,8 @@ static void put_link_mappings(imp_job *job, st_json *json, const imp_group *grou
         imp_is_stored(link->target->key[0]) && (link->column || !link->target->implied))
         op_put_bool(json, "omit_dangling", true);
     op_put_object(json, "columns");
-    op_put_text(json, "from", columns[key].name);
-    op_put_text(json, "to", columns[column].name);
+    put_endpoint(job, json, columns, "from", link->source, &from);
+    put_endpoint(job, json, columns, "to", link->target, &to);
     end_mapping(json, imp_drops_duplicates(job, group->source->table));
 }
 
@@ -249,13 +281,13 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
             implied &= pair->ends[end] == first->ends[end];
         if (!implied)
             continue;
-        put_mapping_head(json, group, first->ends[end]->name, "if_missing", IMP_NONE, NULL);
+        put_mapping_head(json, group, first->ends[end]->name, "if_missing", NULL, NULL);
         op_put_object(json, "columns");
         op_put_text(json, first->ends[end]->key[0]->name, table->columns[group->ends[end]].name);
         end_mapping(json, false);
     }
     IMP_EACH (const imp_pair, pair, first) {
-        put_mapping_head(json, group, pair->name, first->next ? "by_endpoints" : NULL, IMP_NONE,
+        put_mapping_head(json, group, pair->name, first->next ? "by_endpoints" : NULL, NULL,
                          group->pairs ? pair : NULL);
         op_put_object(json, "columns");
         for (uint32_t i = 0; i < table->count; i++) {

@@ -1,5 +1,5 @@
 /*
- * The links that --link TYPE.COLUMN=TARGET[.COLUMN][[FORM]][:EDGE] asks for.
+ * The links that --link TYPE.COLUMN=TARGET[.COLUMN][[FORM]][:EDGE] or --link TYPE.COLUMN,COLUMN=TARGET[:EDGE] asks for.
  *
  * What the flag leaves open is settled by the values (link_search.c), and written back into the request, so that the
  * same link can be stated in full. Once the graph has a link, the values no longer change the column that it refers to.
@@ -23,9 +23,19 @@ const char *imp_link_value(imp_job *job, const imp_link *link)
                       link->label ? ":" : "", link->label ? link->label : "");
 }
 
+/* The type of a link's rows and its columns, joined by these two separators. */
+static const char *join_columns(imp_job *job, const imp_link *link, char first, char other)
+{
+    const char *text = imp_format(job, "%s%c%s", link->source->name, first, link->property->name);
+
+    for (uint32_t i = 1; i < link->member_count; i++)
+        text = imp_format(job, "%s%c%s", text, other, link->members[i]->name);
+    return text;
+}
+
 static const char *source_of(imp_job *job, const imp_link *link)
 {
-    return imp_format(job, "%s.%s", link->source->name, link->property->name);
+    return join_columns(job, link, '.', ',');
 }
 
 const char *imp_link_flag(imp_job *job, const imp_link *link)
@@ -59,6 +69,38 @@ static imp_type *split_name(imp_inference *in, const char *text, const char **re
     return NULL;
 }
 
+static bool is_in_key(const imp_type *type, const imp_property *property)
+{
+    for (uint32_t i = 0; i < type->key_count; i++)
+        if (type->key[i] == property)
+            return true;
+    return false;
+}
+
+/* Reads A,B as the columns of a link. Leaves link->property NULL if the rows have none of them besides their own key. */
+static sluice_status find_members(imp_job *job, imp_link *link, const char *names, sluice_error *err)
+{
+    const char *missing = NULL;
+    bool has_some = false;
+
+    for (size_t length; *names; names += length + (names[length] == ',')) {
+        length = strcspn(names, ",");
+        const char *name = imp_format(job, "%.*s", (int)length, names);
+        imp_property *member = imp_property_find(link->source, name);
+        if (link->member_count == ST_KEY_MEMBERS_MAX)
+            return refuse(link->option, "no key has so many columns", NULL, err);
+        link->members[link->member_count++] = member;
+        has_some |= member && !is_in_key(link->source, member);
+        if (!member)
+            missing = name;
+    }
+    if (missing && has_some)
+        return refuse(link->option, imp_format(job, "%s has no column \"%s\"", link->source->name, missing), NULL, err);
+    if (!missing)
+        link->property = link->members[0];
+    return SLUICE_OK;
+}
+
 static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error *err)
 {
     imp_job *job = in->job;
@@ -72,6 +114,8 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
             link->property = imp_property_find(type, name + length + 1);
         }
     }
+    if (!link->property && link->source && strchr(name + strlen(link->source->name), ','))
+        PF_TRY(find_members(job, link, name + strlen(link->source->name) + 1, err));
     if (!link->property && imp_is_recalled(job, "link", link->option))
         return SLUICE_OK;
     if (!link->property && link->source)
@@ -83,16 +127,13 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
         const char *types = imp_list_types(in, false, imp_format(job, "%.*s", (int)strcspn(name, "."), name));
         return refuse(link->option, imp_format(job, "expected TYPE.COLUMN=TYPE; %s", types), NULL, err);
     }
-    if (link->property->link)
+    if (link->property->link && link->member_count == 0)
         return refuse(link->option, "the column has another link", NULL, err);
-    if (link->source->edge || link->source->key_count != 1)
-        return refuse(
-            link->option,
-            imp_format(job, "%s has %s", link->source->name,
-                       link->source->edge ? "edges, not nodes" : "no single key column for edges to start at"),
-            imp_format(job, "if its rows are nodes, add --key %s",
-                       pf_word(word, imp_format(job, "%s=COLUMN", link->source->name))),
-            err);
+    if (link->source->edge)
+        return refuse(link->option, imp_format(job, "%s has edges, not nodes", link->source->name),
+                      imp_format(job, "if its rows are nodes, add --key %s",
+                                 pf_word(word, imp_format(job, "%s=COLUMN", link->source->name))),
+                      err);
     return SLUICE_OK;
 }
 
@@ -389,6 +430,55 @@ static void warn_of_column(imp_job *job, imp_link *link, const imp_trial *other)
                    source_of(job, link), link->target->name, other->lookup->column, imp_link_flag(job, &better));
 }
 
+static bool names_key_members(const imp_link *link)
+{
+    for (uint32_t i = 0; i < link->member_count; i++)
+        if (!is_in_key(link->target, imp_property_find(link->target, link->members[i]->name)))
+            return false;
+    return true;
+}
+
+/* The columns give the members of the target's key by their names if all are the same, and otherwise by their order. */
+static sluice_status settle_members(imp_job *job, imp_link *link, sluice_error *err)
+{
+    const imp_type *node = link->target;
+    char word[PF_WORD_BYTES];
+
+    if (link->column || link->form)
+        return refuse(link->option, "several columns can refer only to a key, and hold no lists", NULL, err);
+    if (node->key_count != link->member_count)
+        return refuse(link->option,
+                      imp_format(job, "the key of %s does not have %u columns", node->name, link->member_count),
+                      node->known ? NULL
+                                  : imp_format(job, "give it one with --key %s",
+                                               pf_word(word, imp_format(job, "%s=COLUMNS", node->name))),
+                      err);
+    if (!names_key_members(link))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < link->member_count; i++)
+        link->members[i] = imp_property_find(link->source, node->key[i]->name);
+    link->property = link->members[0];
+    return SLUICE_OK;
+}
+
+/* An earlier import has only seen no list. Where a list would silently become one node or no edge, the values decide again. */
+static void reopen_guessed_form(const imp_job *job, imp_link *link)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    if (!imp_is_recalled(job, "link", link->option))
+        return;
+    for (const imp_stored_link *stored = record->links.items; stored < record->links.items + record->links.count;
+         stored++) {
+        if (!stored->is_form_guessed || strcmp(imp_link_choice(record, stored), link->option) != 0)
+            continue;
+        link->names_form = false;
+        if (link->property->type == ST_STRING &&
+            (creates_targets(job, link) || imp_omits_dangling(job, link->source->first->source->table)))
+            link->form = IMP_FORM_NONE;
+    }
+}
+
 static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err)
 {
     imp_job *job = in->job;
@@ -396,6 +486,9 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
     imp_finding found;
     bool is_stored;
 
+    if (link->member_count > 0)
+        return settle_members(job, link, err);
+    reopen_guessed_form(job, link);
     /* These endpoints are arrays of a key's members, or row ids. */
     if (!link->column && !link->form && (node->key_count > 1 || (node->known && !node->key_count)))
         return SLUICE_OK;
@@ -459,7 +552,9 @@ sluice_status imp_list_links(imp_inference *in, sluice_error *err)
         PF_TRY(find_source(in, link, err));
         if (!link->property) /* a remembered link, whose column is in no input */
             continue;
-        *last = link->property->link = link;
+        if (link->member_count == 0)
+            link->property->link = link;
+        *last = link;
         last = &link->next;
     }
     return SLUICE_OK;
@@ -504,8 +599,7 @@ sluice_status imp_name_links(imp_inference *in, sluice_error *err)
     imp_job *job = in->job;
 
     IMP_EACH (imp_link, link, in->links) {
-        link->name =
-            link->label ? name_labelled(in, link) : imp_format(job, "%s_%s", link->source->name, link->property->name);
+        link->name = link->label ? name_labelled(in, link) : join_columns(job, link, '_', '_');
         const st_type_def *known = job->base ? st_schema_find(job->base, link->name) : NULL;
         if (known && !joins(job->base, known, link))
             return refuse(source_of(job, link),

@@ -84,8 +84,14 @@ static sluice_status mention_key(imp_inference *in, imp_group *group, sluice_err
     imp_mention mention = imp_mention_of(job, table, type->set);
     mention.key.row_hash = hash_row(table);
     mention.tag = key->columns[0];
-    if (!leaves_repeats_to_loader(job, type))
-        mention.text = (wk_name){table->cells[mention.tag].text, table->cells[mention.tag].length};
+    if (leaves_repeats_to_loader(job, type))
+        return imp_collect(job, &mention, err);
+    mention.text = (wk_name){table->cells[mention.tag].text, table->cells[mention.tag].length};
+    for (size_t i = 0; type->key_count > 1 && i < job->key.length; i++) /* for the message */
+        if (job->key.data[i] == '\0')
+            job->key.data[i] = ',';
+    if (type->key_count > 1)
+        mention.text = (wk_name){(const char *)job->key.data, job->key.length - 1};
     return imp_collect(job, &mention, err);
 }
 
@@ -122,6 +128,9 @@ static sluice_status note_repeat(imp_job *job, void *context, imp_key *first, bo
     const char *name = table->columns[mention->tag].name, *of = is_same_file ? "" : " of ";
     const char *place = imp_format(job, "line %" PRIu64 "%s%s", (uint64_t)first->line, of,
                                    is_same_file ? "" : job->tables[first->table].given.path);
+    const imp_type *type = reading->types[first->set - reading->first_set];
+    for (uint32_t i = 1; i < type->key_count; i++)
+        name = imp_format(job, "%s,%s", name, type->key[i]->name);
     wk_shown(mention->text.text, mention->text.length, shown);
     at.shown = imp_format(job, "column %s: the key %s is already on %s", name, shown, place);
     if (is_first_other)

@@ -29,6 +29,8 @@ bool imp_probes_graph(const imp_job *job)
 sluice_status imp_key_of_stored(imp_job *job, const st_column *members, uint32_t count, uint64_t row, sluice_error *err)
 {
     job->key.length = 0;
+    if (count == 1 && members->type == ST_STRUCT) /* an endpoint with a composite key */
+        return imp_key_of_stored(job, members->children, members->child_count, row, err);
     for (uint32_t i = 0; i < count; i++) {
         PF_TRY(st_value_text(&members[i], row, &job->key, err));
         PF_TRY(pf_buffer_append(&job->key, "", 1, err));

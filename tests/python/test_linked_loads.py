@@ -1,0 +1,215 @@
+"""Links: every load applies them, whatever identifies a node starts or ends one, and they travel with an export."""
+
+import contextlib
+import json
+from pathlib import Path
+from typing import Any
+
+import pyarrow
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+
+import sluice  # noqa: E402
+
+CITIES = "id,code\n1,OSL\n2,ROM\n3,BER\n"
+SHOPS = "id,name,city\n1,Ann,1\n2,Bo,1\n"
+MATCHES = "day,home,away\n01/02/2020,Peru,Fiji\n02/02/2020,Fiji,Peru\n"
+
+
+class Links(ProgramTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.enterContext(contextlib.chdir(self.folder))
+        self.at = "G"
+
+    def put(self, files: dict[str, str]) -> list[str]:
+        """A name is FILE or TYPE=FILE."""
+        for name, text in files.items():
+            Path(name.rpartition("=")[2]).write_text(text)
+        return list(files)
+
+    def give(self, command: str, files: dict[str, str], words: str = "") -> Any:
+        return self.done(command, self.at, *self.put(files), *words.split(), "--json").document
+
+    def refusal(self, code: str, command: str, files: dict[str, str], words: str = "") -> str:
+        said = str(self.run_program(command, self.at, *self.put(files), *words.split()).err)
+        self.assertIn(f"({code})", said)
+        return said
+
+    def query(self, text: str) -> list[tuple[Any, ...]]:
+        with sluice.Graph.open(self.at) as graph:
+            return sorted(tuple(row) for row in graph.query(text))
+
+    def edges(self) -> list[tuple[Any, ...]]:
+        return self.query("MATCH (s:Shop)-->(c:City) RETURN s.id, c.id")
+
+    def begin(self, words: str = "") -> None:
+        self.give("import", {"City.csv": CITIES, "Shop.csv": SHOPS}, f"--link Shop.city=City {words}")
+
+
+class Loads(Links):
+    def test_every_way_to_load_moves_the_edges(self) -> None:
+        def rows(*cities: int) -> list[dict[str, Any]]:
+            return [{"id": 1 + at, "name": "x", "city": city} for at, city in enumerate(cities)]
+
+        def in_parts() -> None:
+            with sluice.DistributedLoad(graph, 1) as load:
+                part = sluice.stage(self.at, load.ticket, 0, {"Shop": rows(3)}, mode="upsert")
+                load.commit([part], mode="upsert")
+
+        def upsert(name: str, text: str, words: str = "") -> None:
+            self.give("load", {name: text}, f"--mode upsert {words}")
+
+        plan = {"inputs": [{"file": "p.csv", "mappings": [{"type": "Shop", "columns": {"id": "a", "city": "b"}}]}]}
+        frame = pyarrow.Table.from_pylist(rows(2))
+        self.put({"plan.json": json.dumps(plan)})
+        writes = {
+            "insert": (lambda: graph.load({"Shop": rows(1, 1, 2)[2:]}), [(1, 1), (2, 1), (3, 2)]),
+            "dicts": (lambda: graph.load({"Shop": rows(2)}, mode="upsert"), [(1, 2), (2, 1)]),
+            "frame": (lambda: graph.load({"Shop": frame}, mode="upsert"), [(1, 2), (2, 1)]),
+            "dry run": (lambda: graph.load({"Shop": rows(2)}, mode="upsert", dry_run=True), [(1, 1), (2, 1)]),
+            "by label": (lambda: graph.load({":Shop": rows(2)}, mode="upsert"), [(1, 2), (2, 1)]),
+            "sync": (lambda: graph.load({"Shop": rows(2)}, mode="sync"), [(1, 2)]),
+            "overwrite": (lambda: graph.load({"Shop": rows(2, 3)}, mode="overwrite"), [(1, 2), (2, 3)]),
+            "in parts": (in_parts, [(1, 3), (2, 1)]),
+            "respelled": (lambda: upsert("Shop=a.csv", "City,ID\n3,2\n"), [(1, 1), (2, 3)]),
+            "late member": (lambda: upsert("Shop=a.jsonl", '{"id":1,"name":"y"}\n{"id":2,"City":3}'), [(1, 1), (2, 3)]),
+            "no header": (lambda: upsert("Shop=a.csv", "2,Bo,3\n", "--no-header"), [(1, 1), (2, 3)]),
+            "evolve": (lambda: upsert("Shop=a.csv", "id,city,age\n1,,3\n", "--evolve"), [(2, 1)]),
+            "plan": (lambda: upsert("Shop=p.csv", "a,b\n1,3\n", "--plan plan.json"), [(1, 3), (2, 1)]),
+            "other column": (lambda: upsert("Shop=a.csv", "id,name\n1,y\n"), [(1, 1), (2, 1)]),
+            "skipped row": (
+                lambda: self.run_skipping("id,name,city\n1,Ann,3\n3,Cy,2\n3,Di,1\n"),
+                [(1, 1), (2, 1), (3, 2)],
+            ),
+            "with the edges": (
+                lambda: graph.load({"Shop": rows(2), "Shop_city": [{"from": 1, "to": 3}]}, mode="sync"),
+                [(1, 3)],
+            ),
+            "statement": (lambda: graph.query("MATCH (s:Shop) SET s.city = 2"), [(1, 1), (2, 1)]),
+        }
+        for self.at, words in ("closed", ""), ("open", "--open"):
+            self.begin(words)
+            graph = self.enterContext(sluice.Graph.open(self.at))
+            for name, (write, edges) in writes.items():
+                with self.subTest(name, graph=self.at):
+                    write()
+                    self.assertEqual(self.edges(), edges)
+                graph.revert(2)
+
+    def run_skipping(self, text: str) -> None:
+        with sluice.Graph.open(self.at) as graph:
+            graph.load({"Shop": self.put({"a.csv": text})[0]}, on_error="skip", rejects=[])
+
+    def test_a_retry_returns_the_first_commit(self) -> None:
+        self.begin()
+        files, words = {"Shop=a.csv": "id,city\n1,2\n"}, "--mode upsert --op-id 01a2e490-d999-76eb-8d48-f11f9c68117f"
+        first = self.give("load", files, words)
+        self.give("load", {"Shop=b.csv": "id,city\n1,3\n"}, "--mode upsert")
+        again = self.give("load", files, words)
+        self.assertEqual((again["commit"], again["repeated"], self.edges()), (first["commit"], True, [(1, 3), (2, 1)]))
+        self.refusal("IDEMPOTENCY_CONFLICT", "load", {"Shop=a.csv": "id,city\n1,1\n"}, words)
+
+    def test_only_a_file_of_the_remembered_name_gets_its_format(self) -> None:
+        self.give("import", {"T.csv": "id;x;w\n1;1,5;a\n2;2,5;?\n"}, "--decimal-comma --null ?")
+        self.done("export", "G", "out", "--format", "csv")
+        text = "id;w\n1;?\n"
+        cases = [("T=T.csv", "", None), ("T=T-2026-03-01.csv", "", None), ("T=other.csv", "", "?")]
+        for name, words, value in [*cases, ("T=T.csv", "--no-as-before", "?")]:
+            self.give("load", {name: text}, f"--mode upsert {words}")
+            self.assertEqual(self.query("MATCH (t:T {id: 1}) RETURN t.w"), [(value,)], (name, words))
+        self.assertEqual(self.give("load", {}, "T=out/T.csv --mode sync")["updated"], 1)
+        self.assertIsNone(self.give("import", {}, "T=out/T.csv --mode sync")["commit"])
+        self.assertEqual(self.query("MATCH (t:T) RETURN t.x"), [(1.5,), (2.5,)])
+
+    def test_a_referenced_value_changes_only_with_the_rows_that_refer_to_it(self) -> None:
+        self.give("import", {"City.csv": CITIES, "Shop.csv": "id,city\n1,ROM\n2,ROM\n"}, "--link Shop.city=City.code")
+        moved = "id,code\n2,OLD\n4,ROM\n"
+        for command in "import", "load":
+            for shops in {}, {"Shop=Shop.csv": "id,city\n1,ROM\n"}:
+                said = self.refusal("CONSTRAINT_ENDPOINT", command, {"City=City.csv": moved, **shops}, "--mode upsert")
+                self.assertIn("City.csv:2: column code", said)
+        self.give("load", {"City=City.csv": "id,code\n2,ROM\n3,BRN\n"}, "--mode upsert")
+        self.give("load", {"City=City.csv": moved, "Shop=Shop.csv": "id,city\n1,ROM\n2,OLD\n"}, "--mode upsert")
+        self.assertEqual(self.edges(), [(1, 4), (2, 2)])
+
+    def test_a_sync_needs_all_columns_that_fill_one_type_of_edges(self) -> None:
+        files = {"City.csv": CITIES, "Shop.csv": "id,a,b\n1,1,2\n"}
+        self.give("import", files, "--link Shop.a=City:IN --link Shop.b=City:IN")
+        for command in "import", "load":
+            said = self.refusal("CONSTRAINT_CHECK", command, {"Shop=Shop.csv": "id,a\n1,1\n"}, "--mode sync --keep b")
+            self.assertIn("several linked columns fill the edges IN", said)
+
+
+class LaterNights(Links):
+    def test_a_first_list_is_read_as_on_a_first_night(self) -> None:
+        for self.at, target, names in ("guessed", "G", ["a", "b"]), ("stated", "G[one]", ["a", "a|b", "b"]):
+            self.give("import", {"M.csv": "id,g\n1,a\n2,b\n"}, f"--link M.g={target} --create-nodes")
+            self.give("import", {"M.csv": "id,g\n1,a\n2,b\n3,a\n"}, "--mode sync")
+            self.give("import", {"M.csv": "id,g\n1,a\n2,b\n3,a|b\n"}, "--mode sync")
+            self.assertEqual([name for (name,) in self.query("MATCH (g:G) RETURN g.id")], names)
+
+    def test_an_update_finds_its_id_space_in_a_file_of_any_name(self) -> None:
+        self.give("import", {"user.csv": "uid:ID(User),name,:LABEL\n1,a,Person\n2,b,Person\n"})
+        self.give("import", {"delta.csv": "uid:ID(User),name,:LABEL\n1,A,Person\n3,c,Person\n"}, "--mode upsert")
+        self.assertEqual(self.query("MATCH (p:Person) RETURN p.uid, p.name"), [(1, "A"), (2, "b"), (3, "c")])
+
+    def test_only_a_file_that_looks_renamed_is_refused(self) -> None:
+        self.begin()
+        self.give("import", {"Pet.csv": "id,kind,legs\n1,cat,4\n"}, "--strict --mode sync")
+        self.give("import", {"Bar.csv": SHOPS}, "--strict")
+        for name, words in ("stores.csv", "--mode sync"), ("Shop_new.csv", ""):
+            said = self.refusal("CONSTRAINT_CHECK", "import", {name: SHOPS}, f"--strict {words}")
+            self.assertIn("file-unknown", said)
+
+
+class Identities(Links):
+    def homes(self) -> list[tuple[Any, ...]]:
+        return self.query("MATCH (m:Match)-[:WON]->(t) RETURN m.day.day, t.id")
+
+    def test_a_composite_key_starts_a_link(self) -> None:
+        matches = "day,home,winner\n01/02/2020,Peru,Fiji\n02/02/2020,Peru,Peru\n"
+        words = "--key Match=day,home --link Match.winner=Team:WON --create-nodes --date-format %d/%m/%Y"
+        self.give("import", {"Match.csv": matches}, words)
+        self.assertEqual(self.homes(), [(1, "Fiji"), (2, "Peru")])
+        for command, winner in ("import", "Peru"), ("load", "Fiji"):
+            self.give(command, {"Match=Match.csv": f"day,home,winner\n01/02/2020,Peru,{winner}\n"}, "--mode upsert")
+            self.assertEqual(self.homes(), [(1, winner), (2, "Peru")])
+
+    def test_a_repeated_composite_key_is_shown_whole(self) -> None:
+        said = self.refusal("KEY_CONFLICT", "import", {"M.csv": "a,b,c\n1,x,1\n1,x,2\n"}, "--key M=a,b")
+        self.assertRegex(said, "1, ?.?x")
+
+    def test_rows_without_a_key_start_a_link(self) -> None:
+        words = "--key Match= --link Match.home=Team:WON --create-nodes --date-format %d/%m/%Y"
+        self.give("import", {"Match.csv": MATCHES}, words)
+        self.assertEqual(self.homes(), [(1, "Peru"), (2, "Fiji")])
+        self.give("load", {"Match=Match.csv": "day,home,away\n03/02/2020,Fiji,Peru\n"})
+        self.assertEqual(self.homes(), [(1, "Peru"), (2, "Fiji"), (3, "Fiji")])
+        self.give("import", {"Match.csv": MATCHES.replace("Fiji,Peru", "Peru,Peru")}, "--mode overwrite")
+        self.assertEqual(self.homes(), [(1, "Peru"), (2, "Peru")])
+        said = self.refusal("USAGE", "import", {"Match.csv": MATCHES}, "--mode sync")
+        self.assertIn("give the node type a key, or use --mode overwrite", said)
+
+    def test_several_columns_end_a_link(self) -> None:
+        def goals() -> list[tuple[Any, ...]]:
+            return self.query("MATCH (g:Goal)-[:IN]->(m) RETURN g.id, m.home")
+
+        files = {"Match.csv": MATCHES, "Goal.csv": "id,home,day\n1,Peru,01/02/2020\n2,Fiji,02/02/2020\n3,,\n"}
+        words = "--key Match=day,home --key Goal=id --link Goal.home,day=Match:IN --date-format %d/%m/%Y"
+        self.give("import", files, words)
+        self.assertEqual(goals(), [(1, "Peru"), (2, "Fiji")])
+        self.assertIn("Goal.day,home=Match:IN", self.done("imports", "show", "G").out)
+        self.assertIsNone(self.give("import", files, "--mode sync")["commit"])
+        self.give("import", {"Goal.csv": "id,home,day\n1,Fiji,02/02/2020\n2,,\n"}, "--mode upsert")
+        self.give("load", {"Goal=Goal.csv": "id,home,day\n3,Peru,01/02/2020\n"}, "--mode upsert")
+        self.assertEqual(goals(), [(1, "Fiji"), (3, "Peru")])
+        for command in "import", "load":
+            self.refusal("USAGE", command, {"Goal=Goal.csv": "id,home\n1,Peru\n"}, "--mode upsert")
+        self.done("imports", "forget", "G", "Goal.day,home")
+        self.assertNotIn("--link", self.done("imports", "show", "G").out)
+
+
+if __name__ == "__main__":
+    main()
