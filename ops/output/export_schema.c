@@ -1,6 +1,7 @@
 /* See export_schema.h. */
 #include "ops/output/export_schema.h"
 
+#include "ops/input/import/record.h"
 #include "store/schema/checker.h"
 #include "store/schema/constant.h"
 
@@ -30,7 +31,8 @@ sluice_status op_export_schema_text(op_call *call, pf_buffer *text, sluice_error
     for (uint32_t t = 0; t < schema->type_count; t++)
         for (uint32_t i = 0; i < schema->types[t].property_count; i++)
             PF_GOTO(status, done, omit_invalid_default(call, &schema->types[t], &schema->types[t].properties[i], err));
-    status = st_schema_format(schema, text, err);
+    PF_GOTO(status, done, st_schema_format(schema, text, err));
+    status = imp_record_export(st_snapshot_view(call->snapshot), text, err);
 done:
     st_schema_free(schema);
     return status;

@@ -515,11 +515,17 @@ static sluice_status parse_points(const st_schema_parser *parser, const st_node 
 
 static sluice_status parse_root(const st_schema_parser *parser, const st_node *root, st_schema *schema)
 {
-    static const char *const members[] = {
-        "nodes",       "edges",         "open",
-        "rules",       "shared_labels", "shared_types",
-        "merge_rules", "points",        "text_marks" /* describes an export's files */,
-        NULL};
+    static const char *const members[] = {"nodes",
+                                          "edges",
+                                          "open",
+                                          "rules",
+                                          "shared_labels",
+                                          "shared_types",
+                                          "merge_rules",
+                                          "points",
+                                          "text_marks" /* describes an export's files */,
+                                          "imports" /* the record that an export carries */,
+                                          NULL};
     void *array = NULL;
     PF_TRY(st_schema_expect_members(parser, root, members));
     const st_node *nodes = st_node_member(root, "nodes"), *edges = st_node_member(root, "edges");

@@ -163,6 +163,24 @@ class LaterNights(Links):
             said = self.refusal("CONSTRAINT_CHECK", "import", {name: SHOPS}, f"--strict {words}")
             self.assertIn("file-unknown", said)
 
+    def test_the_record_travels_with_an_export(self) -> None:
+        self.give("import", {"A.csv": "id\n1\n"})
+        self.begin("--null ?")
+        files = {"M.csv": "a,b\n1,2\n", "N.csv": "id,x,y\n7,1,2\n"}
+        self.give("import", files, "--key M=a,b --key N=id --link N.x,y=M")
+        remembered = sorted(self.done("imports", "show", "G").out.splitlines())
+        for form in "csv", "parquet", "graphml":
+            with self.subTest(form):
+                self.done("export", "G", form, "--format", form)
+                self.at = f"from_{form}"
+                self.give("import", {}, form)
+                self.assertEqual(sorted(self.done("imports", "show", self.at).out.splitlines()), remembered)
+                self.give("import", {"Shop.csv": "id,name,city\n1,?,2\n2,Bo,1\n"}, "--mode sync --evolve")
+                self.assertEqual(self.edges(), [(1, 2), (2, 1)])
+                self.assertEqual(self.query("MATCH (s:Shop {id: 1}) RETURN s.name"), [(None,)])
+                self.give("import", {"N.csv": "id,x,y\n7,1,2\n"}, "--mode upsert")
+                self.assertEqual(self.done("imports", "show", self.at).out.count("N.x,y="), 1)
+
 
 class Identities(Links):
     def homes(self) -> list[tuple[Any, ...]]:

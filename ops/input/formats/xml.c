@@ -658,6 +658,7 @@ static sluice_status close_element(reader *r)
     if (f->tag == DESC) {
         if (r->sink->elements || r->table->schema || strncmp(text, OP_GRAPHML_SCHEMA, mark) != 0)
             return SLUICE_OK;
+        r->job->exported_text = imp_format(r->job, "%s", text + mark);
         return st_schema_parse(text + mark, strlen(text + mark),
                                imp_format(r->job, "the schema in %s", r->table->given.path), &r->table->schema, r->err);
     }

@@ -26,6 +26,8 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
     PF_TRY(imp_read_base(job, err));
     imp_note_retry(job);
     PF_TRY(imp_open_export(job, err));
+    if (job->exported)
+        job->exported_text = imp_format(job, "%.*s", (int)job->schema_text.length, (const char *)job->schema_text.data);
     PF_TRY(imp_recall_inputs(job, err));
     co_load_input *inputs = (void *)job->inputs.data;
     uint32_t count = (uint32_t)(job->inputs.length / sizeof *inputs);

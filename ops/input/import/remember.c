@@ -644,8 +644,8 @@ static sluice_status remember(recording *r, const st_view *base, const st_schema
     r->changes_graph = r->delta->edit_count > 0 || st_delta_changes_schema(r->delta);
     r->record = (imp_record){.schema = schema, .arena = &job->arena};
     PF_TRY(imp_record_read(base, &r->record, err));
-    if (job->exported || job->tables->schema)
-        return SLUICE_OK;
+    if (job->exported_text)
+        return imp_record_adopt(&r->record, job->exported_text, r->delta, err);
     for (size_t i = 0; i < r->record.readings.count; i++)
         r->order = r->record.readings.items[i].order >= r->order ? r->record.readings.items[i].order + 1 : r->order;
     IMP_NEW(job, r->named, job->table_count);
