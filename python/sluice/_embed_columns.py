@@ -112,14 +112,25 @@ def _list_labels(name: str, declared: Document) -> list[str]:
     return list(declared.get("labels", [declared.get("label", name)]))
 
 
+def _has_further_label(target: Target, labels: list[str], further: str) -> bool:
+    """Does a node with all of `labels` also have the label `further`?"""
+    pattern = "".join(":`" + label.replace("`", "``") + "`" for label in labels)
+    statement = f"MATCH (n{pattern}) WHERE $further IN labels(n) RETURN 1 LIMIT 1"
+    return bool(list(target.graph.query(statement, {"further": further}, branch=target.branch)))
+
+
 def find_lengths(target: Target, schema: Document) -> dict[str, int]:
-    """The dimensions of each vector index on the property that has a label of the target."""
+    """The dimensions of each vector index on the property that has a label of the target, or of one of its nodes."""
     types = target.list_types(schema)
     if target.name in types:
-        labels = set(_list_labels(target.name, types[target.name]))
+        text, labels = target.name, _list_labels(target.name, types[target.name])
     else:
         text = target.name[2:-1] if target.name.startswith("[:") else target.name
-        labels = {text, *(each.strip("`").replace("``", "`") for each in re.findall(r"(?:`[^`]*`)+|[^:]+", text))}
+        labels = [each.strip("`").replace("``", "`") for each in re.findall(r"(?:`[^`]*`)+|[^:]+", text)]
+
+    def covers_a_row(label: str) -> bool:
+        return label in (text, *labels) or (not target.is_edge and _has_further_label(target, labels, label))
+
     kind = "edges" if target.is_edge else "nodes"
     indexes = [{**rule, "labels": rule.get(kind, ())} for rule in schema.get("rules", ())]
     for type, declared in types.items():
@@ -131,7 +142,7 @@ def find_lengths(target: Target, schema: Document) -> dict[str, int]:
         if index["kind"] == "vector"
         and index["on"] in (target.property, [target.property])
         and index.get("dimensions")
-        and labels.intersection(index["labels"])
+        and any(map(covers_a_row, index["labels"]))
     }
 
 

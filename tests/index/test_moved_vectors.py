@@ -315,6 +315,15 @@ class MovedVectors(ProgramTest):
         self.graph.query(index(2))
         self.assertEqual((self.column(), len(self.graph.query(NEAR, {"vector": WIDE}).all())), ([WIDE] * 2, 2))
 
+    def test_embed_respects_the_index_of_a_further_label(self) -> None:
+        self.create(rows=2)
+        self.graph.query(index(3).replace(":Doc", ":Draft"))
+        self.graph.query("MATCH (d:Doc) WITH d LIMIT 1 SET d:Draft")
+        with self.assertRaisesRegex(sluice.SluiceError, "2 dimensions .* the index v has 3"):
+            self.embed(WIDE)
+        self.graph.query("MATCH (d:Draft) REMOVE d:Draft")
+        self.assertEqual(self.embed(WIDE), 2)
+
     def test_embed_before_any_text(self) -> None:
         self.create(rows=1)
         with self.assertRaisesRegex(sluice.SluiceError, "^no row of :Doc has the property body .* spelling"):
