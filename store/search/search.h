@@ -47,7 +47,7 @@ typedef struct st_search_request {
     bool literal; /* quotation marks in the text make no phrases */
     bool lucene;  /* the text is in Lucene's classic syntax */
     /* With `lucene`, for text that may be prose: the names that a colon can follow as properties, up to a NULL. Any other
-     * name is then text, and a word with a final ? also matches without it. */
+     * name is then text, a word with a final ? also matches without it, and invalid text is searched as words. */
     const char *const *fields;
     const char *vector; /* a JSON array, or little-endian floats in base64 */
     bool exact;         /* compare with every row */

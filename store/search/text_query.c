@@ -271,8 +271,12 @@ sluice_status st_query_parse(st_text_query *query, const st_search_request *requ
     memset(query->initials, !st_analyzer_keeps_initial(query->analyzer), sizeof query->initials);
     query->mixed_case = strpbrk(text, "abcdefghijklmnopqrstuvwxyz") != NULL;
     PF_TRY(st_query_add_clause(query, 0, ST_MUST, err));
-    PF_TRY(request->lucene ? parse_lucene_or_plain(query, request, err)
-                           : parse_plain(query, text, request->literal, err));
+    if (!request->lucene)
+        PF_TRY(parse_plain(query, text, request->literal, err));
+    else if (request->fields) /* it may be prose */
+        PF_TRY(parse_lucene_or_plain(query, request, err));
+    else
+        PF_TRY(st_query_parse_lucene(query, request, err));
     query->flat = query->clauses.items[0].scores = query->clauses.items[0].required = true;
     mark_groups(query);
     for (size_t i = 1; i < query->clauses.count; i++)

@@ -93,6 +93,7 @@ class Lucene(unittest.TestCase):
         for text in ("car AND", "OR car", "(car", "car)", '"car', "car^", "car\\", "[car]", "/car(/", "--car", deep):
             self.assertEqual(list(self.find(text)), [2], text)
             self.assertIn("not in Lucene's syntax", self.warnings)
+            self.assertRaises(sluice.SluiceError, self.graph.search, "D", text, lucene=True)
         for options in ({"limit": -1}, {"skip": "1"}, {"analyzer": "klingon"}, {"lucene": "no"}):
             self.assertRaises(sluice.SluiceError, self.find, "car", **options)
         self.assertRaisesRegex(sluice.SluiceError, "128 patterns", self.find, " ".join(f"a{i}*" for i in range(129)))
