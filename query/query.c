@@ -8,6 +8,7 @@
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_statistics.h"
 #include "query/graph/id_form.h"
+#include "query/graph/usage.h"
 #include "query/plan/mismatches.h"
 #include "query/run/memory_report.h"
 #include "query/statement.h"
@@ -330,6 +331,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     *ret_run = NULL;
     qy_pacer planning = {.options = options};
     qy_graph_begin(graph, (st_watch){qy_pace, &planning});
+    qy_usage_next_statement(graph);
     qy_choose_id_form(graph, options->parameters);
     graph->repeats_commit = options->repeats_commit;
     /* A run with a limit on its steps is meant to be small, so it neither makes files nor evicts the caches of others. */
@@ -503,7 +505,9 @@ static sluice_status run_nested(qy_context *cx, qy_statement *statement, bool is
     unlocated.text = NULL;
     inner.run->ast = &unlocated;
     inner.run->cx.statements = cx->statements;
+    qy_usage_next_statement(cx->graph);
     sluice_status status = collect_rows(cx, inner.run, rows);
+    qy_usage_next_statement(cx->graph);
     if (status == SLUICE_RESOURCE_LIMIT)
         (void)qy_explain_memory(inner.run);
     if (status == SLUICE_OK)

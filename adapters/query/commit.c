@@ -51,7 +51,7 @@ sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *e
     qy_graph *graph = NULL;
     qy_effect_free(&writer->effect);
     PF_TRY(qy_graph_open(write->base, &seed, &graph, err));
-    sluice_status status = writer->options ? qy_usage_begin(graph, err) : SLUICE_OK; /* a guest is never redone */
+    sluice_status status = qy_usage_begin(graph, err);
     if (status == SLUICE_OK)
         status = writer->run(writer, graph, &seed, err);
     if (status == SLUICE_OK)

@@ -1,6 +1,7 @@
 /* See query/graph/increments.h. */
 #include "query/graph/increments.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/usage.h"
 #include "store/schema/property_rules.h"
 #include "store/state/assignments.h"
 #include <math.h>
@@ -23,6 +24,7 @@ static qy_written_property *find_written(qy_written_properties *written, const q
 static sluice_status add_written(qy_written_properties *written, pf_arena *arena, const qy_written_property *added,
                                  sluice_error *err)
 {
+    written->uses_former_value |= added->uses_former_value;
     if (written->is_incomplete)
         return SLUICE_OK;
     qy_written_property *property = find_written(written, added);
@@ -70,15 +72,15 @@ static sluice_status note_property(qy_graph *graph, qy_ref element, qy_name *nam
 sluice_status qy_note_written(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
                               sluice_error *err)
 {
-    const qy_written_property added = {.is_assigned = !is_increment, .uses_former_value = is_increment};
+    qy_written_property added = {.is_assigned = !is_increment, .uses_former_value = is_increment};
+    if (!is_increment && !qy_is_new(element) && qy_has_kind(value, QY_NUMBERS))
+        added.uses_former_value = qy_was_read_earlier(graph, qy_table_of(graph, element), name);
     return note_property(graph, element, name, value, added, err);
 }
 
 sluice_status qy_note_derived(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err)
 {
     const qy_written_property added = {.is_assigned = true, .uses_former_value = true};
-    if (!qy_has_kind(value, QY_NUMBERS))
-        return SLUICE_OK;
     return note_property(graph, element, name, value, added, err);
 }
 
@@ -87,6 +89,7 @@ sluice_status qy_effect_add_written(qy_effect *effect, const qy_graph *graph, sl
     for (size_t i = 0; i < graph->written.all.count; i++)
         PF_TRY(add_written(&effect->written, &effect->arena, &graph->written.all.items[i], err));
     effect->written.has_new_rows |= graph->written.has_new_rows;
+    effect->written.uses_former_value |= graph->written.uses_former_value;
     effect->written.is_incomplete |= graph->written.is_incomplete;
     return SLUICE_OK;
 }
@@ -106,7 +109,7 @@ sluice_status qy_effect_mark(const qy_effect *effect, const st_schema *schema, s
     uint32_t first_values = 0;
     size_t count = 0;
     if (written->is_incomplete)
-        return SLUICE_OK;
+        return written->uses_former_value ? st_mark_all_derived(delta, err) : SLUICE_OK;
     for (size_t i = 0; i < written->all.count; i++) {
         const qy_written_property *property = &written->all.items[i];
         const uint64_t key = st_property_key(property->table, property->column ? property->column : property->name);

@@ -1,7 +1,8 @@
 /*
  * Which properties the statements of a graph have changed only by increments, for the commit's mark
  * (store/state/assignments.h). One assignment to a property, in any row of its table, cancels all its increments.
- * The property then counts as derived, as it does if an assignment may have used its former value.
+ * The property then counts as derived, as it does if an assignment may have used its former value. The binder finds that
+ * within one statement. A number may also come from an earlier or enclosing statement that has read the property.
  *
  * The *first values* of new rows are recorded apart from the changes of stored rows, because a merge adds them up only if
  * both sides have created the row. Only those that are numbers other than 0 can miscount.
@@ -26,7 +27,8 @@ typedef struct qy_written_properties {
     PF_ARRAY(qy_written_property) all; /* in the arena of the graph or effect */
     size_t last;                       /* the one that was found last */
     bool has_new_rows;
-    bool is_incomplete; /* there were too many, so the commit gets no mark */
+    bool uses_former_value; /* of any property, also one that is not listed */
+    bool is_incomplete;     /* there were too many, so the mark can name none */
 } qy_written_properties;
 
 /* qy_graph_set, for a value that is the property's own plus an amount (graph_write.c). */

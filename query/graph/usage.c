@@ -66,6 +66,8 @@ void qy_use_table(qy_graph *graph, const qy_table *table, qy_table_use kind)
     use->is_listed |= kind == QY_LISTS && !graph->usage->is_searching;
     use->is_yielded |= kind == QY_YIELDS;
     use->reads_all |= kind == QY_READS_ALL;
+    if (kind == QY_READS_ALL && !use->first_reader_of_all)
+        use->first_reader_of_all = graph->usage->statement;
     use->creates |= kind == QY_CREATES_ROWS;
     use->deletes |= kind == QY_DELETES_ROWS;
     use->writes_extra |= kind == QY_WRITES_EXTRA;
@@ -75,6 +77,12 @@ void qy_usage_set_tentative(qy_graph *graph, bool is_tentative)
 {
     if (graph->usage)
         graph->usage->is_tentative = is_tentative;
+}
+
+void qy_usage_next_statement(qy_graph *graph)
+{
+    if (graph->usage)
+        graph->usage->statement++;
 }
 
 bool qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot)
@@ -125,13 +133,36 @@ void qy_use_property(qy_graph *graph, const qy_table *table, const qy_name *name
         return;
     pf_arena *arena = &graph->usage->arena;
     qy_used_property *known = find_property(use, qy_name_text(name));
-    if (known)
-        known->uses |= uses;
-    else if (use->properties.count == PROPERTIES_MAX)
+    if (!known && use->properties.count == PROPERTIES_MAX) {
         qy_use_everything(graph);
-    else if (PF_ARENA_RESERVE(arena, &use->properties, 1, NULL) == SLUICE_OK)
-        use->properties.items[use->properties.count++] =
-            (qy_used_property){{pf_arena_copy(arena, name->text, name->length), .length = name->length}, uses};
+        return;
+    }
+    if (!known) {
+        if (PF_ARENA_RESERVE(arena, &use->properties, 1, NULL) != SLUICE_OK)
+            return;
+        known = &use->properties.items[use->properties.count++];
+        *known = (qy_used_property){.name = {pf_arena_copy(arena, name->text, name->length), .length = name->length}};
+    }
+    known->uses |= uses;
+    if (uses & QY_USE_READ && !known->first_reader)
+        known->first_reader = graph->usage->statement;
+}
+
+static bool is_earlier(const qy_usage *usage, uint64_t statement)
+{
+    return statement > 0 && statement < usage->statement;
+}
+
+bool qy_was_read_earlier(const qy_graph *graph, const qy_table *table, const qy_name *name)
+{
+    if (!graph->usage || graph->usage->statement <= 1 || !table->stored)
+        return false;
+    qy_table_usage *use = get_usage(graph, table);
+    if (!use) /* the record is incomplete */
+        return true;
+    const qy_used_property *known = find_property(use, qy_name_text(name));
+    return is_earlier(graph->usage, use->first_reader_of_all) ||
+           (known && is_earlier(graph->usage, known->first_reader));
 }
 
 /* ---- searches ---- */

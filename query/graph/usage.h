@@ -15,6 +15,9 @@
  * The used values are a row's key, its labels, and the properties that were read in any row of its table. A property is
  * known by its name, whether a column or `_extra` holds it.
  *
+ * The usage also knows which statement first read a property, because a later one may get that value as a parameter
+ * (query/graph/increments.h).
+ *
  * Invariant: code that finds stored rows or reads their properties calls one of the qy_use functions.
  */
 #ifndef QUERY_GRAPH_USAGE_H
@@ -32,12 +35,14 @@ enum { QY_USE_READ = 1, QY_USE_WRITTEN = 2 }; /* of a property, in stored rows *
 typedef struct qy_used_property {
     qy_name name; /* ends with a zero byte */
     unsigned uses;
+    uint64_t first_reader; /* a qy_usage.statement, or 0 */
 } qy_used_property;
 
 typedef struct qy_table_usage {
     uint64_t table;
     bool is_listed, is_reached, is_yielded, is_sought_by_endpoints;
-    bool reads_all; /* properties */
+    bool reads_all;               /* properties */
+    uint64_t first_reader_of_all; /* a qy_usage.statement, or 0 */
     bool creates, deletes, writes_extra;
     PF_ARRAY(qy_used_property) properties;
     PF_ARRAY(qy_names) searches; /* the properties by which rows were sought */
@@ -51,6 +56,7 @@ typedef struct qy_usage {
     PF_ARRAY(uint64_t) sought;         /* hashes, in a temporary file if they are many */
     uint64_t examined;                 /* rows */
     uint64_t memory_limit;             /* of the last statement */
+    uint64_t statement;                /* rises when a statement begins, and when a nested one ends */
     bool reads_schema;
     bool has_algorithm; /* one that could have had the option `snapshot` */
     bool has_snapshot;  /* one that had it */
@@ -67,6 +73,9 @@ typedef struct qy_usage {
 /* Before the first statement of a writable graph. */
 sluice_status qy_usage_begin(qy_graph *graph, sluice_error *err);
 void qy_usage_set_tentative(qy_graph *graph, bool is_tentative);
+void qy_usage_next_statement(qy_graph *graph);
+/* May an earlier or enclosing statement, or a nested one that has ended, have read the property in a stored row? */
+bool qy_was_read_earlier(const qy_graph *graph, const struct qy_table *table, const qy_name *name);
 bool qy_usage_has_snapshot(const qy_graph *graph);
 size_t qy_usage_footprint(const qy_graph *graph); /* bytes, also those in temporary files */
 /* Both after the last one. The caller frees the result, which is NULL if the usage is incomplete. */

@@ -196,7 +196,9 @@ static sluice_status store_assignment(qy_run *run, const qy_update *update, cons
     if (is_number && (update->is_increment || (update->is_first_increment && qy_is_new(element))))
         return qy_graph_increment(run->graph, element, a->name, a->value, run->cx.err);
     PF_TRY(qy_graph_set(run->graph, element, a->name, a->value, run->cx.err));
-    if (update->sources.count == 0)
+    /* Other values accumulate only by + and -, as a list or a date does. A function such as toLower can be repeated. */
+    const bool may_accumulate = is_number || (update->is_sum && a->value.kind != QY_NULL);
+    if (!may_accumulate || (!update->is_increment && update->sources.count == 0))
         return SLUICE_OK;
     return qy_note_derived(run->graph, element, a->name, a->value, run->cx.err);
 }
@@ -219,6 +221,8 @@ static sluice_status assign(qy_run *run, const qy_update *updates, size_t count)
 
 static sluice_status note_entry(qy_run *run, qy_ref element, qy_value key, qy_value value)
 {
+    if (!qy_has_kind(value, QY_NUMBERS))
+        return SLUICE_OK;
     return qy_note_derived(run->graph, element, &(qy_name){.text = key.text, .length = key.length}, value, run->cx.err);
 }
 
@@ -230,7 +234,7 @@ static sluice_status note_derived_entries(qy_run *run, qy_ref element, qy_value 
         const qy_value *value = qy_map_find(map, key);
         return value ? note_entry(run, element, key, *value) : SLUICE_OK;
     }
-    for (uint32_t i = 0; (read->args.items[1]->kinds & QY_IS(QY_STRING)) && i < map.length; i++)
+    for (uint32_t i = 0; qy_may_read_any_property(read) && i < map.length; i++)
         PF_TRY(note_entry(run, element, map.entries[i].key, map.entries[i].value));
     return SLUICE_OK;
 }

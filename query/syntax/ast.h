@@ -131,6 +131,7 @@ typedef struct qy_update {
     bool continues; /* it and the previous item of its SET assign properties of the same expression */
     /* Bound (bind_increment.c): it adds an amount to the property; it does so if the element is new. */
     bool is_increment, is_first_increment;
+    bool is_sum;      /* bound: the value is the result of + or - */
     qy_exprs sources; /* bound: the reads by which the value may depend on a property that it replaces */
     qy_pattern *pattern;
     qy_expr *target, *value;
@@ -139,6 +140,8 @@ typedef struct qy_update {
     struct qy_rule_command *rule;
 } qy_update;
 typedef PF_ARRAY(qy_update) qy_updates;
+/* Of one of qy_update.sources: false if it names its property, or takes an item of a list. */
+bool qy_may_read_any_property(const qy_expr *read);
 
 /* A column of WITH or RETURN, a sort key, or a field of YIELD. */
 typedef struct qy_item {

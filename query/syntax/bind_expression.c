@@ -279,7 +279,7 @@ static sluice_status bind_function(qy_binder *b, qy_expr *e)
     for (size_t i = 0; i < e->args.count; i++)
         PF_TRY(qy_bind_typed(b, e->args.items[i], qy_argument_kinds(e->function, i), e->function->name));
     e->kinds = e->function->result;
-    return SLUICE_OK;
+    return qy_note_call(b, e);
 }
 
 static sluice_status bind_aggregate(qy_binder *b, qy_expr *e)

@@ -60,17 +60,43 @@ sluice_status qy_note_read(qy_binder *b, qy_expr *read)
     return b->ast->query->writes && has_properties ? QY_PUSH(b, &b->reads, read) : SLUICE_OK;
 }
 
+/* May the expression be an element or a copy of one? A stored property is neither. */
+static bool may_hold_properties(const qy_binder *b, const qy_expr *e)
+{
+    return (e->kinds & (QY_ENTITIES | QY_IS(QY_MAP))) && e->kind != QY_X_PROPERTY && !is_input(b, e, NULL);
+}
+
+/* The functions of openCypher itself take no value out of a map, so only those of a library count. */
+sluice_status qy_note_call(qy_binder *b, qy_expr *call)
+{
+    if (!b->ast->query->writes || strncmp(call->function->name, "apoc.", strlen("apoc.")) != 0)
+        return SLUICE_OK;
+    QY_EACH (arg, call->args)
+        if (may_hold_properties(b, *arg))
+            return QY_PUSH(b, &b->reads, call);
+    return SLUICE_OK;
+}
+
+bool qy_may_read_any_property(const qy_expr *read)
+{
+    if (read->kind == QY_X_BINARY)
+        return (read->args.items[1]->kinds & QY_IS(QY_STRING)) != 0;
+    return read->kind != QY_X_PROPERTY;
+}
+
 static bool may_name(const qy_expr *read, const qy_expr *other)
 {
     if (read->kind == QY_X_PROPERTY)
         return other->kind != QY_X_PROPERTY || qy_name_equal(&read->name, &other->name);
-    return (read->args.items[1]->kinds & QY_IS(QY_STRING)) != 0;
+    return qy_may_read_any_property(read);
 }
 
 /* A map may be a copy of the element, unless it is input. */
 static bool may_read_element(const qy_binder *b, const qy_expr *read, const qy_expr *element)
 {
     const qy_expr *subject = read->args.items[0];
+    if (read->kind != QY_X_PROPERTY && read->kind != QY_X_BINARY) /* a call, whose arguments were tested */
+        return true;
     return is_same_expr(subject, element) || !is_input(b, subject, NULL);
 }
 
@@ -136,21 +162,33 @@ sluice_status qy_find_increment(qy_binder *b, qy_update *update)
     return SLUICE_OK;
 }
 
-/* Does the update only copy an element's property of the same name? */
-static bool is_copy(const qy_update *update)
+/* Is `value` an element's property with the target's name? */
+static bool is_namesake(const qy_expr *value, const qy_expr *target)
+{
+    return value->kind == QY_X_PROPERTY && target->kind == QY_X_PROPERTY &&
+           qy_name_equal(&value->name, &target->name) && !(value->args.items[0]->kinds & QY_IS(QY_MAP));
+}
+
+/* Does the update only copy an element's property of the same name, or choose between that and input? */
+static bool is_copy(const qy_binder *b, const qy_update *update)
 {
     const qy_expr *value = update->value;
     if (update->kind != QY_U_SET_PROPERTY)
         return !(value->kinds & QY_IS(QY_MAP));
-    return value->kind == QY_X_PROPERTY && update->target->kind == QY_X_PROPERTY &&
-           qy_name_equal(&value->name, &update->target->name) && !(value->args.items[0]->kinds & QY_IS(QY_MAP));
+    if (!qy_expr_calls(value, "coalesce"))
+        return is_namesake(value, update->target);
+    QY_EACH (arg, value->args)
+        if (!is_namesake(*arg, update->target) && !is_input_alone(b, update->target->args.items[0], *arg, NULL))
+            return false;
+    return true;
 }
 
 sluice_status qy_find_sources(qy_binder *b, qy_update *update)
 {
     const bool sets_one = update->kind == QY_U_SET_PROPERTY;
     const qy_expr *element = sets_one ? update->target->args.items[0] : update->target;
-    if (update->is_increment || is_copy(update) || is_input_alone(b, element, update->value, NULL))
+    update->is_sum = is_sum(update->value);
+    if (update->is_increment || is_copy(b, update) || is_input_alone(b, element, update->value, NULL))
         return SLUICE_OK;
     if (b->reads.count > WATCHED_ITEMS)
         PF_TRY(st_watch_step(b->ast->watch, 0, b->err));

@@ -82,6 +82,7 @@ sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause);
 
 /* For a property or an index expression. */
 sluice_status qy_note_read(qy_binder *b, qy_expr *read);
+sluice_status qy_note_call(qy_binder *b, qy_expr *call); /* a function that may read any property of an argument */
 /* For a new variable whose value, or whose list of values, is `source`. */
 void qy_note_source(qy_binder *b, uint32_t slot, const qy_expr *source);
 sluice_status qy_find_increment(qy_binder *b, qy_update *update);

@@ -17,6 +17,8 @@
 #define KNOWS_FIRST   2u
 #define FILTER_BITS   30u
 #define FILTER_HASHES 3u
+#define FULL_FILTER   (UINT32_MAX & ~(KNOWS_UPDATED | KNOWS_FIRST))
+#define ANY_KEY       UINT64_C(0)
 
 uint64_t st_property_key(uint64_t table, uint64_t property)
 {
@@ -48,6 +50,11 @@ sluice_status st_mark_increments(st_delta *delta, uint32_t first_values, const s
         PF_TRY(pf_buffer_append_text(&delta->trailer, format_key(separator, keys[i].key, text), err));
     }
     return pf_buffer_append_text(&delta->trailer, "\n", err);
+}
+
+sluice_status st_mark_all_derived(st_delta *delta, sluice_error *err)
+{
+    return st_mark_increments(delta, FULL_FILTER, &(st_marked_key){ANY_KEY, .is_derived = true}, 1, err);
 }
 
 /* ---- reading ---- */
@@ -89,7 +96,7 @@ bool st_may_use_former_value(const st_assignments *found, uint64_t key)
 {
     if (found->is_summary)
         return st_assigns_nothing(found) || (found->filter & filter_of_marked(key)) == filter_of_marked(key);
-    return has_key(found, INCREMENTED, key) || has_key(found, DERIVED, key);
+    return has_key(found, INCREMENTED, key) || has_key(found, DERIVED, key) || has_key(found, DERIVED, ANY_KEY);
 }
 
 bool st_may_assign_first(const st_assignments *found, const char *property)
@@ -146,7 +153,7 @@ sluice_status st_assignments_read(st_graph *graph, const st_record *record, cons
     *ret_found = (st_assignments){.filter = filter_of_counts(commit)};
     if (record->collected) {
         ret_found->filter |= commit->changes_attachment;
-        ret_found->is_summary = commit->updated > 0;
+        ret_found->is_summary = commit->inserted + commit->updated > 0;
         return SLUICE_OK;
     }
     PF_TRY(find_line(graph, record, commit, MARK, &ret_found->mark, &ret_found->mark_length, err));
@@ -187,6 +194,8 @@ static void add_marked_keys(st_assignments *found)
     char digits[KEY_TEXT] = "";
     if (st_assigns_nothing(found))
         return;
+    if (has_key(found, DERIVED, ANY_KEY))
+        found->filter |= FULL_FILTER;
     for (size_t at = strlen(MARK) + FILTER_TEXT; at + KEY_TEXT < found->mark_length; at += KEY_TEXT) {
         memcpy(digits, found->mark + at + 1, KEY_TEXT - 1);
         found->filter |= filter_of_marked(strtoull(digits, NULL, 16));

@@ -24,7 +24,7 @@ typedef struct st_assignments {
     uint32_t filter;
     const char *mark; /* its keys, in the record's bytes */
     size_t mark_length;
-    bool is_summary; /* of a commit that has updated rows */
+    bool is_summary; /* of a commit that has inserted or updated rows */
 } st_assignments;
 
 typedef struct st_marked_key {
@@ -44,6 +44,9 @@ uint32_t st_filter_of(uint64_t key);
 /* Adds the mark to the trailer, after any replay data. */
 sluice_status st_mark_increments(st_delta *delta, uint32_t first_values, const st_marked_key *keys, size_t count,
                                  sluice_error *err);
+
+/* Likewise, for a commit with too many keys to list. Any property counts as derived. */
+sluice_status st_mark_all_derived(st_delta *delta, sluice_error *err);
 
 /* Of a commit that is no merge; `index` is its position in the record, which may be collected. */
 sluice_status st_assignments_read(st_graph *graph, const st_record *record, const st_commit *commit, uint32_t index,

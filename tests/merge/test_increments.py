@@ -41,6 +41,7 @@ ASSIGNMENTS = [
     "CALL (p) { RETURN 15 - p.n AS rest } CALL (p, rest) { SET p.n = p.n + rest }",
     "SET p.n = p.n + 15 - COLLECT { MATCH (q:P {id: 1}) RETURN q.n }[0]",
     "CALL apoc.cypher.doIt('WITH p, p.n AS old SET p.n = p.n - old + 15', {p: p}) YIELD value RETURN 1",
+    "SET p.n = p.n - apoc.any.property(p, 'n')",
 ]
 FIRST_INCREMENTS = [
     "SET p.n = coalesce(p.n, 0) + 5, p.m = 3",
@@ -63,6 +64,15 @@ DERIVED = [
     "SET p = p {.*, m: p['m'] - 30}",
     "SET p.m = p.m - 30 WITH p MATCH (q:P {id: 2}) SET q.m = 0",
     "MERGE (q:P {id: 3}) SET q.m = coalesce(q.m, 100) - 30",
+    "SET p.m = apoc.any.property(p, 'm') - 30",
+    "SET p.m = apoc.map.get(properties(p), 'm') - 30",
+    "CALL apoc.atomic.update(p, 'm', 'n.m - 30') YIELD newValue RETURN 1",
+    "CALL apoc.create.setProperty(p, 'm', p.m - 30) YIELD node RETURN 1",
+    "CALL apoc.do.when(true, 'SET p.m = rest', '', {p: p, rest: p.m - 30}) YIELD value RETURN 1",
+    "CALL apoc.periodic.iterate('MATCH (p:P) RETURN p, p.m - 30 AS v', 'SET p.m = v', {}) YIELD total RETURN 1",
+    "SET p.m = p.m - 30, p += {" + ", ".join(f"wide{i}: 1" for i in range(1100)) + "}",
+    "SET p.paid = coalesce(p.paid, []) + [30]",
+    "SET p.due = coalesce(p.due, date('2026-01-01')) + duration('P30D')",
 ]
 STATED = [
     "SET p.m = 30",
@@ -72,6 +82,9 @@ STATED = [
     "UNWIND [{m: 30}] AS row SET p.m = row.m * 2",
     "UNWIND [{m: 30}] AS row SET p += row {.*, o: row.m}",
     "MERGE (q:P {id: 3}) SET q.o = p.id, q.m = p.m",
+    "SET p.z = coalesce(p.z, 5)",
+    "CALL apoc.create.setProperty(p, 'm', p.id + 30) YIELD node RETURN 1",
+    "SET p.name = toUpper(coalesce(p.name, 'ann'))",
 ]
 
 
@@ -129,8 +142,43 @@ class Increments(ProgramTest):
             for side in sides:
                 self.graph.create_branch(side)
                 self.graph.query(f"MATCH (p:P {{id: 1}}) {clause}", branch=side)
-            with self.subTest(clause):
+            with self.subTest(clause[:100]):
                 self.assertEqual(self.needs_a_rule(*sides), clause in DERIVED)
+
+    def test_a_transaction_may_write_what_it_has_read(self):
+        for read, is_derived in ("p.m", True), ("p", True), ("p.n", False):
+            sides = [f"{side}-{read}" for side in "ab"]
+            for side in sides:
+                self.graph.create_branch(side)
+                with self.graph.transaction(branch=side) as transaction:
+                    transaction.query(f"MATCH (p:P {{id: 1}}) RETURN {read}")
+                    transaction.query("MATCH (p:P {id: 1}) SET p.m = $rest", {"rest": -30})
+            with self.subTest(read):
+                self.assertEqual(self.needs_a_rule(*sides), is_derived)
+
+    def test_undos_of_different_payments_are_two_changes(self):
+        for _ in range(2):
+            self.graph.query("MATCH (p:P {id: 1}) SET p.m = p.m - 30")
+        for branch, place in ("first", "head~1"), ("last", "head"), ("same", "head"):
+            self.graph.create_branch(branch)
+            self.done("undo", "G", place, "--rule", "m=sum", "--branch", branch)
+        self.assertTrue(self.needs_a_rule("first", "last"))
+        self.assertFalse(self.needs_a_rule("same", "last"))
+        with self.assertRaises(sluice.MergeConflict):
+            self.graph.undo("head~1", branch="first")
+        self.graph.undo("head~1", branch="first", rules={"m": "sum"}, allow="sum-doubtful")
+        self.assertEqual(list(self.graph.query("MATCH (p:P {id: 1}) RETURN p.m", branch="first")), [(0,)])
+
+    def test_equal_changes_of_which_gc_has_left_nothing(self):
+        """On each side, a commit that remains may have stated the value."""
+        for side in "ab":
+            self.graph.create_branch(side)
+            self.graph.create_branch("work", side)
+            self.graph.query("MATCH (p:P {id: 1}) SET p.m = p.m - 30", branch="work")
+            self.graph.query(f"MATCH (p:P {{id: 2}}) SET p.m = 0, p.{side} = true", branch=side)
+            self.graph.merge("work", into=side, delete_source=True)
+        self.graph.gc()
+        self.assertTrue(self.needs_a_rule("a", "b"))
 
     def test_a_lineage_remembers_the_use_of_a_former_value(self):
         """Each branch only states its value, so the commits that gc has expired on main decide."""

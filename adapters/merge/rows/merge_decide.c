@@ -378,7 +378,20 @@ static sluice_status have_same_version(const comparing *with, bool *ret_same, sl
     return SLUICE_OK;
 }
 
-/* Of an item that does not clash: may it be a number that both sides have changed by equal increments, without a rule? */
+/* Asks the sides' commits whether an equal change of the property may be an increment. */
+static sluice_status seek_increment(comparing *with, const char *property, bool is_number, bool is_new, bool *ret_may,
+                                    sluice_error *err)
+{
+    mrg_equal_change change = is_number ? MRG_STORED_NUMBER : MRG_STORED_OTHER;
+    *ret_may = false;
+    if (is_new && !is_number)
+        return SLUICE_OK;
+    if (is_new)
+        change = MRG_FIRST_NUMBER;
+    return mrg_may_be_incremented(with->job, with->block->table, property, change, ret_may, err);
+}
+
+/* Of an item that does not clash: may it be a value that both sides have changed by equal increments, without a rule? */
 static sluice_status may_hide_increment(comparing *with, const mrg_item *const items[CO_SIDES], bool *ret_may,
                                         sluice_error *err)
 {
@@ -389,7 +402,8 @@ static sluice_status may_hide_increment(comparing *with, const mrg_item *const i
     *ret_may = false;
     if (!ours || !items[CO_SIDE_THEIRS] || ours->kind != MRG_PROPERTY)
         return SLUICE_OK;
-    if (!ours->tagged && !st_type_is_number(ours->type))
+    const bool is_new = !with->elements[CO_SIDE_BASE].exists;
+    if (is_new && !ours->tagged && !st_type_is_number(ours->type))
         return SLUICE_OK;
     for (co_merge_side side = CO_SIDE_OURS; side < CO_SIDES && !is_one_change; side++)
         PF_TRY(mrg_item_same(&with->room, items[CO_SIDE_BASE], items[side], &is_one_change, err));
@@ -401,10 +415,10 @@ static sluice_status may_hide_increment(comparing *with, const mrg_item *const i
         return SLUICE_OK;
     PF_TRY(mrg_item_value(&with->room, ours, &value, err));
     const bool stays_zero = !items[CO_SIDE_BASE] && value.kind == QY_INTEGER && value.integer == 0;
-    if (stays_zero || (ours->tagged && !qy_has_kind(value, QY_NUMBERS)))
+    if (stays_zero)
         return SLUICE_OK;
-    const bool is_new = !with->elements[CO_SIDE_BASE].exists;
-    PF_TRY(mrg_may_be_incremented(with->job, with->block->table, name, is_new, ret_may, err));
+    const bool is_number = ours->tagged ? qy_has_kind(value, QY_NUMBERS) : st_type_is_number(ours->type);
+    PF_TRY(seek_increment(with, name, is_number, is_new, ret_may, err));
     if (*ret_may)
         PF_TRY(have_same_version(with, &is_one_change, err));
     *ret_may &= !is_one_change;
@@ -570,13 +584,14 @@ static sluice_status seek_equal_increments(comparing *with, bool *found, sluice_
     for (uint32_t i = table->ends; i < table->count && !*found; i++) {
         const st_property *property = &table->type->properties[i - table->ends];
         mrg_item item;
-        if (!st_type_is_number(property->type) || st_property_is_hidden(property) ||
+        const bool is_number = st_type_is_number(property->type);
+        if ((!is_number && !with->base.exists) || st_property_is_hidden(property) ||
             st_type_key_has(table->type, i - table->ends))
             continue;
         if (same_value(i, &with->base, &with->target) || !same_value(i, &with->source, &with->target) ||
             !read_item(&with->target, i, &item))
             continue;
-        PF_TRY(mrg_may_be_incremented(with->job, with->block->table, property->name, !with->base.exists, found, err));
+        PF_TRY(seek_increment(with, property->name, is_number, !with->base.exists, found, err));
     }
     return SLUICE_OK;
 }

@@ -2,19 +2,28 @@
 #include "adapters/merge/sums/merge_increments.h"
 #include "adapters/merge/base/merge_history.h"
 #include "adapters/merge/base/merge_ruled.h"
+#include "adapters/merge/base/undo_marks.h"
 #include "adapters/merge/sums/merge_counters.h"
 #include "platform/digest.h"
 #include "store/schema/row_properties.h"
 #include "store/state/assignments.h"
 #include "store/state/commit_edit.h"
 
+typedef struct side_findings {
+    bool may_assign;
+    bool has_summaries;     /* gc has replaced the marks of some statements */
+    bool has_gaps;          /* gc has left nothing of some commits */
+    PF_ARRAY(pf_id) undone; /* by its commits that have updated the type; nil for a plain revert */
+} side_findings;
+
 typedef struct increment_search {
     mrg_job *job;
     const st_type_def *type; /* of the merged schema */
     const char *property;
-    bool is_new;
+    mrg_equal_change change;
     bool has_increment;
-    bool may_assign, has_expired; /* on the side at hand */
+    side_findings source, target;
+    side_findings *side; /* the one at hand */
 } increment_search;
 
 /* The key by which marks name a property that has no column. First values have the table 0. */
@@ -30,7 +39,7 @@ static void judge_table(increment_search *search, const st_assignments *assignme
     const char *name = mrg_name_in(mrg_schema(search->job), search->type, search->property, schema);
     const st_type_def *type = st_schema_find_table(schema, table);
     search->has_increment |= st_may_use_former_value(assignments, hash_property(table, name));
-    if (search->is_new)
+    if (search->change == MRG_FIRST_NUMBER)
         search->has_increment |= st_may_use_former_value(assignments, hash_property(0, name));
     if (!type)
         return;
@@ -43,7 +52,7 @@ static void judge_table(increment_search *search, const st_assignments *assignme
         column = st_type_find_property(type, st_properties_holder(&view).name);
     }
     if (column >= 0)
-        search->may_assign |= st_may_assign(assignments, st_property_key(table, type->properties[column].id));
+        search->side->may_assign |= st_may_assign(assignments, st_property_key(table, type->properties[column].id));
 }
 
 /* May the edit have changed the rows? A twin may have been in another type before it was aligned. */
@@ -55,12 +64,19 @@ static bool may_edit_rows(const increment_search *search, const st_commit_edit *
 /* Notes if gc has removed a branch that the merge has brought, together with the marks of its commits. */
 static sluice_status judge_merge(increment_search *search, const st_commit *merge, sluice_error *err)
 {
-    for (uint32_t i = 0; i < merge->merged_count && !search->has_expired; i++) {
+    for (uint32_t i = 0; i < merge->merged_count && !search->side->has_gaps; i++) {
         bool exists = false;
         PF_TRY(mrg_log_exists(search->job->graph, merge->merged[i].incarnation, &exists, err));
-        search->has_expired = !exists;
+        search->side->has_gaps = !exists;
     }
     return SLUICE_OK;
+}
+
+static sluice_status note_undone(increment_search *search, const st_reach *revert, sluice_error *err)
+{
+    pf_id undone;
+    PF_TRY(mrg_read_undo_mark(search->job->graph, revert, &undone, err));
+    return PF_ARRAY_PUSH(&search->side->undone, err, undone);
 }
 
 /* Notes what one commit has done to the property, and stops at the first increment. */
@@ -77,11 +93,15 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
         return SLUICE_OK;
     if (!mrg_writes_values(commit))
         return judge_merge(search, commit, err);
+    if (strcmp(commit->kind, MRG_UNDO_KIND) == 0 && commit->updated > 0)
+        PF_TRY(note_undone(search, place, err));
     if (strcmp(commit->kind, "query") != 0) { /* only statements increment */
-        search->may_assign |= commit->updated + commit->deleted > 0;
+        search->side->may_assign |= commit->updated + commit->deleted > 0;
         return SLUICE_OK;
     }
-    search->has_expired |= record->collected;
+    search->side->has_summaries |= record->collected;
+    if (record->collected && search->change == MRG_STORED_OTHER)
+        return SLUICE_OK;
     PF_TRY(st_assignments_read(job->graph, record, commit, place->index, (st_known_columns){0}, &assignments, err));
     for (const st_commit_edit *edit = commit->edits; edit < commit->edits + commit->edit_count; edit++)
         for (uint32_t side = 0; mrg_stored_side(job, side) && may_edit_rows(search, edit); side++)
@@ -91,22 +111,73 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
 }
 
 /* Searches the commits that `own` has and `other` lacks. */
-static sluice_status search_side(increment_search *search, const st_history *own, const st_history *other,
-                                 sluice_error *err)
+static sluice_status search_side(increment_search *search, side_findings *side, const st_history *own,
+                                 const st_history *other, sluice_error *err)
 {
-    search->may_assign = search->has_expired = false;
-    PF_TRY(mrg_visit_commits(search->job, own, other, judge_commit, search, &search->has_expired, err));
-    if (search->has_expired && !search->may_assign && !search->is_new)
+    search->side = side;
+    PF_TRY(mrg_visit_commits(search->job, own, other, judge_commit, search, &side->has_gaps, err));
+    if ((side->has_gaps || side->has_summaries) && !side->may_assign && search->change == MRG_STORED_NUMBER)
         search->has_increment = true;
     return SLUICE_OK;
+}
+
+static bool has_undone(const side_findings *side, const pf_id *commit)
+{
+    for (size_t i = 0; i < side->undone.count; i++)
+        if (pf_id_equal(&side->undone.items[i], commit))
+            return true;
+    return false;
+}
+
+/* Has `own` taken back a commit that `other` has not? */
+static bool has_own_undo(const side_findings *own, const side_findings *other)
+{
+    for (size_t i = 0; i < own->undone.count; i++)
+        if (!has_undone(other, &own->undone.items[i]))
+            return true;
+    return false;
+}
+
+static sluice_status note_taken_back(void *context, const st_reach *place, const st_record *record,
+                                     const st_commit *commit, bool *stop, sluice_error *err)
+{
+    side_findings *side = context;
+    (void)place, (void)record, (void)stop;
+    return PF_ARRAY_PUSH(&side->undone, err, commit->id);
+}
+
+/* Gives the source of an undo the commits that it takes back: the undone one, and those that it has merged. */
+static sluice_status list_taken_back(increment_search *search, const st_history *undone, sluice_error *err)
+{
+    mrg_job *job = search->job;
+    side_findings *side = &search->source;
+    st_history parent = {0};
+    sluice_status status = st_history_of(job->graph, st_snapshot_view(job->options->undo->parent), &parent, err);
+    if (status == SLUICE_OK)
+        status = mrg_visit_commits(job, undone, &parent, note_taken_back, side, &side->has_gaps, err);
+    st_history_free(&parent);
+    return status;
 }
 
 /* Searches the source's commits, and then the target's. */
 static sluice_status search_sides(increment_search *search, const st_history *target, const st_history *source,
                                   sluice_error *err)
 {
-    PF_TRY(search_side(search, source, target, err));
-    return search->has_increment ? SLUICE_OK : search_side(search, target, source, err);
+    const mrg_job *job = search->job;
+    side_findings *theirs = &search->source, *ours = &search->target;
+    PF_TRY(search_side(search, theirs, source, target, err));
+    if (!search->has_increment)
+        PF_TRY(search_side(search, ours, target, source, err));
+    if (search->change == MRG_STORED_OTHER)
+        return SLUICE_OK;
+    if (job->options->undo) { /* the source has no commits, and stands for one that takes back the base */
+        theirs->has_gaps = true;
+        if (ours->undone.count > 0)
+            PF_TRY(list_taken_back(search, source, err));
+    }
+    search->has_increment |= theirs->has_gaps && ours->has_gaps;
+    search->has_increment |= has_own_undo(theirs, ours) && has_own_undo(ours, theirs);
+    return SLUICE_OK;
 }
 
 /* Searches all commits that the sides do not share; for an undo, those after the undone one. */
@@ -149,22 +220,26 @@ static bool is_counter_of_source(const mrg_job *job, const st_type_def *type, co
 static sluice_status find_increment(increment_search *search, sluice_error *err)
 {
     mrg_job *job = search->job;
-    search->has_increment = is_counter_of_source(job, search->type, search->property);
+    search->has_increment =
+        search->change != MRG_STORED_OTHER && is_counter_of_source(job, search->type, search->property);
     if (search->has_increment)
         return SLUICE_OK;
     /* Equal new rows are common, so the branches that the target has merged are not listed for their sake. */
-    if (search->is_new && job->target_history)
+    if (search->change == MRG_FIRST_NUMBER && job->target_history)
         return search_sides(search, job->target_history, &job->source_history, err);
     return search_full_histories(search, err);
 }
 
-sluice_status mrg_may_be_incremented(mrg_job *job, mrg_table *table, const char *property, bool is_new, bool *ret_may,
-                                     sluice_error *err)
+sluice_status mrg_may_be_incremented(mrg_job *job, mrg_table *table, const char *property, mrg_equal_change change,
+                                     bool *ret_may, sluice_error *err)
 {
-    const uint64_t hash = pf_xxh64_of(property, strlen(property)) + is_new;
+    const uint64_t hash = pf_xxh64_of(property, strlen(property)) + change;
     if (pf_number_map_find(&table->increments, hash) == PF_NO_POSITION) {
-        increment_search search = {job, table->type, property, .is_new = is_new};
-        PF_TRY(find_increment(&search, err));
+        increment_search search = {job, table->type, property, .change = change};
+        const sluice_status status = find_increment(&search, err);
+        PF_ARRAY_FREE(&search.source.undone);
+        PF_ARRAY_FREE(&search.target.undone);
+        PF_TRY(status);
         PF_TRY(pf_number_map_add(&table->increments, hash, search.has_increment, err));
     }
     *ret_may = pf_number_map_find(&table->increments, hash) == 1;
