@@ -333,6 +333,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     qy_graph_begin(graph, (st_watch){qy_pace, &planning});
     qy_usage_next_statement(graph);
     qy_choose_id_form(graph, options->parameters);
+    graph->run_writes = statement->ast.access != QY_READS;
     graph->repeats_commit = options->repeats_commit;
     /* A run with a limit on its steps is meant to be small, so it neither makes files nor evicts the caches of others. */
     qy_graph_limit_memory(graph, options->max_steps ? 0 : options->memory_bytes);

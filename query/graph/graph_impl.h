@@ -102,6 +102,7 @@ struct qy_graph {
     uint64_t stamp; /* for qy_step; unique in the process, and new whenever the schema grows */
     qy_catalog *catalog, grown_catalog;
     bool writable;
+    bool run_writes;              /* the outermost statement does */
     bool repeats_commit;          /* as in qy_options, for the current run and those nested in it */
     bool shows_neo4j_ids;         /* id_form.h */
     struct qy_pitfalls *pitfalls; /* of the run that is computing a row; otherwise NULL */

@@ -9,6 +9,8 @@
  *     operand of the same OR accepts;
  *   - it tests for a label or a typed pattern that cannot exist. A plain MATCH of one is no mistake: it only yields no rows.
  *
+ * That includes a read that such a statement supplies to a procedure, since its rows may decide what is written.
+ *
  * The proof uses the schema alone, and anything that it cannot bound counts as a match: a property that may lie in `_extra`,
  * a column of JSON or of a provisional type, and a variable that no MATCH or MERGE binds, directly or through collect().
  *

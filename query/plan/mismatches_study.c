@@ -723,7 +723,8 @@ static void study_query(study *s, const qy_query *query)
 bool qy_may_have_mistakes(const qy_ast *ast, const qy_graph *graph)
 {
     const bool only_explains = ast->explain && !ast->profile;
-    return ast->access != QY_READS && !graph->schema->open && !only_explains;
+    const bool feeds_a_write = graph->supplied_depth > 0 && graph->run_writes;
+    return (ast->access != QY_READS || feeds_a_write) && !graph->schema->open && !only_explains;
 }
 
 qy_mismatches *qy_study_mismatches(const qy_ast *ast, qy_graph *graph)
