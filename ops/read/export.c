@@ -372,7 +372,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         .call = call,
         .mode = op_given(call, "force") ? PF_OUTPUT_SWAP : PF_OUTPUT_NEW,
         .count = {.unit = "rows"},
-        .csv = {.spreadsheet = op_given(call, "spreadsheet"), .marks_reversibly = false},
+        .csv = {.spreadsheet = op_given(call, "spreadsheet"), .marks_reversibly = !op_given(call, "verbatim")},
         .to_s3 = pf_is_s3_url(op_text(call, "directory")),
         .s3 = {.proceed = op_on_waiting, .context = call}};
     uint64_t rows = 0;
