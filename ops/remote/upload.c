@@ -41,8 +41,9 @@ static sluice_status open_file(op_upload *upload, const co_load_input *given, sl
 static sluice_status check_warnings(const op_call *call, sluice_error *err)
 {
     const sluice_status status = op_warnings_check(call, err);
+    const bool has_id = op_field_index(call->op, "op-id") >= 0 && op_given(call, "op-id"); /* a part has none */
 
-    if (status != SLUICE_OK && err && op_given(call, "op-id") && !call->has_generated_id) {
+    if (status != SLUICE_OK && err && has_id && !call->has_generated_id) {
         pf_id_text(&op_arg(call, "op-id")->id, err->operation_id);
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
     }

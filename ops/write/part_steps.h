@@ -19,6 +19,7 @@
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0}, \
     OP_NO_COMPRESS_FIELD, \
     OP_PARTS_MODE_FIELDS, \
+    OP_STRICT_FIELDS, \
     OP_POINTS_FIELD, \
     OP_INPUT_FIELDS
 #define OP_PARTS_COMMIT_FIELDS \

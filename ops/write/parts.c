@@ -58,6 +58,8 @@ sluice_status op_parts_stage(op_call *call, const char *ticket, bool is_repeated
     if (job.options.mode == CO_LOAD_OVERWRITE)
         job.options.mode = CO_LOAD_INSERT;
     status = op_part_open(&job, ticket, &part, err);
+    if (status == SLUICE_OK && !is_repeated)
+        status = op_warnings_check(call, err);
     if (is_repeated && !job.options.skip_bad_rows) /* only stored rows can be reported as skipped again */
         part.kind = CO_PART_REPEATED;
     if (status == SLUICE_OK)

@@ -61,11 +61,18 @@ def inputs_of_plan(path: str) -> list[Input]:
         raise refusal("INPUT_SYNTAX", "the plan is invalid", text=f"{path}: {error!r}") from None
 
 
-def _refuse_if_strict(operation: Operation) -> None:
+def listing_warning(text: str) -> CodedWarning:
+    """For a text that _paths.expand reports."""
+    if isinstance(text, _paths.Overlap):
+        return CodedWarning("files-overlap", "misread", text)
+    return CodedWarning("file-skipped", "advice", text)
+
+
+def refuse_doubts(operation: Operation, warnings: list[CodedWarning]) -> None:
     """As the host would, which never learns how the files were found. Only it knows of an earlier attempt's commit."""
     allow = operation.request.get("allow") or ()
     allowed = [allow] if isinstance(allow, str) else allow
-    refused = next((each for each in operation.listing if each.risk != "advice" and each.code not in allowed), None)
+    refused = next((each for each in warnings if each.risk != "advice" and each.code not in allowed), None)
     if refused is None or not operation.request.get("strict"):
         return
     message = f"--strict refuses the warning {refused.code}"
@@ -105,8 +112,7 @@ def _list_files(operation: Operation, by_time: bool = False) -> list[Input]:
         if text in said:
             return
         said.add(text)
-        code, risk = ("files-overlap", "misread") if isinstance(text, _paths.Overlap) else ("file-skipped", "advice")
-        operation.listing.append(CodedWarning(code, risk, text))
+        operation.listing.append(listing_warning(text))
         operation.reported.add(len(operation.info))
         operation.info.append(f"warning: {text}")
         _paths.log(text)
@@ -115,7 +121,7 @@ def _list_files(operation: Operation, by_time: bool = False) -> list[Input]:
     paths = _paths.expand([(given.type, given.rows) for given in operation.inputs], warn,
                           operation.name == "import" or bool(plan), plan, operation.request.get("mode") == "upsert",
                           by_time)
-    _refuse_if_strict(operation)
+    refuse_doubts(operation, operation.listing)
     files = [given._replace(rows=rows) for number, given in enumerate(operation.inputs)
              for rows in paths.get(number, [given.rows])]
     return files + _mark_declarations(files)

@@ -17,7 +17,9 @@ import dask
 from . import _paths
 from ._arguments import LoadMode, OnError
 from ._dask_read import read as read
+from ._host import listing_warning, refuse_doubts
 from ._location import Location
+from ._operation import Operation, strict_fields
 from ._values import Document
 from .errors import SluiceError, attempt_has_failed, refusal
 from .graph import Graph
@@ -41,7 +43,7 @@ def _partitions(graph: Graph, branch: str | None, type: str, source: Any) -> Ite
         yield os.fspath(source) if issubclass(source.__class__, os.PathLike) else source
 
 
-def _without_repeats(type: str, partitions: Iterator[Any]) -> list[Any]:
+def _without_repeats(type: str, partitions: Iterator[Any], options: dict[str, Any]) -> list[Any]:
     """A task lists only its own files, so the paths of several tasks are compared here."""
     sources = list(partitions)
     skipped: list[str] = []
@@ -59,6 +61,7 @@ def _without_repeats(type: str, partitions: Iterator[Any]) -> list[Any]:
             skipped.append(f"{each}: skipped, already read as {each}")
     for text in skipped:
         _paths.log(text)
+    refuse_doubts(Operation("load", options), [listing_warning(text) for text in skipped])
     if not skipped:
         return sources
     return [files.get(number, each) for number, each in enumerate(sources) if files.get(number) != []]
@@ -180,7 +183,7 @@ def load(
     check_graph(graph)
     check_flags(flags)
     shared = {**mode_fields(mode, on_error, max_errors), "compress": flags.pop("compress", False)}
-    shared["no_compress"] = flags.pop("no_compress", False)
+    shared.update(no_compress=flags.pop("no_compress", False), strict=strict, allow=allow)
     if detach and mode not in ("delete", "sync"):
         raise ValueError('detach=True requires mode="delete" or mode="sync"')
     if mode != "sync" and (where is not None or max_deleted is not None or keep):
@@ -196,7 +199,7 @@ def load(
             raise
 
     parts = [(type, rows) for type, source in data.items()
-             for rows in _without_repeats(type, _partitions(graph, branch, type, source))]
+             for rows in _without_repeats(type, _partitions(graph, branch, type, source), strict_fields(strict, allow))]
     with DistributedLoad(graph, len(parts), branch=branch, operation=operation) as job:
         tasks = [
             _dask.delayed(_stage, pure=False)(job.location, job.ticket, number, type, rows, flags)
@@ -218,8 +221,6 @@ def load(
             emptied=emptied,
             workers=workers,
             memory=memory,
-            strict=strict,
-            allow=allow,
             identify_by=identify_by,
             tables=tables,
             **shared,

@@ -223,8 +223,7 @@ class DistributedLoad:
 
 def check_flags(flags: dict[str, Any]) -> None:
     """Refuses the arguments of Graph.load that staging lacks, and removes those that ask for nothing."""
-    of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory", "strict", "allow", "identify_by",
-                 "tables")
+    of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory", "identify_by", "tables")
     for name in ("evolve", "schema_changes", "create_branch", "start", "dry_run", "if_same", *of_commit):
         value = flags.pop(name, None)
         if value is None or value is False:
@@ -244,15 +243,18 @@ def stage(
     mode: LoadMode = "insert",
     on_error: OnError = "fail",
     max_errors: int | None = None,
+    strict: bool = False,
+    allow: str | Iterable[str] = (),
     **flags: Any,
 ) -> str:
     """Stores `data` in the graph at `path` as one part of a load, and returns the result for its commit.
 
     Takes the sources of Graph.load, its arguments for reading files, `compress` and `no_compress`.
+    `strict` and `allow` apply to the warnings about this part's files; the commit takes them for its own.
     It is safe to repeat. `path` may also be the load's `location`, or a URL on a host whose token is in SLUICE_TOKEN.
     """
     check_flags(flags)
-    request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors)}
+    request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors), **strict_fields(strict, allow)}
     if is_hosted(path) or isinstance(path, HostedLocation):
         with path.open() if isinstance(path, HostedLocation) else connect(str(path)) as graph:
             assert isinstance(graph, RemoteGraph)

@@ -233,6 +233,17 @@ class Strict(ApiTest):
             check(self.local(), name)
         check(self.hosted(), "type:P")
 
+    def test_a_part_judges_how_its_files_were_found(self) -> None:
+        for graph in self.local(), self.hosted():
+            with sluice.DistributedLoad(graph, 1) as load:
+                data = {"type:P": self.path("rotated")}
+                with self.assertRaisesRegex(sluice.SluiceError, "files-overlap"):
+                    sluice.stage(load.location, load.ticket, 0, data, mode="upsert", strict=True)
+                staged = sluice.stage(load.location, load.ticket, 0, data, mode="upsert", strict=True,
+                                      allow="files-overlap")
+                load.commit([staged], mode="upsert", strict=True)
+            self.assertEqual(graph.count("type:P"), 3)
+
     def test_a_sync_of_triples_may_drop_some_values_of_a_property(self) -> None:
         triples = ['<e:a> <e:n> "1" .\n', '<e:a> <e:m> "2" .\n', '<e:b> <e:n> "3" .\n', '<e:b> <e:m> "4" .\n']
         self.done("import", "R", self.write("t.nt", "".join(triples)), "--strict")
