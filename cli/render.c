@@ -190,7 +190,7 @@ static sluice_status show_event(void *context, const st_node *event, sluice_erro
     if (strcmp(kind, "reject") == 0)
         cli_note("%s:%s: %s (%s)", cli_node_text(event, "input"), cli_node_text(event, "line"), text,
                  cli_node_text(event, "code"));
-    else if (strcmp(kind, "note") == 0 && op_member(event, "code") && op_is_strict(&run->call))
+    else if (strcmp(kind, "note") == 0 && op_is_doubt(cli_node_text(event, "code")) && op_is_strict(&run->call))
         cli_note("%s [%s]", text, cli_node_text(event, "code"));
     else if (strcmp(kind, "note") == 0)
         cli_note("%s", text);

@@ -207,7 +207,7 @@ void op_relay_note(op_call *call, const char *json)
 {
     const char *member = strstr(json, CODE_MEMBER); /* inside a string, its quotes would be escaped */
     const char *name = member ? member + strlen(CODE_MEMBER) : "";
-    relayed_note note = {call, find_code(name, strcspn(name, "\"")), !call->warnings || !call->warnings->is_on_trial};
+    relayed_note note = {call, find_code(name, strcspn(name, "\"")), true};
 
     if (note.code < OP_WARNING_COUNT && op_with_document(json, strlen(json), take_relayed, &note, NULL) != SLUICE_OK)
         note.is_new = take_warning(call, note.code, table[note.code].meaning);
@@ -239,6 +239,12 @@ bool op_allows(const op_call *call, op_warning code)
 bool op_refuses(const op_call *call, op_warning code)
 {
     return table[code].risk != OP_ADVICE && op_is_strict(call) && !op_allows(call, code);
+}
+
+bool op_is_doubt(const char *name)
+{
+    const op_warning code = find_code(name, strlen(name));
+    return code < OP_WARNING_COUNT && table[code].risk != OP_ADVICE;
 }
 
 bool op_is_warning_code(const char *name)
@@ -326,14 +332,17 @@ sluice_status op_warnings_check(const op_call *call, sluice_error *err)
 sluice_status op_warnings_try(op_call *call, op_raise_fn *warn, const void *context, sluice_error *err)
 {
     const size_t mark = op_warnings_mark(call);
+    void (*const event)(void *, const char *) = call->event;
 
     PF_ALWAYS(call->warnings && !call->warnings->is_on_trial);
     call->warnings->is_on_trial = true;
+    call->event = NULL;
     sluice_status status = warn(call, context, err);
     if (status == SLUICE_OK)
         status = op_warnings_check(call, err);
     op_warnings_withdraw(call, mark);
     call->warnings->is_on_trial = false;
+    call->event = event;
     return status;
 }
 

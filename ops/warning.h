@@ -65,12 +65,13 @@ bool op_refuses(const op_call *call, op_warning code);
 sluice_status op_warnings_check(const op_call *call, sluice_error *err);
 
 typedef sluice_status op_raise_fn(op_call *call, const void *context, sluice_error *err);
-/* op_warnings_check, as if `warn` had run. Its warnings are neither sent nor kept, so a forked leader may call this. */
+/* op_warnings_check, as if `warn` had run. It sends no event and keeps no warning, so a forked leader may call this. */
 sluice_status op_warnings_try(op_call *call, op_raise_fn *warn, const void *context, sluice_error *err);
 
 /* ---- the life of a call ---- */
 
 bool op_is_warning_code(const char *name);
+bool op_is_doubt(const char *name); /* is it the code of a warning with a risk? */
 sluice_status op_check_allowed_codes(const op_call *call, sluice_error *err); /* USAGE for an unknown one */
 /* `storage` must last until op_warnings_close. */
 void op_warnings_open(op_call *call, op_warnings *storage);

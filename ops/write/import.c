@@ -99,10 +99,10 @@ void imp_choose_record(imp_job *job, co_load_annotate_fn *remember)
     job->options.annotate_context = job;
 }
 
-/* Skipped rows that are printed would scroll the report away, so it follows them. A strict import needs its warnings before the load. */
+/* Skipped rows that are printed would scroll the report away, so it follows them. */
 static bool reports_after_rejects(const imp_job *job)
 {
-    return job->options.skip_bad_rows && !job->options.rejects_path && !op_is_strict(job->call);
+    return job->options.skip_bad_rows && !job->options.rejects_path;
 }
 
 /* ---- the steps ---- */
@@ -175,13 +175,26 @@ static sluice_status guard_values(import_run *run, sluice_error *err)
     return imp_guard_values(run->job, run->job->schema, err);
 }
 
+static sluice_status raise_doubts(op_call *call, const void *run, sluice_error *err)
+{
+    (void)call, (void)err;
+    imp_report(((const import_run *)run)->job);
+    return SLUICE_OK;
+}
+
+/* Only all rows can justify the refusal of a decision. The load refuses it, by the warnings of the report. */
 static sluice_status report_tables(import_run *run, sluice_error *err)
 {
     imp_job *job = run->job;
     const uint64_t plan = pf_xxh64_of(job->plan.data, job->plan.length) | 1;
 
-    (void)err;
-    if (!job->entries && !reports_after_rejects(job) && plan != run->reported)
+    if (job->entries || plan == run->reported)
+        return SLUICE_OK;
+    const bool is_refused_anyway = op_warnings_check(job->call, NULL) != SLUICE_OK;
+    const bool is_doubtful = op_warnings_try(job->call, raise_doubts, run, NULL) != SLUICE_OK;
+    if (is_doubtful && !is_refused_anyway)
+        PF_TRY(imp_need_all_rows(job, err));
+    if (is_doubtful || !reports_after_rejects(job))
         imp_report(job);
     run->reported = plan;
     return SLUICE_OK;
@@ -384,11 +397,7 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
 
     if (job->has_triples)
         run.kind = TRIPLES;
-    const bool may_draft = !op_is_strict(job->call) && imp_can_draft(job->call->path);
-    run.samples = imp_detects_misfits(job) && !imp_loads_once(job) && (job->base || may_draft);
-    if (run.kind == COLUMNS &&
-        op_is_strict(job->call)) /* its first attempt would skip inference, and the warnings of that */
-        run.samples = false;
+    run.samples = imp_detects_misfits(job) && !imp_loads_once(job) && (job->base || imp_can_draft(job->call->path));
     if (job->meets_links) /* its first attempt would load the inputs without the edges */
         run.samples = false;
     const sluice_status status = run_attempts(&run, err);

@@ -785,7 +785,7 @@ static void settle_types(reader *r)
         r->sink->revised |= k->misfits != r->sink->misfits[k->column] && !is(k->type, fitting_type(r, k));
     for (const key *k = r->keys; k < r->keys + r->key_count && !r->sink->revised; k++)
         if (!is(k->type, fitting_type(r, k)))
-            op_warn(r->job->call, OP_WARN_VALUE_UNFIT, "%s: %s is declared as %s, but its values need %s",
+            op_warn(r->job->call, OP_WARN_FILE_CONVERTED, "%s: %s is declared as %s, but its values need %s",
                     r->table->given.path, k->name, k->type, fitting_type(r, k));
 }
 

@@ -38,6 +38,15 @@ bool imp_may_fill(const imp_job *job, const st_schema *schema, const char *name,
     return found;
 }
 
+static const char *explain_skip(const imp_job *job, bool is_known)
+{
+    if (is_known)
+        return "are skipped because of --ignore-unknown";
+    if (job->options.ignore_unknown)
+        return "fill no property";
+    return "fill no property; to keep their values, declare that property first";
+}
+
 void imp_check_partitions(imp_job *job)
 {
     co_load_input *inputs = (void *)job->inputs.data, previous = {0};
@@ -59,7 +68,7 @@ void imp_check_partitions(imp_job *job)
                 op_warn_of_input(job->call, job->options.ignore_unknown ? OP_WARN_COLUMN_IGNORED : OP_WARN_PART_SKIPPED,
                                  input->path,
                                  imp_format(job, "the COLUMN=VALUE directories of \"%s\" %s", partition->name,
-                                            known ? "are skipped because of --ignore-unknown" : "fill no property"));
+                                            explain_skip(job, known)));
         }
         previous = *input;
         if (job->options.ignore_unknown)

@@ -227,7 +227,9 @@ sluice_status imp_open_export(imp_job *job, sluice_error *err)
     const char *misfit = find_misfit(job, inputs, others, path, extension);
     if (misfit) {
         op_warn(job->call, OP_WARN_EXPORT_MISMATCH,
-                "warning: types and keys are inferred, not taken from the export's %s: %s", path, misfit);
+                "warning: types and keys are inferred, not taken from the export's %s: %s; to keep them, import the "
+                "export by itself, with the files of its endpoints and without such flags",
+                path, misfit);
         st_schema_free(job->exported);
         job->exported = NULL;
     }

@@ -36,10 +36,10 @@ static bool has_finding(const imp_inference *in, op_warning code)
     return false;
 }
 
-/* The loader reads the rows after a sample anyway, so it looks for the signs of infer/checks.c. A strict import has examined them. */
+/* The loader reads the rows after a sample anyway, so it looks for the signs of infer/checks.c. */
 static void watch_for_signs(const imp_job *job, wk_remap *remap)
 {
-    if (!job->sampled || !job->inference || job->schema_only || op_is_strict(job->call))
+    if (!job->sampled || !job->inference || job->schema_only)
         return;
     remap->refuses_padded_keys = !has_finding(job->inference, OP_WARN_KEYS_PADDED);
 }

@@ -116,54 +116,6 @@ static sluice_status check_loops(imp_inference *in, const imp_type *type, sluice
         err);
 }
 
-/* ---- the rows after a sample ---- */
-
-static bool fits_stored_type(const imp_job *job, const imp_group *group)
-{
-    const st_type_def *stored = group->pairs ? st_schema_find(job->base, group->pairs->name) : group->type->known;
-
-    IMP_EACH (const imp_property, property, stored ? group->type->properties : NULL)
-        if (imp_is_stored(property) && st_type_find_property(stored, property->name) < 0)
-            return false;
-    return stored != NULL;
-}
-
-/* Without a key of text, no key is padded. */
-static bool may_hide_signs(const imp_group *group)
-{
-    IMP_EACH (const imp_property, property, group->type->properties)
-        if (holds_text_keys(group, property))
-            return true;
-    return false;
-}
-
-static sluice_status note_signs(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    (void)err;
-    imp_note_signs(in->job, group);
-    return SLUICE_OK;
-}
-
-static sluice_status declare_signs(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    for (imp_field *field = group->fields; field < group->fields + group->source->table->count; field++)
-        PF_TRY(imp_tally(in->job, &field->first_padded, sizeof(imp_example), imp_merge_example, err));
-    return SLUICE_OK;
-}
-
-/* A strict import must not miss a warning. The values of a new property can cause many, so they need a full survey. The others
- * can only show these signs, which is far quicker to check. */
-static sluice_status examine_all_rows(imp_inference *in, sluice_error *err)
-{
-    IMP_EACH (imp_group, group, in->groups) {
-        const bool is_sampled = group->source->table->sampled;
-        if (is_sampled && !fits_stored_type(in->job, group))
-            PF_TRY(imp_need_all_rows(in->job, err));
-        group->work = is_sampled && may_hide_signs(group) ? group : NULL;
-    }
-    return imp_scan_groups(in, IMP_ALL_ROWS, &(imp_group_pass){note_signs, .declare = declare_signs}, err);
-}
-
 /* ---- all checks ---- */
 
 sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
@@ -172,8 +124,6 @@ sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
 
     if (job->schema_only)
         return SLUICE_OK;
-    if (job->sampled && op_is_strict(job->call))
-        PF_TRY(examine_all_rows(in, err));
     IMP_EACH (const imp_group, group, in->groups)
         PF_TRY(check_padding(in, group, err));
     IMP_EACH (const imp_type, type, in->types)
