@@ -74,8 +74,12 @@ static void hint_at_member(const reading *r, const st_node *node)
 static bool take_members(reading *r, const st_node *root)
 {
     char shown[WK_SHOWN_ROOM];
-    if (root->kind != ST_NODE_OBJECT)
-        return refuse(r, "a mutation must be a JSON object");
+    if (root->kind != ST_NODE_OBJECT) {
+        refuse(r, "a mutation must be a JSON object");
+        if (root->kind == ST_NODE_ARRAY)
+            mut_hint(r->job, "the input is JSON Lines, not an array; `jq -c '.[]'` converts one");
+        return false;
+    }
     for (const st_node *node = root->first; node; node = node->next) {
         unsigned at = 0;
         while (at < MEMBERS && (members[at][0] != node->name[0] || strcmp(members[at], node->name) != 0))

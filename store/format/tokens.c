@@ -245,6 +245,13 @@ static bool read_name(st_tokens *tokens, st_token *ret_token)
     return true;
 }
 
+static bool starts_comment(const st_tokens *tokens)
+{
+    if (*tokens->at == '/' && tokens->end - tokens->at > 1)
+        return tokens->at[1] == '/' || tokens->at[1] == '*';
+    return *tokens->at == '#';
+}
+
 bool st_tokens_next(st_tokens *tokens, st_token *ret_token)
 {
     skip_space(tokens);
@@ -254,11 +261,16 @@ bool st_tokens_next(st_tokens *tokens, st_token *ret_token)
             return true;
         return fault(tokens, "unexpected end of input");
     }
+    if (starts_comment(tokens))
+        return fault(tokens, "comments are not allowed");
     if (tokens->expect == EXPECT_NOTHING)
         return fault(tokens, "unexpected data after the value");
     if (tokens->expect == EXPECT_COMMA_OR_CLOSE && *tokens->at == ',') {
         tokens->at++;
         tokens->expect = in_array(tokens) ? EXPECT_VALUE : EXPECT_NAME;
+        skip_space(tokens);
+        if (tokens->at < tokens->end && *tokens->at == (in_array(tokens) ? ']' : '}'))
+            return fault(tokens, "a comma after the last item is not allowed");
         return st_tokens_next(tokens, ret_token); /* once: a comma is never followed by EXPECT_COMMA_OR_CLOSE */
     }
     if (*tokens->at == '}' && (tokens->expect == EXPECT_COMMA_OR_CLOSE || tokens->expect == EXPECT_FIRST_NAME))

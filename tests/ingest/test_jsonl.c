@@ -40,7 +40,7 @@ static const row_case cases[] = {
     {"P", "7\n", "1.1 INPUT_SYNTAX not one JSON object: another value\n"},
     {"P", "{\n\"id\":1}\n",
      NOT_ONE("unexpected end of input", "2") "2.1 INPUT_SYNTAX not one JSON object: another value\n"},
-    {"P", "{\"id\":1,}\n", NOT_ONE("a name in quotes was expected", "9")},
+    {"P", "{\"id\":1,}\n", NOT_ONE("a comma after the last item is not allowed", "9")},
     {"P", "{'id':1}\n", NOT_ONE("a name in quotes was expected", "2")},
     {"P", "{\"id\":01}\n", NOT_ONE("a number has a leading zero", "7")},
     {"P", "{\"id\":+1}\n", NOT_ONE("not a value", "7")},
@@ -51,7 +51,7 @@ static const row_case cases[] = {
     {"P", "{\"id\":1,\"s\":\"\xa0\"}\n", NOT_ONE("not UTF-8", "16")},
     {"P", "{\"id\":1,\"s\":\"\xed\xa0\x80\"}\n", NOT_ONE("not UTF-8", "18")},
     {"P", "{\"id\":1,\"s\":\"abc\n{\"id\":2}\n", NOT_ONE("the text ends inside a string", "17") "[2][-][-]\n"},
-    {"P", "{\"id\":1} // x\n", NOT_ONE("unexpected data after the value", "10")},
+    {"P", "{\"id\":1} // x\n", NOT_ONE("comments are not allowed", "10")},
     /* strings */
     {"P", "{\"id\":1,\"s\":\"\\\"\\\\\\/\\b\\f\\n\\r\\t\\u00e9\\ud83d\\ude00x\"}\n",
      "[1][\"\\/\b\f\n\r\t\xc3\xa9\xf0\x9f\x98\x80x][-]\n"},

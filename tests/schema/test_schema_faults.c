@@ -24,7 +24,9 @@ static const faulty faults[] = {
     /* not JSON */
     {"", SLUICE_INPUT_SYNTAX, "1: not valid JSON: unexpected end of input", NULL},
     {"{'nodes': {}", SLUICE_INPUT_SYNTAX, "1: not valid JSON: unexpected end of input", NULL},
-    {"{'nodes': {},\n}", SLUICE_INPUT_SYNTAX, "2: not valid JSON: a name in quotes was expected", NULL},
+    {"{'nodes': {},\n}", SLUICE_INPUT_SYNTAX, "2: not valid JSON: a comma after the last item is not allowed", NULL},
+    {"// people\n{'nodes': {}}", SLUICE_INPUT_SYNTAX, "1: not valid JSON: comments are not allowed", NULL},
+    {"{'nodes': {} /* none */}", SLUICE_INPUT_SYNTAX, "1: not valid JSON: comments are not allowed", NULL},
     {"{'nodes': {}} x", SLUICE_INPUT_SYNTAX, "1: not valid JSON: unexpected data after the value", NULL},
     {"{'nodes': {'P\\q': {}}}", SLUICE_INPUT_SYNTAX, "1: not valid JSON: unknown escape in a string", NULL},
     {"{'nodes': {'\\u0000': {}}}", SLUICE_INPUT_SYNTAX, "1: not valid JSON: U+0000 in a string", NULL},

@@ -157,8 +157,11 @@ static const struct foreign {
      "g.graph.clear(); n.write_graphml(g,\"graph.graphml\")' FILE"},
     {"a GDF, Tulip or UCINET DL graph", NULL, "", is_for_gephi, false, "open it in Gephi, and export it as GEXF"},
     {"a spreadsheet workbook", NULL, ".xls.xlsx.xlsm.xlsb.ods.", is_workbook, true,
-     "save each sheet as CSV, or run: python3 -c 'import sys,pandas; [t.to_csv(n+\".csv\",index=False) for n,t in "
-     "pandas.read_excel(sys.argv[1],None,dtype=str,keep_default_na=False).items()]' FILE"},
+     "save each sheet as CSV, or install python-calamine with pip, and run: python3 -Wignore -c 'import "
+     "csv,sys,python_calamine "
+     "as p; b=p.load_workbook(sys.argv[1]); [csv.writer(open(n+\".csv\",\"x\",1,\"utf-8\",newline=\"\")).writerows("
+     "[int(v) if type(v) is float and v%1==0 and abs(v)<1e18 else v for v in r] for r in "
+     "b.get_sheet_by_name(n).to_python()) for n in b.sheet_names]' FILE"},
     {0},
 };
 
