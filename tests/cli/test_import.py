@@ -96,8 +96,9 @@ class Import(ProgramTest):
     def test_neo4j_header_files_labels_and_arrays(self):
         self.imported({"films_header.csv": "f:ID,tags:int[],:LABEL\n", "films_part1.csv": "a,1;2,Film\n",
                        "films_part2.csv.gz": gzip.compress(b"b,3,Film;Sequel\n")})
-        self.assertEqual(self.values("Film", "f", "tags", "label"),
-                         [("a", [1, 2], ["Film"]), ("b", [3], ["Film", "Sequel"])])
+        self.assertEqual(self.values("Film", "f", "tags"), [("a", [1, 2]), ("b", [3])])
+        found = self.done("query", "G", "MATCH (n:Sequel) RETURN n.f, size(keys(n))", "--format", "csv").out
+        self.assertEqual(found.split()[1:], ["b,2"])
 
     def test_headers_of_neptune_and_kuzu(self):
         self.imported({"v.csv": ":ID,tags:String(set)[],n:INT32,:LABEL\na,x;y,1,P\n",

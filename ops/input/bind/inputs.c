@@ -36,6 +36,22 @@ static sluice_status keep_source(bind_state *binder, uint64_t hash, st_source *s
 
 enum { OF_NODES, OF_EDGES, OF_END_TYPE, OF_END_LABEL };
 
+/* Is a new name written as a node's label is, like :Flight and unlike :FLIGHT or :knows? Then columns such as from and to are
+ * properties. A heading such as :START_ID or from.email can only mean an endpoint. */
+static bool is_written_as_label(const bind_input *input)
+{
+    const char *name = input->name;
+
+    if (name[0] != ':' || input->only || !isupper((unsigned char)name[1]))
+        return false;
+    for (bind_role end = BIND_FROM; end <= BIND_TO; end++)
+        if (strpbrk(input->table->columns[input->columns[end]].heading, ":.~"))
+            return false;
+    while (*name && !islower((unsigned char)*name))
+        name++;
+    return *name != '\0';
+}
+
 /* Of labels that the graph does not have yet. */
 static sluice_status open_new_source(bind_state *binder, bind_input *input, sluice_error *err)
 {
@@ -59,6 +75,8 @@ static sluice_status open_new_source(bind_state *binder, bind_input *input, slui
         valid = st_label_is_valid(label, strlen(label));
         PF_TRY(valid ? st_labels_add(&input->labels, label, err) : SLUICE_OK);
     }
+    if (input->edge && is_written_as_label(input))
+        input->edge = false;
     if (spelled && input->edge && input->labels.count > 1 && !strchr(name, '`'))
         return imp_fail(input->table, 1, SLUICE_INVALID_NAME,
                         "write [:a:b] for a relationship type, or :`a`:`b` for nodes", err,
@@ -152,25 +170,15 @@ static sluice_status open_end(bind_state *binder, bind_input *input, bind_role e
     return keep_source(binder, hash, *own, err);
 }
 
-/* `:Email` with the columns from and to may well be nodes, and a bare name may be a misspelled one. */
+/* A bare name may be a misspelled one. */
 static void report_new_name(bind_state *binder, const bind_input *input)
 {
-    const char *label = input->labels.names[0], *nearest = NULL;
-    bool has_lower_case = false;
-
-    for (const char *at = label; *at; at++)
-        has_lower_case |= islower((unsigned char)*at) != 0;
-    if (input->only)
+    if (input->only || imp_is_label_name(input->name))
         return;
-    if (!imp_is_label_name(input->name) && (nearest = st_schema_nearest(binder->base, input->name)))
+    const char *nearest = st_schema_nearest(binder->base, input->name);
+    if (nearest)
         op_warn(binder->job->call, OP_WARN_NAME_SIMILAR, "warning: %s is new to the graph, which has %s", input->name,
                 nearest);
-    if (input->edge && input->name[0] != '[' &&
-        ((isupper((unsigned char)label[0]) && has_lower_case) || imp_column_find(input->table, "id", 0) != IMP_NONE))
-        op_warn(binder->job->call, OP_WARN_KIND_DOUBTFUL,
-                "warning: %s becomes a relationship type, since %s has endpoint columns; write [:%s] to confirm that, "
-                "or rename those columns to load nodes",
-                input->name, input->table->given.path, label);
 }
 
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)

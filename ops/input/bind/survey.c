@@ -68,10 +68,10 @@ static sluice_status find_expectation(const bind_state *binder, const imp_table 
     PF_TRY(bind_find_source(owner, owner->base, name, ST_WANT_ANY, &source, err));
     if (source)
         ret_expected->type = source->type ? source->type : st_declared_table(source);
-    /* A new label is a relationship type if its file has endpoints, which the header row of a CSV file shows. */
+    /* A new bare name is a relationship type if its file has endpoints, which the header row of a CSV file shows. */
     ret_expected->edges =
         source ? source->scope.edges
-               : !table->json && !strpbrk(name + 1, LABEL_SEPARATORS) && bind_find_ends(table, (uint32_t[2]){0});
+               : !table->json && !strpbrk(name, LABEL_SEPARATORS) && bind_find_ends(table, (uint32_t[2]){0});
     st_source_close(source);
     return SLUICE_OK;
 }

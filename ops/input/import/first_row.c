@@ -88,6 +88,11 @@ static bool is_address(const char *text)
     return !strchr(text, ' ') && (strstr(text, "://") || (at && at > text && strchr(at, '.')));
 }
 
+static bool is_question(const wk_cell *cell)
+{
+    return cell->length > 1 && cell->text[cell->length - 1] == '?';
+}
+
 /* ---- names ---- */
 
 /* The head of a file (head.h) has no type. */
@@ -185,7 +190,7 @@ sluice_status imp_collect_first_rows(imp_job *job, imp_table *table, uint32_t se
 /* ---- the rows below the first ---- */
 
 typedef struct column_evidence {
-    uint64_t values, shapes[IMP_SHAPES], integers, years;
+    uint64_t values, shapes[IMP_SHAPES], integers, years, questions;
     uint64_t foreign;             /* values that another table has too; only in the columns of endpoints */
     bool recurs, recurs_opposite; /* its first cell occurs below it; as the other endpoint */
 } column_evidence;
@@ -243,6 +248,7 @@ static sluice_status note_cell(evidence *e, const imp_table *table, uint32_t i, 
     const uint64_t integer = read_integer(cell);
     column->integers += integer != UINT64_MAX;
     column->years += is_year(integer);
+    column->questions += is_question(cell);
     column->recurs |= imp_equals(value, table->columns[i].heading);
     if (may_be_target(table, i))
         e->columns[0].recurs_opposite |= imp_equals(value, table->columns[0].heading);
@@ -348,6 +354,20 @@ static bool has_equal_cells(const evidence *e, const imp_table *table)
     return false;
 }
 
+/* The header row of a survey has several questions above their answers. One with gaps is rather the first of two header rows. */
+static bool heads_answers(const evidence *e, const imp_table *table)
+{
+    uint32_t questions = 0;
+
+    for (uint32_t i = 0; i < e->count; i++) {
+        const wk_cell cell = first_cell(table, i);
+        if (cell.length == 0)
+            return false;
+        questions += is_question(&cell) && e->columns[i].values > 1 && e->columns[i].questions == 0;
+    }
+    return questions > 1;
+}
+
 /* It has gaps above a row of names. R and pandas leave only the first name of a header row empty. */
 static bool may_be_title(const evidence *e, const imp_table *table)
 {
@@ -389,7 +409,7 @@ sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, 
         *ret_verdict = IMP_ROW_MAY_BE_TITLE;
         return SLUICE_OK;
     }
-    row_signs signs = {0};
+    row_signs signs = {.is_unlike_columns = heads_answers(&e, table)};
     weigh_typed(&e, table, &signs);
     for (uint32_t i = 0; i < e.count; i++) {
         const imp_shape own = first_shape(table, i);

@@ -1,6 +1,6 @@
 /*
  * Judges whether the first row of a CSV table is its header, by comparing it with the rows below and with the other tables.
- * The table is open as if it had a header row. docs/reference/import-rules.md lists the signs.
+ * The table is open as if it had a header row. docs/reference/table-shapes.md lists the signs.
  */
 #ifndef OPS_INPUT_IMPORT_FIRST_ROW_H
 #define OPS_INPUT_IMPORT_FIRST_ROW_H

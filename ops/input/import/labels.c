@@ -3,6 +3,9 @@
  *
  * A new type gets its name and the labels that all of its rows have. If rows have further ones, the type lists those as
  * other_labels, and its mappings give each row its labels. Texts that are no labels, or too many, remain only a property.
+ *
+ * The column :LABEL of neo4j-admin states all labels of a row. So it is no property as well, unless an earlier import made it one, and
+ * a type that is only named after an id space does not have that name as a label.
  */
 #include "store/schema/labels.h"
 #include "ops/input/import/survey.h"
@@ -87,11 +90,47 @@ static bool all_rows_have(const imp_inference *in, const imp_type *type, const c
     return all;
 }
 
+bool imp_states_labels(const imp_group *group)
+{
+    const uint32_t column = group->source->layout.labels[0];
+
+    if (group->edge || column == IMP_NONE)
+        return false;
+    const wk_heading heading = imp_heading_of(group->source->table, column);
+    return imp_has_word(&heading, "LABEL") && heading.name.length == 0;
+}
+
+/* Is the group's type named by :ID(T), and not by TYPE=FILE, :ID{label:T} or a label? */
+static bool is_named_after_space(const imp_group *group)
+{
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < table->count; i++)
+        if (strstr(table->columns[i].heading, "{label:") || strstr(table->columns[i].heading, ",label:"))
+            return false;
+    return group->source->type && !table->given.type[0];
+}
+
+/* Of a new type. */
+static bool has_name_as_label(const imp_inference *in, const imp_type *type)
+{
+    IMP_EACH (const imp_group, group, in->groups)
+        if (group->type == type && !(imp_states_labels(group) && is_named_after_space(group)))
+            return true;
+    return type->implied || !type->keeps_label || !type->first;
+}
+
+/* Do all rows of a new type have the label? */
+static bool is_own_label(const imp_inference *in, const imp_type *type, const char *label)
+{
+    return (strcmp(label, type->name) == 0 && has_name_as_label(in, type)) || all_rows_have(in, type, label);
+}
+
 static void put_labels(const imp_inference *in, st_json *json, const imp_type *type, const st_labels *labels, bool own)
 {
     op_put_array(json, own ? "labels" : "other_labels");
     for (uint32_t i = 0; i < labels->count; i++)
-        if (own == (strcmp(labels->names[i], type->name) == 0 || all_rows_have(in, type, labels->names[i])))
+        if (own == is_own_label(in, type, labels->names[i]))
             st_json_text(json, labels->names[i]);
     st_json_array_end(json);
 }
@@ -151,6 +190,50 @@ static bool gains_labels(const imp_inference *in, const imp_type *type)
     return gains && fits;
 }
 
+/* Can the graph's type store all labels of the group's rows? */
+static bool fits_known_labels(const imp_group *group)
+{
+    const imp_type *type = group->type;
+    bool fits = !group->has_many_labels;
+
+    IMP_EACH (const imp_text, text, group->label_texts)
+        fits &= type->has_row_labels || holds_labels(type->known, text->text, true);
+    return fits;
+}
+
+/* A label that all rows of the first import had belongs to the type, so a later row cannot lack it. */
+static void check_known_labels(imp_job *job, const imp_group *group)
+{
+    const imp_type *type = group->type;
+
+    IMP_EACH (const imp_text, text, group->label_texts)
+        for (uint32_t i = 0; i < st_type_label_count(type->known); i++) {
+            const char *label = st_type_label(type->known, i);
+            if (text_has(text->text, label) || strcmp(label, type->name) == 0)
+                continue;
+            op_warn(job->call, OP_WARN_READING_CHANGED,
+                    "warning: %s: the rows with the labels \"%s\" also get the label %s, as all nodes of type %s do; "
+                    "put them in a file of their own, as another type",
+                    group->source->table->given.path, text->text, label, type->name);
+            return;
+        }
+}
+
+/* Once the labels of a type are stored as such. */
+static void drop_stated_labels(const imp_inference *in, const imp_type *type)
+{
+    IMP_EACH (const imp_group, group, in->groups) {
+        if (group->type != type || !imp_states_labels(group))
+            continue;
+        imp_property *property = group->fields[group->source->layout.labels[0]].property;
+        if (!property || (type->known && st_type_find_property(type->known, property->name) >= 0))
+            continue;
+        property->dropped = !type->known || fits_known_labels(group);
+        if (type->known)
+            check_known_labels(in->job, group);
+    }
+}
+
 static sluice_status put_shared_labels(const imp_inference *in, const imp_type *type, st_json *json, sluice_error *err)
 {
     st_labels labels = {0};
@@ -170,27 +253,33 @@ sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, 
 {
     st_labels labels = {0};
     bool fits = !type->edge && type->keeps_label && !in->job->schema_only;
-    sluice_status status;
+    sluice_status status = SLUICE_OK;
     if (type->shares_nodes) {
         type->has_row_labels = true;
         return json ? put_shared_labels(in, type, json, err) : SLUICE_OK;
     }
     if (!fits || type->known) {
         type->has_row_labels = fits && (st_type_stores_labels(type->known) || gains_labels(in, type));
+        if (fits)
+            drop_stated_labels(in, type);
         return SLUICE_OK;
     }
     IMP_EACH (const imp_group, group, in->groups)
         if (group->type == type && group->source->table->sampled)
             PF_TRY(imp_need_all_rows(in->job, err));
-    PF_GOTO(status, done, st_labels_add(&labels, type->name, err));
+    const bool has_name = has_name_as_label(in, type);
+    if (has_name)
+        PF_GOTO(status, done, st_labels_add(&labels, type->name, err));
     IMP_EACH (const imp_group, group, in->groups) {
         fits &= group->type != type || !group->has_many_labels;
         IMP_EACH (const imp_text, text, group->type == type ? group->label_texts : NULL)
             PF_GOTO(status, done, imp_add_labels((wk_name){text->text, strlen(text->text)}, &labels, &fits, err));
     }
     for (uint32_t i = 0; fits && i < labels.count; i++)
-        type->has_row_labels |= strcmp(labels.names[i], type->name) != 0 && !all_rows_have(in, type, labels.names[i]);
-    if (json && fits && labels.count > 1)
+        type->has_row_labels |= !is_own_label(in, type, labels.names[i]);
+    if (fits)
+        drop_stated_labels(in, type);
+    if (json && fits && (labels.count > 1 || !has_name))
         put_labels(in, json, type, &labels, true);
     if (json && type->has_row_labels)
         put_labels(in, json, type, &labels, false);
@@ -203,7 +292,7 @@ static bool is_declared_with(const imp_inference *in, const imp_type *type, cons
 {
     if (type->known)
         return st_type_has_label(type->known, label);
-    return !type->shares_nodes && (strcmp(type->name, label) == 0 || all_rows_have(in, type, label));
+    return !type->shares_nodes && is_own_label(in, type, label);
 }
 
 /* Does a row of `holder`, with this text in its label column, need the required properties of `type`? It does if it has all labels of

@@ -536,7 +536,7 @@ static void follow_known_labels(imp_job *job, const imp_group *group)
     if (group->edge || !type->known || column == IMP_NONE || job->schema_only || !st_type_stores_labels(type->known))
         return;
     const int at = st_type_find_property(type->known, property_name(job, group, column));
-    type->keeps_label |= at >= 0;
+    type->keeps_label |= at >= 0 || imp_states_labels(group);
     type->label_lists |= at >= 0 && type->known->properties[at].type == ST_LIST_OF(ST_STRING) &&
                          group->fields[column].values.kinds < 1u << WK_CELL_STORED;
 }

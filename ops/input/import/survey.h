@@ -264,6 +264,7 @@ sluice_status imp_add_labels(wk_name text, st_labels *labels, bool *ret_fits, sl
 const char *imp_type_of_labels(const imp_job *job, const imp_group *group, const char *first);
 sluice_status imp_allow_labels(const imp_group *group, st_schema *schema, sluice_error *err); /* in its known type */
 sluice_status imp_note_labels(imp_job *job, imp_group *group, const wk_cell *cell, sluice_error *err);
+bool imp_states_labels(const imp_group *group); /* do its nodes have the column :LABEL of neo4j-admin? */
 /* Sets type->has_row_labels. With `json`, it also writes the labels of a new type as members of its object. */
 sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err);
 /* Sets is_missing_elsewhere for the properties of new node types. Call it after imp_find_labels. */

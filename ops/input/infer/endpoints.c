@@ -1,7 +1,8 @@
 /*
  * Finds the node types that each group of edges joins. Options, id spaces and names narrow the candidates; among those
  * that remain, the keys decide. One type must hold all endpoints, or each endpoint must be a key of exactly one type.
- * Before an endpoint counts as missing, references.c looks for another column that it refers to.
+ * A column such as source_type must not contradict that type. Before an endpoint counts as missing, references.c looks for another
+ * column that it refers to.
  */
 #include "ops/input/import/recall.h"
 #include "ops/input/infer/questions.h"
@@ -25,6 +26,7 @@ typedef struct endpoint {
     uint64_t found;    /* rows whose endpoint some candidate has */
     bool shared;       /* some endpoint is a key of several */
     imp_example missing;
+    uint32_t type_column; /* that gives the type of each endpoint; IMP_NONE */
 } endpoint;
 
 static const char *const end_names[2] = {"from", "to"};
@@ -88,6 +90,44 @@ static const char *stated_type(imp_job *job, const imp_group *group, int end)
     return strcmp(heading.name.text + length, ".id") == 0 && heading.name.text[0] < 'a'
                ? imp_valid_name(job, (wk_name){heading.name.text, length})
                : NULL;
+}
+
+/* A column such as start_vertex_type beside start_id, or source_label beside source. */
+static uint32_t find_type_column(imp_job *job, const imp_group *group, int end)
+{
+    static const char *const roles[2] = {"from src source start subject head", "to dst target end object tail"};
+    const imp_table *table = group->source->table;
+    char own[IMP_NAME_BYTES], name[IMP_NAME_BYTES];
+
+    (void)snprintf(own, sizeof own, "%s", imp_column_name(job, table, group->ends[end]));
+    (void)imp_strip_suffix(own, "_id .id id _key");
+    for (uint32_t i = 0; i < table->count; i++) {
+        (void)snprintf(name, sizeof name, "%s", imp_column_name(job, table, i));
+        if (!group->fields[i].values.untyped.shown || !imp_strip_suffix(name, "type label kind class table"))
+            continue;
+        (void)imp_strip_suffix(name, "_ .");
+        (void)imp_strip_suffix(name, "_vertex vertex _node node _entity entity");
+        if (imp_is_similar(name, own) || imp_is_one_of(name, strlen(name), roles[end]))
+            return i;
+    }
+    return IMP_NONE;
+}
+
+/* The node type that the first value of such a column names; NULL. */
+static const imp_type *find_first_type(const imp_inference *in, const imp_group *group, uint32_t column)
+{
+    const char *shown = group->fields[column].values.untyped.shown; /* in quotes */
+    const char *word = imp_format(in->job, "%.*s", (int)strlen(shown) - 2, shown + 1);
+
+    IMP_EACH (const imp_type, node, in->types)
+        if (!node->edge && imp_is_similar(word, node->name))
+            return node;
+    return NULL;
+}
+
+static bool has_several_types(const imp_group *group, uint32_t column)
+{
+    return column != IMP_NONE && group->fields[column].values.word == IMP_MANY_WORDS;
 }
 
 static sluice_status imply_nodes(imp_inference *in, imp_group *group, int end, const char *name, endpoint *e,
@@ -201,6 +241,15 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
         }
         if (fits && (node->first || node->known))
             e->candidates[e->count++] = c;
+    }
+    e->type_column = IMP_NONE;
+    if (!chosen && !stated && !job->schema_only)
+        e->type_column = find_type_column(job, group, end);
+    if (e->type_column != IMP_NONE) {
+        PF_TRY(imp_need_all_rows(job, err)); /* such files are often sorted by it */
+        const imp_type *first = find_first_type(in, group, e->type_column);
+        if (first && !has_several_types(group, e->type_column))
+            stated = first->name;
     }
     bool named = chosen ? e->count > 0
                         : (heading.typed && narrow(in, e, BY_SPACE,
@@ -540,6 +589,30 @@ static sluice_status decide(imp_inference *in, imp_group *group, int end, sluice
     return leave_types_open(job, group, err);
 }
 
+/* Asks if all endpoints would get one type, although their column of types has several values. Those may only be subtypes, unless
+ * they name node types, or a key may belong to several of them. */
+static sluice_status check_type_column(imp_inference *in, const imp_group *group, int end, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const endpoint *e = &group->endpoints[end];
+    char word[PF_WORD_BYTES];
+
+    if (e->count != 1 || !has_several_types(group, e->type_column))
+        return SLUICE_OK;
+    const imp_type *node = e->candidates->node;
+    const bool has_unlisted_numbers = !node->first && !node->known && node->key[0]->type != ST_STRING;
+    if (!e->shared && !has_unlisted_numbers && !find_first_type(in, group, e->type_column))
+        return SLUICE_OK;
+    const imp_table *table = group->source->table;
+    return imp_ask(job, table, 0, SLUICE_CONSTRAINT_ENDPOINT,
+                   imp_format(job,
+                              "split the file by that column; if the endpoints of all rows have the same two types, "
+                              "add --endpoints %s=FROM_TYPE,TO_TYPE",
+                              pf_word(word, group->type->name)),
+                   err, "column %s gives the endpoints several types, but the keys in column %s would all mean %s",
+                   table->columns[e->type_column].name, table->columns[group->ends[end]].name, node->name);
+}
+
 static bool is_open(const imp_group *group)
 {
     return has_candidates(group) && group->endpoints[0].count + group->endpoints[1].count > 2;
@@ -602,6 +675,8 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
     IMP_EACH (imp_group, group, in->groups) {
         for (int end = 0; group->probed && has_candidates(group) && end < 2; end++)
             PF_TRY(decide(in, group, end, err));
+        for (int end = 0; has_candidates(group) && end < 2; end++)
+            PF_TRY(check_type_column(in, group, end, err));
         group->work = is_open(group) ? batch : NULL;
         group->pairs = NULL;
     }

@@ -1,6 +1,7 @@
 /*
  * Evidence about a table that has neither a key nor endpoint columns by name: pairs of columns, and matrices.
  */
+#include "ops/input/import/first_row.h"
 #include "ops/input/infer/questions.h"
 #include <strings.h>
 
@@ -26,15 +27,50 @@ static bool are_counterparts(const char *a, const char *b)
     return false;
 }
 
+bool imp_holds_dates(const imp_values *values)
+{
+    const st_type type = imp_values_type(values);
+    const char *shown = values->untyped.shown; /* in quotes */
+
+    if (values->count > 0 && (type == ST_DATE || type == ST_TIMESTAMP))
+        return true;
+    return shown && strlen(shown) > 2 &&
+           imp_shape_of(values->untyped.table, &(wk_cell){WK_CELL_BARE, shown + 1, strlen(shown) - 2}) == IMP_DATE;
+}
+
+bool imp_starts_series(const imp_property *first, const imp_property *second)
+{
+    const char *a = first->name, *b = second->name, *c = second->next ? second->next->name : "";
+    size_t at = 0;
+
+    while (a[at] && a[at] == b[at])
+        at++;
+    return a[at] && b[at] == a[at] + 1 && strncmp(b, c, at) == 0 && c[at] == b[at] + 1 &&
+           strcmp(b + at + 1, c + at + 1) == 0;
+}
+
+static bool may_be_endpoint(const imp_property *property)
+{
+    const char *name = property->name;
+    const bool is_time = strcasestr(name, "year") || strcasestr(name, "time") || imp_holds_dates(&property->values);
+
+    return imp_is_key_type(property->type) && !is_time;
+}
+
+static bool are_named_pair(const imp_type *type, const imp_property *a, const imp_property *b)
+{
+    if (a == type->properties && b == a->next && imp_is_one_of(b->name, strlen(b->name), "target dst"))
+        return true;
+    return a->type == b->type && are_counterparts(a->name, b->name) && !imp_starts_series(a, b);
+}
+
 bool imp_find_named_pair(const imp_type *type, imp_property *ret_pair[2])
 {
     uint32_t count = 0;
 
     for (imp_property *a = type->properties; a && count++ < PAIRED; a = a->next)
-        IMP_EACH (imp_property, b, imp_is_key_type(a->type) ? a->next : NULL)
-            if (imp_is_key_type(b->type) &&
-                ((a->type == b->type && are_counterparts(a->name, b->name)) ||
-                 (a == type->properties && b == a->next && imp_is_one_of(b->name, strlen(b->name), "target dst")))) {
+        IMP_EACH (imp_property, b, may_be_endpoint(a) ? a->next : NULL)
+            if (are_named_pair(type, a, b) && may_be_endpoint(b)) {
                 ret_pair[0] = a;
                 ret_pair[1] = b;
                 return true;

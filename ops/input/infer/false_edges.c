@@ -3,7 +3,7 @@
  *
  * Such a table has a unique id, and the two columns neither share values nor hold keys of other nodes. A list of edges
  * between two kinds of nodes can look the same, and may show any one further sign of nodes by chance. So the table
- * becomes nodes only on two such signs, or if most rows lack an endpoint; otherwise it stays edges, with a warning.
+ * becomes nodes only on two such signs, or if most rows lack an endpoint. With one sign it stays edges, and raises a doubt.
  *
  * The signs of nodes are:
  *   - A nearly unique `name` or `title` precedes the two columns.
@@ -11,8 +11,7 @@
  *     Outside JSON, it counts as well if the target comes first and is not next to the source.
  *   - The two columns have few different values, and follow at least four others, or two if they are not adjacent.
  *
- * A table without any sign gets the warning only if there are no other nodes, and not if it is long and starts like
- * id,source,target.
+ * A table also holds nodes if both columns hold dates, as in from,to,rate.
  */
 #include "ops/input/infer/questions.h"
 
@@ -118,14 +117,12 @@ static sluice_status weigh(imp_inference *in, const imp_group *group, uint32_t i
     const bool has_gaps =
         group->fields[ends[0]].values.count * 2 < group->rows || group->fields[ends[1]].values.count * 2 < group->rows;
     const int signs = has_titles + holds_categories + (first > 1 && mixes_conventions(in->job, group));
-    /* The usual layout of edges is not worth a pass over a long file for a warning. */
-    const bool is_long_edge_list = first <= 1 && group->rows > IMP_FIRST_ROWS;
 
+    *ret_evidence = FOR_EDGES;
     if (may_be_nodes && (has_gaps || signs >= 2))
         *ret_evidence = FOR_NODES;
-    else
-        *ret_evidence =
-            may_be_nodes && (signs || !(is_long_edge_list || has_other_nodes(in))) ? INCONCLUSIVE : FOR_EDGES;
+    else if (may_be_nodes && signs == 1)
+        *ret_evidence = INCONCLUSIVE;
     return SLUICE_OK;
 }
 
@@ -134,6 +131,8 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
     imp_job *job = in->job;
     imp_table *table = group->source->table;
     const uint32_t id = find_id(job, group, type);
+    const bool has_dates = imp_holds_dates(&group->fields[group->ends[0]].values) &&
+                           imp_holds_dates(&group->fields[group->ends[1]].values);
     evidence found = FOR_EDGES;
     bool refers = false;
 
@@ -141,6 +140,8 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
         PF_TRY(weigh(in, group, id, IMP_FIRST_ROWS, &found, err));
     if (found != FOR_EDGES && group->rows > IMP_FIRST_ROWS)
         PF_TRY(weigh(in, group, id, IMP_ALL_ROWS, &found, err));
+    if (has_dates && (group->ends[0] < 2 || group->ends[1] < 2)) /* for the others, see endpoint_columns.c */
+        found = FOR_NODES;
     if (found == FOR_EDGES)
         return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
@@ -158,12 +159,13 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
                                   pf_word(word, imp_format(job, "%s=%s", type, name_of(job, group, id))));
         return SLUICE_OK;
     }
+    const char *cause = imp_format(job, "%s and %s hold dates", from, to);
+    if (!has_dates)
+        cause =
+            imp_format(job, "%s is unique and %s and %s have no value in common", name_of(job, group, id), from, to);
     table->why_nodes =
-        imp_format(job,
-                   "warning: %s became nodes, since %s is unique and %s and %s have no value in common; if its "
-                   "rows are edges, add --endpoints %s",
-                   table->given.path, name_of(job, group, id), from, to,
-                   pf_word(word, imp_format(job, "%s=FROM_TYPE,TO_TYPE", type)));
+        imp_format(job, "%s became nodes, since %s; if its rows are edges, add --endpoints %s", table->given.path,
+                   cause, pf_word(word, imp_format(job, "%s=FROM_TYPE,TO_TYPE", type)));
     in->again = true;
     return SLUICE_OK;
 }

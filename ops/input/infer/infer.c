@@ -425,9 +425,11 @@ static void report_doubts(imp_inference *in)
     IMP_EACH (const imp_type, type, in->types)
         imp_suggest_edges(in, type);
     IMP_EACH (const imp_group, group, in->groups) {
-        const char *doubt = group->edge ? group->doubt : group->source->table->why_nodes;
-        if (doubt && (group->edge || group == group->source->groups[0]))
-            op_warn(in->job->call, OP_WARN_KIND_DOUBTFUL, "%s", doubt);
+        const char *why_nodes = group->source->table->why_nodes;
+        if (group->edge && group->doubt)
+            op_warn(in->job->call, OP_WARN_KIND_DOUBTFUL, "%s", group->doubt);
+        if (why_nodes && !group->edge && group == group->source->groups[0])
+            op_warn(in->job->call, OP_WARN_EDGES_SUGGESTED, "%s", why_nodes);
         for (int end = 0; end < 2; end++)
             if (group->unmatched[end])
                 report_unmatched(in->job, group, end);

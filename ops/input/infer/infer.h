@@ -1,5 +1,5 @@
 /*
- * Inference: from tables to a plan. The rules are listed in docs/reference/import-rules.md.
+ * Inference: from tables to a plan. The rules are listed in docs/reference/import-rules.md and table-shapes.md.
  *
  *   import/names.c    conventions: what the names of files and columns mean
  *   import/headers.c  which files have a header row or an envelope

@@ -254,7 +254,9 @@ void imp_suggest_edges(imp_inference *in, const imp_type *type)
         ends[0] = type->properties;
         ends[1] = ends[0] ? ends[0]->next : NULL;
         if (has_edges || !type->undecided || !ends[1] || ends[0]->type != ends[1]->type ||
-            !imp_is_key_type(ends[0]->type) || (type->key_count && type->property_count > 3))
+            !imp_is_key_type(ends[0]->type) || type->property_count > 3)
+            return;
+        if (imp_holds_dates(&ends[0]->values) || imp_holds_dates(&ends[1]->values))
             return;
     }
     op_warn(in->job->call, OP_WARN_EDGES_SUGGESTED, "%s became nodes; if its rows are edges, add --endpoints %s",

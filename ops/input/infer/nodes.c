@@ -8,7 +8,8 @@
 #include "ops/input/infer/questions.h"
 #include <inttypes.h>
 
-#define PROBED IMP_PROFILED /* columns of an undecided table that are compared with keys */
+#define PROBED       IMP_PROFILED /* columns of an undecided table that are compared with keys */
+#define EDGE_COLUMNS 4u           /* at most, of a table that looks like a list of edges */
 
 /* Its columns, without the unnamed row numbers that pandas and R write first. */
 static imp_property *leading(const imp_type *type)
@@ -386,6 +387,31 @@ static bool are_twins(const imp_property *a, const imp_property *b)
            (length > 1 || a->name[0] == 'u');
 }
 
+static bool has_unnamed_columns(const imp_type *type)
+{
+    const wk_dialect *dialect = &type->first->source->table->dialect;
+    return dialect->no_header && !dialect->columns;
+}
+
+/* Are the first two columns twins, and not the start of a series such as Q1 to Q4? */
+static bool starts_with_pair(const imp_inference *in, const imp_type *type, imp_property *const columns[2])
+{
+    return !in->job->schema_only && are_twins(columns[0], columns[1]) &&
+           (has_unnamed_columns(type) || !imp_starts_series(columns[0], columns[1]));
+}
+
+/* The values of score1 and score2, or of Q1 and Q2, are no keys, but those of user1 and user2 are. */
+static bool is_named_like_node(const imp_property *property)
+{
+    static const char *const words[] = {"id",     "node",   "vertex", "user",    "person",
+                                        "author", "entity", "gene",   "protein", "column"};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strncasecmp(property->name, words[i], strlen(words[i])) == 0)
+            return true;
+    return strcmp(property->name, "u") == 0 || strcasestr(property->name, "_id");
+}
+
 static bool names_other_type(const imp_inference *in, const imp_type *type, const imp_property *property)
 {
     IMP_EACH (const imp_type, node, in->types)
@@ -405,7 +431,8 @@ static bool names_table(const imp_type *type, const imp_property *property)
 static bool are_references(const imp_inference *in, const imp_type *type, imp_property *const columns[2])
 {
     if (!names_other_type(in, type, columns[0]))
-        return names_table(type, columns[0]) && names_table(type, columns[1]);
+        return names_table(type, columns[0]) && names_table(type, columns[1]) &&
+               !imp_starts_series(columns[0], columns[1]);
     return names_other_type(in, type, columns[1]) ||
            (names_table(type, columns[1]) && !(type->key_count && type->key[0] == columns[1]));
 }
@@ -452,19 +479,23 @@ static sluice_status ask_about_columns(imp_inference *in, const imp_type *type, 
 }
 
 /* Rows without a key, whose first two columns are not clearly endpoints. They raise a question if, for example, one
- * column holds keys of other types, or a pair like gene_a and gene_b has common values. */
+ * column holds keys of other types, or a pair like gene_a and gene_b has common values. Without other nodes, a table with a
+ * header row does so only by its names. */
 static sluice_status decide_keyless(imp_inference *in, imp_type *type, const probe *p, bool alone, sluice_error *err)
 {
-    const imp_table *table = type->first->source->table;
-    bool unnamed = table->dialect.no_header && !table->dialect.columns, shared = false;
-    bool alike = (are_twins(p->properties[0], p->properties[1]) && !in->job->schema_only) || unnamed ||
-                 (imp_ends_in_id(p->properties[0]->name) && imp_ends_in_id(p->properties[1]->name));
+    const bool unnamed = has_unnamed_columns(type), is_narrow = type->property_count <= EDGE_COLUMNS;
+    const bool has_ids = imp_ends_in_id(p->properties[0]->name) && imp_ends_in_id(p->properties[1]->name);
+    const bool may_be_keys = imp_is_key_type(p->properties[0]->type) && !imp_holds_dates(&p->properties[0]->values);
+    const bool alike = may_be_keys && (unnamed || has_ids || starts_with_pair(in, type, p->properties));
+    bool shared = false;
     imp_property *pair[2];
     uint32_t foreign = 0;
 
     if (type->predicate && type->predicate->type == ST_STRING && alone && type->property_count == 3 && p->own[2])
         return ask_about_triples(in, type, err);
     bool paired = !in->job->schema_only && imp_find_named_pair(type, pair);
+    if (paired && alone && !is_narrow)
+        paired = pair[0] == p->properties[0];
     if (paired)
         PF_TRY(imp_share_values(in, type, pair, &shared, err));
     if (shared || (paired && imp_is_one_of(pair[1]->name, strlen(pair[1]->name), "target dst")))
@@ -477,10 +508,12 @@ static sluice_status decide_keyless(imp_inference *in, imp_type *type, const pro
                         imp_format(in->job, "they have no key, and %s and %s are named like endpoints", pair[0]->name,
                                    pair[1]->name),
                         err);
+    if (alone && !unnamed && !(alike && is_narrow) && !p->foreign[0] && !p->foreign[1])
+        return SLUICE_OK;
     for (uint32_t i = 0; i < PROBED && p->properties[i]; i++)
         foreign += (i < 2 || p->properties[i]->type == ST_STRING) && p->foreign[i] * 2 > type->rows;
     for (uint32_t i = 0; i < PROBED && p->properties[i]; i++) {
-        bool own = i > 0 && p->own[i] * 4 > type->rows;
+        bool own = may_be_keys && i > 0 && p->own[i] * 4 > type->rows;
         if ((i > 1 && p->properties[i]->type != ST_STRING) || (!own && p->foreign[i] * 2 <= type->rows))
             continue;
         pair[0] = p->properties[0];
@@ -531,10 +564,10 @@ static sluice_status refuse_matrix(imp_inference *in, const imp_type *type, slui
     return imp_answer(in->job, IMP_ASSUMED, "key", type->name, "", err);
 }
 
-/* A table holds edges if its first two columns hold keys of other types. Columns of integers must also be named alike
+/* A table holds edges if its first two columns hold keys of other types. Columns of integers must also be named like nodes
  * (id1, id2), or after a type or the table (user_id, friend_id in friends); otherwise they raise a question. So do
  * unnamed integer columns, if there are more than four or the file is named like node-feat or labels.
- * Without other nodes, a table also holds edges if those columns are named alike, and either the second holds the
+ * Without other nodes, a table also holds edges if those columns are named like nodes, and either the second holds the
  * table's own keys, or both are integers and the table has no key. */
 static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_error *err)
 {
@@ -559,9 +592,10 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     PF_TRY(imp_scan_type(in, type, &(imp_group_pass){probe_row, .declare = declare_probe}, &p, err));
     PF_TRY(imp_find_predicate(in, type, p.properties, err));
     type->joins_listed_nodes = p.foreign[0] * 2 > type->rows && p.foreign[2] * 2 > type->rows;
-    bool twins = are_twins(p.properties[0], p.properties[1]) && !in->job->schema_only;
     bool contained = p.foreign[0] == type->rows && p.foreign[1] == type->rows,
          numbers = p.properties[1]->type != ST_STRING;
+    const bool is_pair = starts_with_pair(in, type, p.properties) && !imp_holds_dates(&p.properties[0]->values);
+    const bool twins = is_pair && is_named_like_node(p.properties[0]);
     /* Small integers are keys of something by accident, so the names of their columns must agree. */
     bool referring = are_references(in, type, p.properties);
     if (contained && numbers && (in->job->schema_only || (!referring && !(twins && (!type->key_count || p.own[1])))))
@@ -570,7 +604,8 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     if (edges && twins && numbers && imp_is_named_features(type))
         return ask_kind(in, type, strcasestr(type->first->source->table->stem, "node") ? TO_NODES : TO_NEITHER,
                         p.properties, "the file is named like a table of features", err);
-    if (edges && twins && numbers && type->property_count > 4 && type->first->source->table->dialect.no_header)
+    if (edges && twins && numbers && type->property_count > EDGE_COLUMNS &&
+        type->first->source->table->dialect.no_header)
         return ask_kind(in, type, TO_NEITHER, p.properties, "they have more unnamed columns than an edge list", err);
     const bool triples = type->predicate && imp_may_name_predicates(type, type->predicate);
     if (triples && !numbers && (edges || in->has_triples))
@@ -583,9 +618,11 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
                                         p.properties[2]->name, imp_triple_flags(in, type));
     if (edges)
         return make_edges(in, type, p.properties, err);
-    if (twins && alone && numbers && type->property_count <= 3)
+    if (is_pair && alone && numbers && type->property_count <= 3)
         return ask_kind(in, type, TO_NEITHER, p.properties,
                         "they start with two columns of integers, like an edge list", err);
+    if (is_pair && alone && !numbers && p.own[1] && type->key_count && type->property_count <= EDGE_COLUMNS)
+        return ask_kind(in, type, TO_EDGES, p.properties, "their first two columns have values in common", err);
     if (!type->key_count)
         return decide_keyless(in, type, &p, alone, err);
     return p.foreign[0] * 10 >= type->rows * 9 && p.foreign[1] * 2 >= type->rows

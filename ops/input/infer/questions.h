@@ -68,6 +68,9 @@ static inline bool imp_is_key_type(st_type type)
 {
     return type == ST_STRING || (type >= ST_INT32 && type <= ST_UINT64);
 }
+bool imp_holds_dates(const imp_values *values); /* also if they stay text */
+/* Does the next column continue the numbering of these two, as in Q1, Q2, Q3? */
+bool imp_starts_series(const imp_property *first, const imp_property *second);
 /* The first two columns that are named like the endpoints of an edge: gene_a and gene_b, or any and target. */
 bool imp_find_named_pair(const imp_type *type, imp_property *ret_pair[2]);
 /* Do the two columns have values in common, other than within a row? */
