@@ -40,7 +40,9 @@ class Imports(Case):
             self.imports(*SYNC, "--create-nodes", E="from,to\na,b\nb,c\nc,d\n")
             self.imports("--mode", mode, "--create-nodes", E="from,to\na,b\n")
             self.assertEqual(self.rows("Node", "id"), [("a",), ("b",)])
-        self.assertIn("hint: --create-nodes", self.imports(*SYNC, status=4, E="from,to\na,z\n"))
+        self.assertIn("hint: --create-nodes", self.imports(*SYNC, "--no-as-before", status=4, E="from,to\na,z\n"))
+        self.imports(*SYNC, E="from,to\na,b\na,z\n")
+        self.assertEqual(self.rows("Node", "id"), [("a",), ("b",), ("z",)])
 
     def test_nodes_that_other_edges_join_stay(self):
         self.imports(E="from,to\na,b\n", F="from,to\nc,d\n")
@@ -50,8 +52,9 @@ class Imports(Case):
     def test_an_upsert_leaves_no_edge_of_a_former_reference(self):
         link = ("--link", "item.kind=kinds", "--mode")
         self.imports(*link, "upsert", item="id,kind\n1,1\n2,\n", kinds="id,name\n1,a\n2,b\n")
-        for rows in "1,2\n", "1,\n", "3,1\n3,2\n":
-            self.assertIn("old edge of item_kind", self.imports(*link, "upsert", status=4, item="id,kind\n" + rows))
+        for rows, edges in ("1,2\n", [(1, 2)]), ("1,\n", []), ("2,2\n2,1\n", [(2, 1)]):
+            self.imports(*link, "upsert", item="id,kind\n" + rows)
+            self.assertEqual(self.rows("item_kind", "from", "to"), edges)
         self.imports(*link, "upsert", item="id,kind\n1,1\n2,2\n")
         self.assertEqual(self.rows("item_kind", "from", "to"), [(1, 1), (2, 2)])
         self.imports(*link, "sync", item="id,kind\n1,2\n2,\n")
