@@ -102,7 +102,11 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
 {
     bind_need need;
 
-    if (job->as_loaded && imp_may_meet_links(job)) {
+    if (imp_may_bind_edges(job)) {
+        PF_TRY(imp_open_for_loader(job, err));
+        PF_TRY(imp_bind_edges(job, err));
+    }
+    if (job->as_loaded && !job->binds_edges && imp_may_meet_links(job)) {
         PF_TRY(imp_open_for_loader(job, err));
         PF_TRY(imp_find_linked_inputs(job, err));
     }

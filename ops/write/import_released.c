@@ -34,7 +34,7 @@ sluice_status imp_identify(imp_job *job, sluice_error *err)
 sluice_status imp_repeat_by_name(imp_job *job, const pf_sha256 *first, imp_load_fn *by_type, co_load_result *result,
                                  sluice_error *err)
 {
-    const bool by_label = imp_names_label(job);
+    const bool by_label = imp_names_label(job) || job->binds_edges;
 
     if (!job->as_loaded && !by_label)
         return by_type(job, result, err);

@@ -229,5 +229,52 @@ class Identities(Links):
         self.assertNotIn("--link", self.done("imports", "show", "G").out)
 
 
+class UniqueValues(Links):
+    """A graph that is restored from its Cypher export has generated keys, and its former keys are unique values."""
+
+    FILES = {"City.csv": CITIES, "Shop.csv": SHOPS, "road.csv": "b,a,km\n2,1,5\n"}
+    FLAGS = "--link Shop.city=City:IN --endpoints road=City:a,City:b"
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.give("import", self.FILES, self.FLAGS)
+        self.done("export", "G", "out", "--format", "cypher")
+        self.at = "back"
+        self.done("init", self.at, "--open")
+        self.done("shell", self.at, "--restore", "out/graph.cypher")
+
+    def roads(self) -> list[tuple[Any, ...]]:
+        return self.query("MATCH (a)-[r:road]->(b) RETURN a.id, b.id, r.km")
+
+    def test_such_a_graph_takes_its_dumps_and_remembers_how(self) -> None:
+        first = self.give("import", self.FILES, f"--mode sync {self.FLAGS}")
+        self.assertEqual((first["inserted"], first["updated"], first["deleted"]), (0, 0, 0))
+        self.query("CREATE (:Pet)-[:IN]->(:Box)")
+        files = {"City.csv": CITIES + "4,BRN\n", "Shop.csv": "id,name,city\n1,Ann,4\n2,Bo,\n3,Cy,1\n"}
+        self.give("import", {**files, "road.csv": "a,b,km\n1,2,5\n4,3,7\n"}, "--mode sync --evolve")
+        self.assertEqual((self.edges(), self.roads()), ([(1, 4), (3, 1)], [(1, 2, 5), (4, 3, 7)]))
+        self.assertEqual(self.query("MATCH (:Pet)-[r:IN]->() RETURN count(r)"), [(1,)])
+        self.give("load", {"Shop=new.jsonl": '{"id": 4, "name": "Di", "city": 2}'})
+        self.assertEqual(self.edges(), [(1, 4), (3, 1), (4, 2)])
+
+    def test_what_it_cannot_follow_is_refused(self) -> None:
+        self.give("import", self.FILES, f"--mode sync {self.FLAGS}")
+        for command in "import", "load":
+            said = self.refusal("USAGE", command, {"Shop=Shop.csv": SHOPS}, "--mode upsert")
+            self.assertIn("cannot move edges", said)
+        self.give("load", {"Shop=names.csv": "id,name\n1,Al\n"}, "--mode upsert")
+        said = self.refusal("INPUT_SYNTAX", "import", {"road.csv": "y,x,km\n2,1,5\n"}, "--mode sync")
+        self.assertIn("--endpoints", said)
+        dangling = {"Shop.csv": "id,name,city\n1,Al,\n2,Bo,9\n"}
+        said = self.refusal("CONSTRAINT_ENDPOINT", "import", dangling, "--mode sync")
+        self.assertIn("city of Shop.csv:3", said)
+        self.assertEqual((self.edges(), self.roads()), ([(1, 1), (2, 1)], [(1, 2, 5)]))
+
+    def test_a_retry_returns_the_first_commit(self) -> None:
+        files = {**self.FILES, "Shop.csv": "id,name,city\n1,Ann,2\n2,Bo,1\n"}
+        words = f"--mode sync {self.FLAGS} --op-id 01a2e490-d999-76eb-8d48-f11f9c68117f"
+        self.assertEqual(self.give("import", files, words)["commit"], self.give("import", files, words)["commit"])
+
+
 if __name__ == "__main__":
     main()

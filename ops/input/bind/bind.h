@@ -20,6 +20,8 @@
  *
  * A *claim* says that a row wants some element or unique value. Rows of different chunks can only be compared by their claims.
  *
+ * chosen_edges.c turns an import's --link and --endpoints into inputs of such a load.
+ *
  * Invariants:
  *   1. The result depends on the inputs and the base, and neither on the chunks nor on the number of workers. Only new ids differ.
  *   2. The hash of every value that was sought in the base is logged. A later commit voids the binding only if it changes which
@@ -35,6 +37,10 @@ typedef enum bind_need {
     BIND_IF_NEEDED, /* each name covers one table. The inputs are bound unless the survey shows that it takes them as they are */
     BIND_ALWAYS
 } bind_need;
+
+bool imp_may_bind_edges(const imp_job *job); /* it reads no input */
+/* Sets job->binds_edges if some of the edges need a binder, and then prepares the open tables for it. */
+sluice_status imp_bind_edges(imp_job *job, sluice_error *err);
 
 /* From the names of the inputs and job->base. It reads no input. A label that has a declared table gets the name of that table
  * in job->options.inputs and job->tables, and keeps its own as `given_name`. */

@@ -209,6 +209,8 @@ sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *er
         *ret_need = BIND_NEVER;
     if (overwrites_label_sets(job))
         *ret_need = BIND_IF_NEEDED;
+    if (job->binds_edges)
+        *ret_need = BIND_ALWAYS;
     return SLUICE_OK;
 }
 

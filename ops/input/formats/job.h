@@ -81,7 +81,10 @@ typedef struct imp_table {
     uint32_t partition_columns; /* CSV: so many of the last columns are not in the file */
     struct imp_mapping *mappings;
     uint32_t mapping_count;
-    bool shared;                        /* inference takes its labelled edges for one group (sharing.c) */
+    const struct imp_bound_link
+        *bound_link; /* it is no input, but has the edges of this link (bind/chosen_edges.c); NULL */
+    const struct imp_stored_endpoints *bound_ends; /* that file has marked these columns as its endpoints; NULL */
+    bool shared;                                   /* inference takes its labelled edges for one group (sharing.c) */
     uint32_t ends[2];                   /* if they differ: the columns that mark its edges (endpoint_columns.c) */
     const char *why_nodes;              /* although columns are named like endpoints (false_edges.c); NULL */
     bool skip_other_rows;               /* that no mapping selects */
@@ -189,6 +192,7 @@ struct imp_job {
     bool schema_only;          /* that, or --infer: the files are meant for a load without a plan */
     bool meets_links;          /* a load's inputs have columns of recorded links (import/link_inputs.c) */
     bool sampled;              /* the plan rests on the first rows of some table */
+    bool binds_edges;          /* links and endpoints are found by unique values (bind/chosen_edges.c) */
     bool retypes;              /* a column without values may get another type */
     bool remapped;             /* a load without the plan would read the files differently */
     st_schema *base;           /* of the graph; NULL: there is none */

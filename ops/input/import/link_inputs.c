@@ -147,7 +147,7 @@ static sluice_status accept_row(void *context, imp_table *table, sluice_error *e
 }
 
 /* Any record of JSON may be the first to have a member. The loader reports a malformed one. */
-static sluice_status list_members(imp_job *job, imp_table *table, sluice_error *err)
+sluice_status imp_list_members(imp_job *job, imp_table *table, sluice_error *err)
 {
     if (!table->json || table->count > 0)
         return SLUICE_OK;
@@ -176,7 +176,7 @@ static sluice_status describe_as_is(imp_job *job, imp_table *table, imp_mapping 
 {
     const st_type_def *type = mapping->type;
 
-    PF_TRY(list_members(job, table, err));
+    PF_TRY(imp_list_members(job, table, err));
     mapping->count = 0;
     IMP_NEW(job, mapping->headings, type->property_count + 2);
     IMP_NEW(job, mapping->sources, type->property_count + 1);
@@ -205,15 +205,21 @@ static const st_type_def *target_of(const imp_record *record, const imp_stored_l
     return &record->schema->types[link->edges->to];
 }
 
+/* Under a generated key, the referenced value is what identifies a node, so it does not change. */
+static bool may_move_target(const imp_job *job, const imp_stored_link *link)
+{
+    return link->target && job->options.mode != CO_LOAD_INSERT &&
+           !st_has_generated_key(target_of(imp_recalled_record(job), link));
+}
+
 bool imp_may_meet_links(const imp_job *job)
 {
     const imp_record *record = imp_recalled_record(job);
 
     for (size_t i = 0; record && job->options.mode != CO_LOAD_DELETE && i < record->links.count; i++) {
         const imp_stored_link *link = &record->links.items[i];
-        const bool may_move_target =
-            link->target && job->options.mode != CO_LOAD_INSERT && imp_has_input_for(job, target_of(record, link));
-        if ((may_move_target || imp_has_input_for(job, link->node)) && !imp_has_input_for(job, link->edges))
+        const bool moves_target = may_move_target(job, link) && imp_has_input_for(job, target_of(record, link));
+        if ((moves_target || imp_has_input_for(job, link->node)) && !imp_has_input_for(job, link->edges))
             return true;
     }
     return false;
@@ -248,7 +254,7 @@ static sluice_status meet_column(imp_job *job, imp_table *table, const imp_store
     for (const wk_partition *part = table->given.remap.partitions; part; part = part->next)
         if (wk_is_loosely(&(wk_name){part->name, strlen(part->name)}, property->name))
             return refuse(table, link, "a directory gives that value", "import these files instead", err);
-    PF_TRY(list_members(job, table, err));
+    PF_TRY(imp_list_members(job, table, err));
     if (!is_emptied && find_column(table, type, at) == IMP_NONE)
         return SLUICE_OK;
     if (job->options.if_same_count > 0 && st_type_key_has(type, at))
@@ -268,7 +274,7 @@ sluice_status imp_find_linked_inputs(imp_job *job, sluice_error *err)
             continue;
         for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
             PF_TRY(meet_column(job, table, link, link->node, link->column, err));
-            if (link->target && job->options.mode != CO_LOAD_INSERT)
+            if (may_move_target(job, link))
                 PF_TRY(meet_column(job, table, link, target_of(record, link), link->target, err));
         }
     }

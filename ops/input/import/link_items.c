@@ -14,6 +14,23 @@ char imp_form_parse(wk_name text)
     return text.length == 1 && text.text[0] >= ' ' && text.text[0] <= '~' ? text.text[0] : (char)IMP_FORM_NONE;
 }
 
+const char *imp_split_link_value(imp_job *job, const char *value, char *ret_form, const char **ret_label)
+{
+    const char *colon = strrchr(value, ':');
+
+    *ret_label = NULL;
+    if (colon && colon[1] != ']') {
+        *ret_label = colon + 1;
+        value = imp_format(job, "%.*s", (int)(colon - value), value);
+    }
+    const size_t length = strlen(value);
+    const char *open = strrchr(value, '[');
+    *ret_form = IMP_FORM_NONE;
+    if (open && value[length - 1] == ']')
+        *ret_form = imp_form_parse((wk_name){open + 1, (size_t)(value + length - open) - 2});
+    return *ret_form ? imp_format(job, "%.*s", (int)(open - value), value) : value;
+}
+
 const char *imp_form_text(imp_job *job, char form)
 {
     return form == IMP_FORM_ONE ? "one" : form == IMP_FORM_LIST ? "list" : imp_format(job, "%c", form);

@@ -36,6 +36,8 @@ uint32_t imp_list_linked(imp_job *job, const imp_table *table, const imp_mapping
                          const char *ret_names[ST_KEY_MEMBERS_MAX]);
 const char *imp_linked_property(imp_job *job, const imp_table *table, const imp_mapping *edges); /* the first; NULL */
 
+sluice_status imp_list_members(imp_job *job, imp_table *table, sluice_error *err); /* as columns, of JSON */
+
 /* Does a load name a type with a linked or a referenced column? It reads no input. */
 bool imp_may_meet_links(const imp_job *job);
 sluice_status imp_find_linked_inputs(imp_job *job, sluice_error *err); /* sets job->meets_links, from its open tables */
@@ -44,11 +46,24 @@ sluice_status imp_map_as_given(imp_job *job, sluice_error *err);
 /* Adds a mapping for each recorded link that the tables have, unless some mapping already fills its edges. */
 sluice_status imp_add_link_mappings(imp_job *job, sluice_error *err);
 
+/* ---- for ops/input/bind/chosen_edges.c ---- */
+
+typedef struct imp_bound_link {     /* between nodes that are found by their unique values */
+    const char *option;             /* as in --link */
+    const char *labels[2];          /* of its sources and targets */
+    const st_type_def *ends[2];     /* their types; NULL */
+    const char *column, *to_column; /* the latter may be NULL */
+    const char *label;              /* of the edges */
+    char form;
+} imp_bound_link;
+
 /* ---- link_items.c ---- */
 
 /* How a cell holds references: one of these, or the character between them. */
 enum { IMP_FORM_NONE, IMP_FORM_ONE, IMP_FORM_LIST };
 char imp_form_parse(wk_name text); /* "one", "list" or a separator; else IMP_FORM_NONE */
+/* Returns TARGET[.COLUMN] of the value of --link. A form or a name that it lacks becomes 0 or NULL. */
+const char *imp_split_link_value(imp_job *job, const char *value, char *ret_form, const char **ret_label);
 const char *imp_form_text(imp_job *job, char form);
 
 typedef struct imp_items {

@@ -716,7 +716,7 @@ bool imp_recalls_inference(const imp_job *job)
 
 const char *imp_requested_type(const imp_job *job, const imp_table *table)
 {
-    if (job->recall && !job->as_loaded)
+    if (job->recall && !job->as_loaded && !table->bound_link)
         return job->recall->inputs[table->number].type;
     return table->given.given_name ? table->given.given_name : table->given.type;
 }

@@ -445,6 +445,17 @@ static sluice_status observe_dialect(const recording *r, const imp_table *table,
     return SLUICE_OK;
 }
 
+static sluice_status observe_bound_endpoints(const recording *r, const imp_table *table, imp_reading *reading,
+                                             sluice_error *err)
+{
+    if (!table->bound_ends)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(r->record.arena, &reading->endpoints, 1, err));
+    reading->endpoints.items[0] = *table->bound_ends;
+    reading->endpoints.count = 1;
+    return SLUICE_OK;
+}
+
 /* `earlier` may be NULL. */
 static sluice_status observe(const recording *r, const imp_table *table, const imp_reading *earlier,
                              imp_reading *reading, sluice_error *err)
@@ -468,7 +479,7 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
         return imp_stored_types_add(r->record.arena, &reading->filled,
                                     (imp_stored_type){stored_type(r, RDF_NODE_TYPE), 0}, err);
     if (!r->is_mapped)
-        return SLUICE_OK;
+        return observe_bound_endpoints(r, table, reading, err);
     for (const imp_table *part = table; part < end_of_tables(r); part = next_part(r, part)) {
         reading->as_text |= part->as_text && part->format != WK_FORMAT_CSV;
         PF_TRY(observe_mappings(r, part, reading, err));
@@ -624,10 +635,37 @@ static sluice_status record_link(recording *r, const imp_table *table, const imp
     return SLUICE_OK;
 }
 
+static const st_property *find_property(const st_type_def *type, const char *name)
+{
+    const int at = st_type_find_property(type, name);
+    return at < 0 ? NULL : &type->properties[at];
+}
+
+/* Its note names the type of the edges, so it is recorded by the first import that has made one. */
+static sluice_status record_bound_link(recording *r, const imp_bound_link *bound, sluice_error *err)
+{
+    const st_schema *schema = r->record.schema;
+    imp_stored_link link = {stored_type(r, bound->ends[0]->name), .heading = bound->column, .key = IMP_LINK_KEY};
+
+    for (const st_type_def *type = schema->types; !link.edges && type < schema->types + schema->type_count; type++)
+        if (type->edge && &schema->types[type->from] == link.node && st_type_has_label(type, bound->label) &&
+            st_type_may_have_label(&schema->types[type->to], bound->labels[1]))
+            link.edges = type;
+    if (!link.edges || !(link.column = find_property(link.node, bound->column)))
+        return SLUICE_OK;
+    if (bound->to_column)
+        link.target = find_property(&schema->types[link.edges->to], bound->to_column);
+    if (bound->form)
+        link.form = imp_form_text(r->job, bound->form);
+    return record_link_column(r, link, err);
+}
+
 static sluice_status record_table(recording *r, const imp_table *table, sluice_error *err)
 {
     bool is_first_part = true;
 
+    if (table->bound_link)
+        return record_bound_link(r, table->bound_link, err);
     for (uint32_t i = table->number; i-- > 0 && is_first_part;)
         is_first_part = !is_same_reading(&r->named[i], &r->named[table->number]);
     if (is_first_part)

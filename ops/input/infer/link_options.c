@@ -170,18 +170,14 @@ static sluice_status add_target(imp_inference *in, const char *text, imp_link *l
 static sluice_status find_target(imp_inference *in, imp_link *link, sluice_error *err)
 {
     imp_job *job = in->job;
-    const char *value = strchr(link->option, '=') + 1, *colon = strrchr(value, ':');
+    const char *value = imp_split_link_value(job, strchr(link->option, '=') + 1, &link->form, &link->label);
+    const char *whole = link->form ? imp_format(job, "%s[%s]", value, imp_form_text(job, link->form)) : value;
     st_type type;
 
-    if (colon && colon[1] != ']') {
-        link->label = colon + 1;
-        value = imp_format(job, "%.*s", (int)(colon - value), value);
+    if (imp_type_find(in, whole, false)) { /* the brackets are part of its name */
+        value = whole;
+        link->form = IMP_FORM_NONE;
     }
-    const size_t length = strlen(value);
-    const char *open = strrchr(value, '[');
-    if (open && value[length - 1] == ']' && !imp_type_find(in, value, false) &&
-        (link->form = imp_form_parse((wk_name){open + 1, (size_t)(value + length - open) - 2})))
-        value = imp_format(job, "%.*s", (int)(open - value), value);
     link->names_form = link->form != IMP_FORM_NONE;
     if (link->label && !st_name_is_valid(link->label, strlen(link->label), false))
         return refuse(link->option, "the name after the colon is not valid for edges", NULL, err);
