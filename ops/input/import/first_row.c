@@ -202,7 +202,7 @@ typedef struct evidence {
     uint64_t rows, malformed;
     uint64_t numbered;     /* rows that start with their number, from 0 or 1 */
     uint32_t second_names; /* the values of the second row, if all are text */
-    bool has_usual_second; /* one of them is a usual name */
+    uint32_t usual_second; /* those that are usual names */
 } evidence;
 
 /* The first column holds the sources of edges. Their targets are in the second, or in the third of a triple. */
@@ -225,11 +225,11 @@ static void note_second_row(evidence *e, const imp_table *table)
     for (uint32_t i = 0; i < e->count; i++) {
         const wk_cell *cell = &table->cells[i];
         if (imp_shape_of(table, cell) > IMP_TEXT) {
-            e->second_names = 0;
+            e->second_names = e->usual_second = 0;
             return;
         }
         e->second_names += cell->length > 0;
-        e->has_usual_second |= wk_is_usual_name(cell->text, cell->length);
+        e->usual_second += wk_is_usual_name(cell->text, cell->length);
     }
 }
 
@@ -368,7 +368,7 @@ static bool heads_answers(const evidence *e, const imp_table *table)
     return questions > 1;
 }
 
-/* It has gaps above a row of names. R and pandas leave only the first name of a header row empty. */
+/* It is above a row of only usual names, or has gaps above any names. R and pandas leave only the first name of a header row empty. */
 static bool may_be_title(const evidence *e, const imp_table *table)
 {
     uint32_t filled = 0;
@@ -376,7 +376,9 @@ static bool may_be_title(const evidence *e, const imp_table *table)
     for (uint32_t i = 0; i < e->count; i++)
         filled += table->columns[i].heading[0] != '\0';
     const bool lacks_first_name = !table->columns[0].heading[0] && filled + 1 == e->count;
-    return filled < e->second_names && !lacks_first_name && (filled == 1 || e->has_usual_second);
+    if (e->count > 1 && e->usual_second == e->count && e->rows > 1 && !e->columns[0].recurs)
+        return true;
+    return filled < e->second_names && !lacks_first_name && (filled == 1 || e->usual_second > 0);
 }
 
 static imp_first_row weigh_signs(const evidence *e, const imp_table *table, row_signs signs)
@@ -387,7 +389,7 @@ static imp_first_row weigh_signs(const evidence *e, const imp_table *table, row_
         return IMP_ROW_DATA;
     if (!signs.is_like_data && signs.has_usual_name && !signs.has_lone_year && !has_equal_cells(e, table))
         return IMP_ROW_HEADER;
-    return IMP_ROW_DOUBTFUL;
+    return e->usual_second > 0 ? IMP_ROW_MAY_BE_TITLE : IMP_ROW_DOUBTFUL;
 }
 
 sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, imp_first_row *ret_verdict,

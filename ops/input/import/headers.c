@@ -59,7 +59,7 @@ static sluice_status decide_header(imp_job *job, imp_table *table, uint32_t valu
                                   "if it is a title, add --skip-lines %u; if it names the columns, add --header each; "
                                   "if it is data, add --no-header",
                                   line),
-                       &question, "this row may be a title, since it has fewer values than the next");
+                       &question, "this row may be a title, since the next looks like a header row");
         return defer(job, table, "skip-lines", &question, err);
     }
     (void)imp_fail(table, line, SLUICE_INPUT_SYNTAX,

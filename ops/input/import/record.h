@@ -59,7 +59,7 @@ typedef struct imp_signs { /* the look of a CSV file (signs.h). A word is a line
     uint32_t odd_word;     /* of a first row under --no-header that is unlike the others; 0: it is like them */
     uint32_t names;      /* the sum of the words of the last line above rows without a header row; 0: it has too few */
     uint32_t name_order; /* a hash of their sequence */
-    bool has_total;      /* the last row looks like a line of totals */
+    bool has_total;      /* release 0.6.0 has taken a line of totals for a row; never set anew */
     bool is_quoted;      /* all text has quotes, so the file may have no way to write null */
 } imp_signs;
 

@@ -384,7 +384,7 @@ static sluice_status observe_padding(const recording *r, const imp_table *first,
 }
 
 /* Only a first file, or one for which the flag is stated, sets a sign. Otherwise a night that gets a warning and commits would
- * end that warning. No flag says that a total is a row, so a commit does. It precedes observe_padding, which makes the reading look recorded. */
+ * end that warning. It precedes observe_padding, which makes the reading look recorded. */
 static void observe_signs(const recording *r, const imp_table *first, imp_reading *reading)
 {
     const wk_dialect *stated = &r->job->options.dialect;
@@ -398,7 +398,6 @@ static void observe_signs(const recording *r, const imp_table *first, imp_readin
     }
     if (stated->no_header)
         kept->odd_word = found.odd_word;
-    kept->has_total = found.has_total;
     if (found.names && (found.names != kept->names || imp_states_order(r->job, first, reading->name))) {
         kept->names = found.names;
         kept->name_order = found.name_order;
