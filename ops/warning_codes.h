@@ -54,7 +54,9 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(PROPERTY_NEW, "property-new", ADVICE, "A column becomes a new property.") \
     X(IDENTITY_DOUBTFUL, "identity-doubtful", UNITED, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(KEYS_RESPELLED, "keys-respelled", MISREAD, "A new key differs only in spelling from a stored key that the input lacks, or only in its Unicode normalization from another key.") \
-    X(ROWS_MAY_REPEAT, "rows-may-repeat", ADVICE, "Rows are added to a type in which no key detects duplicates.") \
+    X(ROWS_MAY_REPEAT, "rows-may-repeat", MISREAD, "An import without --mode adds rows without a key, of which most are stored already.") \
+    X(BLANK_NODES_SPLIT, "blank-nodes-split", MISREAD, "The triples of one blank node seem to lie in several numbered files.") \
+    X(EDGES_UNITED, "edges-united", UNITED, "An upsert makes one edge of different rows, because only their endpoints identify them.") \
     /* Stored rows */ \
     X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \
     X(ROWS_SPARED, "rows-spared", ADVICE, "A sync does not cover some stored rows.") \

@@ -24,6 +24,13 @@ typedef enum co_load_mode { CO_LOAD_MODES(CO_LOAD_ENUM) } co_load_mode;
 #define CO_LOAD_CHOICE(identifier, name, ...) "|" name
 #define CO_LOAD_CHOICES                       (&CO_LOAD_MODES(CO_LOAD_CHOICE)[1]) /* "insert|upsert|..." */
 
+typedef struct
+    co_load_supplied { /* the properties and labels that earlier versions of an input gave (worker/load/keep.h) */
+    bool is_known;
+    const char *const *names;
+    size_t count;
+} co_load_supplied;
+
 typedef struct co_load_input {
     const char *type;           /* as named in the command */
     const char *path;           /* as named in the command; for messages on the terminal only */
@@ -41,6 +48,11 @@ typedef struct co_load_input {
     const struct load_route *route; /* instead of a file (load_bound.h) */
     bool is_exported;               /* CSV that the schema file of an export lists */
     bool has_text_marks;            /* whatever the dialect says */
+    co_load_supplied supplied;
+    bool is_sparse;       /* each record names its own properties, although the loader gets them in another format */
+    bool has_guessed_key; /* nobody has stated that the endpoints alone identify its edges */
+    bool may_be_empty;    /* it stands for rows that a file no longer has (load_limit.h) */
+    bool is_derived;      /* its rows follow a column, whose loss is reported instead of theirs */
 } co_load_input;
 
 typedef struct co_load_scope { /* rows that a sync or an overwrite replaces */
@@ -51,7 +63,8 @@ typedef struct co_load_scope { /* rows that a sync or an overwrite replaces */
 
 #define CO_LOAD_ALL UINT64_C(1000000) /* 100% */
 typedef struct co_load_limit {
-    const char *text; /* as given; NULL: no limit */
+    const char *text; /* as given; NULL: the default (load_limit.h) */
+    bool is_by_label; /* the binder limits the shares, so the loader does not */
     bool is_share;    /* `value` is in millionths of each type's covered rows, not in rows of all types */
     uint64_t value;
 } co_load_limit;
@@ -100,10 +113,11 @@ typedef struct co_load_options {
     co_load_mode mode;
     bool detach;               /* delete, sync: also the edges of deleted nodes */
     const char *where;         /* sync: the filter of the rows that it covers; NULL: all */
-    co_load_limit max_deleted; /* sync */
+    co_load_limit max_deleted; /* sync, overwrite */
     const char *const *keep;   /* sync: each is PROPERTY or NAME.PROPERTY (worker/load/keep.h) */
     uint32_t keep_count;
-    const char *const *if_same; /* strict upsert by type: properties (worker/load/condition.h) */
+    uint32_t recalled_keep_count; /* the last so many are not the request's own, so they may name nothing */
+    const char *const *if_same;   /* strict upsert by type: properties (worker/load/condition.h) */
     uint32_t if_same_count;
     unsigned workers;           /* 0: SLUICE_WORKERS, else the machine's processors */
     uint64_t memory;            /* anonymous memory of all processes of the job; 0: half of what there is */
@@ -112,6 +126,7 @@ typedef struct co_load_options {
     bool index, ignore_unknown, skip_bad_rows, dry_run;
     bool points;              /* $point is a tag even if the schema has no points yet (store/schema/points.h) */
     bool checks_spelling;     /* of new keys; see co_load_result.respelled */
+    bool checks_repeats;      /* insert: see co_load_doubt */
     uint64_t max_errors;      /* UINT64_MAX: no ceiling */
     const char *rejects_path; /* JSON Lines of the rows left out; NULL: each is named through `reject` */
     pf_id operation;          /* nil: none given */
@@ -131,9 +146,6 @@ typedef struct co_load_options {
     co_load_annotate_fn *annotate; /* NULL: the notes stay */
     void *annotate_context;
     co_load_review review;
-    /* Removes the lines of co_load_result.emptied that are no loss, in the leader and in the owner. May be NULL. */
-    void (*filter_emptied)(void *context, char *lines);
-    void *filter_context;
     const char *message;
     const char *actor; /* NULL: "cli" */
     void *progress_context;
@@ -154,7 +166,19 @@ static inline wk_dialect co_load_dialect(const co_load_options *options, const c
     return dialect;
 }
 
-#define CO_LOAD_RESPELLED_BYTES 2048u
+#define CO_LOAD_RESPELLED_BYTES 1536u
+
+typedef enum co_load_doubt_kind {
+    CO_LOAD_NO_DOUBT,
+    CO_LOAD_REPEATED,       /* most new rows without a key are stored already; the text is their type or label */
+    CO_LOAD_UNITED,         /* an upsert unites different rows by a guessed key; the text describes the first */
+    CO_LOAD_UNITED_BY_LABEL /* likewise */
+} co_load_doubt_kind;
+
+typedef struct co_load_doubt { /* about the rows of a plan */
+    co_load_doubt_kind kind;
+    char text[300];
+} co_load_doubt;
 
 typedef struct co_load_result {
     co_receipt receipt;
@@ -181,6 +205,7 @@ typedef struct co_load_result {
     bool compared;   /* with the stored rows, as in a sync; then even the receipt of a dry run has all counts */
     bool unlisted;   /* repeated: what the first run left out is counted, and not named again */
     char *emptied; /* sync: each NAME.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
+    co_load_doubt doubt;
     st_evolution steps;       /* of the schema, unless it is repeated */
     st_schema *older, *newer; /* which the steps point into */
     /* A line for each type with a new key that seems to be a stored one in another spelling (load_respelled.h). */
@@ -188,13 +213,13 @@ typedef struct co_load_result {
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */
 
-/* The members `unknown`, `rounded`, `emptied`, `bare` and `respelled`, as the result of this plan would have them. A binder reports its
+/* The members `unknown`, `rounded`, `emptied`, `doubt`, `bare` and `respelled`, as the result of this plan would have them. A binder reports its
  * warnings. Free *ret_result also on failure. */
 sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_result, sluice_error *err);
 
-/* The columns of a type, without its key, whose values a sync keeps in all rows. `_extra` counts if --keep names anything. */
-sluice_status co_load_count_kept(const co_load_options *options, const st_schema *schema, const st_type_def *type,
-                                 uint32_t *ret_count, sluice_error *err);
+/* Does the load keep the stored values of a column that this input of the type lacks? */
+sluice_status co_load_keeps(const co_load_options *options, const co_load_input *input, const st_schema *schema,
+                            const st_type_def *type, const char *column, bool *ret_keeps, sluice_error *err);
 
 /* Runs a load in an embedded pool of workers. A missing input file is USAGE. */
 sluice_status co_load(const co_load_options *options, co_load_result *ret_result, sluice_error *err);

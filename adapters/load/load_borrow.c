@@ -180,12 +180,11 @@ const co_task_phase load_match_phase = {"match", match_chunk, .id = 45, .input =
 
 static sluice_status open_input(load_job *job, load_borrowing *state, const st_table_list *list, sluice_error *err)
 {
-    char absent[WK_SPOOL_NAME];
-
+    PF_TRY(load_folded_get(job, err));
+    PF_TRY(load_list_staged(job, &state->staged, err));
     for (uint32_t item = 0; item < job->catalogue.count; item++) {
         const wk_staged *chunk = &job->catalogue.items[item];
         const uint64_t rows = chunk->table == state->staged.type->table ? chunk->add.fragment.rows : 0;
-        PF_TRY(wk_staged_rows_add(&state->staged, chunk, load_absent_file(job, item, absent), err));
         for (uint64_t low = 0; low < rows; low += load_slice_rows())
             PF_TRY(PF_ARRAY_PUSH(&state->slices, err, (slice_matches){item, matches_of(job, list, item, low)}));
     }

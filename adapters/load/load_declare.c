@@ -250,6 +250,24 @@ static sluice_status declare_upserted_keys(const upserted *rows, co_write *write
     return SLUICE_OK;
 }
 
+/* Without a key, their row ids name them. */
+static sluice_status declare_updated_ids(const wk_gone *gone, co_write *write, sluice_error *err)
+{
+    ad_keys keys = {.use = ST_RUN_KEY, .listed_max = ST_LISTED_HASHES_MAX};
+    st_row_set *places = NULL;
+    sluice_status status;
+
+    PF_TRY(st_table_reader_get(write->base, gone->type->table, &keys.reader, err));
+    PF_TRY(st_row_set_new(&places, err));
+    PF_GOTO(status, done, ad_row_places(keys.reader, 0, gone->ids, places, err));
+    keys.type = keys.reader->type;
+    keys.places = places;
+    status = ad_commit_change(write, AD_UPDATE, &keys, err);
+done:
+    st_row_set_free(places);
+    return status;
+}
+
 /* If the new tuples can be listed, those that updated rows had before are left out. */
 static sluice_status declare_upserted_tuples(const upserted *rows, const wk_run_plan *plan, co_write *write,
                                              sluice_error *err)
@@ -310,9 +328,12 @@ sluice_status load_declare_upsert(load_job *job, const wk_gone *gone, const st_r
     sluice_status status = SLUICE_OK;
 
     PF_TRY(add_upsert_edit(job, gone, removed, write, &edited, err));
-    if (!wk_type_has_key(type))
-        return edited ? claim(job, type, false, write, err) : SLUICE_OK;
-    PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));
+    if (wk_type_has_key(type))
+        PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));
+    else if (st_row_set_count(gone->ids) > 0)
+        PF_TRY(declare_updated_ids(gone, write, err));
+    else if (edited)
+        return claim(job, type, false, write, err);
     if (!edited)
         return SLUICE_OK;
     PF_TRY(choose(write, job->plan.added, type, LIVE_ROWS, &rows.all, err));

@@ -5,16 +5,20 @@
  * the base lacks. Then the probes of WK_RULE_DELETE list the rows of the base that hold a staged key: as their own, or
  * as an endpoint. Without --detach, an edge that is found only by an endpoint fails the load.
  *
- * For a type without a key, the row id takes its place (load_row_ids.c), or else both endpoints of an edge.
+ * For a type without a key, the row id takes its place (load_row_ids.c), or else both endpoints of an edge and all
+ * properties that the row gives (worker/load/by_values.h).
  */
+#include "adapters/common/commit.h"
 #include "adapters/load/load_redo.h"
+#include "store/arrow/bits.h"
 #include "store/read/row_cursor.h"
 
 typedef struct deletes { /* the leader's */
     load_upsert_state upsert;
     /* Places in the base, per type of the schema: */
-    st_row_set **named;  /* of the rows that hold a staged key as their own */
-    st_row_set **places; /* of those, and of their edges */
+    st_row_set **named;    /* of the rows that hold a staged key as their own */
+    st_row_set **places;   /* of those, and of their edges */
+    wk_staged_rows *given; /* per type; in any process. See wk_probe.given */
     bool orphans;
     wk_event orphan; /* the first in input order */
 } deletes;
@@ -26,9 +30,52 @@ static sluice_status add_join(load_plan *plan, uint32_t key, const st_type_def *
                            .node = use == ST_RUN_KEY ? plan->probes[key].node : NULL,
                            .plan = plan->probes[key].plan,
                            .entries = plan->probes[key].entries,
+                           .given = plan->probes[key].given,
                            .joined = type,
                            .joined_use = use};
     return PF_APPEND(plan->probes, plan->probe_count, err, join);
+}
+
+static sluice_status gives_properties(const load_job *job, const st_type_def *edge, bool *ret_gives, sluice_error *err)
+{
+    const uint32_t columns = 2 + edge->property_count;
+
+    *ret_gives = false;
+    for (uint32_t item = 0; item < job->catalogue.count && !*ret_gives; item++) {
+        const wk_staged *staged = &job->catalogue.items[item];
+        uint8_t lacked[WK_ABSENT_BYTES];
+        char name[WK_SPOOL_NAME];
+        if (staged->table != edge->table || staged->add.fragment.rows == 0)
+            continue;
+        PF_TRY(wk_absent_columns(&job->runner.spool, load_absent_file(job, item, name), columns, 0,
+                                 staged->add.fragment.rows, false, lacked, err));
+        for (uint32_t i = 2; i < columns; i++)
+            *ret_gives |= !st_bit(lacked, i);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status open_given(load_job *job, wk_probe *probe, sluice_error *err)
+{
+    deletes *found = job->plan.state;
+    const st_schema *schema = job->payload.schema;
+    bool gives = false;
+
+    PF_TRY(gives_properties(job, probe->type, &gives, err));
+    if (!gives)
+        return SLUICE_OK;
+    if (!found->given)
+        PF_TRY(PF_NEW(found->given, schema->type_count, err));
+    probe->given = &found->given[probe->type - schema->types];
+    wk_staged_rows_free(probe->given);
+    *probe->given = (wk_staged_rows){&job->runner.spool, probe->type, .reads_all = true};
+    return load_list_staged(job, probe->given, err);
+}
+
+static bool compares_values(const load_job *job, const st_type_def *type)
+{
+    const deletes *found = job->plan.state;
+    return found->given && found->given[type - job->payload.schema->types].type;
 }
 
 static sluice_status add_keyless(load_job *job, const st_type_def *type, sluice_error *err)
@@ -45,6 +92,8 @@ static sluice_status add_keyless(load_job *job, const st_type_def *type, sluice_
     probe.node = probe.type == type ? NULL : type;
     probe.plan = probe.node ? (wk_run_plan){.use = ST_RUN_KEY, .count = 1}
                             : (wk_run_plan){.use = ST_RUN_FROM, .columns = {0, 1}, .count = 2};
+    if (!probe.node)
+        PF_TRY(open_given(job, &probe, err));
     return PF_APPEND(job->plan.probes, job->plan.probe_count, err, probe);
 }
 
@@ -163,6 +212,8 @@ static sluice_status declare(load_job *job, const st_type_def *type, co_write *w
 {
     PF_TRY(load_declare_delete(job, type, places_of(job, type), write, err));
     PF_TRY(load_declare_keys(job, type, CO_READ_KEY_ABSENT, write, err));
+    if (compares_values(job, type)) /* an update may change which edges have them */
+        PF_TRY(ad_commit_read_table(write, CO_READ_WHOLE_TABLE, type->table, err));
     if (!type->edge)
         return load_declare_keys(job, type, CO_READ_EDGES_EMPTY, write, err);
     return wk_type_has_key(type) ? SLUICE_OK : load_declare_keys(job, type, CO_READ_COUNT, write, err);
@@ -174,6 +225,9 @@ static void drop(load_job *job)
 
     load_row_sets_free(found->named, job->payload.schema->type_count);
     load_row_sets_free(found->places, job->payload.schema->type_count);
+    for (uint32_t i = 0; found->given && i < job->payload.schema->type_count; i++)
+        wk_staged_rows_free(&found->given[i]);
+    free(found->given);
     load_upsert_drop(job);
 }
 
@@ -214,6 +268,8 @@ static sluice_status decide(load_redo *redo, load_redo_type *of, sluice_error *e
     const load_job *job = redo->job;
     sluice_status status = SLUICE_OK;
 
+    if (compares_values(job, of->type))
+        return ad_redo_give_up(err);
     for (uint32_t i = 0; i < job->plan.probe_count && status == SLUICE_OK; i++) {
         const wk_probe *key = &job->plan.probes[i];
         wk_finder staged;
@@ -231,6 +287,7 @@ static const load_redo_mode redo_mode = {.removes = true, .open = open_redo, .de
 
 const load_mode load_delete = {.takes_row_ids = true,
                                .partial = true,
+                               .lists_absent = true,
                                .counts_deleted = true,
                                .phases = (const co_task_phase *const[]){&join_phase, NULL},
                                .state_size = sizeof(deletes),

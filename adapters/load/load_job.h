@@ -54,6 +54,8 @@ typedef struct load_file { /* an input, once its chunks are known */
 typedef struct load_payload {
     uint32_t number;
     st_schema *schema; /* NULL: none is open */
+    bool *folded;      /* per staged item: load_fold.c has replaced it. NULL: none */
+    bool has_read_folded;
     pf_arena arena;
 } load_payload;
 
@@ -128,6 +130,7 @@ typedef struct load_job {
     pf_id outcome;          /* the leader's: under which the last plan noted what it skipped or emptied */
     uint64_t superseded;    /* the leader's: see co_load_result */
     char respelled[CO_LOAD_RESPELLED_BYTES]; /* likewise, of its last plan */
+    co_load_doubt doubt;                     /* likewise */
     /* With a binder (load_bound.h): */
     struct load_job *given; /* has only the spec and the files of the request */
     load_layout *layout;    /* NULL: `spec` is that of the request */
@@ -156,6 +159,7 @@ typedef struct load_answer {
     uint64_t superseded;
     char unknown[WK_UNKNOWN_BYTES], rounded[WK_ROUNDED_BYTES];
     char respelled[CO_LOAD_RESPELLED_BYTES];
+    co_load_doubt doubt;
 } load_answer;
 _Static_assert(sizeof(load_answer) <= WK_RESULT_MAX, "it is the result of a job");
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
@@ -215,6 +219,8 @@ sluice_status load_names_probes(load_job *job, sluice_error *err);
 /* load_payload.c: the columns of the inputs under a schema */
 extern const co_input load_payload_input;
 bool load_is_named(const load_job *job, const st_type_def *type); /* by an input */
+/* May the records of the input differ in the properties that they give? The commit of a load in parts cannot rule that out. */
+bool load_is_sparse(const load_job *job, uint32_t input);
 /* Appends the ids of the named types' vector columns that nobody has declared, and that have no value (worker/ingest/rounding.h). */
 sluice_status load_find_empty_vectors(const load_spec *spec, st_snapshot *base, pf_buffer *ids, sluice_error *err);
 /* Opens the payload of this schema: an earlier leader's, or a new one. */

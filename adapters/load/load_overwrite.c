@@ -8,6 +8,7 @@
  * tables are read as far as that somebody else replaces them. A conflict is not planned around: what to do about the
  * other's rows is the user's to say.
  */
+#include "adapters/load/load_limit.h"
 #include "adapters/load/load_mode.h"
 
 static sluice_status add_stranded(load_job *job, const st_type_def *edge, st_run_use use, sluice_error *err)
@@ -44,9 +45,44 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status count_loss(const load_job *job, const st_type_def *type, load_loss *ret_loss, sluice_error *err)
+{
+    *ret_loss = (load_loss){.name = type->name};
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        if (job->catalogue.items[i].table == type->table)
+            ret_loss->added += job->catalogue.items[i].add.fragment.rows - load_row_sets_count(job->catalogue.dead, i);
+    PF_TRY(st_snapshot_count(job->plan.base, type, &ret_loss->covered, err));
+    ret_loss->deleted = ret_loss->covered;
+    return SLUICE_OK;
+}
+
+static sluice_status check_limit(load_job *job, co_write *write, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+    const st_schema *schema = job->payload.schema;
+    uint64_t counted = 0;
+    load_loss loss;
+
+    (void)write;
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        uint64_t stored = 0;
+        PF_TRY(st_snapshot_count(job->plan.base, job->files[i].columns.type, &stored, err));
+        PF_TRY(load_limit_check_empty(job, i, stored, err));
+    }
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        if (!options->max_deleted.text || !load_is_named(job, type))
+            continue;
+        PF_TRY(count_loss(job, type, &loss, err));
+        PF_TRY(load_limit_check_share(options, loss, err));
+        counted += load_limit_counted(options, loss);
+    }
+    return load_limit_check_count(options, counted, err);
+}
+
 static sluice_status declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
     return load_is_named(job, type) ? load_declare_replace(job, type, write, err) : SLUICE_OK;
 }
 
-const load_mode load_overwrite = {.as_staged = true, .once = true, .probes = make_probes, .declare = declare};
+const load_mode load_overwrite = {
+    .as_staged = true, .once = true, .probes = make_probes, .after = check_limit, .declare = declare};

@@ -3,6 +3,7 @@
  * As an input of tasks it is the identity of a stored schema, or the text of one that the load brings.
  * With a binder, the number of a layout comes first (load_bound.h).
  */
+#include "adapters/load/load_carried.h"
 #include "adapters/load/load_mode.h"
 #include "store/graph/transaction.h"
 #include "store/labels/first_value.h"
@@ -21,6 +22,12 @@ bool load_is_named(const load_job *job, const st_type_def *type)
         if (job->files[i].columns.type->table == type->table)
             return true;
     return false;
+}
+
+bool load_is_sparse(const load_job *job, uint32_t input)
+{
+    return load_commits_parts(job) || job->spec->options->inputs[input].is_sparse ||
+           job->spec->inputs[input].format == WK_FORMAT_JSONL;
 }
 
 sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
@@ -73,6 +80,7 @@ static sluice_status map_columns(load_job *job, uint32_t number, sluice_error *e
     load_file *file = &job->files[number];
 
     file->fault = (wk_fault){.line = 1};
+    file->columns.syncs = job->spec->options->mode == CO_LOAD_SYNC && !job->spec->options->overwrites;
     PF_TRY(
         file->input.format->map(&file->input, &job->files[input->header_of].input, &file->columns, &file->fault, err));
     file->fault.argument = input->header_of;

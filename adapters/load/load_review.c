@@ -16,6 +16,7 @@ void load_answer_plan(const load_job *job, load_answer *answer)
 {
     answer->outcome = job->outcome;
     answer->layout = load_layout_number(job);
+    answer->doubt = job->doubt;
     memcpy(answer->respelled, job->respelled, sizeof answer->respelled);
     for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
         wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
@@ -29,14 +30,13 @@ sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, con
     const co_load_options *options = spec->options;
 
     memcpy(result->respelled, answer->respelled, sizeof result->respelled);
+    result->doubt = answer->doubt;
     if (answer->unknown[0] && !(result->unknown = strdup(answer->unknown)))
         return pf_fail_memory(err);
     if (answer->rounded[0] && !(result->rounded = strdup(answer->rounded)))
         return pf_fail_memory(err);
     if (options->mode == CO_LOAD_SYNC && !options->overwrites)
         PF_TRY(load_sync_read_emptied(spool, &answer->outcome, &result->emptied, err));
-    if (options->filter_emptied && result->emptied)
-        options->filter_emptied(options->filter_context, result->emptied);
     return options->skip_bad_rows ? load_find_bare(spec, spool, &answer->outcome, result, err) : SLUICE_OK;
 }
 

@@ -247,7 +247,6 @@ void co_load_overwrite_by_sync(co_load_options *options)
 {
     options->overwrites = true;
     options->mode = CO_LOAD_SYNC;
-    options->max_deleted = (co_load_limit){"100%", true, CO_LOAD_ALL};
 }
 
 sluice_status co_load_limit_overwrite(co_load_options *options, st_snapshot *base, sluice_error *err)

@@ -48,13 +48,13 @@ static sluice_status list_superseded(void *context, co_task *task, sluice_error 
 }
 
 /* The lists depend only on the staged rows, so all plans share them. */
-static uint32_t scope_of_payload(const void *context)
+uint32_t load_scope_of_payload(const void *job)
 {
-    return ((const load_job *)context)->payload.number;
+    return ((const load_job *)job)->payload.number;
 }
 
 const co_task_phase load_last_phase = {
-    "last",          list_superseded,           .id = 50, .input = &load_plan_input, .scope = scope_of_payload,
+    "last",          list_superseded,           .id = 50, .input = &load_plan_input, .scope = load_scope_of_payload,
     .streams = true, .after = load_after_result};
 
 static sluice_status superseded_get(load_job *job, sluice_error *err)
@@ -104,9 +104,18 @@ void load_slice_stem(const load_job *job, uint32_t item, uint32_t slice, char re
 
 const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SPOOL_NAME])
 {
-    load_side_file(job, "absent", item, name);
+    load_side_file(job, job->payload.folded && job->payload.folded[item] ? "folded-absent" : "absent", item, name);
     return job->spec->mode->partial || job->files[job->catalogue.items[item].argument].columns.lists_absent ? name
                                                                                                             : NULL;
+}
+
+sluice_status load_list_staged(const load_job *job, wk_staged_rows *rows, sluice_error *err)
+{
+    char absent[WK_SPOOL_NAME];
+
+    for (uint32_t item = 0; item < job->catalogue.count; item++)
+        PF_TRY(wk_staged_rows_add(rows, &job->catalogue.items[item], load_absent_file(job, item, absent), err));
+    return SLUICE_OK;
 }
 
 bool load_has_few_rows(const load_job *job, const st_type_def *type)
@@ -144,6 +153,7 @@ wk_complete load_complete_request(const load_job *job, const st_type_def *type, 
 
 sluice_status load_passed_get(load_job *job, sluice_error *err)
 {
+    PF_TRY(load_folded_get(job, err));
     return job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err) : superseded_get(job, err);
 }
 

@@ -2,7 +2,7 @@
  * Loads that add rows or update them by key (--mode upsert), and the strict mode of them.
  *
  * Under each plan every chunk is completed from the base (worker/load/complete.h), into rows that are added and rows that
- * are updated. Of rows with one key only the last is completed. The probes then check the completed rows. Updated rows of
+ * are updated. Rows with one key are first folded into the last (load_fold.c). The probes then check the completed rows. Updated rows of
  * the base give up their unique tuples, so that rows may swap them. Where many rows of a stored fragment change, only the
  * changed columns are written (load_borrow.h).
  *
@@ -285,6 +285,7 @@ const load_redo_mode load_upsert_redo = {.open = open_redo, .decide = decide};
 static sluice_status complete_last_rows(load_job *job, sluice_error *err)
 {
     PF_TRY(load_moved_check(job, err));
+    PF_TRY(load_fold_run(job, err));
     PF_TRY(load_complete_prepare(job, err));
     PF_TRY(load_superseded_run(job, err));
     return load_complete_run(job, err);
@@ -307,16 +308,16 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-const load_mode load_upsert = {
-    .refuse_keyless = load_upsert_refuse_keyless,
-    .partial = true,
-    .lists_absent = true,
-    .phases = (const co_task_phase *const[]){&load_directory_phase, &load_last_phase, LOAD_COMPLETE_PHASES, NULL},
-    .state_size = sizeof(load_upsert_state),
-    .drop = load_upsert_drop,
-    .before = complete_last_rows,
-    .probes = make_probes,
-    .after = load_moved_declare,
-    .added = load_upsert_added,
-    .declare = load_upsert_declare,
-    .redo = &load_upsert_redo};
+const load_mode load_upsert = {.refuse_keyless = load_upsert_refuse_keyless,
+                               .partial = true,
+                               .lists_absent = true,
+                               .phases = (const co_task_phase *const[]){&load_directory_phase, &load_last_phase,
+                                                                        &load_fold_phase, LOAD_COMPLETE_PHASES, NULL},
+                               .state_size = sizeof(load_upsert_state),
+                               .drop = load_upsert_drop,
+                               .before = complete_last_rows,
+                               .probes = make_probes,
+                               .after = load_moved_declare,
+                               .added = load_upsert_added,
+                               .declare = load_upsert_declare,
+                               .redo = &load_upsert_redo};

@@ -8,6 +8,7 @@
 #include "adapters/load/load_borrow.h"
 #include "adapters/load/load_mode.h"
 #include "worker/load/complete.h"
+#include "worker/load/staged_rows.h"
 
 typedef struct load_upsert_state {
     wk_catalogue rows; /* per slice of a chunk: the added rows, then the updated ones. Then thin fragments */
@@ -23,10 +24,18 @@ typedef struct load_upsert_state {
     } last;
 } load_upsert_state;
 
+/* ---- load_fold.c ---- */
+
+extern const co_task_phase load_fold_phase;
+sluice_status load_fold_run(load_job *job, sluice_error *err); /* the leader of an upsert, before all else */
+/* Any process, after that and before it reads the staged rows. */
+sluice_status load_folded_get(load_job *job, sluice_error *err);
+
 /* ---- load_slices.c ---- */
 
 extern const co_task_phase load_last_phase;
-/* The leader of a strict upsert: finds the rows that a later one with their key supersedes. */
+uint32_t load_scope_of_payload(const void *job); /* for a phase whose results all plans share */
+/* The leader of an upsert: finds the rows that a later one with their key supersedes. */
 sluice_status load_superseded_run(load_job *job, sluice_error *err);
 /* In an upsert, the staged rows that are not completed become dead. */
 sluice_status load_passed_get(load_job *job, sluice_error *err);
@@ -46,6 +55,8 @@ wk_complete load_complete_request(const load_job *job, const st_type_def *type, 
                                   load_chunk_names *names);
 /* The name of a staged item's file of absent values; NULL if its records are complete. */
 const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SPOOL_NAME]);
+/* Adds all staged items to `rows`, so that their numbers are those of the catalogue. */
+sluice_status load_list_staged(const load_job *job, wk_staged_rows *rows, sluice_error *err);
 /* The request for all rows of a staged item. */
 sluice_status load_chunk_request(load_job *job, uint32_t item, load_chunk_names *names, wk_complete *ret_request,
                                  sluice_error *err);

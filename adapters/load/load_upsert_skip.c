@@ -54,7 +54,7 @@ static sluice_status make_whole(void *context, co_task *task, sluice_error *err)
     char absent[WK_SPOOL_NAME], weak[WK_SPOOL_NAME], stem[STEM_ROOM], attempt[PF_ID_TEXT], prefix[48];
     wk_staged whole = {0};
 
-    load_side_file(job, "absent", task->index, absent);
+    PF_TRY(load_folded_get(job, err));
     co_result_name(&job->runner, &weak_lists, task->index, weak);
     stem_of(job, task->index, stem);
     pf_id_text(&job->runner.spool.attempt, attempt);
@@ -65,7 +65,7 @@ static sluice_status make_whole(void *context, co_task *task, sluice_error *err)
                               .base = job->plan.base,
                               .plan = job->plan.number,
                               .staged = staged,
-                              .absent = absent,
+                              .absent = load_absent_file(job, task->index, absent),
                               .stem = stem,
                               .weak = weak,
                               .prefix = prefix,
@@ -106,6 +106,7 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
 static sluice_status run_whole(load_job *job, sluice_error *err)
 {
     job->runner.attempt.litter = true;
+    PF_TRY(load_fold_run(job, err));
     PF_TRY(load_complete_prepare(job, err));
     PF_TRY(co_phase_run(&job->runner, &whole_phase, job->catalogue.count, err));
     PF_TRY(load_probes_get(job, err));
@@ -453,7 +454,8 @@ const load_mode load_upsert_skipping = {
     .refuse_keyless = load_upsert_refuse_keyless,
     .partial = true,
     .lists_absent = true,
-    .phases = (const co_task_phase *const[]){&load_directory_phase, &whole_phase, LOAD_COMPLETE_PHASES, NULL},
+    .phases = (const co_task_phase *const[]){&load_directory_phase, &load_last_phase, &load_fold_phase, &whole_phase,
+                                             LOAD_COMPLETE_PHASES, NULL},
     .state_size = sizeof(skipping_upsert),
     .drop = drop,
     .before = run_whole,

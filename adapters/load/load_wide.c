@@ -11,6 +11,7 @@
 #include "adapters/load/load_wide.h"
 #include "adapters/common/commit.h"
 #include "adapters/common/growth.h"
+#include "adapters/load/load_limit.h"
 #include "adapters/load/load_respelled.h"
 #include "adapters/load/sync/load_sync.h"
 #include "platform/join.h"
@@ -34,10 +35,14 @@ static bool takes_records(const co_load_options *options, const st_schema *schem
     uint64_t tables = 0, bytes = 0;
 
     for (uint32_t i = 0; i < options->input_count; i++) {
+        if (options->checks_repeats && options->inputs[i].route->has_stored_rows) /* that takes staged rows */
+            return false;
         tables += i == 0 || options->inputs[i].route->table != options->inputs[i - 1].route->table;
         bytes += options->inputs[i].route->bytes;
     }
     if (!st_schema_is_large(schema) || options->mode == CO_LOAD_OVERWRITE || options->where)
+        return false;
+    if (options->overwrites && options->max_deleted.text) /* only staging counts the net loss of all types */
         return false;
     return tables >= (uint64_t)pf_test_switch("SLUICE_TEST_WIDE_TABLES", LEAST_TABLES) &&
            bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= memory_for_records(options) / INPUT_PART;
@@ -120,7 +125,7 @@ static sluice_status declare_sync(load_job *job, co_write *write, const load_wid
     st_commit *commit = &write->delta.commit;
 
     (void)PF_JOIN(commit->kind, sizeof commit->kind, "sync");
-    PF_TRY(load_sync_check_count(&job->spec->options->max_deleted, commit->deleted, err));
+    PF_TRY(load_limit_check_count(job->spec->options, commit->deleted, err));
     PF_TRY(ad_gate_branch(write, err));
     for (const load_wide_type *type = wide->types.items; type < wide->types.items + wide->types.count; type++) {
         PF_TRY(ad_gate_table(write, type->table, false, err));

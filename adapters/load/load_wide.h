@@ -50,7 +50,7 @@ sluice_status load_wide_copy_row(pf_arena *arena, const st_type_def *type, const
 typedef struct load_wide_diff {
     PF_ARRAY(mut_typed) records, deletes; /* in the end, the first has all */
     uint64_t *rows;                       /* of a dry run, per input, at the first of each type */
-    wk_keep keep;                         /* of a sync */
+    wk_keep_list listed;                  /* of a sync */
     load_emptied_lines emptied;
     bool detaches;
     pf_arena arena;

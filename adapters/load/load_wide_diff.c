@@ -9,6 +9,7 @@
  *
  * Types are taken in the schema's order, so the nodes that vanish are known before any edge.
  */
+#include "adapters/load/load_limit.h"
 #include "adapters/load/load_wide.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/arrow/bits.h"
@@ -22,6 +23,7 @@ typedef struct comparison { /* of one type */
     load_wide_diff *diff;
     const st_type_def *type;
     wk_upsert upsert;
+    wk_keep keep;
     wk_upsert_output given, completed; /* one row each */
     st_row_set *seen;                  /* by a sync; else NULL */
     const st_row_set *covered;         /* NULL: all */
@@ -136,7 +138,8 @@ static sluice_status delete_row(comparison *c, uint64_t place, sluice_error *err
 
 static sluice_status delete_unseen(comparison *c, const load_wide_type *table, sluice_error *err)
 {
-    const co_load_limit *limit = &c->job->spec->options->max_deleted;
+    const co_load_options *options = c->job->spec->options;
+    const uint64_t seen = st_row_set_count(c->seen);
     const st_table_list *list = st_table_reader_list(c->upsert.reader);
     uint64_t vanished = 0;
 
@@ -149,14 +152,18 @@ static sluice_status delete_unseen(comparison *c, const load_wide_type *table, s
             vanished++;
             PF_TRY(delete_row(c, place, err));
         }
-    if (vanished > 0 && !limit->text && table->has_empty_file)
+    if (vanished > 0 && !options->max_deleted.text && table->has_empty_file)
         return leave_to_staging(err);
-    return load_sync_check_share(limit, c->type->name, vanished, vanished + st_row_set_count(c->seen), err);
+    const load_loss loss = {c->type->name, vanished + seen, vanished, table->end - table->first - seen,
+                            .has_key = load_limit_has_key(c->type)};
+    return load_limit_check_share(options, loss, err);
 }
 
 static sluice_status begin_sync(comparison *c, sluice_error *err)
 {
-    c->upsert.keep = &c->diff->keep;
+    PF_TRY(load_sync_open_keep(c->job, &c->diff->listed, c->type, &c->diff->arena, &c->keep, err));
+    c->keep.knows_supplied = false; /* so a value that a sparse record lacks is noted */
+    c->upsert.keep = &c->keep;
     c->covered = load_scoped_rows(&c->job->scoped, c->type->table);
     return st_row_set_new(&c->seen, err);
 }
@@ -179,6 +186,8 @@ static sluice_status compare_type(comparison *c, co_write *write, const load_wid
         PF_TRY(compare_record(c, c->job->wide->records.items[i], err));
     if (!c->seen)
         return SLUICE_OK;
+    if (!c->keep.overwrites && upsert->emptied.entries.length > 0)
+        return leave_to_staging(err); /* which knows what the other records give */
     PF_TRY(load_emptied_add(&c->diff->emptied, c->type, &upsert->emptied, err));
     return delete_unseen(c, table, err);
 }
@@ -216,11 +225,11 @@ static sluice_status open_keep(load_job *job, co_write *write, load_wide_diff *d
     load_synced *types;
 
     diff->emptied = (load_emptied_lines){options, .schema = schema};
-    PF_TRY(load_sync_open_keep(options, schema, &diff->keep, err));
+    PF_TRY(wk_keep_list_open(schema, options->keep, options->keep_count, &diff->listed, err));
     PF_TRY(PF_ARENA_NEW(&diff->arena, types, wide->types.count, err));
     for (size_t i = 0; i < wide->types.count; i++)
         types[i].type = st_schema_find_table(schema, wide->types.items[i].table);
-    PF_TRY(load_sync_find_unknown(&diff->keep, options, write->base, types, wide->types.count, &unknown, err));
+    PF_TRY(load_sync_find_unknown(&diff->listed, options, write->base, types, wide->types.count, &unknown, err));
     return unknown ? leave_to_staging(err) : SLUICE_OK;
 }
 
@@ -245,7 +254,7 @@ void load_wide_diff_free(load_wide_diff *diff)
 {
     free(diff->records.items);
     free(diff->deletes.items);
-    wk_keep_close(&diff->keep);
+    wk_keep_list_close(&diff->listed);
     load_emptied_free(&diff->emptied);
     pf_arena_free(&diff->arena);
 }

@@ -172,7 +172,7 @@ static int by_identity(const void *a, const void *b)
     return order ? order : (left > right) - (left < right);
 }
 
-/* Of the rows with one key, an upsert or a delete takes only the last, whereas records would add up. */
+/* A delete takes one of the rows with a key. In other modes, staging folds or refuses them. */
 static sluice_status drop_superseded(load_wide *wide, size_t count, sluice_error *err)
 {
     mut_typed *records = wide->records.items + (wide->records.count -= count), **sorted;
@@ -227,7 +227,7 @@ static sluice_status take_type(sink *p, sluice_error *err)
         PF_TRY(add_record(p, columns, row, err));
     if (wide->fits && options->mode != CO_LOAD_INSERT && rows > 1)
         PF_TRY(drop_superseded(wide, rows, err));
-    wide->fits &= options->mode != CO_LOAD_SYNC || wide->records.count - first == rows;
+    wide->fits &= options->mode == CO_LOAD_DELETE || wide->records.count - first == rows;
     return PF_ARRAY_PUSH(&wide->types, err,
                          (load_wide_type){name, p->columns.type->table, input, first, wide->records.count, false});
 }

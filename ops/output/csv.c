@@ -97,10 +97,3 @@ sluice_status op_csv_cell(op_csv *csv, const char *text, size_t length, pf_buffe
     PF_TRY(pf_buffer_append(line, text + start, length - start, err));
     return pf_buffer_append(line, "\"", 1, err);
 }
-
-bool op_csv_hides_null(const st_type_def *type, uint32_t column)
-{
-    uint32_t ends = type->edge ? 2 : 0;
-    const st_property *property = column < ends ? NULL : &type->properties[column - ends];
-    return property && property->nullable && property->default_value.present && !property->default_value.is_null;
-}

@@ -19,13 +19,9 @@ typedef struct op_csv {
     bool marks_reversibly; /* mark those that begin with = or call something, and each text that looks marked */
     bool has_formula;      /* one of those was written as it is */
     bool has_mark;
-    /* Per printed column, set when it writes a null. If set beforehand, its header says {empty:null}. */
-    bool has_null[ST_SCHEMA_PROPERTIES_MAX + 2];
 } op_csv;
 
 /* Appends a cell, quoted when it must be and when it would otherwise be null: the empty text, NULL and \N. */
 sluice_status op_csv_cell(op_csv *csv, const char *text, size_t length, pf_buffer *line, sluice_error *err);
-/* Would a null of this column, numbered as in the type's layout, be loaded from CSV as a default? */
-bool op_csv_hides_null(const st_type_def *type, uint32_t column);
 
 #endif

@@ -61,16 +61,10 @@ static sluice_status head_of_table(op_rows *rows, uint32_t column, const st_colu
 static sluice_status head_of_csv(op_rows *rows, uint32_t column, const st_column_spec *spec, const char *name,
                                  sluice_error *err)
 {
-    bool marked = false;
-    for (uint32_t i = 0; i < rows->count; i++)
-        marked |= rows->specs[i] == spec && rows->csv->has_null[i];
+    (void)spec;
     if (column > 0)
         PF_TRY(pf_buffer_append(&rows->line, ",", 1, err));
-    rows->cell.length = 0;
-    PF_TRY(pf_buffer_append_text(&rows->cell, name, err));
-    if (marked)
-        PF_TRY(pf_buffer_append_format(&rows->cell, err, ":%s{empty:null}", st_type_name(spec->type)));
-    return op_csv_cell(rows->csv, (const char *)rows->cell.data, rows->cell.length, &rows->line, err);
+    return op_csv_cell(rows->csv, name, strlen(name), &rows->line, err);
 }
 
 static sluice_status print_line(op_rows *rows, sluice_error *err)
@@ -124,7 +118,7 @@ sluice_status op_rows_begin(op_rows *rows, op_format format, pf_output *out, con
     *rows = (op_rows){.format = format, .out = out, .specs = specs, .count = count, .row_id = row_id, .csv = csv};
     if (csv->spreadsheet && format != OP_FORMAT_CSV)
         return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
-    if (count > sizeof csv->has_null / sizeof *csv->has_null)
+    if (count > ST_SCHEMA_PROPERTIES_MAX + 2)
         return pf_fail(err, SLUICE_USAGE, "more columns than a type can have");
     switch (format) {
     case OP_FORMAT_TABLE:
@@ -206,8 +200,6 @@ static sluice_status add_csv_row(op_rows *rows, const st_column *const *columns,
     }
     for (uint32_t i = 0; i < rows->count; i++) {
         uint32_t members = columns[i]->type == ST_STRUCT ? columns[i]->child_count : 0;
-        if (st_column_is_null(columns[i], row))
-            rows->csv->has_null[i] = true;
         if (members == 0)
             PF_TRY(add_csv_value(rows, columns[i], row, first, err));
         for (uint32_t k = 0; k < members; k++)

@@ -49,24 +49,6 @@ static sluice_status show_progress(export_job *job, uint64_t rows, const pf_outp
     return op_progress(job->call, &now, err);
 }
 
-/* An empty CSV field loads as the default. Only a column that would lose a null this way gets an option in its header. */
-static sluice_status find_hidden_null(export_job *job, const st_type_def *type, uint32_t column, sluice_error *err)
-{
-    st_scan *scan = NULL;
-    const st_batch *batch = NULL;
-    sluice_status status;
-    bool *found = &job->csv.has_null[column];
-
-    *found = false;
-    if (!op_csv_hides_null(type, column))
-        return SLUICE_OK;
-    PF_TRY(st_scan_open(job->call->snapshot, type, &column, 1, &scan, err));
-    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch && !*found)
-        *found = batch->columns[0].nulls > 0;
-    st_scan_close(scan);
-    return status;
-}
-
 static int drop_bytes(void *context, const void *bytes, size_t length)
 {
     (void)context;
@@ -97,8 +79,6 @@ sluice_status op_export_rows(export_job *job, const st_type_def *type, const st_
     PF_GOTO(status, done, PF_NEW(columns, count, err));
     for (uint32_t i = 0; i < count; i++)
         specs[i] = &source->specs[i];
-    for (uint32_t i = 0; format == OP_FORMAT_CSV && has_header && i < count; i++)
-        PF_GOTO(status, done, find_hidden_null(job, type, i, err));
     if (!has_header)
         PF_GOTO(status, done, pf_output_open_sink(drop_bytes, NULL, &nowhere, err));
     PF_GOTO(

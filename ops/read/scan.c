@@ -389,17 +389,6 @@ static sluice_status report_next_page(op_call *call, const scan_plan *scan, slui
     return op_send_summary(call, "next", next, strlen(next), false, err);
 }
 
-/* Would an empty CSV field in this column load as a default? */
-static bool hides_null(const st_source *source, const char *name)
-{
-    for (const st_part *part = source->parts; part < source->parts + source->part_count; part++) {
-        const int property = st_type_find_property(part->type, name);
-        if (property >= 0 && op_csv_hides_null(part->type, (uint32_t)property + (part->type->edge ? 2 : 0)))
-            return true;
-    }
-    return false;
-}
-
 static sluice_status run_scan(op_call *call, sluice_error *err)
 {
     op_format format =
@@ -421,10 +410,6 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
         status = report_next_page(call, &scan, err);
     if (csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);
-    for (uint32_t i = 0; i < scan.printed_count; i++)
-        if (csv.has_null[i] && hides_null(scan.source, scan.printed_specs[i]->name))
-            op_note(call, "warning: loading this CSV would turn null in %s into its default; export keeps null",
-                    scan.printed_specs[i]->name);
 done:
     free_plan(&scan);
     return op_given(call, "memory") && call->owns_process ? op_hint_at_memory(status, "increase --memory", err)

@@ -200,16 +200,9 @@ static sluice_status report_tables(import_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-static void filter_emptied(void *job, char *lines)
-{
-    rdf_filter_emptied(job, lines);
-}
-
 static sluice_status report_triples(import_run *run, sluice_error *err)
 {
     (void)err;
-    run->job->options.filter_emptied = filter_emptied;
-    run->job->options.filter_context = run->job;
     if (run->failure.code != SLUICE_KEY_CONFLICT)
         rdf_report(run->job);
     return SLUICE_OK;
@@ -529,6 +522,7 @@ static sluice_status run_import(op_call *call, sluice_error *err)
             return pf_fail(err, SLUICE_USAGE, "--%s and --plan cannot be combined", fields[i].name);
     PF_TRY(op_load_options(call, &job.options, err));
     job.options.index = true;
+    job.options.checks_repeats = !op_given(call, "mode");
     sluice_status status = imp_open(&job, true, err);
     job.options.checks_spelling = !job.has_triples; /* ex:Person and ex:person are commonly two terms */
     if (status == SLUICE_OK && job.has_triples)

@@ -11,8 +11,6 @@
 #include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
 
-#define NAMES_SHOWN 64 /* bytes of type names after which a message lists no more */
-
 sluice_status imp_check_opening(const imp_job *job, sluice_error *err)
 {
     if (imp_option(job, "shared-types")->given && job->base && job->base->type_count > 0 &&
@@ -26,31 +24,6 @@ sluice_status imp_check_opening(const imp_job *job, sluice_error *err)
     pf_fail(err, SLUICE_USAGE, "--open cannot open a graph that already has types");
     pf_hint(err, "open it first with " ST_OPEN_COMMAND "`, which checks the stored rows as `schema apply` does");
     return SLUICE_USAGE;
-}
-
-/* Lists the keyless types among the inputs that have rows: an insert cannot tell those from the new ones. */
-static sluice_status find_keyless(imp_job *job, const char **ret_filled, sluice_error *err)
-{
-    st_snapshot *snapshot = NULL;
-    sluice_status status = SLUICE_OK;
-
-    PF_TRY(imp_snapshot(job, &snapshot, err));
-    for (uint32_t t = 0; t < job->schema->type_count && status == SLUICE_OK; t++) {
-        const st_type_def *type = &job->schema->types[t];
-        const st_type_def *known = st_schema_find(st_snapshot_view(snapshot)->schema, type->name);
-        uint64_t rows = 0;
-        bool loaded = false, keyed = type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0;
-        for (uint32_t i = 0; !keyed && i < job->options.input_count; i++)
-            loaded |= strcmp(job->options.inputs[i].type, type->name) == 0;
-        for (uint32_t i = 0; i < job->options.moved_count; i++)
-            loaded &= strcmp(job->options.moved[i].type, type->name) != 0;
-        if (loaded && known)
-            status = st_snapshot_count(snapshot, known, &rows, err);
-        if (rows && strlen(*ret_filled) < NAMES_SHOWN)
-            *ret_filled = imp_format(job, "%s%s%s", *ret_filled, **ret_filled ? ", " : "", type->name);
-    }
-    imp_close_unread(snapshot);
-    return status;
 }
 
 static bool may_trim_endpoints(const imp_job *job)
@@ -87,23 +60,16 @@ sluice_status imp_load_with_schema(imp_job *job, co_load_result *result, sluice_
 
 sluice_status imp_load_existing_graph(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    static const char overwrite[] = "--mode overwrite replaces all rows of the imported types, whatever their source, "
-                                    "and --mode sync writes only the differences";
-    const char *filled = "", *spared = NULL;
+    const char *spared = NULL;
     sluice_status status;
 
-    if (job->options.mode != CO_LOAD_OVERWRITE && job->options.mode != CO_LOAD_SYNC)
-        PF_TRY(find_keyless(job, &filled, err));
     PF_TRY(imp_check_labels(job, &spared, err));
     status = imp_load_with_schema(job, result, err);
     if (status == SLUICE_CONSTRAINT_ENDPOINT)
         offer_to_create_nodes(job, err);
     if (status == SLUICE_OK && spared)
         op_warn(job->call, OP_WARN_ROWS_SPARED, "warning: %s", spared);
-    if (status == SLUICE_OK && filled[0] && !result->receipt.repeated)
-        op_warn(job->call, OP_WARN_ROWS_MAY_REPEAT,
-                "warning: rows are added to those of %s, where no key detects duplicates; %s", filled, overwrite);
-    if (status == SLUICE_KEY_CONFLICT && filled[0] && err && err->hint[0])
-        pf_hint(err, "%s; %s", err->hint, overwrite);
+    if (status == SLUICE_KEY_CONFLICT && job->options.checks_repeats && err && err->hint[0])
+        pf_hint(err, "%s", imp_format(job, "%s; --mode sync makes the types equal to a newer dump", err->hint));
     return status;
 }

@@ -43,8 +43,10 @@
     "insert (default) fails on existing keys, upsert updates them, overwrite replaces all rows, sync writes the differences")
 #define OP_SYNC_FIELDS \
     {"where", 0, OP_TEXT, "EXPR", "with --mode sync: cover only the rows that match, such as day = 2026-03-01", 0}, \
-    {"max-deleted", 0, OP_TEXT, "N", "with --mode sync: fail if it would delete over N rows, or over N% of a type", 0}, \
-    {"keep", 0, OP_LIST, "PROPERTY", "with --mode sync: keep its stored values where the input lacks it (repeatable)", \
+    {"max-deleted", 0, OP_TEXT, "N", \
+     "fail if a sync or overwrite would delete over N rows, or N% of a type (default for a sync: half)", 0}, \
+    {"keep", 0, OP_LIST, "PROPERTY", \
+     "with --mode sync: keep its values also if the input has lost it, or is JSON (repeatable)", \
      OP_ONE_OR_MORE}
 #define OP_LOAD_FIELDS_WITH(modes, modes_help) \
     {"plan", 0, OP_TEXT, "FILE", "read the inputs as this plan says (see import --plan-out)", OP_INPUT}, \

@@ -44,7 +44,7 @@ static sluice_status parse_limit(const char *text, co_load_limit *ret_limit, slu
         value = *at == '.' ? value : value * 10 + (uint64_t)(*at - '0');
     for (size_t i = decimals; is_share && i < 4; i++)
         value *= 10;
-    *ret_limit = (co_load_limit){text, is_share, value};
+    *ret_limit = (co_load_limit){text, .is_share = is_share, .value = value};
     if (valid && (!is_share || value <= CO_LOAD_ALL))
         return SLUICE_OK;
     return pf_fail(err, SLUICE_USAGE, "--max-deleted must be a number of rows, or a percentage from 0%% to 100%%");
@@ -55,14 +55,13 @@ sluice_status op_load_sync_options(const op_call *call, co_load_options *options
     options->where = op_text(call, "where");
     options->keep = op_arg(call, "keep")->items;
     options->keep_count = (uint32_t)op_number(call, "keep");
-    if (options->mode == CO_LOAD_SYNC)
-        return op_given(call, "max-deleted") ? parse_limit(op_text(call, "max-deleted"), &options->max_deleted, err)
-                                             : SLUICE_OK;
-    if (options->keep_count > 0)
-        return pf_fail(err, SLUICE_USAGE, "--keep requires --mode sync");
-    if (options->where || op_given(call, "max-deleted"))
-        return pf_fail(err, SLUICE_USAGE, "%s requires --mode sync", options->where ? "--where" : "--max-deleted");
-    return SLUICE_OK;
+    if (options->mode != CO_LOAD_SYNC && (options->keep_count > 0 || options->where))
+        return pf_fail(err, SLUICE_USAGE, "%s requires --mode sync", options->keep_count > 0 ? "--keep" : "--where");
+    if (!op_given(call, "max-deleted"))
+        return SLUICE_OK;
+    if (options->mode != CO_LOAD_SYNC && options->mode != CO_LOAD_OVERWRITE)
+        return pf_fail(err, SLUICE_USAGE, "--max-deleted requires --mode sync or --mode overwrite");
+    return parse_limit(op_text(call, "max-deleted"), &options->max_deleted, err);
 }
 
 static sluice_status read_mode_options(const op_call *call, co_load_options *options, sluice_error *err)
@@ -100,12 +99,12 @@ static sluice_status check_request(const op_call *call, sluice_error *err)
 /* The member lets a client that reads "emptied" from the result skip the note. `line` is one of co_load_result.emptied. */
 static void warn_of_emptied(op_call *call, const char *line, bool is_committed)
 {
-    char name[1024], text[sizeof name + 160];
+    char name[1024], text[sizeof name + 200];
 
     (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(line, "\n"), line);
     (void)snprintf(text, sizeof text,
                    "warning: the input lacks %s, so the sync %s its stored values; --keep preserves a property, except "
-                   "in changed rows without a key",
+                   "in changed rows that no key tells apart",
                    name, is_committed ? "removed" : "would remove");
     op_warn_with(call, OP_WARN_VALUES_REMOVED, "emptied", name, text);
 }
@@ -129,6 +128,20 @@ static void warn_of_rounded(op_call *call, const char *line, bool is_committed)
             is_committed ? "undo it, and repeat the " : "", type, line, length, name);
 }
 
+static void warn_of_rows(op_call *call, const co_load_doubt *doubt)
+{
+    if (doubt->kind == CO_LOAD_REPEATED)
+        op_warn(call, OP_WARN_ROWS_MAY_REPEAT,
+                "warning: most rows of %s are stored already, and no key keeps them from being doubled; to follow a "
+                "newer dump, add: --mode sync; to add the rows again, use --mode insert",
+                doubt->text);
+    else if (doubt->kind != CO_LOAD_NO_DOUBT)
+        op_warn(call, OP_WARN_EDGES_UNITED, "warning: %s, so the upsert makes one edge of them; %s", doubt->text,
+                doubt->kind == CO_LOAD_UNITED_BY_LABEL
+                    ? "to keep both, give them a property with a unique constraint, or use --mode insert or sync"
+                    : "to keep both, name the columns that tell them apart with --edge-key, or use --mode sync");
+}
+
 /* Of a result, or of a plan. A warning with a risk may use only the members that co_load_describe sets. */
 static void warn(op_call *call, const co_load_result *result)
 {
@@ -148,6 +161,7 @@ static void warn(op_call *call, const co_load_result *result)
         warn_of_rounded(call, line, result->receipt.committed);
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
         warn_of_emptied(call, line, result->receipt.committed);
+    warn_of_rows(call, &result->doubt);
     for (const char *line = result->respelled; *line; line = strchr(line, '\n') + 1)
         op_warn(call, OP_WARN_KEYS_RESPELLED, "warning: %.*s", (int)strcspn(line, "\n"), line);
     if (result->older && result->newer && st_schema_is_multiplied(result->newer) &&

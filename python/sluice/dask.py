@@ -186,8 +186,10 @@ def load(
     shared.update(no_compress=flags.pop("no_compress", False), strict=strict, allow=allow)
     if detach and mode not in ("delete", "sync"):
         raise ValueError('detach=True requires mode="delete" or mode="sync"')
-    if mode != "sync" and (where is not None or max_deleted is not None or keep):
-        raise ValueError('where, max_deleted and keep require mode="sync"')
+    if mode != "sync" and (where is not None or keep):
+        raise ValueError('where and keep require mode="sync"')
+    if mode not in ("sync", "overwrite") and max_deleted is not None:
+        raise ValueError('max_deleted requires mode="sync" or mode="overwrite"')
     flags.update(shared)
     failures: list[Exception] = []  # of the scheduler
 

@@ -517,8 +517,9 @@ class Graph:
         `rejects`. create_branch=True creates `branch` at `start`. `workers`, `memory` or a large input start worker
         processes; workers=0 never does. mode="delete" deletes the rows with the given keys, and with detach=True their
         edges too. mode="sync" makes the types, or their rows that match `where`, equal to the input, and fails if that
-        would delete more than `max_deleted` rows (100, or "5%"). Of the properties that the input lacks, it keeps
-        embeddings and those in `keep`; each other one that loses values is appended to `emptied`, or else logged.
+        would delete more than `max_deleted` rows (100, or "5%"; by default half of a type). Properties that the input
+        lacks stay. If it is JSON or dicts, or had them in an import, name them in `keep`, or allow "values-removed";
+        each one that then loses values is appended to `emptied`, or else logged.
         evolve=True changes the schema as the rows need, and appends each step to `schema_changes`.
         Warnings go to the logger `sluice.load`, and to the receipt's `coded_warnings`. With strict=True, a warning that
         data may be misread, united or dropped fails the load, unless `allow` has its code.

@@ -177,7 +177,7 @@ def _spread(spark: SparkSession, function: Callable[[str], str], tasks: Sequence
 _OF_COMMIT: dict[str, tuple[str, ...]] = {  # each with the modes that take it; none: all
     **dict.fromkeys(("index", "message", "actor", "if_head", "rejects", "emptied", "workers", "memory"), ()),
     **dict.fromkeys(("strict", "allow", "identify_by", "tables"), ()),
-    **dict.fromkeys(("where", "max_deleted", "keep"), ("sync",)), "detach": ("delete", "sync")}
+    **dict.fromkeys(("where", "keep"), ("sync",)), "max_deleted": ("sync", "overwrite"), "detach": ("delete", "sync")}
 
 
 class _Load:

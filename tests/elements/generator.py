@@ -5,6 +5,7 @@ import random
 from typing import Any
 
 from elements import model
+from elements.inputs import fits_arrow, fits_csv
 from elements.model import ENDPOINTS, KEYS, Effect, Graph, Input, Refused, Row, Undecided
 
 STEPS = 12
@@ -64,6 +65,12 @@ def input_lines(given: Input, as_json: bool) -> list[str]:
     return [f"input {name_of(given.labels)} {', '.join(given.rows[0])}", *rows]
 
 
+def has_header(given: Input) -> bool:
+    """Unless a mode asks for JSON Lines."""
+    columns = [[row[name] for row in given.rows] for name in given.rows[0]]
+    return "mixed" not in given.rows[0] and all(fits_csv(column) and fits_arrow(column) for column in columns)
+
+
 def changes_line(effect: Effect) -> str:
     return f"changes {notation({name: count for name, count in effect.counts.items() if count})}"
 
@@ -75,6 +82,7 @@ class History:
         self.rng, self.graph = random.Random(seed), Graph()
         self.by_label, self.is_closed, self.filters = seed % 3 == 0, seed % 6 == 1, seed % 2 == 0
         self.added_count = 0
+        self.needs_header = False
 
     def chance(self, probability: float) -> bool:
         return self.rng.random() < probability
@@ -180,14 +188,12 @@ class History:
             raise Undecided  # a file without a good row has a warning, but a load in parts knows no files
         if mode == "overwrite" and "on_error" in options and any("X" in each.labels for each in inputs):
             raise Undecided  # it is refused if these nodes share their type with others, which the model does not know
-        discarded = sorted(name for _, name in load.effect.discarded)
-        if len(set(discarded)) < len(discarded):
-            raise Undecided  # the words of a warning must fit only one
-        lines += [f"warning so {name} is not stored" for name in discarded]
+        if load.effect.stayed and not all(has_header(each) for each in written):
+            raise Undecided  # a member that all records lack is removed
+        self.needs_header |= bool(load.effect.stayed)
         self.graph = after
         if mode != "overwrite" and "dry_run" not in options:
             lines.append(changes_line(load.effect))
-        lines += [f"emptied {name}" for name in sorted(load.effect.emptied)]
         return lines + [f"rejects {code}" for _, code in load.effect.bad] + state_lines(after)
 
     def choose_record(self) -> Row:
@@ -233,6 +239,7 @@ class History:
         kinds = ("insert", "insert", "upsert", "upsert", "overwrite", "delete", "sync", "sync", "sync", "mutate")
         steps = [self.step(kinds if number > 1 else ("insert", "upsert")) for number in range(STEPS)]
         needs["types of their own"] = any(step[0].startswith("load overwrite") and "skip" in step[0] for step in steps)
+        needs["a header"] = self.needs_header
         return [f"needs {need}" for need in needs if needs[need]] + [line for step in steps for line in ["", *step]]
 
 

@@ -48,8 +48,7 @@ class Input(NamedTuple):
 @dataclasses.dataclass
 class Effect:
     counts: collections.Counter = dataclasses.field(default_factory=collections.Counter)
-    emptied: set[str] = dataclasses.field(default_factory=set)
-    discarded: set[tuple[tuple[str, ...], str]] = dataclasses.field(default_factory=set)  # labels and a column
+    stayed: set[str] = dataclasses.field(default_factory=set)  # in a sync, only because a header lacks them
     bad: list[tuple[Row, str]] = dataclasses.field(default_factory=list)  # with their codes
 
 
@@ -64,6 +63,12 @@ def without(row: Row, *names: Optional[str]) -> Row:
 def relationship_of(type: str, row: Row) -> Relationship:
     start, end = ENDPOINTS[type]
     return Relationship(type, (start, row["from"]), (end, row["to"]), without_nulls(without(row, "from", "to")))
+
+
+def is_meant(stored: Relationship, named: Relationship, row: Row) -> bool:
+    """By a row of a delete."""
+    values = without(row, "from", "to")
+    return stored.pair == named.pair and all(stored.properties.get(name) == values[name] for name in values)
 
 
 class Graph:
@@ -129,23 +134,17 @@ class Load:
             self.insert_relationship(relationship, row)
 
     def upsert(self) -> None:
-        last_nodes: dict[Identity, tuple[tuple[str, ...], Row]] = {}
         for identity, labels, row in self.node_rows:
-            earlier_labels, earlier = last_nodes.get(identity, (labels, row))
-            if earlier.keys() != row.keys() and (not self.by_label or earlier_labels != labels):
-                raise Undecided  # a key gives no warning, and under other labels the row may be refused
-            if lacked := [name for name in earlier if name not in row]:
-                self.effect.discarded.add((labels, lacked[0]))  # a warning names only one
-            last_nodes[identity] = max(earlier_labels, labels, key=len), row
-        for identity, (labels, row) in last_nodes.items():
             self.graph.upsert_node(identity, labels, row)
         last: dict[Any, tuple[Relationship, Row]] = {}
         for relationship, row in self.relationship_rows:
-            if not self.by_label or last.get(relationship.pair, (None, row))[1].keys() != row.keys():
-                raise Undecided
+            earlier = last.get(relationship.pair, (None, {}))[1]
+            if not self.by_label or any(earlier[name] != row[name] for name in earlier.keys() & row.keys()):
+                raise Undecided  # only endpoints unite different rows, which is a doubt
             if not self.graph.has_endpoints(relationship):
                 raise Undecided  # its repetitions are reported under another code
-            last[relationship.pair] = relationship, row
+            folded = {**earlier, **row}
+            last[relationship.pair] = relationship_of(relationship.type, folded), folded
         for relationship, row in last.values():
             stored = [each for each in self.graph.relationships if each.pair == relationship.pair]
             if len(stored) > 1:
@@ -167,9 +166,9 @@ class Load:
         for relationship, row in self.relationship_rows:
             if not self.before.has_endpoints(relationship):
                 raise Undecided  # either the endpoint or the relationship is missing
-            if not any(each.pair == relationship.pair for each in self.before.relationships):
+            if not any(is_meant(each, relationship, row) for each in self.before.relationships):
                 self.effect.bad.append((row, "NOT_FOUND"))
-            matches = [each for each in self.graph.relationships if each.pair == relationship.pair]
+            matches = [each for each in self.graph.relationships if is_meant(each, relationship, row)]
             self.graph.remove_relationships(matches, self.effect)
 
     def matches_filter(self, properties: Row) -> bool:
@@ -199,9 +198,9 @@ class Load:
         self.insert_nodes()
         for identity, _, row in self.node_rows:
             lacked = without(covered[identity].properties, *row) if identity in covered else {}
-            if kept in lacked:
-                self.graph.nodes[identity].properties[kept] = lacked.pop(kept)
-            self.effect.emptied |= lacked.keys()
+            if lacked:
+                self.graph.nodes[identity].properties.update(lacked)
+            self.effect.stayed |= lacked.keys() - {kept}
         return covered
 
     def sync_relationships(self) -> None:

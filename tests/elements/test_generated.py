@@ -33,7 +33,7 @@ def check_coverage(cases: list[Case]) -> None:
     assert {step.options["mode"] for step in loads} == MODES
     assert {name for step in loads for name in step.options} == OPTIONS
     keywords = {keyword for case in cases for step in case.steps for keyword in step.expected}
-    assert keywords >= {"error", "emptied", "rejects"}
+    assert keywords >= {"error", "rejects"}
 
 
 def main() -> int:

@@ -217,7 +217,7 @@ class Sync(ProgramTest):
             ("USAGE", "no column \"mail\"", {"N": nodes, "E": edges}, {"where": "mail != ''"}),
             ("USAGE", "skipped rows", {"N": nodes}, {"on_error": "skip"}),
             ("USAGE", "requires", {"N": nodes}, {"mode": "upsert", "where": "day = 1"}),
-            ("USAGE", "requires", {"N": nodes}, {"mode": "overwrite", "max_deleted": 0}),
+            ("USAGE", "requires", {"N": nodes}, {"mode": "upsert", "max_deleted": 0}),
             ("KEY_CONFLICT", "no key detects duplicates in E", {"N": nodes, "E": edges}, {"mode": "insert"}),
             *(("USAGE", "number of rows", {"N": nodes}, {"max_deleted": limit})
               for limit in ("%", "-1", "101%", "1.5", "1.%", "5 %", "9" * 20, "0.00001%"))):

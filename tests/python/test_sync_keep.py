@@ -11,6 +11,8 @@ from test_evolve import Case
 
 COLUMNS = {"id": "int64", "body": "string", "v": "vector<2>?", "v_source": "string?", "rank": "int64?", "no": "bool?"}
 
+RECORDS = '{"id": 1, "body": "x"}\n{"id": 2, "body": "xx"}\n'  # no header says that they lack a property on purpose
+
 
 class Keep(Case):
     def documents(self, name: str = "G", keyed: bool = True) -> sluice.Graph:
@@ -47,7 +49,7 @@ class Keep(Case):
             self.assertEqual((self.embed(graph), self.column(graph, "v")), (2, [[1, 0], [4, 0], [3, 0]]))
 
     def test_emptied_properties_are_named(self) -> None:
-        rows = self.csv("id,body\n1,x\n2,xx\n")
+        rows = self.csv(RECORDS, "d.jsonl")
         for keyed in (True, False):
             graph = self.documents(f"G{keyed}", keyed)
             for verb in ("load", "import"):
@@ -70,9 +72,7 @@ class Keep(Case):
         two = '{"id": 2, "body": "xx", "rank": null, "v": [7, 7], "v_source": "s", "no": true}'
         for name, text in (("a.json", f"[{one}, {two}]"), ("b.jsonl", f'{{"data": {one}}}\n{{"data": {two}}}\n')):
             graph, rows = self.documents(name[0]), {"D": self.csv(text, name)}
-            emptied: list[str] = []
-            sluice.import_graph(graph, rows, mode="sync", dry_run=True, emptied=emptied)
-            self.assertEqual(emptied, ["D.rank"])
+            self.assertEqual(sluice.import_graph(graph, rows, mode="sync", dry_run=True)["updated"], 2)
             for repeated in (False, True):
                 done = sluice.import_graph(graph, rows, mode="sync", keep="rank", operation="night")
                 self.assertEqual((done["updated"], done["repeated"]), (1, repeated))
@@ -90,7 +90,7 @@ class Keep(Case):
         graph = self.make({"open": True, "nodes": {"D": type}})
         graph.query("CREATE (:D {id: 1, rank: 1, other: 1})")
         graph.query("CREATE (:D {id: 2, rank: 'high', other: 'x'})")
-        self.assertEqual(self.sync(graph, self.csv("id\n2\n"), keep="rank"), ["D.other"])
+        self.assertEqual(self.sync(graph, [{"id": 2}], keep="rank"), ["D.other"])
         said = self.run_program("query", "G", "MATCH (d:D) RETURN d.rank, d.other", "--format", "csv").out
         self.assertEqual(said.splitlines()[1:], ["high,"])
 
@@ -112,7 +112,7 @@ class Keep(Case):
         self.documents()
         self.configure_api("G")
         self.serve()
-        rows = self.csv("id,body\n1,x\n2,xx\n")
+        rows = self.csv(RECORDS, "d.jsonl")
         for graph in (sluice.connect(self.url(), token="G-admin"), sluice.connect("G", socket=self.socket_path)):
             with graph:
                 self.assertIsNone(graph.load({"D": rows}, mode="sync", keep=["rank", "no"]).commit)

@@ -26,6 +26,7 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     const uint8_t *inferred; /* with `sampled`, per column of the type: 0, or what natural.h checks */
     const wk_partition *partitions;
     bool refuses_padded_keys; /* the sample had none, so one fails the load, and all rows are surveyed */
+    bool is_sparse;           /* extracted rows may mark values as absent */
 } wk_remap;
 
 typedef enum wk_cell_kind {
@@ -55,13 +56,14 @@ typedef struct wk_columns { /* of an input, under a schema */
     const st_schema *schema;
     const st_type_def *type;
     bool ignore_unknown;
-    bool partial;          /* columns may be missing: the rows are completed from the base (worker/load/complete.h) */
-    bool lists_absent;     /* see wk_rows_absent; partial columns always do */
-    bool needs_key;        /* none is generated */
-    bool names_rows;       /* its rows have load-local names, */
-    bool named[2];         /* its ends are load-local names, */
-    const char *spaces[3]; /* of the rows, of the ends: put before the names (NULL: nothing) */
-    wk_mapping mapping;    /* where all records have the same columns; else each record has its own */
+    bool partial; /* columns may be missing: the rows are completed from the base (worker/load/complete.h) */
+    bool syncs;
+    bool lists_absent;             /* see wk_rows_absent; partial columns always do */
+    bool needs_key;                /* none is generated */
+    bool names_rows;               /* its rows have load-local names, */
+    bool named[2];                 /* its ends are load-local names, */
+    const char *spaces[3];         /* of the rows, of the ends: put before the names (NULL: nothing) */
+    wk_mapping mapping;            /* where all records have the same columns; else each record has its own */
     const uint64_t *empty_vectors; /* ids of the properties to watch (rounding.h) */
     size_t empty_vector_count;
 } wk_columns;
@@ -71,7 +73,7 @@ static inline unsigned wk_columns_allow(const wk_columns *columns)
 {
     return (columns->ignore_unknown ? WK_MAP_UNKNOWN : 0) | (columns->partial ? WK_MAP_PARTIAL : 0) |
            (columns->needs_key ? WK_MAP_KEY : 0) | (columns->named[0] ? WK_MAP_NAMED_FROM : 0) |
-           (columns->named[1] ? WK_MAP_NAMED_TO : 0);
+           (columns->named[1] ? WK_MAP_NAMED_TO : 0) | (columns->syncs ? WK_MAP_SYNC : 0);
 }
 
 typedef struct wk_chunk_view { /* where the records of a chunk are */

@@ -330,6 +330,18 @@ static sluice_status add_text(wk_rows *rows, const wk_target *target, const wk_c
     return SLUICE_OK;
 }
 
+/* An absent value becomes the default, and an empty one only if it cannot be null. An upsert may yet find an absent one stored. */
+static sluice_status add_empty(wk_rows *rows, const wk_target *target, bool is_absent, wk_fault *fault,
+                               sluice_error *err)
+{
+    if (!wk_rows_may_be_null(rows, target))
+        return wk_rows_nothing(rows, target, is_absent || !target->empty_is_null, fault, err);
+    const st_property *property = &rows->columns->type->properties[target->column - rows->ends];
+    if (is_absent && !property->default_value.present)
+        return st_append_null(rows->builders[target->column], err);
+    return wk_rows_nothing(rows, target, is_absent || (!property->nullable && !target->empty_is_null), fault, err);
+}
+
 sluice_status wk_rows_cell(wk_rows *rows, const wk_target *target, uint32_t field, const wk_cell *cell, wk_fault *fault,
                            sluice_error *err)
 {
@@ -338,8 +350,9 @@ sluice_status wk_rows_cell(wk_rows *rows, const wk_target *target, uint32_t fiel
     switch (target->kind) {
     case WK_TARGET_COLUMN:
     case WK_TARGET_MEMBER:
-        return cell->kind == WK_CELL_NULL ? wk_rows_nothing(rows, target, !target->empty_is_null, fault, err)
-                                          : add_text(rows, target, cell, fault, err);
+        if (cell->kind <= WK_CELL_NULL)
+            return add_empty(rows, target, cell->kind == WK_CELL_ABSENT, fault, err);
+        return add_text(rows, target, cell, fault, err);
     case WK_TARGET_LABEL:
         wk_rows_label(rows, target, cell->text, cell->length, fault);
         break;
@@ -372,7 +385,7 @@ static sluice_status add_field(wk_rows *rows, wk_record *record, uint32_t i, wk_
     if (field->flags & WK_FIELD_QUOTED)
         cell.kind = WK_CELL_QUOTED;
     else if (field->length == 0)
-        cell.kind = WK_CELL_NULL;
+        cell.kind = field->flags & WK_FIELD_ABSENT ? WK_CELL_ABSENT : WK_CELL_NULL;
     else if (has_value && is_null_token(rows->input->dialect, field, cell.text))
         return wk_rows_nothing(rows, target, false, fault, err);
     if (has_value || target->kind == WK_TARGET_LABEL)

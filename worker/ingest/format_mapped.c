@@ -2,7 +2,7 @@
  * Rows that a plan extracted from another input (ops/input/import/split.c): CSV without a header, whose last field is the
  * row's line in that input. A malformed source record is `"text","cause",!line`, so that it is rejected like any other.
  * `!line:code` gives it another error code. `=line` says that the first field of a row is its source record.
- * For a sync or an upsert, `line:2:5` says that the source record has no member for the fields 2 and 5, which are empty.
+ * `line:2:5` says that the source record has no member for the fields 2 and 5, which are empty.
  */
 #include "store/arrow/bits.h"
 #include "store/value/scalar.h"
@@ -39,12 +39,27 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     return SLUICE_OK;
 }
 
+static void flag_absent(wk_record *record, size_t at)
+{
+    const char *marks = memchr(record->text + at, ':', record->length - at);
+    uint64_t field;
+
+    if (!marks)
+        return;
+    at = (size_t)(marks + 1 - (const char *)record->text);
+    while (at < record->length && take_number(record, &at, &field))
+        if (field < record->kept)
+            record->fields[field].flags |= WK_FIELD_ABSENT;
+}
+
 static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     size_t length, at = last_field(record);
     uint64_t code;
-    if (record->text[at] != '!')
+    if (record->text[at] != '!') {
+        flag_absent(record, at);
         return wk_csv_ops.add(rows, record, fault, err);
+    }
     const char *cause = wk_csv_ops.text(rows->input, record, 1, &length);
     fault->column = 0;
     (void)take_number(record, &at, &code); /* the line */
@@ -66,6 +81,14 @@ static void mark_absent(const wk_record *record, uint8_t *bits)
             st_bit_set(bits, mapping->targets[field].column);
 }
 
+static sluice_status map(const wk_input *input, const wk_input *owner, wk_columns *columns, wk_fault *ret_fault,
+                         sluice_error *err)
+{
+    PF_TRY(wk_csv_ops.map(input, owner, columns, ret_fault, err));
+    columns->mapping.sparse = input->remap.is_sparse;
+    return SLUICE_OK;
+}
+
 static sluice_status show(wk_record *record, pf_buffer *buffer, sluice_error *err)
 {
     size_t at = last_field(record);
@@ -82,6 +105,7 @@ void wk_input_prepare(wk_input *input, wk_format format)
     input->format = wk_format_find(format);
     if (input->remap.extracted) {
         input->derived = wk_csv_ops;
+        input->derived.map = map;
         input->derived.next = next;
         input->derived.add = add;
         input->derived.mark_absent = mark_absent;

@@ -24,6 +24,7 @@ typedef struct resolver {
     uint32_t *filled_by;                  /* per column of the type */
     uint32_t ends[2][ST_KEY_MEMBERS_MAX]; /* per member of from and to */
     uint32_t local_id;                    /* the load-local name of a node without key */
+    bool syncs;
     wk_fault *fault;
 } resolver;
 
@@ -436,11 +437,12 @@ static void missing(resolver *r, const char *name, const char *member)
     if (r->mapping->field_count > 0 && r->type->edge && (strcmp(name, "from") == 0 || strcmp(name, "to") == 0))
         wk_hint(r->fault,
                 "endpoints belong in columns from and to, or src and dst, source and target, :START_ID and :END_ID");
+    else if (member || st_type_key_has(r->type, (uint32_t)st_type_find_property(r->type, name)))
+        wk_hint(r->fault, "add the column, or give the property a default in the schema");
+    else if (r->syncs)
+        wk_hint(r->fault, "add the column; or add --evolve, with --keep %.60s or with --allow values-removed", name);
     else
-        wk_hint(r->fault, "add the column, or give the property a default in the schema%s",
-                member || st_type_key_has(r->type, (uint32_t)st_type_find_property(r->type, name))
-                    ? ""
-                    : "; --evolve allows nulls in it");
+        wk_hint(r->fault, "add the column, or give the property a default in the schema; --evolve allows nulls in it");
 }
 
 static void check_ends(resolver *r)
@@ -543,6 +545,7 @@ sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, 
     sluice_status status = SLUICE_OK;
     resolver r = {.schema = schema, .type = type, .mapping = ret_mapping, .fault = ret_fault, .local_id = UNFILLED};
 
+    r.syncs = allow & WK_MAP_SYNC;
     r.column_count = type->property_count + (type->edge ? 2 : 0);
     memset(r.ends, 0xff, sizeof r.ends);
     memset(ret_mapping, 0, sizeof *ret_mapping);

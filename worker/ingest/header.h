@@ -9,7 +9,7 @@
  * --ignore-unknown.
  *
  * Every other part of a column name is followed or refused, never ignored: `[]` (list items joined by ";"), id spaces, and the
- * options {timezone:+02:00}, {separator:|} and {empty:null} (an empty field is null even where there is a default).
+ * options {timezone:+02:00}, {separator:|} and {empty:null} (an empty field never takes a default, as older exports need).
  */
 #ifndef WORKER_INGEST_HEADER_H
 #define WORKER_INGEST_HEADER_H
@@ -41,8 +41,8 @@ typedef struct wk_target {
     bool spelled; /* it is not zero */
     bool empty_is_null;
     bool is_respelled; /* its name matches only by wk_is_loosely */
-    bool unknown; /* ignored because of WK_MAP_UNKNOWN */
-    char *name;   /* as the header has it, for messages (owned) */
+    bool unknown;      /* ignored because of WK_MAP_UNKNOWN */
+    char *name;        /* as the header has it, for messages (owned) */
 } wk_target;
 
 /* A directory named COLUMN=VALUE above an input. It fills the property of that name, unless a column does. */
@@ -91,6 +91,7 @@ const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target
 #define WK_MAP_NAMED_TO   8u
 #define WK_MAP_KEY        16u /* the key must be given, even if it could be generated */
 #define WK_MAP_PARTIAL    2u  /* columns that are no part of the key may be missing, whatever the type says */
+#define WK_MAP_SYNC       32u /* only for hints: the rows are those of a sync */
 /* A fault of the header is no error of the call: SLUICE_OK with `fault` set (column, code, text), and no mapping. */
 sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, const wk_name *names, uint32_t count,
                               const wk_partition *partitions, unsigned allow, wk_mapping *ret_mapping,

@@ -22,7 +22,8 @@ typedef enum wk_field_flag {
     WK_FIELD_OBJECT = 256,
     WK_FIELD_AMBIGUOUS = 512,   /* CSV, once resolved: it has a backslash sequence that may or may not be literal */
     WK_FIELD_HOLDS_ROWS = 1024, /* CSV: its quotes span lines that are each as wide as the table */
-    WK_FIELD_HEADING = 2048     /* CSV: it begins a record that repeats the header row */
+    WK_FIELD_HEADING = 2048,    /* CSV: it begins a record that repeats the header row */
+    WK_FIELD_ABSENT = 4096      /* extracted rows: the source record has no member for it */
 } wk_field_flag;
 
 typedef struct wk_field {

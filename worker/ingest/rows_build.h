@@ -53,7 +53,7 @@ sluice_status wk_rows_reject(const wk_target *target, const sluice_error *cause,
 /* A value from text, for a column or a member of an end. */
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
                            sluice_error *err);
-/* Field `field` of a record as CSV has it, for a target of any kind. The cell is bare, quoted, or null for an empty field. */
+/* Field `field` of a record as CSV has it, for a target of any kind. The cell is bare, quoted, absent, or null for an empty field. */
 sluice_status wk_rows_cell(wk_rows *rows, const wk_target *target, uint32_t field, const wk_cell *cell, wk_fault *fault,
                            sluice_error *err);
 /* No value: the column's default (if it may be), else null, where that may be. */

@@ -1,8 +1,11 @@
 /* See keep.h. */
 #include "worker/load/keep.h"
 
+#include "store/arrow/list.h"
 #include "store/schema/grow.h"
 #include "store/schema/pattern_ids.h"
+#include "worker/ingest/header.h"
+#include <stdio.h>
 #include <string.h>
 
 #define SOURCE_SUFFIX "_source"
@@ -12,7 +15,7 @@
 /* ---- the arguments of --keep ---- */
 
 /* A name may be a type's, a label and a relationship type at once. It then means the rows of each. */
-static sluice_status add_sources(wk_keep *keep, const st_schema *schema, wk_keep_entry entry, const char *name,
+static sluice_status add_sources(wk_keep_list *list, const st_schema *schema, wk_keep_entry entry, const char *name,
                                  pf_buffer *spelled, sluice_error *err)
 {
     static const char *const forms[][2] = {{"", ""}, {":", ""}, {"[:", "]"}};
@@ -22,37 +25,37 @@ static sluice_status add_sources(wk_keep *keep, const st_schema *schema, wk_keep
         spelled->length = 0;
         PF_TRY(pf_buffer_append_format(spelled, err, "%s%.*s%s", forms[i][0], length, name, forms[i][1]));
         PF_TRY(pf_buffer_append(spelled, "", 1, err));
-        PF_TRY(PF_ARRAY_RESERVE(&keep->entries, 1, err));
+        PF_TRY(PF_ARRAY_RESERVE(list, 1, err));
         PF_TRY(st_source_find(schema, (const char *)spelled->data, ST_WANT_ANY, &entry.source, err));
         if (entry.source)
-            keep->entries.items[keep->entries.count++] = entry;
+            list->items[list->count++] = entry;
     }
     return SLUICE_OK;
 }
 
-sluice_status wk_keep_open(const st_schema *schema, const char *const *arguments, uint32_t count, bool embeddings,
-                           wk_keep *ret_keep, sluice_error *err)
+sluice_status wk_keep_list_open(const st_schema *schema, const char *const *arguments, uint32_t count,
+                                wk_keep_list *ret_list, sluice_error *err)
 {
     pf_buffer spelled = {0};
     sluice_status status = SLUICE_OK;
 
-    *ret_keep = (wk_keep){.embeddings = embeddings, .labels = embeddings && schema->open};
+    *ret_list = (wk_keep_list){0};
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         const char *text = arguments[i];
-        status = PF_ARRAY_PUSH(&ret_keep->entries, err, (wk_keep_entry){i, NULL, text});
+        status = PF_ARRAY_PUSH(ret_list, err, (wk_keep_entry){i, NULL, text});
         for (const char *dot = strchr(text, '.'); dot && status == SLUICE_OK; dot = strchr(dot + 1, '.'))
             if (dot > text)
-                status = add_sources(ret_keep, schema, (wk_keep_entry){i, NULL, dot + 1}, text, &spelled, err);
+                status = add_sources(ret_list, schema, (wk_keep_entry){i, NULL, dot + 1}, text, &spelled, err);
     }
     pf_buffer_free(&spelled);
     return status;
 }
 
-void wk_keep_close(wk_keep *keep)
+void wk_keep_list_close(wk_keep_list *list)
 {
-    for (size_t i = 0; i < keep->entries.count; i++)
-        st_source_close(keep->entries.items[i].source);
-    PF_ARRAY_FREE(&keep->entries);
+    for (size_t i = 0; i < list->count; i++)
+        st_source_close(list->items[i].source);
+    PF_ARRAY_FREE(list);
 }
 
 st_extent wk_keep_entry_extent(const wk_keep_entry *entry, const st_type_def *type)
@@ -68,8 +71,8 @@ static st_extent find_listed(const wk_keep *keep, const st_properties *stored, c
 {
     st_extent found = ST_NO_ROWS;
 
-    for (size_t i = 0; i < keep->entries.count && found != ST_ALL_ROWS; i++) {
-        const wk_keep_entry *entry = &keep->entries.items[i];
+    for (size_t i = 0; i < keep->listed->count && found != ST_ALL_ROWS; i++) {
+        const wk_keep_entry *entry = &keep->listed->items[i];
         if (strcmp(entry->property, property->name) != 0 || strlen(property->name) != property->length)
             continue;
         st_extent extent = wk_keep_entry_extent(entry, stored->type);
@@ -139,24 +142,53 @@ static bool keeps_other_half(const st_properties *stored, const st_named *half, 
 
 /* ---- the rule ---- */
 
-static bool keeps_all_members(const wk_keep *keep, const st_properties *stored, const wk_given *given)
+bool wk_replaces_member(const st_properties *stored, const st_named *property, const wk_given *given)
 {
     const st_named holder = st_properties_holder(stored);
 
-    return holder.column >= 0 && !wk_gives(given, &holder) && find_listed(keep, stored, &holder) == ST_ALL_ROWS;
+    return property->column < 0 && holder.column >= 0 && wk_gives(given, &holder);
+}
+
+static bool is_listed(const wk_keep *keep, const st_properties *stored, const st_named *property, const wk_given *given)
+{
+    const st_named holder = st_properties_holder(stored);
+
+    if (find_listed(keep, stored, property) == ST_ALL_ROWS)
+        return true;
+    return property->column < 0 && holder.column >= 0 && !wk_gives(given, &holder) &&
+           find_listed(keep, stored, &holder) == ST_ALL_ROWS;
+}
+
+/* The record may have the name of a column, which a load matches loosely. */
+static bool was_supplied(const wk_keep *keep, const st_named *property)
+{
+    for (size_t i = 0; i < keep->supplied_count; i++)
+        if (keep->supplied[i][0] != ':' &&
+            wk_is_loosely(&(wk_name){property->name, property->length}, keep->supplied[i]))
+            return true;
+    return false;
 }
 
 bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *property, const wk_given *given)
 {
     if (wk_gives(given, property))
         return false;
-    if (find_listed(keep, stored, property) == ST_ALL_ROWS)
+    if (property->column >= 0 && strcmp(property->name, ST_PROPERTY_TWINS) == 0)
         return true;
-    if (property->column < 0 ? keeps_all_members(keep, stored, given) : strcmp(property->name, ST_PROPERTY_TWINS) == 0)
+    if (keep->overwrites)
+        return false;
+    if (is_listed(keep, stored, property, given))
         return true;
-    if (keep->labels && !stored->type->edge && property->column >= 0 && property->column == stored->label_column)
+    if (was_supplied(keep, property))
+        return false;
+    const bool is_replaced = wk_replaces_member(stored, property, given);
+    if (!keep->is_sparse && !is_replaced)
         return true;
-    return keep->embeddings && is_half_of_embedding(stored, property) && keeps_other_half(stored, property, given);
+    if (property->column >= 0 && property->column == stored->label_column)
+        return true;
+    if (is_half_of_embedding(stored, property) && keeps_other_half(stored, property, given))
+        return true;
+    return keep->knows_supplied && !is_replaced && !(keep->any && wk_gives(keep->any, property));
 }
 
 st_extent wk_keep_extent(const wk_keep *keep, const st_properties *layout, uint32_t column, const wk_given *given)
@@ -170,7 +202,65 @@ st_extent wk_keep_extent(const wk_keep *keep, const st_properties *layout, uint3
         return ST_ALL_ROWS;
     if (wk_gives(given, &property))
         return ST_NO_ROWS;
-    if (keep->embeddings && st_type_spills(layout->type) && is_half_of_embedding(layout, &property))
+    if (!keep->overwrites && st_type_spills(layout->type) && is_half_of_embedding(layout, &property))
         return ST_SOME_ROWS; /* the other half may be a member */
     return find_listed(keep, layout, &property);
+}
+
+/* ---- labels ---- */
+
+#define LABEL_LIST ST_LIST_OF(ST_STRING)
+
+static bool keeps_label(const wk_keep *keep, const st_type_def *type, const char *label)
+{
+    bool knows_labels = false;
+
+    if (keep->overwrites || st_type_has_label(type, label))
+        return false;
+    for (size_t i = 0; i < keep->supplied_count; i++) {
+        if (keep->supplied[i][0] != ':')
+            continue;
+        if (strcmp(keep->supplied[i] + 1, label) == 0)
+            return false;
+        knows_labels = true;
+    }
+    return knows_labels;
+}
+
+/* Adds the labels in a row's cell. With `keep`, only those that stay. */
+static sluice_status add_labels(const wk_keep *keep, const st_properties *row, st_labels *labels, sluice_error *err)
+{
+    st_datum rest = st_properties_labels(row);
+    char label[256];
+
+    for (st_datum item; rest.bytes && st_items_next(LABEL_LIST, &rest, &item);) {
+        (void)snprintf(label, sizeof label, "%.*s", (int)item.length, (const char *)item.bytes);
+        if (!keep || keeps_label(keep, row->type, label))
+            PF_TRY(st_labels_add(labels, label, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status unite_labels(const wk_keep *keep, const st_properties *stored, const st_properties *record,
+                                  st_labels *labels, sluice_error *err)
+{
+    PF_TRY(add_labels(keep, stored, labels, err));
+    if (labels->count == 0)
+        return SLUICE_OK;
+    for (uint32_t i = 0; !st_properties_labels(record).bytes && i < st_type_label_count(record->type); i++)
+        PF_TRY(st_labels_add(labels, st_type_label(record->type, i), err));
+    return add_labels(NULL, record, labels, err);
+}
+
+sluice_status wk_keep_labels(const wk_keep *keep, const st_properties *stored, const st_properties *record,
+                             pf_buffer *packed, sluice_error *err)
+{
+    st_labels labels = {0};
+    sluice_status status = unite_labels(keep, stored, record, &labels, err);
+
+    packed->length = 0;
+    for (uint32_t i = 0; status == SLUICE_OK && i < labels.count; i++)
+        status = st_items_put(LABEL_LIST, (st_datum){labels.names[i], strlen(labels.names[i])}, packed, err);
+    st_labels_free(&labels);
+    return status;
 }

@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "platform/test_switch.h"
 #include "store/state/layout.h"
+#include "worker/load/by_values.h"
 #include "worker/load/ends.h"
 #include "worker/load/group.h"
 #include <stdlib.h>
@@ -689,6 +690,23 @@ static sluice_status check_delete(checking *c, uint64_t expected, sluice_error *
     return SLUICE_OK;
 }
 
+static sluice_status report_joined(void *context, const wk_place *row, const wk_place *edge, sluice_error *err)
+{
+    return report(context, row, edge, err);
+}
+
+static sluice_status check_by_values(checking *c, uint64_t expected, sluice_error *err)
+{
+    wk_by_values join = {c->probe->given, c->stream, .reports_missing = c->probe->must_exist, .report = report_joined,
+                         .context = c};
+
+    PF_TRY(side_of_base(c->run, c->probe->type, &c->base, err));
+    PF_TRY(wk_lookup_open(c->base, ST_RUN_FROM, 0, c->run->range, expected, &c->lookup_base, err));
+    PF_TRY(st_table_reader_get(c->run->base, c->probe->type->table, &join.reader, err));
+    join.lookup = c->lookup_base;
+    return wk_join_by_values(&join, err);
+}
+
 /* Rows that are written anew give up their unique tuples for what the load says. */
 static const st_row_set *find_hidden(const wk_catalogue *catalogue, const st_type_def *type)
 {
@@ -730,6 +748,8 @@ static sluice_status check(checking *c, sluice_error *err)
     PF_TRY(wk_stream_open(c->load, probe->plan.use, probe->plan.unique, c->run->range, &c->stream, err));
     if (!wk_stream_peek(c->stream, &(uint64_t){0})) /* such as the endpoints of a load that only updates edges */
         return SLUICE_OK;
+    if (probe->given)
+        return check_by_values(c, expected, err);
     if (probe->last_counts) {
         PF_ASSERT(probe->alone);
         PF_TRY(wk_stream_open(c->load, probe->plan.use, probe->plan.unique, c->run->range, &c->behind, err));

@@ -48,8 +48,10 @@ typedef struct wk_probe {
     /* Rows of the base that the load deletes, by wk_row_code: for `ends` nodes, else rows of the type. With it, keys are
      * checked only of added rows. NULL: none. Unique tuples have the catalogue's hidden rows instead. */
     const st_row_set *removed;
-    const st_type_def *joined;              /* delete: the type in the base, */
-    st_run_use joined_use;                  /* and where its rows hold the key */
+    struct wk_staged_rows
+        *given;                /* a delete of edges without a key, whose rows give properties (by_values.h); or NULL */
+    const st_type_def *joined; /* delete: the type in the base, */
+    st_run_use joined_use;     /* and where its rows hold the key */
     wk_scatter_files end_files, node_files; /* ends and stranded: its scattered keys, if it has any */
 } wk_probe;
 

@@ -7,11 +7,16 @@
 #include "worker/ingest/rows.h"
 #include "worker/load/plain.h"
 
+static uint32_t count_columns(const st_type_def *type)
+{
+    return (type->edge ? 2 : 0) + type->property_count;
+}
+
 sluice_status wk_staged_rows_add(wk_staged_rows *rows, const wk_staged *chunk, const char *absent, sluice_error *err)
 {
     wk_staged_chunk added = {.staged = chunk};
 
-    PF_ASSERT(!rows->type->edge);
+    PF_ASSERT(!rows->type->edge || rows->reads_all);
     (void)PF_JOIN(added.absent_name, sizeof added.absent_name, absent ? absent : "");
     return PF_ARRAY_PUSH(&rows->chunks, err, added);
 }
@@ -47,7 +52,7 @@ static sluice_status open_fragment(const wk_staged_rows *rows, wk_staged_chunk *
 
 static sluice_status read_absent(const wk_staged_rows *rows, wk_staged_chunk *chunk, sluice_error *err)
 {
-    const uint32_t count = rows->type->property_count;
+    const uint32_t count = count_columns(rows->type);
     const size_t stride = wk_rows_absent_stride(count);
     uint8_t lacked = 0;
 
@@ -65,7 +70,7 @@ static sluice_status read_absent(const wk_staged_rows *rows, wk_staged_chunk *ch
             for (size_t at = i / 8; at < (chunk->stride ? chunk->absent.length : stride); at += stride)
                 lacked &= chunk->absent.data[at];
         }
-        chunk->gives[i] = !st_bit(&lacked, i % 8) && !st_type_key_has(rows->type, i);
+        chunk->gives[i] = rows->reads_all || (!st_bit(&lacked, i % 8) && !st_type_key_has(rows->type, i));
     }
     return SLUICE_OK;
 }
@@ -99,8 +104,8 @@ static sluice_status read_batch(const st_type_def *type, wk_staged_chunk *chunk,
     batch->end = batch->first + st_fragment_batch_rows(chunk->fragment, number);
     for (uint64_t step = (batch->first + WK_STAGED_STEP - 1) / WK_STAGED_STEP; step * WK_STAGED_STEP < batch->end;)
         chunk->batch_at[step++] = number;
-    PF_TRY(PF_NEW(batch->columns, type->property_count, err));
-    for (uint32_t i = 0; i < type->property_count; i++)
+    PF_TRY(PF_NEW(batch->columns, count_columns(type), err));
+    for (uint32_t i = 0; i < count_columns(type); i++)
         if (chunk->gives[i] || st_properties_needs(&layout, i))
             PF_TRY(st_fragment_column(chunk->fragment, number, i, &batch->columns[i], err));
     const sluice_status status = note_members(&layout, batch, chunk->gives, err);
@@ -112,7 +117,7 @@ static sluice_status open_chunk(const wk_staged_rows *rows, wk_staged_chunk *chu
 {
     PF_ASSERT(chunk->staged->table == rows->type->table);
     PF_TRY(open_fragment(rows, chunk, err));
-    PF_TRY(PF_NEW(chunk->gives, rows->type->property_count, err));
+    PF_TRY(PF_NEW(chunk->gives, count_columns(rows->type), err));
     PF_TRY(PF_NEW(chunk->batches, st_fragment_batches(chunk->fragment), err));
     PF_TRY(PF_NEW(chunk->batch_at, chunk->staged->add.fragment.rows / WK_STAGED_STEP + 1, err));
     PF_TRY(read_absent(rows, chunk, err));

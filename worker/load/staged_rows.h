@@ -28,10 +28,11 @@ typedef struct wk_staged_chunk {
 } wk_staged_chunk;
 #define WK_STAGED_STEP 256u
 
-typedef struct wk_staged_rows { /* zeroed, except for the first three */
+typedef struct wk_staged_rows { /* zeroed, except for the first four */
     const wk_spool *spool;
-    const st_type_def *type; /* of nodes */
-    bool clears_absent;      /* as in a sync, a value that a record lacks may change the stored one */
+    const st_type_def *type;
+    bool clears_absent; /* as in a sync, a value that a record lacks may change the stored one */
+    bool reads_all;     /* columns, also the key and those that no record gives */
     PF_ARRAY(wk_staged_chunk) chunks;
 } wk_staged_rows;
 

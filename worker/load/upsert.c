@@ -4,6 +4,7 @@
 #include "worker/load/upsert.h"
 
 #include "store/arrow/bits.h"
+#include "store/schema/equality.h"
 #include "store/schema/extra.h"
 #include "store/state/layout.h"
 #include "worker/ingest/check.h"
@@ -206,8 +207,8 @@ static uint64_t string_bytes(const st_column *column, uint64_t row)
     return column->offsets ? (uint64_t)(column->offsets[row + 1] - column->offsets[row]) : 0;
 }
 
-static sluice_status append(wk_upsert_output *out, uint32_t column, const st_column *from, uint64_t row,
-                            sluice_error *err)
+sluice_status wk_upsert_append(wk_upsert_output *out, uint32_t column, const st_column *from, uint64_t row,
+                               sluice_error *err)
 {
     out->row_bytes += string_bytes(from, row);
     for (uint32_t i = 0; !from->offsets && i < from->child_count; i++)
@@ -221,18 +222,14 @@ sluice_status wk_upsert_copy(wk_upsert *upsert, uint64_t position, wk_upsert_out
 
     PF_TRY(read_staged(upsert, position, &row, err));
     for (uint32_t i = 0; i < upsert->count; i++)
-        PF_TRY(append(out, i, &upsert->batch[i], row, err));
+        PF_TRY(wk_upsert_append(out, i, &upsert->batch[i], row, err));
     return SLUICE_OK;
 }
 
-/* Appends the members in `scratch` as the cell of `_extra`. */
-static sluice_status append_members(wk_upsert *upsert, wk_upsert_output *out, sluice_error *err)
+sluice_status wk_upsert_append_text(wk_upsert_output *out, uint32_t column, const pf_buffer *text, sluice_error *err)
 {
-    const pf_buffer *json = &upsert->scratch;
-
-    out->row_bytes += json->length;
-    return st_append_datum(out->builders[upsert->staged_row.extra_column],
-                           (st_datum){json->length > 0 ? json->data : NULL, json->length}, err);
+    out->row_bytes += text->length;
+    return st_append_datum(out->builders[column], (st_datum){text->length > 0 ? text->data : NULL, text->length}, err);
 }
 
 sluice_status wk_upsert_insert(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err)
@@ -248,7 +245,7 @@ sluice_status wk_upsert_insert(wk_upsert *upsert, uint64_t position, wk_upsert_o
         if (member->kind != ST_NODE_NULL)
             PF_TRY(st_extra_put(&upsert->scratch, member, err));
     st_builder_truncate(out->builders[staged->extra_column], out->rows);
-    return append_members(upsert, out, err);
+    return wk_upsert_append_text(out, (uint32_t)staged->extra_column, &upsert->scratch, err);
 }
 
 void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_unique *unique, const st_column **ret_old,
@@ -280,8 +277,9 @@ static sluice_status decide_stored(wk_upsert *upsert, const wk_given *given, con
     const bool lacked = !wk_gives(given, property);
 
     *ret_stays = lacked && (!upsert->keep || wk_keeps(upsert->keep, &upsert->stored_row, property, given));
-    return lacked && has_value && !*ret_stays ? wk_emptied_note(&upsert->emptied, &upsert->stored_row, property, err)
-                                              : SLUICE_OK;
+    if (!lacked || !has_value || *ret_stays)
+        return SLUICE_OK;
+    return wk_emptied_note(&upsert->emptied, &upsert->stored_row, property, err);
 }
 
 static const st_node *unless_null(const st_node *member)
@@ -317,7 +315,9 @@ static sluice_status complete_members(wk_upsert *upsert, const wk_given *given, 
     upsert->scratch.length = 0;
     for (const st_node *pair[2] = {0}; st_extra_next_pair(sides[gives_cell], sides[!gives_cell], pair);)
         PF_TRY(complete_member(upsert, given, pair[gives_cell], pair[!gives_cell], ret_changed, err));
-    return *ret_changed ? append_members(upsert, out, err) : append(out, column, &upsert->stored[column], 0, err);
+    if (*ret_changed)
+        return wk_upsert_append_text(out, column, &upsert->scratch, err);
+    return wk_upsert_append(out, column, &upsert->stored[column], 0, err);
 }
 
 static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, uint32_t column, bool absent,
@@ -328,7 +328,7 @@ static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, u
     const char *name = upsert->specs[column].name;
 
     if (upsert->in_key[column])
-        return append(out, column, stored, 0, err);
+        return wk_upsert_append(out, column, stored, 0, err);
     if (given->members->first && name[0] != '_' && st_extra_find(given->members, name, strlen(name)) &&
         (absent || st_column_is_null(staged, row))) { /* the value is the member */
         *ret_changed = !st_column_is_null(stored, 0);
@@ -340,7 +340,15 @@ static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, u
         PF_TRY(decide_stored(upsert, given, &property, !st_column_is_null(stored, 0), &stays, err));
     }
     *ret_changed = !stays;
-    return append(out, column, stays ? stored : staged, stays ? 0 : row, err);
+    if (!stays && upsert->keep && (int)column == upsert->stored_row.label_column && !upsert->slice.type->edge) {
+        pf_buffer *labels = &upsert->scratch;
+        PF_TRY(wk_keep_labels(upsert->keep, &upsert->stored_row, &upsert->staged_row, labels, err));
+        if (labels->length > 0) {
+            *ret_changed = !st_canonical_equal(st_bytes_of(labels), st_properties_labels(&upsert->stored_row));
+            return wk_upsert_append_text(out, column, labels, err);
+        }
+    }
+    return wk_upsert_append(out, column, stays ? stored : staged, stays ? 0 : row, err);
 }
 
 sluice_status wk_upsert_merge(wk_upsert *upsert, const st_column *staged, uint64_t row, const uint8_t *absent,

@@ -84,6 +84,10 @@ void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_un
 /* The caller sets count, number, compression and expected in `setup`; the rest is filled in. NULL: no row is kept. */
 sluice_status wk_upsert_output_open(wk_upsert_output *out, const wk_upsert *upsert, const char *prefix,
                                     wk_sink_setup *setup, sluice_error *err);
+/* Each gives the current row one cell. An empty text is null. */
+sluice_status wk_upsert_append(wk_upsert_output *out, uint32_t column, const st_column *from, uint64_t row,
+                               sluice_error *err);
+sluice_status wk_upsert_append_text(wk_upsert_output *out, uint32_t column, const pf_buffer *text, sluice_error *err);
 sluice_status wk_upsert_keep_row(wk_upsert_output *out, sluice_error *err);
 void wk_upsert_drop_row(wk_upsert_output *out);
 sluice_status wk_upsert_flush(wk_upsert_output *out, sluice_error *err);

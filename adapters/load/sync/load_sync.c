@@ -5,6 +5,7 @@
  *   | members     | a chunk of a type's records  | the names in their `_extra` (worker/load/given.h)         |
  *   | fingerprint | a slice of either side       | its rows that meet the filter (worker/load/diff.h)        |
  *   | compare     | a range of fingerprints      | the vanished rows, and a list of added and updated ones   |
+ *   | (leader)    | an edge type without a key   | vanished edges that added rows update (load_sync_keyless.c) |
  *   | orphans     | an endpoint of an edge type  | the remaining edges of vanished nodes                     |
  *   | complete    | a chunk of an input          | its added and updated rows, written as an upsert does it  |
  *
@@ -18,7 +19,14 @@
 #include "worker/load/complete.h"
 #include <stdio.h>
 
-enum step { TYPES = 1, MEMBERS, SLICES, VANISHED, REMOVED }; /* each but the first reads the results of a phase */
+enum step {
+    TYPES = 1,
+    MEMBERS,
+    SLICES,
+    VANISHED,
+    PAIRED,
+    REMOVED
+}; /* each but the first reads the results of a phase */
 static sluice_status state_get(load_job *job, enum step step, sluice_error *err);
 
 /* ---- types ---- */
@@ -49,7 +57,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
     const st_schema *schema = job->payload.schema;
 
     PF_TRY(PF_NEW(state->types, schema->type_count, err));
-    PF_TRY(load_sync_open_keep(job->spec->options, schema, &state->keep, err));
+    PF_TRY(wk_keep_list_open(schema, job->spec->options->keep, job->spec->options->keep_count, &state->listed, err));
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
         load_sync_type *sync = load_sync_of(job, type);
         PF_TRY(st_row_set_new(&sync->vanished, err));
@@ -59,12 +67,13 @@ static sluice_status open_types(load_job *job, sluice_error *err)
             continue;
         if (job->spec->options->where)
             PF_TRY(load_sync_open_filter(job, type, sync, err));
+        PF_TRY(load_sync_open_keep(job, &state->listed, type, &job->plan.arena, &sync->keep, err));
         sync->diff = (wk_diff){.spool = &job->runner.spool,
                                .type = type,
                                .catalogue = &job->catalogue,
                                .filter = sync->filter,
                                .covered = load_scoped_rows(&job->scoped, type->table),
-                               .keep = &state->keep,
+                               .keep = &sync->keep,
                                .plan = job->plan.number,
                                .seed = pf_xxh64_of(&job->plan.commit, sizeof job->plan.commit),
                                .slice_rows = load_slice_rows()};
@@ -257,32 +266,109 @@ static sluice_status find_keep(load_job *job, const st_type_def *type, const wk_
     return SLUICE_OK;
 }
 
+static sluice_status fail_without_list(const char *name, sluice_error *err)
+{
+    return pf_fail(err, SLUICE_INTERNAL, "the list %s of the load is missing", name);
+}
+
+sluice_status load_sync_each_change(const load_job *job, const load_sync_type *sync, wk_event_fn *each, void *context,
+                                    sluice_error *err)
+{
+    for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins; join++) {
+        char name[WK_SPOOL_NAME];
+        bool found = false;
+        changes_name(job, sync->first_join + join, name);
+        PF_TRY(wk_events_each(&job->runner.spool, name, each, context, &found, err));
+        if (!found)
+            return fail_without_list(name, err);
+    }
+    return SLUICE_OK;
+}
+
+static bool may_pair(const st_type_def *type)
+{
+    return type && type->edge && !wk_type_has_key(type);
+}
+
+/* Sets the places of the slice's rows that a list has. */
+static sluice_status apply_changes(const char *name, wk_complete *slice, uint32_t item, bool *ret_found,
+                                   sluice_error *err)
+{
+    wk_event_array changes = {0};
+    const sluice_status status =
+        wk_events_find(slice->spool, name, item, slice->low, slice->high, &changes, ret_found, err);
+
+    for (size_t i = 0; i < changes.count; i++) {
+        const wk_event *change = &changes.items[i];
+        slice->places[change->position - slice->low] =
+            change->has_other ? wk_row_code(change->other_item, change->other_position) : WK_MATCH_NONE;
+    }
+    free(changes.items);
+    return status;
+}
+
 static sluice_status match(load_job *job, wk_complete *slice, uint32_t item, sluice_error *err)
 {
-    uint64_t *places = slice->places;
-    wk_event_array changes = {0};
-    sluice_status status = SLUICE_OK;
+    char name[WK_SPOOL_NAME];
+    bool found = false;
 
     PF_TRY(state_get(job, SLICES, err));
     const load_sync_type *sync = load_sync_of(job, slice->type);
     for (uint64_t i = 0; i < slice->high - slice->low; i++)
-        places[i] = sync->diff.buckets > 0 ? WK_COMPLETE_PASSED : WK_MATCH_NONE; /* else the base has no rows */
-    for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins && status == SLUICE_OK; join++) {
-        char name[WK_SPOOL_NAME];
-        bool found = false;
-        changes.count = 0;
+        slice->places[i] = sync->diff.buckets > 0 ? WK_COMPLETE_PASSED : WK_MATCH_NONE; /* else the base has no rows */
+    for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins; join++) {
         changes_name(job, sync->first_join + join, name);
-        status = wk_events_find(&job->runner.spool, name, item, slice->low, slice->high, &changes, &found, err);
-        if (status == SLUICE_OK && !found)
-            status = pf_fail(err, SLUICE_INTERNAL, "the list %s of the load is missing", name);
-        for (size_t i = 0; i < changes.count; i++) {
-            const wk_event *change = &changes.items[i];
-            places[change->position - slice->low] =
-                change->has_other ? wk_row_code(change->other_item, change->other_position) : WK_MATCH_NONE;
-        }
+        PF_TRY(apply_changes(name, slice, item, &found, err));
+        if (!found)
+            return fail_without_list(name, err);
     }
-    free(changes.items);
+    if (!may_pair(slice->type))
+        return SLUICE_OK;
+    load_sync_pairs_name(job, slice->type, name);
+    return apply_changes(name, slice, item, &found, err);
+}
+
+/* ---- edges without a key ---- */
+
+static sluice_status pair_edges(load_job *job, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+
+    for (const load_sync_type *sync = state->types; sync < state->types + job->payload.schema->type_count; sync++)
+        if (may_pair(sync->diff.type) && !job->spec->options->overwrites && st_row_set_count(sync->vanished) > 0)
+            PF_TRY(load_sync_pair_edges(job, sync, err));
+    return SLUICE_OK;
+}
+
+static sluice_status add_paired(void *places, const wk_event *pair, sluice_error *err)
+{
+    return st_row_set_add(places, wk_row_code(pair->other_item, pair->other_position), err);
+}
+
+static sluice_status spare_paired(const load_job *job, load_sync_type *sync, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+    st_row_set *places = NULL;
+    sluice_status status;
+
+    load_sync_pairs_name(job, sync->diff.type, name);
+    PF_TRY(st_row_set_new(&places, err));
+    PF_GOTO(status, done, wk_events_each(&job->runner.spool, name, add_paired, places, &(bool){0}, err));
+    sync->paired = st_row_set_count(places);
+    status = st_row_set_remove_set(sync->vanished, places, err);
+done:
+    st_row_set_free(places);
     return status;
+}
+
+static sluice_status read_pairs(load_job *job, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+
+    for (load_sync_type *sync = state->types; sync < state->types + job->payload.schema->type_count; sync++)
+        if (may_pair(sync->diff.type) && st_row_set_count(sync->vanished) > 0)
+            PF_TRY(spare_paired(job, sync, err));
+    return SLUICE_OK;
 }
 
 /* ---- the edges of vanished nodes ---- */
@@ -333,7 +419,7 @@ static sluice_status find_orphans(void *context, co_task *task, sluice_error *er
     uint32_t tasks;
     sluice_status status;
 
-    PF_TRY(state_get(job, VANISHED, err));
+    PF_TRY(state_get(job, PAIRED, err));
     const struct load_orphan end = endpoint_of(job, task->index, &tasks);
     PF_ALWAYS(end.type);
     PF_TRY(st_row_set_new(&edges, err));
@@ -398,7 +484,7 @@ static void drop(load_job *job)
     }
     free(state->types);
     free(state->tallied.items);
-    wk_keep_close(&state->keep);
+    wk_keep_list_close(&state->listed);
     load_upsert_drop(job);
     *state = (load_sync_state){0};
 }
@@ -421,6 +507,9 @@ static sluice_status state_get(load_job *job, enum step step, sluice_error *err)
             break;
         case VANISHED:
             status = co_phase_collect(&job->runner, &compare_phase, state->joins, err);
+            break;
+        case PAIRED:
+            status = read_pairs(job, err);
             break;
         case REMOVED:
             status = read_removed(job, err);
@@ -458,6 +547,8 @@ static sluice_status find_changes(load_job *job, sluice_error *err)
         PF_TRY(refuse_outside(job, &state->types[i].diff, err));
     PF_TRY(co_phase_run(&job->runner, &compare_phase, state->joins, err));
     PF_TRY(state_get(job, VANISHED, err));
+    PF_TRY(pair_edges(job, err));
+    PF_TRY(state_get(job, PAIRED, err));
     PF_TRY(co_phase_run(&job->runner, &orphans_phase, orphan_tasks(job), err));
     return load_complete_run(job, err);
 }

@@ -14,7 +14,9 @@ typedef struct load_sync_type {
     pf_buffer premises;      /* of the filter: the `_id` of each endpoint that it names, and the kinds of properties */
     wk_member_tally members; /* of its records; empty unless it has stored rows */
     uint32_t first_slice, first_join; /* the numbers of its first tasks */
-    uint64_t covered;                 /* stored rows that meet the filter */
+    wk_keep keep;
+    uint64_t paired;  /* vanished edges that rows update instead (load_sync_keyless.c) */
+    uint64_t covered; /* stored rows that meet the filter */
     /* Places in the base: */
     st_row_set *vanished; /* of the rows that the input lacks */
     st_row_set *removed;  /* of those, and of the edges of vanished nodes */
@@ -23,7 +25,7 @@ typedef struct load_sync_type {
 typedef struct load_sync_state {
     load_upsert_state upsert;
     load_sync_type *types; /* per type of the schema */
-    wk_keep keep;
+    wk_keep_list listed;
     PF_ARRAY(uint32_t) tallied; /* per task of the phase `members`: its staged item */
     unsigned known;             /* how many of the steps in load_sync.c this process has taken */
     uint32_t slices, joins;
@@ -44,10 +46,18 @@ static inline load_sync_type *load_sync_of(const load_job *job, const st_type_de
 sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
                                       sluice_error *err);
 
-/* --max-deleted, as a share of the covered rows of one type or name, and as a number of all deleted rows. */
-sluice_status load_sync_check_share(const co_load_limit *limit, const char *name, uint64_t vanished, uint64_t rows,
+/* Calls `each` for the staged rows of the type that the comparison has found to be added or updated. */
+sluice_status load_sync_each_change(const load_job *job, const load_sync_type *sync, wk_event_fn *each, void *context,
                                     sluice_error *err);
-sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted, sluice_error *err);
+
+/* ---- load_sync_keyless.c ---- */
+
+/* The list of a type's pairs, as events like those of the comparison. It is missing if there are none. */
+void load_sync_pairs_name(const load_job *job, const st_type_def *type, char ret_name[WK_SPOOL_NAME]);
+sluice_status load_sync_pair_edges(load_job *job, const load_sync_type *sync, sluice_error *err); /* writes it */
+/* Notes the properties that vanish with replaced rows, once the added ones are complete. */
+sluice_status load_sync_note_replaced(load_job *job, const load_sync_type *sync, wk_emptied *emptied,
+                                      sluice_error *err);
 
 /* ---- load_sync_filter.c ---- */
 
@@ -76,12 +86,12 @@ sluice_status load_sync_check_filter(load_job *job, sluice_error *err);
 
 /* ---- load_sync_keep.c ---- */
 
-/* As wk_keep_open, with the load's options. */
-sluice_status load_sync_open_keep(const co_load_options *options, const st_schema *schema, wk_keep *ret_keep,
-                                  sluice_error *err);
+/* The rule for a type, but for its member `any`. The arena gets its names. */
+sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_type_def *type,
+                                  pf_arena *arena, wk_keep *ret_keep, sluice_error *err);
 /* Sets diff.given and diff.kept, once `members` is complete. */
 sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err);
-typedef enum load_lacking { LOAD_ALL_RECORDS, LOAD_SOME_CHUNK, LOAD_SOME_RECORD } load_lacking;
+typedef enum load_lacking { LOAD_ALL_RECORDS, LOAD_SOME_RECORD } load_lacking;
 /* A bit for each column that so many records of the type lack. The plan owns them. */
 sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, load_lacking among,
                                      const uint8_t **ret_bits, sluice_error *err);
@@ -90,7 +100,7 @@ typedef struct load_synced {
     const wk_member_tally *members; /* of its records; may be NULL */
 } load_synced;
 /* The first argument of --keep that means no column, stored member or given member of these types; or NULL. */
-sluice_status load_sync_find_unknown(const wk_keep *keep, const co_load_options *options, st_snapshot *base,
+sluice_status load_sync_find_unknown(const wk_keep_list *listed, const co_load_options *options, st_snapshot *base,
                                      const load_synced *types, size_t count, const char **ret_argument,
                                      sluice_error *err);
 sluice_status load_sync_check_keep(load_job *job, sluice_error *err);

@@ -13,6 +13,7 @@
  */
 #include "adapters/common/commit.h"
 #include "adapters/load/load_carried.h"
+#include "adapters/load/load_limit.h"
 #include "adapters/load/sync/load_sync.h"
 #include "platform/join.h"
 #include "store/labels/row_filter.h"
@@ -22,94 +23,41 @@
 
 /* ---- guards ---- */
 
-static bool file_has_rows(const load_job *job, uint32_t input)
+static load_loss find_loss(const load_job *job, const st_type_def *type)
 {
-    for (uint32_t i = 0; i < job->spec->input_count; i++)
-        if (job->spec->inputs[i].path == job->spec->inputs[input].path && load_input_records(job, i) > 0)
-            return true;
-    return false;
+    const load_sync_type *sync = load_sync_of(job, type);
+    const wk_catalogue *written = job->plan.added;
+    load_loss loss = {type->name, sync->covered, st_row_set_count(sync->vanished), .has_key = load_limit_has_key(type)};
+
+    for (uint32_t i = 0; loss.deleted > 0 && i < written->count; i++)
+        if (written->items[i].table == type->table && !written->items[i].updates)
+            loss.added += written->items[i].add.fragment.rows - load_row_sets_count(written->dead, i);
+    for (uint32_t i = 0; loss.deleted > 0 && i < job->spec->input_count && !load_commits_parts(job); i++)
+        loss.is_derived |= job->files[i].columns.type == type && job->spec->options->inputs[i].is_derived;
+    return loss;
 }
 
-static bool type_has_rows(const load_job *job, uint32_t input)
+static sluice_status check_limit(const load_job *job, sluice_error *err)
 {
-    for (uint32_t i = 0; i < job->catalogue.count; i++)
-        if (job->catalogue.items[i].table == job->spec->inputs[input].table && job->catalogue.items[i].records > 0)
-            return true;
-    return false;
-}
+    const co_load_options *options = job->spec->options;
+    const st_schema *schema = job->payload.schema;
+    uint64_t counted = 0;
 
-/* Empty parts are usual in a load in parts. So is a file from which an import extracts no rows for one of its types. Both need
- * rows only in some input of the type. */
-static bool has_rows(const load_job *job, uint32_t input)
-{
-    if (load_splits_files(job->spec) && file_has_rows(job, input))
-        return true;
-    if (load_commits_parts(job))
-        return type_has_rows(job, input);
-    return load_input_records(job, input) > 0 || (job->spec->options->inputs[input].remap.extracted &&
-                                                  file_has_rows(job, input) && type_has_rows(job, input));
-}
-
-static sluice_status refuse_empty(const load_job *job, uint32_t input, sluice_error *err)
-{
-    const st_type_def *type = job->files[input].columns.type;
-    const uint64_t vanished = st_row_set_count(load_sync_of(job, type)->vanished);
-
-    if (vanished == 0 || has_rows(job, input))
-        return SLUICE_OK;
-    (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "an input of a sync has no rows",
-                          "%s %s, and the sync would delete %" PRIu64 " rows of %s", job->spec->inputs[input].path,
-                          file_has_rows(job, input) ? "makes no rows of this type" : "has no rows", vanished,
-                          type->name);
-    pf_hint(err, "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%%");
-    return SLUICE_CONSTRAINT_CHECK;
-}
-
-static sluice_status hint_limit(sluice_error *err)
-{
-    pf_hint(err, "check that the input is complete; if it is, raise --max-deleted");
-    return SLUICE_CONSTRAINT_CHECK;
-}
-
-sluice_status load_sync_check_share(const co_load_limit *limit, const char *name, uint64_t vanished, uint64_t rows,
-                                    sluice_error *err)
-{
-    /* rows * limit->value / CO_LOAD_ALL, without overflow */
-    if (!limit->is_share ||
-        vanished <= rows / CO_LOAD_ALL * limit->value + rows % CO_LOAD_ALL * limit->value / CO_LOAD_ALL)
-        return SLUICE_OK;
-    (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "a sync would delete more rows than allowed",
-                          "the sync would delete %" PRIu64 " of %" PRIu64 " rows of %s, but --max-deleted allows %s",
-                          vanished, rows, name, limit->text);
-    return hint_limit(err);
-}
-
-static sluice_status check_limit(const load_job *job, uint64_t deleted, sluice_error *err)
-{
-    const load_sync_state *state = job->plan.state;
-    const co_load_limit *limit = &job->spec->options->max_deleted;
-
-    for (uint32_t i = 0; !limit->text && i < job->spec->input_count; i++)
-        PF_TRY(refuse_empty(job, i, err));
-    for (uint32_t i = 0; limit->is_share && i < job->payload.schema->type_count; i++) {
-        const st_type_def *type = &job->payload.schema->types[i];
-        const sluice_status status = load_sync_check_share(
-            limit, type->name, st_row_set_count(state->types[i].vanished), state->types[i].covered, err);
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        const load_sync_type *sync = load_sync_of(job, job->files[i].columns.type);
+        PF_TRY(load_limit_check_empty(job, i, st_row_set_count(sync->vanished), err));
+    }
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        load_loss loss = find_loss(job, type);
+        const sluice_status status = load_limit_check_share(options, loss, err);
         if (status != SLUICE_OK) {
             pf_details(err, "{\"table\":\"%" PRIu64 "\"}", type->table);
             return status;
         }
+        loss.deleted = st_row_set_count(load_sync_of(job, type)->removed); /* with the detached edges */
+        counted += load_limit_counted(options, loss);
     }
-    return load_sync_check_count(limit, deleted, err);
-}
-
-sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted, sluice_error *err)
-{
-    if (!limit->text || limit->is_share || deleted <= limit->value)
-        return SLUICE_OK;
-    (void)pf_fail(err, SLUICE_CONSTRAINT_CHECK,
-                  "the sync would delete %" PRIu64 " rows, but --max-deleted allows %" PRIu64, deleted, limit->value);
-    return hint_limit(err);
+    return load_limit_check_count(options, counted, err);
 }
 
 sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
@@ -200,7 +148,7 @@ sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err)
     (void)PF_JOIN(commit->kind, sizeof commit->kind, "sync"); /* merges must tell it from a load that only adds rows */
     for (uint32_t i = 0; i < job->payload.schema->type_count; i++)
         commit->deleted += st_row_set_count(state->types[i].removed);
-    PF_TRY(check_limit(job, commit->deleted, err));
+    PF_TRY(check_limit(job, err));
     if (state->orphan.type)
         return refuse_orphan(job, &state->orphan, err);
     for (uint32_t i = 0; job->spec->options->dry_run && i < written->count; i++) /* else declaring counts them */

@@ -4,130 +4,10 @@
  * NAME is the first name among the load's inputs that means a row which lost the value, or else that of the row's type. So
  * --keep takes each line as it is. The leader leaves the lines in a note, from which the owner of the job reads them.
  */
+#include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
-#include "store/arrow/bits.h"
-#include "store/read/row_cursor.h"
+#include "store/schema/equality.h"
 #include <stdio.h>
-
-/* ---- types without a key ---- */
-
-/* A row without a key changes by being deleted and inserted, which takes its kept values too. Any inserted row may be such a one. */
-typedef struct keyless {
-    const load_sync_type *sync;
-    const uint8_t *lacking; /* the columns that a whole chunk lacks */
-    const uint8_t *omitted; /* those that some record lacks; NULL: the sync inserts no row */
-    uint64_t records;
-    st_properties stored;
-    wk_emptied *emptied;
-} keyless;
-
-static bool adds_rows(const load_job *job, const st_type_def *type)
-{
-    const wk_catalogue *added = job->plan.added;
-
-    for (uint32_t i = 0; i < added->count; i++)
-        if (added->items[i].table == type->table &&
-            added->items[i].add.fragment.rows > load_row_sets_count(added->dead, i))
-            return true;
-    return false;
-}
-
-/* Would the value of a vanished row count as lost? */
-static bool may_lose(const keyless *k, const st_named *property)
-{
-    const wk_diff *diff = &k->sync->diff;
-    const uint64_t as_member = wk_tally_records(&k->sync->members, property);
-    uint8_t all[WK_ABSENT_BYTES];
-
-    memset(all, 0xff, sizeof all);
-    const wk_given nothing = {.absent = all};
-    const bool kept = k->stored.columns
-                          ? wk_keeps(diff->keep, &k->stored, property, &nothing)
-                          : wk_keep_extent(diff->keep, &k->stored, (uint32_t)property->column, &nothing) != ST_NO_ROWS;
-    const uint8_t *absent = kept ? k->omitted : k->lacking;
-    return absent && (property->column < 0 || st_bit(absent, (uint64_t)property->column)) &&
-           as_member < (kept ? k->records : 1);
-}
-
-/* Has a vanished row a value in the column, other than its default? */
-static sluice_status find_value(const keyless *k, const st_named *property, bool *ret_found, sluice_error *err)
-{
-    const st_property *definition = st_named_definition(&k->stored, property);
-    const st_column_spec spec = {.name = definition->name, .type = definition->type, .nullable = true};
-    const uint32_t column = (uint32_t)property->column;
-    st_table_reader *reader = k->sync->diff.reader;
-    st_row_iterator rows = {.set = k->sync->vanished};
-    st_column_builder *builder = NULL;
-    st_column usual;
-    uint64_t row_bytes = 0;
-    sluice_status status;
-
-    PF_TRY(st_column_builder_new(&spec, &builder, err));
-    PF_GOTO(status, done, st_value_append(&definition->default_value, builder, err));
-    st_builder_view(builder, &usual);
-    for (uint64_t place; !*ret_found && st_row_next(&rows, &place);) {
-        st_row_key value;
-        PF_GOTO(status, done,
-                st_row_key_read(reader, &column, 1, (uint32_t)(place >> 32), (uint32_t)place, &value, err));
-        *ret_found =
-            !st_column_is_null(value.columns[0], value.row) && !st_value_same(value.columns[0], value.row, &usual, 0);
-        st_reader_limit_unpacked(reader, (uint32_t)(place >> 32), &row_bytes);
-    }
-done:
-    st_column_builder_free(builder);
-    return status;
-}
-
-static sluice_status note_columns(keyless *k, sluice_error *err)
-{
-    const st_type_def *type = k->stored.type;
-
-    for (uint32_t i = 0, column = type->edge ? 2 : 0; i < type->property_count; i++, column++) {
-        const st_named property = st_properties_column(&k->stored, column);
-        bool found = false;
-        if (property.column != st_properties_holder(&k->stored).column && may_lose(k, &property))
-            PF_TRY(find_value(k, &property, &found, err));
-        if (found)
-            PF_TRY(wk_emptied_note(k->emptied, &k->stored, &property, err));
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status note_members(keyless *k, sluice_error *err)
-{
-    st_row_cursor cursor = {.reader = k->sync->diff.reader};
-    st_row_iterator rows = {.set = k->sync->vanished};
-    uint64_t row_bytes = 0;
-    sluice_status status = SLUICE_OK;
-
-    for (uint64_t place; st_row_next(&rows, &place);) {
-        PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
-        PF_GOTO(status, done, st_properties_read(&k->stored, cursor.columns, cursor.row, err));
-        for (st_named property = {0}; st_properties_next(&k->stored, &property);)
-            if (!st_named_in_column(&k->stored, &property) && may_lose(k, &property))
-                PF_GOTO(status, done, wk_emptied_note(k->emptied, &k->stored, &property, err));
-        st_reader_limit_unpacked(cursor.reader, (uint32_t)(place >> 32), &row_bytes);
-    }
-done:
-    st_properties_free(&k->stored);
-    st_row_cursor_close(&cursor);
-    return status;
-}
-
-static sluice_status find_in_vanished(load_job *job, const load_sync_type *sync, wk_emptied *emptied, sluice_error *err)
-{
-    const st_type_def *type = sync->diff.type;
-    keyless k = {sync, .records = sync->diff.staged.starts[sync->diff.staged.fragments],
-                 .stored = st_properties_of(type), .emptied = emptied};
-
-    if (st_row_set_count(sync->vanished) == 0)
-        return SLUICE_OK;
-    PF_TRY(load_sync_find_lacking(job, type, LOAD_SOME_CHUNK, &k.lacking, err));
-    if (adds_rows(job, type))
-        PF_TRY(load_sync_find_lacking(job, type, LOAD_SOME_RECORD, &k.omitted, err));
-    PF_TRY(note_columns(&k, err));
-    return st_type_spills(type) && k.records > 0 ? note_members(&k, err) : SLUICE_OK;
-}
 
 /* ---- lines ---- */
 
@@ -270,19 +150,69 @@ void load_emptied_free(load_emptied_lines *lines)
     pf_buffer_free(&lines->text);
 }
 
+/* Among records without a header, and in a given `_extra`, an absent member means null if another record of their file has it. That one may belong to
+ * another type of the same name. */
+static bool is_null_by_absence(const load_job *job, const st_type_def *type, const char *name)
+{
+    const load_spec *spec = job->spec;
+    const st_properties own = st_properties_of(type);
+    const st_named lacked = st_properties_find(&own, name);
+    const bool is_member = wk_replaces_member(&own, &lacked, &load_sync_of(job, type)->diff.given);
+    const char *path = NULL;
+
+    if (load_commits_parts(job)) /* the records may come from files with different headers */
+        return false;
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        if (job->files[i].columns.type != type)
+            continue;
+        if (!is_member && !load_is_sparse(job, i))
+            return false;
+        path = spec->inputs[i].path;
+    }
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        const st_type_def *other = job->files[i].columns.type;
+        const bool has_same_name = other != type && spec->options->inputs[i].given_name;
+        const st_properties layout = st_properties_of(other);
+        const st_named property = st_properties_find(&layout, name);
+        if ((other == type || (has_same_name && spec->inputs[i].path == path)) &&
+            wk_gives(&load_sync_of(job, other)->diff.given, &property))
+            return true;
+    }
+    return false;
+}
+
+static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, wk_emptied *emptied,
+                                sluice_error *err)
+{
+    st_datum rest = st_bytes_of(&cleared->entries);
+
+    for (wk_emptied_entry entry; rest.length > 0;) {
+        const void *start = rest.bytes;
+        const bool is_complete = wk_emptied_next(&rest, &entry);
+        PF_ALWAYS(is_complete);
+        const char *name = pf_arena_copy(&job->plan.arena, entry.name.bytes, entry.name.length);
+        if (!name)
+            return pf_fail_memory(err);
+        if (!is_null_by_absence(job, type, name))
+            PF_TRY(wk_emptied_add(emptied, (st_datum){start, (size_t)((const char *)rest.bytes - (const char *)start)},
+                                  err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status list_type(load_job *job, const load_sync_type *sync, load_emptied_lines *lines, sluice_error *err)
 {
     const st_type_def *type = sync->diff.type;
     wk_emptied emptied = {0};
     wk_gone *gone = NULL;
+    sluice_status status;
 
-    if (wk_type_has_key(type)) {
-        PF_TRY(load_gone_get(job, type, &gone, err));
-        return load_emptied_add(lines, type, &gone->emptied, err);
-    }
-    sluice_status status = find_in_vanished(job, sync, &emptied, err);
-    if (status == SLUICE_OK)
-        status = load_emptied_add(lines, type, &emptied, err);
+    PF_TRY(load_gone_get(job, type, &gone, err));
+    PF_GOTO(status, done, add_lacked(job, type, &gone->emptied, &emptied, err));
+    if (!wk_type_has_key(type) && st_row_set_count(sync->vanished) > 0)
+        PF_GOTO(status, done, load_sync_note_replaced(job, sync, &emptied, err));
+    status = load_emptied_add(lines, type, &emptied, err);
+done:
     wk_emptied_free(&emptied);
     return status;
 }

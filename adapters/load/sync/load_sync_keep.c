@@ -4,31 +4,66 @@
  * A kept property that no record gives is left out of the fingerprints, so it costs nothing for unchanged rows. The lists of
  * absent values tell which columns no record gives. The phase `members` (load_sync.c) tells it for the members of `_extra`.
  */
+#include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/arrow/bits.h"
 #include "store/labels/extra_scan.h"
 #include "store/schema/property_rules.h"
 
-sluice_status load_sync_open_keep(const co_load_options *options, const st_schema *schema, wk_keep *ret_keep,
+typedef PF_ARRAY(const char *) name_list;
+
+static sluice_status add_supplied(const co_load_supplied *supplied, pf_arena *arena, name_list *names,
                                   sluice_error *err)
 {
-    return wk_keep_open(schema, options->keep, options->keep_count, !options->overwrites, ret_keep, err);
+    PF_TRY(PF_ARENA_RESERVE(arena, names, supplied->count, err));
+    for (size_t i = 0; i < supplied->count; i++)
+        names->items[names->count++] = supplied->names[i];
+    return SLUICE_OK;
 }
 
-sluice_status co_load_count_kept(const co_load_options *options, const st_schema *schema, const st_type_def *type,
-                                 uint32_t *ret_count, sluice_error *err)
+/* The parts of a distributed load have no earlier versions, and count as having given nothing. */
+sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_type_def *type,
+                                  pf_arena *arena, wk_keep *ret_keep, sluice_error *err)
+{
+    const load_spec *spec = job->spec;
+    const char *const *previous = NULL;
+    name_list names = {0};
+
+    *ret_keep = (wk_keep){listed, spec->options->overwrites, load_commits_parts(job), .knows_supplied = true};
+    for (uint32_t i = 0; !load_commits_parts(job) && i < spec->input_count; i++) {
+        const co_load_supplied *supplied = &spec->options->inputs[i].supplied;
+        if (strcmp(spec->inputs[i].type, type->name) != 0)
+            continue;
+        ret_keep->is_sparse |= load_is_sparse(job, i);
+        ret_keep->knows_supplied &= supplied->is_known || !load_is_sparse(job, i);
+        if (supplied->names != previous) /* the parts of one file have one list */
+            PF_TRY(add_supplied(supplied, arena, &names, err));
+        previous = supplied->names;
+    }
+    ret_keep->supplied = names.items;
+    ret_keep->supplied_count = names.count;
+    return SLUICE_OK;
+}
+
+sluice_status co_load_keeps(const co_load_options *options, const co_load_input *input, const st_schema *schema,
+                            const st_type_def *type, const char *column, bool *ret_keeps, sluice_error *err)
 {
     const st_properties layout = st_properties_of(type);
+    const st_named property = st_properties_find(&layout, column);
     uint8_t all[WK_ABSENT_BYTES];
-    wk_keep keep;
-    const sluice_status status = load_sync_open_keep(options, schema, &keep, err);
+    wk_keep_list listed;
+    const wk_keep keep = {&listed,
+                          options->mode == CO_LOAD_OVERWRITE,
+                          input->is_sparse,
+                          input->supplied.is_known,
+                          input->supplied.names,
+                          input->supplied.count,
+                          NULL};
+    const sluice_status status = wk_keep_list_open(schema, options->keep, options->keep_count, &listed, err);
 
     memset(all, 0xff, sizeof all);
-    *ret_count = st_type_spills(type) && options->keep_count > 0;
-    for (uint32_t i = 0, column = type->edge ? 2 : 0; status == SLUICE_OK && i < type->property_count; i++, column++)
-        if (!st_type_key_has(type, i))
-            *ret_count += wk_keep_extent(&keep, &layout, column, &(wk_given){.absent = all}) == ST_ALL_ROWS;
-    wk_keep_close(&keep);
+    *ret_keeps = status == SLUICE_OK && wk_keeps(&keep, &layout, &property, &(wk_given){.absent = all});
+    wk_keep_list_close(&listed);
     return status;
 }
 
@@ -51,9 +86,11 @@ sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, loa
         load_side_file(job, "absent", item, name);
         /* Records are rows, or a bad one fails the sync. Each input counts as a chunk of its own. */
         for (load_span span = {0}; load_span_next(job, staged, &span);) {
-            const uint64_t end = span.end < staged->add.fragment.rows ? span.end : staged->add.fragment.rows;
+            uint64_t end = span.end < staged->add.fragment.rows ? span.end : staged->add.fragment.rows;
             if (span.first >= end)
                 continue;
+            if (!load_is_sparse(job, span.input)) /* all its records lack the same */
+                end = span.first + 1;
             if (job->files[span.input].columns.lists_absent)
                 PF_TRY(wk_absent_columns(&job->runner.spool, name, columns, span.first, end, among == LOAD_SOME_RECORD,
                                          bits, err));
@@ -65,36 +102,21 @@ sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, loa
     return SLUICE_OK;
 }
 
-/* Sets diff.kept under diff.given. Is any column kept? */
-static bool classify_columns(const wk_diff *diff, st_extent *kept)
-{
-    const st_type_def *type = diff->type;
-    const st_properties layout = st_properties_of(type);
-    bool any = false;
-
-    for (uint32_t i = 0, column = type->edge ? 2 : 0; i < type->property_count; i++, column++) {
-        kept[column] =
-            st_type_key_has(type, i) ? ST_NO_ROWS : wk_keep_extent(diff->keep, &layout, column, &diff->given);
-        any |= kept[column] != ST_NO_ROWS;
-    }
-    return any;
-}
-
 sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err)
 {
     wk_diff *diff = &sync->diff;
-    uint8_t *all;
+    const st_type_def *type = diff->type;
+    const st_properties layout = st_properties_of(type);
     st_extent *kept;
 
-    PF_TRY(PF_ARENA_NEW(&job->plan.arena, kept, (size_t)diff->type->property_count + 2, err));
-    PF_TRY(PF_ARENA_NEW(&job->plan.arena, all, WK_ABSENT_BYTES, err));
-    memset(all, 0xff, WK_ABSENT_BYTES);
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, kept, (size_t)type->property_count + 2, err));
     diff->kept = kept;
-    diff->given = (wk_given){.absent = all, .tally = &sync->members};
-    if (!classify_columns(diff, kept) && !st_type_spills(diff->type)) /* then the lists need not be read */
-        return SLUICE_OK;
-    PF_TRY(load_sync_find_lacking(job, diff->type, LOAD_ALL_RECORDS, &diff->given.absent, err));
-    (void)classify_columns(diff, kept);
+    diff->given = (wk_given){.tally = &sync->members};
+    PF_TRY(load_sync_find_lacking(job, type, LOAD_ALL_RECORDS, &diff->given.absent, err));
+    sync->keep.any = &diff->given;
+    for (uint32_t i = 0, column = type->edge ? 2 : 0; i < type->property_count; i++, column++)
+        kept[column] =
+            st_type_key_has(type, i) ? ST_NO_ROWS : wk_keep_extent(diff->keep, &layout, column, &diff->given);
     return SLUICE_OK;
 }
 
@@ -138,10 +160,10 @@ static sluice_status means_member(const wk_keep_entry *entry, st_snapshot *base,
 }
 
 /* Rows are read only if no type has such a column. */
-static sluice_status is_known(const wk_keep *keep, uint32_t argument, st_snapshot *base, const load_synced *types,
-                              size_t count, bool *ret_known, sluice_error *err)
+static sluice_status is_known(const wk_keep_list *listed, uint32_t argument, st_snapshot *base,
+                              const load_synced *types, size_t count, bool *ret_known, sluice_error *err)
 {
-    const wk_keep_entry *first = keep->entries.items, *end = first + keep->entries.count;
+    const wk_keep_entry *first = listed->items, *end = first + listed->count;
 
     *ret_known = false;
     for (const wk_keep_entry *entry = first; entry < end; entry++)
@@ -153,14 +175,14 @@ static sluice_status is_known(const wk_keep *keep, uint32_t argument, st_snapsho
     return SLUICE_OK;
 }
 
-sluice_status load_sync_find_unknown(const wk_keep *keep, const co_load_options *options, st_snapshot *base,
+sluice_status load_sync_find_unknown(const wk_keep_list *listed, const co_load_options *options, st_snapshot *base,
                                      const load_synced *types, size_t count, const char **ret_argument,
                                      sluice_error *err)
 {
     *ret_argument = NULL;
-    for (uint32_t k = 0; k < options->keep_count && !*ret_argument; k++) {
+    for (uint32_t k = 0; k < options->keep_count - options->recalled_keep_count && !*ret_argument; k++) {
         bool known = false;
-        PF_TRY(is_known(keep, k, base, types, count, &known, err));
+        PF_TRY(is_known(listed, k, base, types, count, &known, err));
         *ret_argument = known ? NULL : options->keep[k];
     }
     return SLUICE_OK;
@@ -182,7 +204,7 @@ sluice_status load_sync_check_keep(load_job *job, sluice_error *err)
         stored |= sync->diff.buckets > 0;
     }
     if (stored)
-        PF_TRY(load_sync_find_unknown(&state->keep, job->spec->options, job->plan.base, types, count, &unknown, err));
+        PF_TRY(load_sync_find_unknown(&state->listed, job->spec->options, job->plan.base, types, count, &unknown, err));
     if (!unknown)
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_USAGE, "--keep names an unknown property",

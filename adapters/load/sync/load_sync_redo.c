@@ -221,6 +221,8 @@ static sluice_status decide(load_redo *redo, load_redo_type *of, sluice_error *e
 
     if (d.sync->diff.buckets == 0) /* the type was empty, so there are no fingerprints */
         return ad_redo_give_up(err);
+    if (d.sync->paired > 0) /* no balance accounts for those edges */
+        return ad_redo_give_up(err);
     sluice_status status = list_identities(&d, err);
     if (status == SLUICE_OK)
         status = wk_type_has_key(of->type) ? decide_keys(&d, err) : balance(&d, err);

@@ -90,7 +90,7 @@ typedef struct bind_field { /* a column of an input */
     bool warned;                   /* in this task */
     bool has_rounded;              /* likewise, warned of a number that may have lost digits */
     bool has_padding;              /* likewise, warned of a padded key */
-    bool is_discarded;             /* in this task, by a later input of an upsert */
+    bool is_omitted;               /* by the current row of a delete, which then matches any value */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */
     const wk_target *options;      /* of its heading; NULL if it has none, or they do not fit `type` */
@@ -279,9 +279,12 @@ typedef struct bind_task {
     pf_buffer notes, result;
     bind_file sought, output, keys;
     bind_list lists[BIND_LISTS];
-    pf_number_map deleted;          /* the groups of parallel relationships that a row has deleted */
-    int64_t *remaining;             /* per input: the stored rows of its name that a sync has matched */
-    struct bind_writer *writer;     /* bound_rows.c */
+    pf_number_map deleted; /* the groups of parallel relationships that a row has deleted, with its values */
+    pf_number_map hashed;  /* of a delete: where a group's entries begin in the next */
+    PF_ARRAY(bind_entry)
+    by_values;                  /* copies of those, with the hashes of the values that its rows give, in that order */
+    int64_t *remaining;         /* per input: the stored rows of its name that a sync has matched */
+    struct bind_writer *writer; /* bound_rows.c */
     struct bind_claimant *claimant; /* node_claims.c */
     struct bind_seeker *seeker;     /* seek.c */
 } bind_task;
@@ -365,7 +368,7 @@ typedef enum bind_fact {
     BIND_IN_SOURCE,       /* rows with some labels */
     BIND_GROUP_EXAMINED,  /* parallel relationships */
     BIND_TABLE_OF_VALUES, /* among those */
-    BIND_DISCARDED_COLUMN
+    BIND_COVERING_NAME    /* of rows with some labels */
 } bind_fact;
 
 /* What the two numbers mean depends on the fact. An address may be one, since facts never leave their process. */
@@ -625,11 +628,6 @@ sluice_status bind_refuse_stored_duplicate(bind_state *binder, sluice_error *err
 sluice_status bind_claim_value(bind_state *binder, const st_rule *rule, sluice_error *err);
 sluice_status bind_check_edge_type(const bind_state *binder, const bind_input *input, const st_type_def *type,
                                    sluice_error *err);
-/* In an upsert, a row of the current input replaces an earlier one. This finds the first column of that which the row lacks, or
- * IMP_NONE. `absent` has, for the earlier row and the current one, a bit for each field without a member; or null. */
-sluice_status bind_find_discarded(bind_state *binder, const bind_input *earlier, const st_datum absent[2],
-                                  uint32_t *ret_column, sluice_error *err);
-void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, uint32_t column);
 uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value);
 #define BIND_PAIRED UINT64_C(0x9E3779B97F4A7C15) /* added to the logged hash of a group that was paired by its values */
 
@@ -652,6 +650,8 @@ uint32_t bind_count_hashed(const bind_input *input); /* the number of the given 
 sluice_status bind_count_given(bind_state *binder, st_element row, uint32_t *count, sluice_error *err);
 /* May a row of the input, whose claim has these flags, give no value for this stored property? */
 bool bind_row_lacks(const bind_input *input, uint32_t flags, const st_named *property);
+/* Does any row of the input have the property? Then one that lacks it has null. */
+bool bind_has_name(const bind_input *input, const st_named *property);
 /* A cell of `_extra`, which may be NULL. An invalid one has no members; bind_put_row refuses it. The caller frees the tree. */
 sluice_status bind_parse_members(const wk_cell *cell, st_extra *ret_members, sluice_error *err);
 /* The default of a property. Its datum is null if there is none, and may point to `room`. */

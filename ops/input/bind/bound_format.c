@@ -458,10 +458,7 @@ static sluice_status add_nothing(wk_rows *rows, bound_reader *reader, uint32_t i
                    ? bind_put_member(reader->route->binder, given, NULL, &reader->extra, fault, err)
                    : SLUICE_OK;
     }
-    if (is_absent && rows->columns->partial && wk_rows_may_be_null(rows, target) &&
-        !rows->columns->type->properties[target->column - rows->ends].default_value.present)
-        return st_append_null(rows->builders[target->column], err);
-    return wk_rows_cell(rows, target, i, &(wk_cell){WK_CELL_NULL, "", 0}, fault, err);
+    return wk_rows_cell(rows, target, i, &(wk_cell){is_absent ? WK_CELL_ABSENT : WK_CELL_NULL, "", 0}, fault, err);
 }
 
 /* The loader checks a string as it checks a text. */

@@ -93,11 +93,10 @@ static sluice_status put_text(pf_buffer *out, bind_tag tag, st_datum text, sluic
     return put_bytes(out, text, err);
 }
 
-static sluice_status put_cell(const bind_state *binder, pf_buffer *out, const wk_cell *cell, sluice_error *err)
+static sluice_status put_cell(pf_buffer *out, const wk_cell *cell, sluice_error *err)
 {
     if (cell->kind <= WK_CELL_NULL)
-        return put_tag(out, cell->kind == WK_CELL_ABSENT && bind_marks_absent(binder) ? BIND_TAG_ABSENT : BIND_TAG_NULL,
-                       err);
+        return put_tag(out, cell->kind == WK_CELL_ABSENT ? BIND_TAG_ABSENT : BIND_TAG_NULL, err);
     return put_text(out, cell->kind == WK_CELL_BARE ? BIND_TAG_BARE : BIND_TAG_QUOTED,
                     (st_datum){cell->text, cell->length}, err);
 }
@@ -346,7 +345,7 @@ static sluice_status put_converted(bind_state *binder, pf_buffer *out, uint32_t 
                                               (st_datum){cell->text, cell->length}, &binder->job->datum, &(st_datum){0},
                                               NULL) != SLUICE_OK;
     if (of != ST_JSON || cell->kind != WK_CELL_STRING)
-        return put_cell(binder, out, cell, err);
+        return put_cell(out, cell, err);
     PF_TRY(st_datum_json(ST_STRING, (st_datum){cell->text, cell->length}, &binder->text, err));
     return put_text(out, BIND_TAG_QUOTED, st_bytes_of(&binder->text), err);
 }
@@ -430,8 +429,7 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     target *place = &own->targets[column];
 
     if (!value->present)
-        return put_cell(binder, &own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL},
-                        err);
+        return put_cell(&own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL}, err);
     if (field->identifies && !input->edge)
         warn_of_padded_key(binder, column);
     if (value->type == ST_STRING || value->type == ST_JSON)
@@ -503,7 +501,7 @@ static inline sluice_status put_key(const bind_state *binder, pf_buffer *out, bi
 static inline sluice_status put_own_key(const bind_state *binder, pf_buffer *out, sluice_error *err)
 {
     if (binder->gives_id)
-        return put_cell(binder, out, bind_cell(binder->input, BIND_ID), err);
+        return put_cell(out, bind_cell(binder->input, BIND_ID), err);
     if (binder->directory_key)
         return put_text(out, BIND_TAG_QUOTED, (st_datum){binder->directory_key, strlen(binder->directory_key)}, err);
     return put_key(binder, out, BIND_ADDED_KEY, &binder->element, err);
@@ -578,7 +576,7 @@ static sluice_status put_fields(bind_state *binder, segment *own, sluice_error *
         if (input->fields.items[i].role == BIND_PROPERTY && binder->mode != CO_LOAD_DELETE)
             PF_TRY(put_property(binder, own, i, err));
         else if (bind_is_carried(&input->fields.items[i]))
-            PF_TRY(put_cell(binder, &own->pending, &input->table->cells[i], err));
+            PF_TRY(put_cell(&own->pending, &input->table->cells[i], err));
     PF_TRY(put_added(binder, &own->pending, err));
     return claims ? put_claims(binder, &own->pending, err) : SLUICE_OK;
 }
@@ -622,7 +620,7 @@ static sluice_status write_row(bind_state *binder, sluice_error *err)
 
     if (table->fault)
         return put_reject(binder, table->fault, err);
-    sluice_status status = bind_read_values(binder, binder->mode == CO_LOAD_DELETE, err);
+    sluice_status status = bind_read_values(binder, binder->mode == CO_LOAD_DELETE && !binder->input->edge, err);
     if (status == SLUICE_OK)
         status = binder->task->writer->take(binder, err);
     if (status == SLUICE_OK || !binder->fault.present || !binder->job->options.skip_bad_rows)

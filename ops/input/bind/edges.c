@@ -7,7 +7,7 @@
  *   | mode            | empty group | one             | several                        |
  *   | upsert          | new         | updates it      | refused                        |
  *   | sync, overwrite | new         | updates it      | the one with its values, or new |
- *   | delete          | refused     | deletes it      | deletes all                    |
+ *   | delete          | refused     | deletes those that have the values which the row gives |
  *
  * Other rows may have the same group, so the row claims it, and pairs.c corrects the choice made here.
  */
@@ -68,6 +68,19 @@ static sluice_status find_edge_type(bind_state *binder, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* The loader compares the values of a delete only with those in columns. */
+static sluice_status refuse_uncompared(bind_state *binder, const st_type_def *type, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+
+    for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++)
+        if (field->role == BIND_PROPERTY && field->value.present && st_type_find_property(type, field->name) < 0)
+            return BIND_REFUSE(binder, SLUICE_INPUT_SYNTAX, "remove the column, or delete the edges by a statement",
+                               "column \"%s\": type %s has no key, and no such column to compare", field->name,
+                               type->name);
+    return SLUICE_OK;
+}
+
 static sluice_status make_new_edge(bind_state *binder, bool has_value, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -76,6 +89,8 @@ static sluice_status make_new_edge(bind_state *binder, bool has_value, sluice_er
     const st_type_def *type = binder->element.type;
     if (binder->mode == CO_LOAD_DELETE && (!type || st_has_generated_key(type)))
         return bind_refuse_missing(binder, err);
+    if (binder->mode == CO_LOAD_DELETE && !wk_type_has_key(type) && !input->from_scan)
+        PF_TRY(refuse_uncompared(binder, type, err));
     if (!type && !binder->base->open)
         return BIND_REFUSE(binder, SLUICE_CONSTRAINT_ENDPOINT, ST_OPEN_HINT "; or add the type with `schema apply`",
                            "the schema has no type for %s between these nodes", input->labels.names[0]);
@@ -205,7 +220,7 @@ static sluice_status put_unmatched(const edge_group *group, sluice_error *err)
     binder->element.id = by_id ? (uint64_t)group->id : binder->element.id;
     binder->group = binder->mode == CO_LOAD_UPSERT ? group->sought.hash : 0;
     PF_TRY(bind_put_row(binder, err));
-    if (binder->mode != CO_LOAD_UPSERT || (by_id && !binder->input->may_repeat))
+    if (binder->mode != CO_LOAD_UPSERT || by_id)
         return SLUICE_OK;
     return add_claim(group, BIND_CLAIMS_EDGE, 0, binder->element.id, err);
 }
@@ -261,19 +276,84 @@ static sluice_status put_the_only(edge_group *group, sluice_error *err)
     PF_TRY(take_stored(binder, stored, err));
     PF_TRY(bind_put_row(binder, err));
     if (binder->mode == CO_LOAD_UPSERT)
-        return binder->input->may_repeat ? add_claim(group, BIND_CLAIMS_EDGE, 0, stored->key, err) : SLUICE_OK;
+        return SLUICE_OK;
     if (binder->input->matching.identity == BIND_BY_ID) /* the loader refuses a second row */
         return SLUICE_OK;
     PF_TRY(bind_hash_row(binder, binder->element.type, &group->hash, err));
     return add_claim(group, BIND_CLAIMS_THE_ONLY, stored->type, group->hash.all, err);
 }
 
-/* A later row with the same group deletes nothing more, so one relationship stands for it. */
-static sluice_status put_deleted(const edge_group *group, sluice_error *err)
+/* Marks the fields that the row lacks. The result is a hash of the others, or 0 if the row gives no property. */
+static uint64_t select_given(bind_input *input)
+{
+    uint64_t given = 0;
+
+    for (uint32_t i = 0; i < input->fields.count; i++) {
+        bind_field *field = &input->fields.items[i];
+        field->is_omitted = input->table->cells[i].kind == WK_CELL_ABSENT;
+        if (field->role == BIND_PROPERTY && !field->is_omitted)
+            given += st_mix(field->name_hash);
+    }
+    return given;
+}
+
+static int compare_hashes(const void *left, const void *right)
+{
+    return pf_compare_u64(&((const bind_entry *)left)->hash, &((const bind_entry *)right)->hash);
+}
+
+/* The group's entries, sorted by the hashes of their values in the given properties. A task hashes them once. */
+static sluice_status hash_group(const edge_group *group, uint64_t given, bind_entries *ret_sorted, sluice_error *err)
 {
     bind_state *binder = group->binder;
-    const bool is_repeated = pf_number_map_find(&binder->task->deleted, group->sought.hash) != PF_NO_POSITION;
+    bind_task *task = binder->task;
+    size_t first = pf_number_map_find(&task->hashed, group->sought.hash + given);
 
+    if (first == PF_NO_POSITION) {
+        first = task->by_values.count;
+        for (size_t i = 0; i < group->stored.count; i++) {
+            bind_entry entry = group->stored.items[i];
+            st_element row;
+            PF_TRY(bind_stored_row(binder, &entry, &row, err));
+            PF_TRY(bind_hash_stored(binder, row, BIND_HASH_GIVEN, &entry.hash, err));
+            PF_TRY(PF_ARRAY_PUSH(&task->by_values, err, entry));
+        }
+        pf_items_sort(task->by_values.items + first, group->stored.count, sizeof(bind_entry), compare_hashes);
+        PF_TRY(pf_number_map_add(&task->hashed, group->sought.hash + given, first, err));
+    }
+    *ret_sorted = (bind_entries){task->by_values.items + first, group->stored.count};
+    return SLUICE_OK;
+}
+
+/* Where only endpoints identify the group, it shrinks to the relationships with the values that the row gives. */
+static sluice_status narrow_to_values(edge_group *group, sluice_error *err)
+{
+    bind_state *binder = group->binder;
+    const uint64_t given = select_given(binder->input);
+    bind_entries all;
+
+    if (group->has_value || given == 0)
+        return SLUICE_OK;
+    PF_TRY(bind_log_sought(binder, group->sought.hash + BIND_PAIRED, err));
+    PF_TRY(bind_hash_row(binder, &binder->base->types[group->stored.items->type], &group->hash, err));
+    PF_TRY(hash_group(group, given, &all, err));
+    const size_t first = PF_ARRAY_LOWER_BOUND(&all, &(bind_entry){.hash = group->hash.all}, compare_hashes);
+    group->stored = (bind_entries){all.items + first, 0};
+    while (first + group->stored.count < all.count && group->stored.items[group->stored.count].hash == group->hash.all)
+        group->stored.count++;
+    group->sought.hash += given + group->hash.all;
+    return SLUICE_OK;
+}
+
+/* A later row with the same group deletes nothing more, so one relationship stands for it. */
+static sluice_status put_deleted(edge_group *group, sluice_error *err)
+{
+    bind_state *binder = group->binder;
+
+    PF_TRY(narrow_to_values(group, err));
+    if (group->stored.count == 0)
+        return bind_refuse_missing(binder, err);
+    const bool is_repeated = pf_number_map_find(&binder->task->deleted, group->sought.hash) != PF_NO_POSITION;
     for (size_t i = 0; i < (is_repeated ? 1 : group->stored.count); i++) {
         PF_TRY(take_stored(binder, &group->stored.items[i], err));
         PF_TRY(bind_put_row(binder, err));

@@ -18,7 +18,8 @@ static const char *find_own_heading(const bind_state *binder, const bind_input *
                                     const st_type_def *type, const bind_field *field)
 {
     const int at = field->role == BIND_PROPERTY ? st_type_find_property(type, field->name) : -1;
-    const bool stored = at >= 0 && (binder->mode != CO_LOAD_DELETE || st_type_key_has(type, (uint32_t)at));
+    const bool is_compared = at >= 0 && (st_type_key_has(type, (uint32_t)at) || (type->edge && !wk_type_has_key(type)));
+    const bool stored = binder->mode == CO_LOAD_DELETE ? is_compared : at >= 0;
 
     if (stored && field->parts.array && !st_type_has_items(type->properties[at].type))
         return field->name;

@@ -47,6 +47,21 @@ static sluice_status copy_item(co_result *bytes, pf_arena *arena, co_result *ret
     return SLUICE_OK;
 }
 
+/* The parts of a distributed load count as having given nothing before. */
+static void describe_records(const imp_table *table, co_load_input *input)
+{
+    input->is_sparse = table->json || table->dialect.annotated;
+    input->supplied = table->given.supplied;
+    input->supplied.is_known |= table->dialect.annotated;
+}
+
+static bool has_guessed_key(const bind_input *input, const st_type_def *type)
+{
+    if (!st_has_generated_key(type))
+        return type->edge && input->table->given.has_guessed_key;
+    return type->edge && input->matching.identity == BIND_BY_ENDS;
+}
+
 /* `binder` is NULL in the owner. */
 static sluice_status list_inputs(const bind_request *request, bind_state *binder, layout_state *state,
                                  const wk_chunk *chunks, const bind_extent *extents, co_load_options *options,
@@ -72,6 +87,8 @@ static sluice_status list_inputs(const bind_request *request, bind_state *binder
                                  extents};
         inputs[i] = (co_load_input){type->name, owner->tables[own->file].given.path, .dialect = &dialects[own->file],
                                     .given_name = state->names[own->input], .route = &routes[i].route};
+        describe_records(&owner->tables[own->file], &inputs[i]);
+        inputs[i].has_guessed_key = binder && has_guessed_key(&binder->inputs[own->input], type);
         if (binder)
             PF_TRY(bind_list_headings(binder, own, state->schema, type, &state->arena, &inputs[i].remap, err));
     }
@@ -144,8 +161,7 @@ sluice_status bind_layout_open(const load_binder *own, load_job *job, st_graph *
     options->grown = state->grown != NULL;
     if (state->head.overwrites)
         co_load_overwrite_by_sync(options);
-    if (state->head.limits_shares)
-        options->max_deleted.value = CO_LOAD_ALL;
+    options->max_deleted.is_by_label = state->head.limits_shares;
     return take_items(request, binder, &bytes, state, options, err);
 }
 

@@ -9,7 +9,6 @@
  */
 #include "ops/input/bind/bound_rows.h"
 #include "ops/input/bind/verdicts.h"
-#include "store/arrow/bits.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/value/scalar.h"
@@ -356,21 +355,6 @@ static sluice_status list_labels(bind_state *binder, const wk_cell *cell, sluice
     return pf_number_map_add(&own->label_cells, hash, own->claim.labels, err);
 }
 
-static sluice_status list_absent(bind_state *binder, sluice_error *err)
-{
-    bind_claimant *own = binder->task->claimant;
-    const imp_table *table = binder->input->table;
-    uint8_t bits[(IMP_COLUMNS_MAX + 7) / 8];
-    const size_t length = (table->count + 7) / 8;
-
-    PF_ALWAYS(length <= sizeof bits);
-    memset(bits, 0, length);
-    for (uint32_t i = 0; i < table->count; i++)
-        if (table->cells[i].kind == WK_CELL_ABSENT)
-            st_bit_set(bits, i);
-    return bind_texts_add(&own->texts, (st_datum){bits, length}, &own->claim.absent, err);
-}
-
 /* A later input may name the node by a unique value alone. */
 static sluice_status keep_declared_key(bind_state *binder, sluice_error *err)
 {
@@ -430,8 +414,6 @@ static sluice_status make_claim(bind_state *binder, sluice_error *err)
         PF_TRY(check_values(binder, err));
     if (labels)
         PF_TRY(list_labels(binder, labels, err));
-    if (input->may_repeat && bind_may_lack_cells(input))
-        PF_TRY(list_absent(binder, err));
     return binder->mode == CO_LOAD_INSERT ? SLUICE_OK : add_given_values(binder, err);
 }
 

@@ -1,8 +1,7 @@
 /*
  * The leader's replay of the claims, and the verdicts that workers read (verdicts.h).
  *
- * An upsert may name one node in several inputs. The node gets all their labels, but the loader takes only its last row. So a row
- * that would discard a value is refused if that was given under another name, and gets a warning if it came from another file.
+ * An upsert may name one node in several inputs. The node gets all their labels, and the loader folds their rows.
  *
  * The verdicts of the rows are one file. Another has the grown schema, the texts, and the verdicts of the inputs.
  */
@@ -17,8 +16,6 @@ enum {
     NAMES = 8, /* row_hash: the verdict of the last row that gave the name */
     NAMED,     /* stored nodes that some row names by its first choice */
     LABELS,    /* row_hash: the text of the labels that a node has so far */
-    LAST_ROW,  /* line: the input of a node's last row; row_hash: the text of its absent fields */
-    FORMER_ROW /* likewise, for the last row under another name */
 };
 
 typedef struct placed { /* the answer of bind_place_node */
@@ -235,46 +232,6 @@ static sluice_status place_node(replay *all, uint32_t listed, bind_verdict *node
 
 /* ---- a node with several rows ---- */
 
-static sluice_status find_discarded(const replay *all, const imp_key *row, uint32_t absent, uint32_t *ret_column,
-                                    sluice_error *err)
-{
-    const st_datum bits[] = {bind_texts_get(&all->texts, (uint32_t)row->row_hash), bind_texts_get(&all->texts, absent)};
-    return bind_find_discarded(all->binder, &all->binder->inputs[row->line], bits, ret_column, err);
-}
-
-static sluice_status check_repeat(replay *all, const bind_verdict *node, uint32_t absent, sluice_error *err)
-{
-    bind_state *binder = all->binder;
-    const imp_key former = key_of_node(node, FORMER_ROW);
-    imp_key *last;
-
-    const uint64_t before = binder->job->key_count;
-    PF_TRY(imp_key_insert(binder->job, key_of_node(node, LAST_ROW), &last, err));
-    const imp_key previous = *last;
-    const bind_input *earlier = binder->job->key_count == before ? &binder->inputs[previous.line] : NULL;
-    const bool renames = earlier && strcmp(earlier->name, binder->input->name) != 0;
-    const imp_key *other = renames ? &previous : earlier ? imp_key_lookup(binder->job, &former) : NULL;
-    uint32_t column = IMP_NONE;
-    if (other)
-        PF_TRY(find_discarded(all, other, absent, &column, err));
-    if (column != IMP_NONE)
-        return BIND_REFUSE(binder, SLUICE_KEY_CONFLICT, "load the two inputs one after the other",
-                           "%s names this node too, and this row would discard its column %s",
-                           binder->inputs[other->line].name, binder->inputs[other->line].fields.items[column].name);
-    if (earlier && !renames && earlier != binder->input)
-        PF_TRY(find_discarded(all, &previous, absent, &column, err));
-    if (column != IMP_NONE)
-        bind_warn_of_discarding(binder, earlier, column);
-    last->line = (uint32_t)(binder->input - binder->inputs);
-    last->row_hash = absent;
-    if (!renames)
-        return SLUICE_OK;
-    PF_TRY(imp_key_insert(binder->job, former, &last, err));
-    last->line = previous.line;
-    last->row_hash = previous.row_hash;
-    return SLUICE_OK;
-}
-
 static bool accumulates_labels(const bind_state *binder)
 {
     return binder->input->may_repeat ||
@@ -329,7 +286,7 @@ static sluice_status give_key(replay *all, const bind_node_claim *claim, bind_ve
 
 static sluice_status decide_claim(replay *all, const bind_node_claim *claim, bind_verdict *node, sluice_error *err)
 {
-    uint32_t listed = 0, absent = 0;
+    uint32_t listed = 0;
 
     PF_TRY(identify_node(all, claim, node, err));
     const bool is_new = node->type == BIND_NO_TYPE;
@@ -342,10 +299,6 @@ static sluice_status decide_claim(replay *all, const bind_node_claim *claim, bin
         return SLUICE_OK;
     if (is_new)
         PF_TRY(give_key(all, claim, node, err));
-    if (all->binder->input->may_repeat) {
-        PF_TRY(adopt_text(all, claim->absent, &absent, err));
-        PF_TRY(check_repeat(all, node, absent, err));
-    }
     return remember_row(all, claim, node, err);
 }
 

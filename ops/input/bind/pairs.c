@@ -3,7 +3,7 @@
  *
  *   | claims of                     | correction                                                                             |
  *   | a unique value, when skipping | the first element keeps it, and rows of others are rejected                            |
- *   | a new edge, in an upsert      | all get the id of the first, so the loader takes the last                              |
+ *   | a new edge, in an upsert      | all get the id of the first, so the loader folds them                                  |
  *   | stored edges, in a sync       | a row is the stored edge with its values. The others are new, and lose nothing to them |
  *
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
@@ -19,7 +19,6 @@
  */
 #include "adapters/load/sync/load_sync.h"
 #include "ops/input/bind/binder.h"
-#include "store/arrow/bits.h"
 #include "store/format/mix.h"
 #include "store/rules/rule_check.h"
 #include "store/schema/row_properties.h"
@@ -115,60 +114,11 @@ static sluice_status reject_duplicates(bind_state *binder, bind_entries claims, 
     return SLUICE_OK;
 }
 
-static bool is_absent(st_datum absent, uint32_t column)
-{
-    return column == IMP_NONE || (absent.bytes && st_bit(absent.bytes, column));
-}
-
-sluice_status bind_find_discarded(bind_state *binder, const bind_input *earlier, const st_datum absent[2],
-                                  uint32_t *ret_column, sluice_error *err)
-{
-    uint64_t question = bind_question(BIND_DISCARDED_COLUMN, (uintptr_t)earlier, (uintptr_t)binder->input);
-
-    *ret_column = IMP_NONE;
-    if (earlier->columns_hash == binder->input->columns_hash && !absent[1].bytes)
-        return SLUICE_OK;
-    for (int i = 0; i < 2; i++)
-        question = st_mix(question + (absent[i].bytes ? pf_xxh64_of(absent[i].bytes, absent[i].length) : 0));
-    const size_t known = pf_number_map_find(&binder->facts, question);
-    if (known != PF_NO_POSITION) {
-        *ret_column = (uint32_t)known;
-        return SLUICE_OK;
-    }
-    for (uint32_t i = 0; *ret_column == IMP_NONE && i < earlier->fields.count; i++)
-        if (earlier->fields.items[i].role == BIND_PROPERTY && !is_absent(absent[0], i) &&
-            is_absent(absent[1], bind_find_field(binder->input, earlier->fields.items[i].name)))
-            *ret_column = i;
-    return pf_number_map_add(&binder->facts, question, *ret_column, err);
-}
-
-void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, uint32_t column)
-{
-    bind_field *field = &earlier->fields.items[column];
-    const char *property = field->name;
-
-    if (field->is_discarded)
-        return;
-    field->is_discarded = true;
-    BIND_WARN(binder, OP_WARN_VALUES_REMOVED, bind_subject(earlier, "discarded", property),
-              "warning: %s and %s name the same %s of %s, and only the last row counts, so %s is not stored; load the "
-              "two inputs one after the other",
-              earlier->table->given.path, binder->input->table->given.path, earlier->edge ? "edge" : "node",
-              binder->input->name, property);
-}
-
 static sluice_status join_repeats(bind_state *binder, bind_entries claims, sluice_error *err)
 {
-    for (const bind_entry *claim = claims.items + 1; claim < claims.items + claims.count; claim++) {
-        const bind_input *earlier = input_of(binder, claim - 1);
-        binder->input = input_of(binder, claim);
-        uint32_t column = IMP_NONE;
-        PF_TRY(bind_find_discarded(binder, earlier, (st_datum[2]){0}, &column, err));
-        if (column != IMP_NONE)
-            bind_warn_of_discarding(binder, earlier, column);
+    for (const bind_entry *claim = claims.items + 1; claim < claims.items + claims.count; claim++)
         if (claim->key != claims.items->key)
             PF_TRY(add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = claims.items->key}, err));
-    }
     return SLUICE_OK;
 }
 
@@ -337,12 +287,13 @@ static sluice_status pair_rows(bind_state *binder, uint32_t flags, pairing *all,
     return SLUICE_OK;
 }
 
-/* The input of an unpaired row that lacks the property, or NULL. */
-static const bind_input *find_lacking(const pairing *all, const st_named *property)
+/* The input of an unpaired row that lacks the property, or NULL. If other rows have it, that means null, unless it may be kept. */
+static const bind_input *find_lacking(const pairing *all, const st_named *property, bool may_be_kept)
 {
     for (size_t i = 0; i < all->unpaired.count; i++) {
         const unpaired_rows *rows = &all->unpaired.items[i];
-        if (bind_row_lacks(rows->input, rows->flags, property))
+        if (bind_row_lacks(rows->input, rows->flags, property) &&
+            (may_be_kept || !bind_has_name(rows->input, property)))
             return rows->input;
     }
     return NULL;
@@ -371,7 +322,7 @@ static sluice_status note_lost_properties(bind_state *binder, const bind_entry *
     PF_GOTO(status, done, st_row_cursor_load(&cursor, element.place, err));
     PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
     for (st_named property = {0}; st_properties_next(&row, &property);) {
-        const bind_input *input = find_lacking(all, &property);
+        const bind_input *input = find_lacking(all, &property, binder->job->options.keep_count > 0);
         const st_datum name = {property.name, property.length};
         if (input && !has_default(&row, &property))
             PF_GOTO(status, done, load_emptied_add_named(&all->emptied, input->source, name, err));

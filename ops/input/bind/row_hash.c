@@ -72,7 +72,7 @@ static sluice_status add_value(bind_state *binder, uint64_t name, st_typed value
 /* A new property would make every row differ from every stored relationship. */
 static bool is_hashed(const bind_field *field)
 {
-    return field->role == BIND_PROPERTY && !field->is_new;
+    return field->role == BIND_PROPERTY && !field->is_new && !field->is_omitted;
 }
 
 static bool is_new_member(const bind_input *input, uint32_t number)
@@ -177,6 +177,17 @@ static sluice_status add_row_members(bind_state *binder, const st_node *first, b
     return SLUICE_OK;
 }
 
+/* As in wk_rows_cell, for a field without a value. */
+static bool takes_default(const bind_input *input, uint32_t column, const st_type_def *type)
+{
+    const bind_field *field = &input->fields.items[column];
+    const int at = st_type_find_property(type, field->name);
+
+    if (at < 0 || (field->options && field->options->empty_is_null))
+        return false;
+    return input->table->cells[column].kind == WK_CELL_ABSENT || !type->properties[at].nullable;
+}
+
 static sluice_status add_row_fields(bind_state *binder, const st_type_def *type, bind_row_hash *hash, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -190,7 +201,7 @@ static sluice_status add_row_fields(bind_state *binder, const st_type_def *type,
             hash->flags |= BIND_HAS_NEW_PROPERTY;
         if (!is_hashed(field))
             continue;
-        const bool gets_default = !field->value.present && !(field->options && field->options->empty_is_null);
+        const bool gets_default = !field->value.present && takes_default(input, i, type);
         const st_typed value = gets_default ? bind_find_default(type, field->name, &room)
                                             : (st_typed){field->value.type, field->value.datum};
         if (value.datum.bytes)
@@ -213,6 +224,12 @@ sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, bind_ro
     }
     ret_hash->all += ret_hash->indirect;
     return SLUICE_OK;
+}
+
+bool bind_has_name(const bind_input *input, const st_named *property)
+{
+    return bind_find_field(input, property->name) != IMP_NONE ||
+           bind_texts_find(&input->members, (st_datum){property->name, property->length}) > 0;
 }
 
 bool bind_row_lacks(const bind_input *input, uint32_t flags, const st_named *property)

@@ -64,7 +64,7 @@ static sluice_status begin_task(bind_state *binder, const co_task_phase *phase, 
         input->warned = false;
         for (size_t i = 0; i < input->fields.count; i++) {
             bind_field *field = &input->fields.items[i];
-            field->warned = field->has_rounded = field->has_padding = field->is_discarded = false;
+            field->warned = field->has_rounded = field->has_padding = false;
         }
     }
     return binder->limits_shares ? PF_NEW(task->remaining, binder->input_count, err) : SLUICE_OK;
@@ -120,6 +120,8 @@ sluice_status bind_task_run(load_job *job, co_task *task, uint32_t number, bind_
     pf_buffer_free(&own.result);
     free(own.remaining);
     pf_number_map_free(&own.deleted);
+    pf_number_map_free(&own.hashed);
+    free(own.by_values.items);
     return status;
 }
 

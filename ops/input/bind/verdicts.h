@@ -27,7 +27,6 @@ typedef struct bind_node_claim { /* its names follow. Texts are numbered among t
     bind_verdict stored;         /* what the base alone shows */
     uint32_t labels;             /* those that the row lists, together with the input's; 0: it lists none */
     uint32_t key;                /* the declared key that a new node would have, if another input may need it; else 0 */
-    uint32_t absent;             /* a bit for each field that the row has no member for; 0: there are none */
     uint32_t name_count : 24;
     bool
         is_second_choice : 1; /* a later property of --identify-by has found it, which counts only if no other row names that node */

@@ -235,11 +235,6 @@ static sluice_status put_fields(splitter *s, const imp_table *table, const imp_m
 
     for (uint32_t i = 0; i < mapping->count; i++) {
         const wk_cell *cell = target && i == mapping->target_field ? target : &table->cells[mapping->sources[i]];
-        if (cell->kind == WK_CELL_ABSENT && job->options.mode == CO_LOAD_UPSERT)
-            return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX,
-                            "give it a value or null, or use flat JSON Lines of one type", err,
-                            "column %s is absent, and an upsert through a mapping would erase its value",
-                            table->columns[mapping->sources[i]].name);
         int end = mapping->by_position[1] && strncmp(mapping->headings[i].text, "to", 2) == 0;
         if (mapping->by_position[end] && mapping->sources[i] == mapping->keys[end])
             PF_TRY(put_numbered(s, table, mapping, end, err));
@@ -290,7 +285,7 @@ static sluice_status extract_row(splitter *s, const imp_table *table, const imp_
         PF_TRY(is_first_such_row(s, table, mapping, &is_first, err));
     s->counts[table->number].missing_nodes += mapping->if_missing;
     /* A retry stores nothing, and a receipt of 0.3.0 has the load's digest, of unmarked rows (retry.c). */
-    const bool marks_absent = job->options.mode == CO_LOAD_SYNC && !job->repeats;
+    const bool marks_absent = !job->repeats;
     return is_first && !s->is_skipped ? end_row(job, table, mapping, marks_absent, err) : SLUICE_OK;
 }
 

@@ -1,6 +1,7 @@
 /* See ops/input/import/recall.h. */
 #include "ops/input/import/recall.h"
 #include "coord/stages/commit_outcome.h"
+#include "ops/input/import/supplied.h"
 #include "ops/input/import/syntax.h"
 #include "ops/table.h"
 #include "platform/files/path.h"
@@ -333,6 +334,7 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
             continue;
         recalled->reading = *recalled->stored;
         recall_name(job, &inputs[i], recalled);
+        PF_TRY(imp_recall_supplied(job, recalled->stored, &inputs[i], err));
         PF_TRY(recall_syntax(job, &inputs[i], recalled, err));
     }
     return SLUICE_OK;

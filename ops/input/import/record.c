@@ -239,13 +239,13 @@ static imp_signs read_signs(const st_node *root)
                        .is_quoted = op_member_bool(root, "quoted")};
 }
 
-static sluice_status read_padded_columns(const imp_record *record, const st_node *root, imp_reading *reading,
-                                         sluice_error *err)
+static sluice_status read_names(const imp_record *record, const st_node *root, const char *member, imp_names *names,
+                                sluice_error *err)
 {
-    IMP_EACH (const st_node, item, op_member_first(root, "padded_columns")) {
+    IMP_EACH (const st_node, item, op_member_first(root, member)) {
         const char *name = text_of(record, item);
-        PF_TRY(PF_ARENA_RESERVE(record->arena, &reading->padded_columns, 1, err));
-        reading->padded_columns.items[reading->padded_columns.count++] = name ? name : "";
+        PF_TRY(PF_ARENA_RESERVE(record->arena, names, 1, err));
+        names->items[names->count++] = name ? name : "";
     }
     return SLUICE_OK;
 }
@@ -267,7 +267,11 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
     PF_TRY(read_decisions(record, root, &reading, err));
     read_origins(root, &reading);
     reading.signs = read_signs(root);
-    PF_TRY(read_padded_columns(record, root, &reading, err));
+    PF_TRY(read_names(record, root, "padded_columns", &reading.padded_columns, err));
+    PF_TRY(read_names(record, root, "supplied", &reading.supplied, err));
+    PF_TRY(read_names(record, root, "keep", &reading.kept, err));
+    reading.knows_supplied = op_member_bool(root, "all_supplied");
+    reading.has_guessed_key = op_member_bool(root, "guessed_key");
     PF_TRY(PF_ARENA_RESERVE(record->arena, &record->readings, 1, err));
     record->readings.items[record->readings.count++] = reading;
     return SLUICE_OK;
@@ -371,6 +375,16 @@ static void put_flag(st_json *json, const char *name, bool value)
         op_put_bool(json, name, true);
 }
 
+static void put_names(st_json *json, const char *member, const imp_names *names)
+{
+    if (names->count == 0)
+        return;
+    op_put_array(json, member);
+    for (size_t i = 0; i < names->count; i++)
+        st_json_lossy_text(json, names->items[i], strlen(names->items[i]));
+    st_json_array_end(json);
+}
+
 static void put_word(st_json *json, const char *name, uint32_t word)
 {
     if (word)
@@ -431,6 +445,8 @@ static void put_decisions(st_json *json, const imp_record *record, const void *v
     put_flag(json, "omit_dangling", reading->omits_dangling);
     put_flag(json, "drop_duplicates", reading->drops_duplicates);
     put_flag(json, "planned", reading->was_planned);
+    put_flag(json, "guessed_key", reading->has_guessed_key);
+    put_names(json, "keep", &reading->kept);
     /* A flag that is stated for a doubtful line decides what that line is. */
     put_flag(json, "skipped_row", reading->signs.is_row_skipped);
     if (reading->signs.is_row_skipped)
@@ -448,16 +464,6 @@ static void put_decisions(st_json *json, const imp_record *record, const void *v
     st_json_array_end(json);
 }
 
-static void put_padded_columns(st_json *json, const imp_reading *reading)
-{
-    if (reading->padded_columns.count == 0)
-        return;
-    op_put_array(json, "padded_columns");
-    for (size_t i = 0; i < reading->padded_columns.count; i++)
-        st_json_lossy_text(json, reading->padded_columns.items[i], strlen(reading->padded_columns.items[i]));
-    st_json_array_end(json);
-}
-
 static void put_reading(st_json *json, const imp_record *record, const void *value)
 {
     const imp_reading *reading = value;
@@ -469,7 +475,9 @@ static void put_reading(st_json *json, const imp_record *record, const void *val
     put_types(json, record, "filled", &reading->filled, 0);
     put_decisions(json, record, reading);
     op_put_bool(json, "padded", reading->padding == IMP_PADDED);
-    put_padded_columns(json, reading);
+    put_names(json, "padded_columns", &reading->padded_columns);
+    put_names(json, "supplied", &reading->supplied);
+    put_flag(json, "all_supplied", reading->knows_supplied);
     put_flag(json, "stated_delimiter", reading->has_stated_delimiter);
     put_flag(json, "stated_quote", reading->has_stated_quote);
     put_flag(json, "stated_no_header", reading->has_stated_no_header);
@@ -572,7 +580,11 @@ sluice_status imp_readings_are_equal(const imp_record *record, const imp_reading
     const char *one, *other;
 
     b.order = a->order;
-    b.filled = a->filled;
+    bool has_same_types = a->filled.count == b.filled.count;
+    for (size_t i = 0; has_same_types && i < b.filled.count; i++)
+        has_same_types = imp_stored_types_have(&a->filled, b.filled.items[i].type->name);
+    if (has_same_types) /* their order follows that of the rows */
+        b.filled = a->filled;
     b.name_was_given = a->name_was_given;
     PF_TRY(encode(record, put_reading, a, &one, err));
     PF_TRY(encode(record, put_reading, &b, &other, err));
@@ -691,6 +703,8 @@ const char *imp_reading_flags(const imp_record *record, const imp_reading *readi
                                 reading->numbered.items[i].first_position));
     if (reading->creates_nodes || reading->implied.count > 0)
         flags = add_flag(record, flags, "create-nodes", NULL);
+    for (size_t i = 0; i < reading->kept.count; i++)
+        flags = add_flag(record, flags, "keep", reading->kept.items[i]);
     if (reading->omits_dangling)
         flags = add_flag(record, flags, "omit-dangling", NULL);
     return reading->drops_duplicates ? add_flag(record, flags, "drop-duplicates", NULL) : flags;

@@ -73,6 +73,8 @@ typedef struct imp_stored_types {
     size_t count, capacity;
 } imp_stored_types;
 
+typedef PF_ARRAY(const char *) imp_names;
+
 typedef struct imp_reading { /* how the files of one name were read */
     const st_type_def *type; /* of all their rows; NULL: several types or a label */
     uint64_t file;           /* imp_file_hash */
@@ -80,7 +82,9 @@ typedef struct imp_reading { /* how the files of one name were read */
     const char *name;        /* under which the rows were imported; NULL: their labels */
     bool name_is_label;      /* so it stays when `type` is renamed */
     bool name_was_given;     /* as NAME=FILE */
-    imp_stored_types filled; /* without `type`: the first few that got rows */
+    imp_stored_types filled; /* without `type`: those that got rows */
+    imp_names supplied;      /* the properties that they gave (supplied.h) */
+    bool knows_supplied;     /* that list is complete */
 
     /* The decisions */
     const char *format; /* that the name of the files implied */
@@ -93,10 +97,12 @@ typedef struct imp_reading { /* how the files of one name were read */
     imp_stored_types keyed;    /* node types whose key was stated, which settles what edges refer to */
     imp_stored_types numbered; /* node types to whose rows the edges refer by position */
     PF_ARRAY(imp_stored_endpoints) endpoints;
+    imp_names kept;       /* the arguments of --keep */
+    bool has_guessed_key; /* of the edges: an upsert has made it their endpoints */
 
     /* How they came about */
     imp_padding padding;
-    PF_ARRAY(const char *) padded_columns; /* whose values kept their spaces; up to IMP_MAX_PADDED_COLUMNS */
+    imp_names padded_columns; /* whose values kept their spaces; up to IMP_MAX_PADDED_COLUMNS */
     bool has_stated_delimiter, has_stated_quote, has_stated_no_header;
     imp_signs signs; /* of the files for which the flags were stated */
 } imp_reading;

@@ -14,12 +14,13 @@
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
 #include "ops/input/import/signs.h"
+#include "ops/input/import/supplied.h"
 #include "ops/input/rdf/triples.h"
 #include "platform/files/path.h"
 
 #define READINGS_MAX         8u
 #define UNTYPED_READINGS_MAX 256u
-#define FILLED_MAX           4u
+#define FILLED_MAX           1024u
 
 /* ---- the names of files ---- */
 
@@ -477,6 +478,9 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
     if (job->has_triples) /* the name under which it is shown and forgotten */
         return imp_stored_types_add(r->record.arena, &reading->filled,
                                     (imp_stored_type){stored_type(r, RDF_NODE_TYPE), 0}, err);
+    PF_TRY(imp_inherit_supplied(job, table, earlier, reading, err));
+    for (const imp_table *part = table; part < end_of_tables(r); part = next_part(r, part))
+        PF_TRY(imp_observe_supplied(job, part, r->is_mapped, reading, err));
     if (!r->is_mapped)
         return observe_bound_endpoints(r, table, reading, err);
     for (const imp_table *part = table; part < end_of_tables(r); part = next_part(r, part)) {

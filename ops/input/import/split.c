@@ -5,8 +5,8 @@
 #include "ops/input/import/extract.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/import/supplied.h"
 #include "worker/load/absent.h"
-#include "worker/load/keep.h"
 
 /* ---- in place ---- */
 
@@ -112,14 +112,31 @@ static bool may_extract_sampled(imp_job *job, const imp_table *table, const imp_
     return job->base && st_schema_find(job->base, mapping->type->name) && imp_linked_property(job, table, mapping);
 }
 
-/* A sync makes the nodes equal to the endpoints, which have only keys and belong to no part of the type. */
+/* Has the type a property that may come from a file of its own, and that --keep does not name? */
+static sluice_status has_unkept_property(imp_job *job, const st_type_def *node, bool *ret_has, sluice_error *err)
+{
+    const co_load_input of_unknown_origin = {.is_sparse = true};
+
+    *ret_has = false;
+    for (uint32_t i = 0; i < node->property_count && !*ret_has; i++) {
+        bool is_kept = true;
+        if (!st_type_key_has(node, i))
+            PF_TRY(co_load_keeps(&job->options, &of_unknown_origin, job->schema, node, node->properties[i].name,
+                                 &is_kept, err));
+        *ret_has = !is_kept;
+    }
+    return SLUICE_OK;
+}
+
+/* A sync makes the nodes equal to the endpoints, which belong to no part of the type. So those must be their only source. */
 static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table, const st_type_def *node,
                                             sluice_error *err)
 {
-    uint32_t kept = 0;
+    bool has_other_source = false;
 
-    PF_TRY(co_load_count_kept(&job->options, job->schema, node, &kept, err));
-    bool listed = node->property_count == node->key_count + kept;
+    if (!imp_is_made_from_endpoints(job, node->name))
+        PF_TRY(has_unkept_property(job, node, &has_other_source, err));
+    bool listed = !has_other_source;
     for (uint32_t t = 0; t < job->table_count; t++)
         for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
             listed |= job->tables[t].mappings[i].type == node && !job->tables[t].mappings[i].if_missing;
@@ -127,7 +144,18 @@ static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table
         return SLUICE_OK;
     return imp_fail(table, 0, SLUICE_USAGE, "add the file of all its nodes, or create them first with --mode upsert",
                     err, "--mode sync cannot make nodes of %s from endpoints: %s", node->name,
-                    listed ? "--where covers only some of them" : "it would erase their other properties");
+                    listed ? "--where covers only some of them" : "it would delete those that have no edge");
+}
+
+/* Nodes from endpoints and the edges of links have no properties, whatever their file gives to other types. */
+static void describe_source(imp_job *job, const imp_table *table, const imp_mapping *mapping, co_load_input *input)
+{
+    const bool has_properties = !mapping->if_missing && !imp_linked_property(job, table, mapping);
+
+    input->supplied = has_properties ? table->given.supplied : (co_load_supplied){.is_known = true};
+    input->is_sparse = has_properties && table->json;
+    input->remap.is_sparse = input->is_sparse && input->remap.extracted;
+    input->has_guessed_key = has_properties && imp_has_guessed_key(job, mapping->type);
 }
 
 /* Under --on-error skip, an insert skips the row of a key that exists. The edges of its links would start at the other node. */
@@ -181,6 +209,7 @@ static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping 
                                 .remap = {mapping->headings, fields + 1, .extracted = true}};
         job->remapped = true;
     }
+    describe_source(job, table, mapping, &input);
     input.remap.partitions = mapping->if_missing ? NULL : table->given.remap.partitions;
     if (mapping->if_missing && job->options.mode == CO_LOAD_SYNC)
         PF_TRY(check_synced_endpoints(job, table, mapping->type, err));
@@ -211,46 +240,68 @@ static imp_table *find_unlinked_table(imp_job *job, const imp_stored_link *link)
     return found;
 }
 
-static sluice_status is_kept(const imp_job *job, const imp_record *record, const imp_stored_link *link, bool *ret_kept,
-                             sluice_error *err)
+/* Adds an input without rows, which empties the type. */
+static sluice_status add_empty_input(imp_job *job, co_load_input input, sluice_error *err)
 {
-    wk_keep keep;
-    const sluice_status status =
-        wk_keep_open(record->schema, job->options.keep, job->options.keep_count, false, &keep, err);
+    static const wk_dialect without_header = {.format = "jsonl"};
+    imp_stream *stream = NULL;
 
-    *ret_kept = false;
-    for (size_t i = 0; status == SLUICE_OK && i < keep.entries.count; i++)
-        *ret_kept |= strcmp(keep.entries.items[i].property, link->column->name) == 0 &&
-                     wk_keep_entry_extent(&keep.entries.items[i], link->node) != ST_NO_ROWS;
-    wk_keep_close(&keep);
-    return status;
+    PF_TRY(imp_scratch_open(job, err));
+    PF_TRY(imp_stream_new(job, &stream, err));
+    input.scratch = job->scratch;
+    input.dialect = &without_header;
+    input.source = &stream->source;
+    input.may_be_empty = true;
+    input.supplied.is_known = true;
+    return pf_buffer_append(&job->inputs, &input, sizeof input, err);
 }
 
-/* A sync or overwrite empties a linked column that its files lack. An input without rows then deletes the link's edges. */
-static sluice_status add_emptied_links(imp_extraction *s, sluice_error *err)
+static bool has_input(const imp_job *job, const char *type)
 {
-    imp_job *job = s->job;
+    const co_load_input *inputs = (const void *)job->inputs.data;
+
+    for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++)
+        if (strcmp(inputs[i].type, type) == 0)
+            return true;
+    return false;
+}
+
+/* The edges of a link go if a sync or an overwrite empties its column, because the files lack that. */
+static sluice_status add_emptied_links(imp_job *job, sluice_error *err)
+{
     const imp_record *record = imp_recalled_record(job);
 
     if (!record || (job->options.mode != CO_LOAD_SYNC && job->options.mode != CO_LOAD_OVERWRITE))
         return SLUICE_OK;
     for (size_t i = 0; i < record->links.count; i++) {
         const imp_stored_link *link = &record->links.items[i];
-        imp_table *table = find_unlinked_table(job, link);
-        imp_mapping edges = {.type = st_schema_find(job->schema, link->edges->name), .count = 2, .form = IMP_FORM_ONE};
-        bool kept;
-        if (!table || !edges.type)
+        const imp_table *table = find_unlinked_table(job, link);
+        bool is_kept;
+        if (!table || !st_schema_find(job->schema, link->edges->name) || has_input(job, link->edges->name))
             continue;
-        PF_TRY(is_kept(job, record, link, &kept, err));
-        if (kept)
+        const co_load_input source = {.supplied = table->given.supplied, .is_sparse = table->json};
+        PF_TRY(co_load_keeps(&job->options, &source, record->schema, link->node, link->column->name, &is_kept, err));
+        const char *path = imp_format(job, "the missing column %s of %s", link->column->name, table->given.path);
+        if (!is_kept)
+            PF_TRY(add_empty_input(job, (co_load_input){link->edges->name, path, .is_derived = true}, err));
+    }
+    return SLUICE_OK;
+}
+
+/* A sync of a file with labels also covers the types whose last row has left it. */
+static sluice_status add_vanished_types(imp_job *job, sluice_error *err)
+{
+    if (job->options.mode != CO_LOAD_SYNC || !job->inference || job->as_loaded)
+        return SLUICE_OK;
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const imp_reading *reading = imp_recalled_reading(job, table);
+        if (!reading || table->mapping_count == 0 || reading->file != imp_file_hash(job, table->given.path))
             continue;
-        IMP_NEW(job, edges.headings, edges.count + 1);
-        IMP_NEW(job, edges.sources, edges.count);
-        edges.headings[0] = (wk_name){"from", 4};
-        edges.headings[1] = (wk_name){"to", 2};
-        PF_TRY(add_input(s, table, &edges, err));
-        co_load_input *added = (co_load_input *)(void *)(job->inputs.data + job->inputs.length) - 1;
-        added->path = imp_format(job, "the missing column %s of %s", link->column->name, added->path);
+        for (size_t i = 0; i < reading->filled.count; i++) {
+            const char *type = reading->filled.items[i].type->name;
+            if (st_schema_find(job->schema, type) && !has_input(job, type))
+                PF_TRY(add_empty_input(job, (co_load_input){type, .path = table->given.path}, err));
+        }
     }
     return SLUICE_OK;
 }
@@ -278,7 +329,8 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
         if (table->mapping_count && !table->mappings[0].as_is && !table->json && !table->skip_other_rows)
             PF_TRY(imp_check_used(&s, table, false, err));
     }
-    PF_TRY(add_emptied_links(&s, err));
+    PF_TRY(add_emptied_links(job, err));
+    PF_TRY(add_vanished_types(job, err));
     PF_TRY(imp_lookups_open(job, err));
     PF_TRY(imp_extract(&s, err));
     imp_note_unmapped(job);

@@ -75,12 +75,9 @@ void imp_report_edge_keys(imp_inference *in)
         for (uint32_t i = 0; i < type->key_count; i++)
             key = imp_format(job, "%s, %s", key, type->key[i]->name);
         if (type->keyed)
-            op_on_info(
-                job->call,
-                imp_format(job, "%s: the key is %s%s", type->name, key,
-                           imp_choice(job, "edge-key", type->name)
-                               ? ""
-                               : ", because --mode upsert needs one; rows with the same endpoints become one edge"));
+            op_on_info(job->call,
+                       imp_format(job, "%s: the key is %s%s", type->name, key,
+                                  imp_choice(job, "edge-key", type->name) ? "" : ", because --mode upsert needs one"));
         else if (strlen(keyless) < NAMES_SHOWN)
             keyless = imp_format(job, "%s%s%s", keyless, keyless[0] ? ", " : "", type->name);
         else if (!strstr(keyless, ", ..."))

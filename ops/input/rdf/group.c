@@ -12,12 +12,16 @@
 #define PENDING_BYTES ((size_t)4 << 20) /* of all streams together */
 #define FEW_VALUES    24u               /* are sorted by insertion */
 #define SCOPE_SUM     (UINT64_C(1) << 63) /* plus a file: the digest of its blank nodes. Other sums count a term's shape */
+/* Plus a hash of a blank node's label and its file's series: in how many parts it occurs, is a subject, and is an object. */
+#define LABEL_SUM  (UINT64_C(1) << 62)
+#define COUNT_BITS 21u /* of each of those numbers */
 
 typedef struct node {
     const uint8_t *key; /* as bytes of a record */
     uint64_t position;  /* of its first triple as a subject, or else of its first mention */
     uint32_t last;      /* its last value, plus 1 */
     uint32_t count;     /* of its values */
+    bool is_object;
 } node;
 
 typedef struct slot {
@@ -106,7 +110,7 @@ static inline node *take_node(grouper *g, const uint8_t **at, uint64_t position)
     for (uint64_t i = hash;; i++) {
         slot *s = (slot *)g->slots.bytes + (i & g->slot_mask);
         if (s->node == 0) {
-            nodes[g->node_count++] = (node){start, position, 0, 0};
+            nodes[g->node_count++] = (node){start, .position = position};
             *s = (slot){(uint32_t)(hash >> 32), g->node_count};
             return &nodes[s->node - 1];
         }
@@ -127,7 +131,7 @@ static void chain_values(grouper *g)
             const uint8_t *record = at++;
             const uint64_t position = g->import->runs[run].base + st_varint_take(&at);
             if (*record == RDF_MENTION) {
-                (void)take_node(g, &at, position);
+                take_node(g, &at, position)->is_object = true;
             } else if (*record == RDF_SUBJECT) {
                 subject = take_node(g, &at, position);
                 subject->position = subject->count ? subject->position : position;
@@ -229,6 +233,18 @@ static sluice_status digest_blank_nodes(grouper *g, st_datum key, const rdf_valu
                           pf_xxh64_of(parts, sizeof parts), err));
     }
     return SLUICE_OK;
+}
+
+static sluice_status count_label(grouper *g, const node *n, sluice_error *err)
+{
+    const st_datum key = key_of(n);
+
+    if (!rdf_is_blank(key) || !g->import->files[rdf_file_of_blank(key)].is_part)
+        return SLUICE_OK;
+    const uint64_t hash = st_mix(hash_part(key, true) + g->import->files[rdf_file_of_blank(key)].series);
+    const uint64_t is_subject = n->count > 0, is_object = n->is_object;
+    return add_to_sum(g, LABEL_SUM + hash % LABEL_SUM, 1 + (is_subject << COUNT_BITS) + (is_object << 2 * COUNT_BITS),
+                      err);
 }
 
 /* ---- rows ---- */
@@ -336,6 +352,7 @@ static sluice_status put_resource(grouper *g, const node *n, sluice_error *err)
     while (own < count && values[own].kind != RDF_RESOURCE)
         own++;
     PF_TRY(digest_blank_nodes(g, key_of(n), values, count, err));
+    PF_TRY(count_label(g, n, err));
     PF_TRY(put_node(g, n, values, own, err));
     return put_edges(g, key_of(n), values + own, count - own, err);
 }
@@ -381,6 +398,39 @@ static void release_grouper(const rdf_import *import, void *state)
     pf_number_map_free(&g->sum_positions);
 }
 
+/* Files that number their blank nodes share labels too, but each of them uses a label in the same ways. */
+static sluice_status collect_label(rdf_import *import, sum part, sluice_error *err)
+{
+    const uint64_t mask = (UINT64_C(1) << COUNT_BITS) - 1;
+    const size_t at = pf_number_map_find(&import->label_positions, part.subject);
+
+    if (at == PF_NO_POSITION) {
+        PF_TRY(pf_number_map_add(&import->label_positions, part.subject, import->label_counts.count, err));
+        PF_TRY(PF_ARRAY_PUSH(&import->label_counts, err, part.value));
+    } else {
+        part.value = import->label_counts.items[at] += part.value;
+    }
+    const uint64_t parts = part.value & mask, subjects = part.value >> COUNT_BITS & mask;
+    const uint64_t objects = part.value >> 2 * COUNT_BITS;
+    import->has_cut_blank_node |= (subjects > 0 && subjects < parts) || (objects > 0 && objects < parts);
+    return SLUICE_OK;
+}
+
+static void find_parts(rdf_import *import)
+{
+    const imp_job *job = import->job;
+
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        rdf_file *file = &import->files[i];
+        file->series = 0;
+        for (const char *at = job->tables[i].given.path; *at; at++)
+            if (*at < '0' || *at > '9')
+                file->series = st_mix(file->series + (uint8_t)*at);
+        if (i > 0 && file[-1].series == file->series)
+            file->is_part = file[-1].is_part = true;
+    }
+}
+
 static sluice_status collect_partition(rdf_import *import, uint32_t task, co_result *result, sluice_error *err)
 {
     partition_summary summary;
@@ -397,6 +447,8 @@ static sluice_status collect_partition(rdf_import *import, uint32_t task, co_res
         memcpy(&part, sums.data + at, sizeof part);
         if (part.subject >= SCOPE_SUM)
             import->files[part.subject - SCOPE_SUM].digest += part.value;
+        else if (part.subject >= LABEL_SUM)
+            PF_TRY(collect_label(import, part, err));
         else
             import->shapes[part.subject / RDF_SHAPES][part.subject % RDF_SHAPES] += part.value;
     }
@@ -408,7 +460,11 @@ sluice_status rdf_group(rdf_import *import, sluice_error *err)
     static const rdf_step step = {sizeof(grouper), group_partition, release_grouper, collect_partition};
 
     import->job->missing_nodes = 0;
-    PF_TRY(rdf_step_run(import, &step, import->partitions, err));
+    find_parts(import);
+    const sluice_status status = rdf_step_run(import, &step, import->partitions, err);
+    pf_number_map_free(&import->label_positions);
+    PF_ARRAY_FREE(&import->label_counts);
+    PF_TRY(status);
     pf_scratch_close(import->temporaries[RDF_RUNS]);
     import->temporaries[RDF_RUNS] = NULL;
     return SLUICE_OK;

@@ -75,10 +75,11 @@ static sluice_status check_empty_files(const rdf_import *import, sluice_error *e
     for (uint32_t i = 0; i < job->table_count; i++) {
         if (import->files[i].triples > 0)
             continue;
-        if (job->base && job->options.mode == CO_LOAD_SYNC && !job->options.max_deleted.text)
+        if (job->base && (job->options.mode == CO_LOAD_SYNC || job->options.mode == CO_LOAD_OVERWRITE) &&
+            !job->options.max_deleted.text)
             return imp_fail(&job->tables[i], 0, SLUICE_CONSTRAINT_CHECK,
                             "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%", err,
-                            "the file has no triples, so the sync would delete all that it had");
+                            "the file has no triples, so the import would delete all that it had");
         op_warn_of_input(job->call, OP_WARN_FILE_EMPTY, job->tables[i].given.path, "the file has no triples");
     }
     return SLUICE_OK;
@@ -262,6 +263,28 @@ static sluice_status plan_schema(rdf_import *import, sluice_error *err)
 
 /* ---- the load ---- */
 
+/* All classes, and the properties of earlier imports that no triple has now. */
+static sluice_status list_supplied(const rdf_import *import, co_load_supplied *ret_supplied, sluice_error *err)
+{
+    const char **names;
+    size_t count = 0;
+    bool has_classes = false;
+
+    IMP_NEW(import->job, names, import->terms.count + 1);
+    for (const rdf_term *term = import->terms.items; term < import->terms.items + import->terms.count; term++) {
+        if (term->text[0] == RDF_PROPERTY && term->is_known && term->triples == 0)
+            names[count++] = imp_format(import->job, "%s", term->name);
+        if (term->text[0] == RDF_LABEL && term->name) {
+            names[count++] = imp_format(import->job, ":%s", term->name);
+            has_classes = true;
+        }
+    }
+    if (has_classes)
+        names[count++] = ST_PROPERTY_LABELS;
+    *ret_supplied = (co_load_supplied){true, names, count};
+    return SLUICE_OK;
+}
+
 static sluice_status list_inputs(rdf_import *import, sluice_error *err)
 {
     static const wk_name edge_fields[] = {{"from", 4}, {"to", 2}, {ST_PROPERTY_LABEL, sizeof ST_PROPERTY_LABEL - 1}};
@@ -279,9 +302,11 @@ static sluice_status list_inputs(rdf_import *import, sluice_error *err)
                                     .dialect = &dialect,
                                     .source = &stream->source,
                                     .remap = {.headings = edge_fields, .count = stream->is_shared ? 3 : 2},
-                                    .route = &stream->route};
+                                    .route = &stream->route,
+                                    .supplied.is_known = true};
     }
     inputs->remap = (wk_remap){.headings = import->fields.items, .count = (uint32_t)import->fields.count};
+    PF_TRY(list_supplied(import, &inputs->supplied, err));
     job->options.annotate = rdf_record_names;
     job->options.annotate_context = import;
     job->options.inputs = inputs;
@@ -443,38 +468,11 @@ void rdf_report(imp_job *job)
     warn_of(import, OP_WARN_FILE_CONVERTED, import->named_graphs,
             "the name of a triple's graph is dropped, since all graphs are joined into one");
     warn_of_losses(import);
-}
-
-static sluice_status hash_given_properties(const rdf_import *import, pf_number_map *hashes, sluice_error *err)
-{
-    for (size_t i = 0; i < import->terms.count; i++) {
-        const rdf_term *term = &import->terms.items[i];
-        if (term->text[0] != RDF_PROPERTY || term->triples == 0)
-            continue;
-        const uint64_t hash = pf_xxh64_of(term->name, strlen(term->name));
-        if (pf_number_map_find(hashes, hash) == PF_NO_POSITION)
-            PF_TRY(pf_number_map_add(hashes, hash, i, err));
-    }
-    return SLUICE_OK;
-}
-
-void rdf_filter_emptied(const imp_job *job, char *lines)
-{
-    pf_number_map given = {0};
-
-    if (lines && hash_given_properties(job->rdf, &given, NULL) == SLUICE_OK) { /* without memory, all lines stay */
-        char *kept = lines;
-        for (const char *line = lines, *next; *line; line = next) {
-            const char *name = line + strcspn(line, ".") + 1;
-            const size_t length = strcspn(name, "\n");
-            next = name + length + 1;
-            const bool is_hidden = name[0] == '_';
-            if (!is_hidden && pf_number_map_find(&given, pf_xxh64_of(name, length)) == PF_NO_POSITION)
-                kept = (char *)memmove(kept, line, (size_t)(next - line)) + (next - line);
-        }
-        *kept = '\0';
-    }
-    pf_number_map_free(&given);
+    if (import->has_cut_blank_node)
+        op_warn(
+            job->call, OP_WARN_BLANK_NODES_SPLIT,
+            "warning: numbered files share the label of a blank node, and each would get a node of its own; if they "
+            "are parts of one dump, join them into one file, as `cat` does");
 }
 
 void rdf_hint_at_blank_nodes(imp_job *job, sluice_error *err)

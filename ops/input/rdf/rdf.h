@@ -32,9 +32,7 @@ sluice_status rdf_check_request(const imp_job *job, sluice_error *err);
 /* For a job with `has_triples`, whose tables are open: reads them, and sets job->schema and job->options.inputs. It may be called
  * again, after the graph has changed. */
 sluice_status rdf_plan(imp_job *job, sluice_error *err);
-void rdf_report(imp_job *job); /* what it has decided, as notes */
-/* Of co_load_result.emptied, keeps the properties that the whole input lacks. Other losses are ordinary deletes of triples. */
-void rdf_filter_emptied(const imp_job *job, char *lines);
+void rdf_report(imp_job *job);                                 /* what it has decided, as notes */
 void rdf_hint_at_blank_nodes(imp_job *job, sluice_error *err); /* after --max-deleted has refused the load */
 void rdf_free(imp_job *job);                                   /* after the load, and before imp_close */
 

@@ -127,6 +127,8 @@ typedef struct rdf_file {
     uint64_t triples;
     uint64_t digest;      /* of its triples that have blank nodes; 0: none has */
     uint64_t scope, name; /* if it has a digest: see scopes.c */
+    uint64_t series;      /* a hash of its path without digits */
+    bool is_part;         /* the next or the previous file has that too */
 } rdf_file;
 
 typedef struct rdf_run {
@@ -169,8 +171,11 @@ typedef struct rdf_import {
     uint32_t label_field, extra_field; /* in the stream of nodes; 0: none */
     PF_ARRAY(wk_name) fields;          /* the names of all fields there */
     uint64_t nodes;
-    bool forgets_names; /* that the inputs do not use */
-    bool notes_scopes;  /* the commit replaces the notes of scopes.c */
+    bool forgets_names;              /* that the inputs do not use */
+    bool notes_scopes;               /* the commit replaces the notes of scopes.c */
+    PF_ARRAY(uint64_t) label_counts; /* of the blank nodes in parts, while group.c runs */
+    pf_number_map label_positions;
+    bool has_cut_blank_node; /* the triples of one seem to lie in several parts */
     rdf_finding malformed, named_graphs;
     struct rdf_losses { /* of stored nodes, in an upsert */
         uint64_t labels, values;

@@ -1,0 +1,253 @@
+/* See supplied.h. */
+#include "ops/input/import/supplied.h"
+#include "ops/input/import/recall.h"
+#include "ops/input/import/survey.h"
+#include "store/schema/grow.h"
+#include "store/schema/labels.h"
+
+#define SUPPLIED_BYTES_MAX 16384u /* of all names in one note; the properties of a wider file count as unknown */
+
+static sluice_status add_name(imp_job *job, imp_names *names, wk_name name, sluice_error *err)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (imp_equals(name, names->items[i]))
+            return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(&job->arena, names, 1, err));
+    names->items[names->count++] = imp_format(job, "%.*s", (int)name.length, name.text);
+    return SLUICE_OK;
+}
+
+static sluice_status add_text(imp_job *job, imp_names *names, const char *text, sluice_error *err)
+{
+    return add_name(job, names, (wk_name){text, strlen(text)}, err);
+}
+
+static bool is_endpoints_only(const st_type_def *type)
+{
+    return type->edge && type->identity == ST_EDGE_KEYED && type->key_count == (type->shared ? 1u : 0u);
+}
+
+static bool states_edge_key(imp_job *job, const st_type_def *edges)
+{
+    if (job->entries || job->exported)
+        return true;
+    if (edges->labeled && edges->labels.count > 0 && imp_choice(job, "edge-key", edges->labels.names[0]))
+        return true;
+    return imp_choice(job, "edge-key", edges->name) != NULL;
+}
+
+/* ---- remembering ---- */
+
+static sluice_status add_property(imp_job *job, wk_heading heading, imp_reading *reading, sluice_error *err)
+{
+    if (imp_has_word(&heading, "LABEL"))
+        return add_text(job, &reading->supplied, ST_PROPERTY_LABELS, err);
+    if (heading.name.length == 0 || imp_has_word(&heading, "IGNORE START_ID END_ID TYPE"))
+        return SLUICE_OK;
+    return add_name(job, &reading->supplied, heading.name, err);
+}
+
+static sluice_status add_columns(imp_job *job, const imp_table *table, imp_reading *reading, sluice_error *err)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        PF_TRY(add_property(job, imp_heading_of(table, i), reading, err));
+    return SLUICE_OK;
+}
+
+static sluice_status add_mapped(imp_job *job, const imp_mapping *mapping, imp_reading *reading, sluice_error *err)
+{
+    for (uint32_t i = 0; i < mapping->count; i++) {
+        const wk_heading heading = wk_heading_split(mapping->headings[i].text, mapping->headings[i].length);
+        if (!mapping->type->edge || !imp_is_one_of(heading.name.text, heading.name.length, "from to"))
+            PF_TRY(add_property(job, heading, reading, err));
+    }
+    return SLUICE_OK;
+}
+
+/* The labels of a file are known only if inference has seen each text of its column. Otherwise none is listed. */
+static sluice_status add_labels(imp_job *job, const imp_table *table, bool is_mapped, imp_reading *reading,
+                                sluice_error *err)
+{
+    const imp_source *source =
+        is_mapped && job->inference && !job->entries ? &job->inference->sources[table->number] : NULL;
+    bool is_known = source != NULL;
+    st_labels labels = {0};
+    sluice_status status = SLUICE_OK;
+    size_t kept = 0;
+
+    for (uint32_t i = 0; is_known && i < source->group_count; i++) {
+        const imp_group *group = source->groups[i];
+        is_known = !group->has_many_labels && !(table->sampled && group->type->has_row_labels);
+        IMP_EACH (const imp_text, text, group->edge ? NULL : group->label_texts)
+            PF_GOTO(status, done, imp_add_labels((wk_name){text->text, strlen(text->text)}, &labels, &is_known, err));
+    }
+    for (uint32_t i = 0; is_known && i < labels.count; i++)
+        PF_GOTO(status, done, add_text(job, &reading->supplied, imp_format(job, ":%s", labels.names[i]), err));
+    for (size_t i = 0; i < reading->supplied.count; i++)
+        if (is_known || reading->supplied.items[i][0] != ':')
+            reading->supplied.items[kept++] = reading->supplied.items[i];
+    reading->supplied.count = kept;
+done:
+    st_labels_free(&labels);
+    return status;
+}
+
+/* A later record of JSON may have a member that the first ones lack. If its type is new, that makes the import read all rows. */
+static bool has_seen_all_names(const imp_job *job, const imp_table *table, bool is_mapped)
+{
+    for (uint32_t i = 0; table->json && is_mapped && i < table->mapping_count; i++) {
+        const imp_mapping *mapping = &table->mappings[i];
+        if (mapping->as_is || (table->sampled && job->base && st_schema_find(job->base, mapping->type->name)))
+            return false;
+    }
+    return true;
+}
+
+/* Does an argument of --keep begin with the name of another input? */
+static bool is_for_other_input(const imp_job *job, const char *argument, const imp_reading *reading)
+{
+    const size_t length = strcspn(argument, ".");
+    const char *own = imp_reading_name(reading);
+
+    if (!argument[length] || !own || imp_equals((wk_name){argument, length}, own))
+        return false;
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (imp_equals((wk_name){argument, length}, table->given.type[0] ? table->given.type : table->stem))
+            return true;
+    return false;
+}
+
+static sluice_status observe_kept(imp_job *job, const imp_reading *earlier, imp_reading *reading, sluice_error *err)
+{
+    const op_value *stated = op_arg(job->call, "keep");
+
+    for (size_t i = 0; earlier && i < earlier->kept.count; i++)
+        PF_TRY(add_text(job, &reading->kept, earlier->kept.items[i], err));
+    for (uint64_t i = 0; i < stated->number; i++)
+        if (!is_for_other_input(job, stated->items[i], reading))
+            PF_TRY(add_text(job, &reading->kept, stated->items[i], err));
+    return SLUICE_OK;
+}
+
+sluice_status imp_inherit_supplied(imp_job *job, const imp_table *first, const imp_reading *earlier,
+                                   imp_reading *reading, sluice_error *err)
+{
+    const bool is_same_file = earlier && earlier->file == reading->file;
+    const bool replaces_all = imp_replaces_types(job) && !job->options.where;
+
+    PF_TRY(observe_kept(job, earlier, reading, err));
+    for (size_t i = 0; is_same_file && !replaces_all && i < earlier->filled.count; i++)
+        PF_TRY(imp_stored_types_add(&job->arena, &reading->filled, earlier->filled.items[i], err));
+    if (!is_same_file || (replaces_all && !first->json))
+        return SLUICE_OK;
+    reading->knows_supplied = earlier->knows_supplied;
+    for (size_t i = 0; i < earlier->supplied.count; i++)
+        PF_TRY(add_text(job, &reading->supplied, earlier->supplied.items[i], err));
+    return SLUICE_OK;
+}
+
+static int compare_names(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_mapped, imp_reading *reading,
+                                   sluice_error *err)
+{
+    size_t bytes = 0;
+
+    if (!is_mapped || (part->mapping_count > 0 && part->mappings->as_is))
+        PF_TRY(add_columns(job, part, reading, err));
+    for (uint32_t i = 0; is_mapped && i < part->mapping_count; i++) {
+        const imp_mapping *mapping = &part->mappings[i];
+        if (mapping->if_missing)
+            continue;
+        PF_TRY(add_mapped(job, mapping, reading, err));
+        reading->has_guessed_key |= imp_has_guessed_key(job, mapping->type);
+    }
+    PF_TRY(add_labels(job, part, is_mapped, reading, err));
+    PF_ARRAY_SORT(&reading->supplied, compare_names); /* so that another order of columns changes no note */
+    reading->knows_supplied |= has_seen_all_names(job, part, is_mapped);
+    for (size_t i = 0; i < reading->supplied.count; i++)
+        bytes += strlen(reading->supplied.items[i]) + sizeof "\"\",";
+    if (bytes > SUPPLIED_BYTES_MAX) {
+        reading->supplied.count = 0;
+        reading->knows_supplied = false;
+    }
+    return SLUICE_OK;
+}
+
+/* ---- recalling ---- */
+
+static sluice_status add_keep(imp_job *job, const char *argument, sluice_error *err)
+{
+    co_load_options *options = &job->options;
+    const char **items;
+
+    for (uint32_t i = 0; i < options->keep_count; i++)
+        if (strcmp(options->keep[i], argument) == 0)
+            return SLUICE_OK;
+    IMP_NEW(job, items, options->keep_count + 1);
+    for (uint32_t i = 0; i < options->keep_count; i++)
+        items[i] = options->keep[i];
+    items[options->keep_count++] = argument;
+    options->keep = items;
+    options->recalled_keep_count++;
+    return SLUICE_OK;
+}
+
+sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err)
+{
+    input->supplied = (co_load_supplied){reading->knows_supplied, reading->supplied.items, reading->supplied.count};
+    input->has_guessed_key = reading->has_guessed_key;
+    for (size_t i = 0; job->options.mode == CO_LOAD_SYNC && i < reading->kept.count; i++)
+        PF_TRY(add_keep(job, reading->kept.items[i], err));
+    return SLUICE_OK;
+}
+
+bool imp_has_guessed_key(imp_job *job, const st_type_def *edges)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    if (!is_endpoints_only(edges) || states_edge_key(job, edges))
+        return false;
+    if (!job->base || !st_schema_find(job->base, edges->name))
+        return true;
+    const imp_reading *latest = NULL;
+    for (size_t i = 0; record && i < record->readings.count; i++) {
+        const imp_reading *reading = &record->readings.items[i];
+        const bool has_type = reading->type ? strcmp(reading->type->name, edges->name) == 0
+                                            : imp_stored_types_have(&reading->filled, edges->name);
+        if (has_type && (!latest || reading->order > latest->order))
+            latest = reading;
+    }
+    return latest && latest->has_guessed_key;
+}
+
+static bool has_declared_property(const st_type_def *type)
+{
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const st_property *property = &type->properties[i];
+        if (!st_type_key_has(type, i) && !st_property_is_hidden(property) && !st_property_is_inferred(property))
+            return true;
+    }
+    return false;
+}
+
+bool imp_is_made_from_endpoints(const imp_job *job, const char *node)
+{
+    const imp_record *record = imp_recalled_record(job);
+    const st_type_def *type = record ? st_schema_find(record->schema, node) : NULL;
+    bool is_implied = false;
+
+    if (!type || type->key_count != 1 || st_has_generated_key(type))
+        return false;
+    for (size_t i = 0; i < record->readings.count; i++) {
+        const imp_reading *reading = &record->readings.items[i];
+        if (reading->type == type || imp_stored_types_have(&reading->filled, node))
+            return false;
+        if (imp_stored_types_have(&reading->implied, node)) /* --create-nodes may also have added to another's type */
+            is_implied |= !reading->creates_nodes || !has_declared_property(type);
+    }
+    return is_implied;
+}

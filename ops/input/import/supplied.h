@@ -1,0 +1,30 @@
+/*
+ * What the earlier versions of a file gave to the graph, as the record has it (record.h): properties, and rows of several types.
+ * A sync may remove only that. Whatever else its input lacks was written by others, and stays (worker/load/keep.h).
+ *
+ * A file that replaces rows and has a header row lists its properties anew. Other imports add to the list, since they remove
+ * nothing, or may not have seen all names.
+ */
+#ifndef OPS_INPUT_IMPORT_SUPPLIED_H
+#define OPS_INPUT_IMPORT_SUPPLIED_H
+
+#include "ops/input/import/record.h"
+
+/* ---- for remember.c. `earlier` may be NULL. ---- */
+
+/* Begins the members `supplied`, `kept`, `filled` and `has_guessed_key` of the reading of a first part. */
+sluice_status imp_inherit_supplied(imp_job *job, const imp_table *first, const imp_reading *earlier,
+                                   imp_reading *reading, sluice_error *err);
+sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_mapped, imp_reading *reading,
+                                   sluice_error *err);
+
+/* ---- for the load ---- */
+
+/* Gives an input what its reading knows, and a sync the remembered arguments of --keep. */
+sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err);
+/* Has an import chosen the key of these edges itself, now or earlier? */
+bool imp_has_guessed_key(imp_job *job, const st_type_def *edges);
+/* Did imports make this node type from endpoints, and never from a file of its own? */
+bool imp_is_made_from_endpoints(const imp_job *job, const char *node);
+
+#endif

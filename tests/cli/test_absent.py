@@ -1,0 +1,285 @@
+#!/usr/bin/env python3
+"""A write changes only what its input mentions: syncs, upserts, deletes and repeated imports."""
+
+import json
+
+from support.program import ProgramTest, Result, main
+
+SMALL_STEPS = {"SLUICE_TEST_SLICE": "2", "SLUICE_TEST_RANGE": "2"}
+
+
+class Base(ProgramTest):
+    def put(self, name: str, *lines: object) -> str:
+        texts = [line if isinstance(line, str) else json.dumps(line) for line in lines]
+        return self.write(name, "".join(text + "\n" for text in texts))
+
+    def ask(self, statement: str) -> list[str]:
+        return sorted(self.done("query", "G", statement, "--format", "csv").out.splitlines()[1:])
+
+    def imports(self, *words: str) -> Result:
+        return self.done("import", "G", *words, "--strict")
+
+    def sync(self, *words: str) -> Result:
+        return self.imports(*words, "--mode", "sync")
+
+    def refusal(self, command: str, *words: str) -> str:
+        return self.refused(4, command, "G", *words, "--strict").err
+
+    def commits(self) -> str:
+        return self.done("log", "G", "--json").out
+
+
+class Syncs(Base):
+    def import_shops(self, name: str, *rows: object) -> None:
+        self.imports(self.put(name, *rows), "--open")
+        self.ask("MATCH (s:Shop) SET s.rating = 5, s:Vip")
+
+    def test_what_the_file_never_supplied_stays(self) -> None:
+        self.import_shops("Shop.csv", "id,city", "1,Oslo", "2,")
+        before = self.commits()
+        self.sync("Shop.csv")
+        self.assertEqual(self.commits(), before)
+        for number, name in enumerate(("Shop.csv", ":Shop=Shop.csv", "Shop=Shop.csv")):
+            self.put("Shop.csv", "id,city", "1,Oslo", f"2,Rome{number}")
+            self.sync(name)
+            self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", f"Rome{number},5"])
+        self.load(":Shop=" + self.put("other.csv", "id", "1", "2"), "--mode", "sync", "--strict")
+        self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", "Rome2,5"])
+
+    def test_a_vanished_column_is_refused_until_it_is_kept(self) -> None:
+        self.import_shops("Shop.csv", "id,city,staff", "1,Oslo,3", "2,Bergen,4")
+        self.put("Shop.csv", "id,city", "1,Oslo", "2,Rome")
+        for words in (["Shop.csv"], ["Shop.csv", "--evolve"], [":Shop=Shop.csv", "--evolve"]):
+            self.assertRegex(self.refusal("import", *words, "--mode", "sync"), r"(?s)staff.*--keep.*--allow")
+        self.sync("Shop.csv", "--evolve", "--keep", "staff")
+        self.put("Shop.csv", "id,city", "1,Bonn", "2,Rome")
+        self.sync("Shop.csv")
+        self.assertEqual(self.ask("MATCH (s:Shop) RETURN s.city, s.staff, s.rating"), ["Bonn,3,5", "Rome,4,5"])
+        self.assertIn("--keep staff", self.done("imports", "show", "G").out)
+
+    def test_a_permission_removes_only_the_vanished_column_and_only_once(self) -> None:
+        self.import_shops("Shop.csv", "id,city,staff", "1,Oslo,3", "2,Bergen,")
+        self.put("Shop.csv", "id,city", "1,Oslo", "2,Rome")
+        self.sync("Shop.csv", "--allow", "values-removed")
+        self.assertEqual(self.ask("MATCH (s:Shop) RETURN s.city, s.staff, s.rating"), ["Oslo,,5", "Rome,,5"])
+        self.ask("MATCH (s:Shop) SET s.staff = 1")
+        self.put("Shop.csv", "id,name", "1,a", "2,b")
+        refusal = self.refusal("import", "Shop.csv", "--mode", "sync", "--evolve")
+        self.assertIn("Shop.city", refusal)
+        self.assertNotIn("Shop.staff", refusal)
+
+    def test_an_absent_member_is_null_only_while_another_record_has_it(self) -> None:
+        self.import_shops("Shop.jsonl", {"id": 1, "city": "Oslo"}, {"id": 2, "city": "Rome"}, {"id": 3})
+        for name in ("Shop.jsonl", ":Shop=Shop.jsonl"):
+            self.ask("MATCH (s:Shop) SET s.city = 'Bonn'")
+            self.put("Shop.jsonl", {"id": 1, "city": "Oslo"}, {"id": 2}, {"id": 3})
+            self.sync(name)
+            self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.id, s.city, s.rating"), ["1,Oslo,5", "2,,5", "3,,5"])
+            self.put("Shop.jsonl", {"id": 1}, {"id": 2}, {"id": 3})
+            self.assertIn("Shop.city", self.refusal("import", name, "--mode", "sync"))
+
+    def test_json_of_unknown_origin_must_say_what_stays(self) -> None:
+        self.import_shops("Shop.csv", "id,city", "1,Oslo")
+        words = ["Shop=" + self.put("other.jsonl", {"id": 1, "city": "Rome"}), "--mode", "sync"]
+        self.assertIn("Shop.rating", self.refusal("load", *words))
+        self.load(*words, "--keep", "rating", "--strict")
+        self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Rome,5"])
+
+    def test_a_column_of_labels_replaces_only_its_own(self) -> None:
+        self.import_shops("n.csv", "id:ID,:LABEL", "a,Shop;New", "b,Shop", "c,Shop")
+        before = self.commits()
+        self.sync("n.csv")
+        self.assertEqual(self.commits(), before)
+        self.sync(self.put("n.csv", "id:ID,:LABEL", "a,Shop", "b,Shop;New", "c,Shop"))
+        self.assertEqual(self.ask("MATCH (s:Shop:Vip) RETURN s.id, s:New"), ["a,false", "b,true", "c,false"])
+        self.clean()
+
+    def test_rows_go_with_the_last_of_their_label(self) -> None:
+        self.put("m.csv", "id:ID,:LABEL", "x,Road")
+        self.imports(self.put("n.csv", "id:ID,:LABEL", "a,Shop", "b,Town", "c,Shop"), "m.csv")
+        self.sync(self.put("n.csv", "id:ID,:LABEL", "a,Shop", "c,Shop"))
+        self.assertEqual(self.ask("MATCH (n) RETURN n.id"), ["a", "c", "x"])
+
+    def test_nodes_from_endpoints_keep_their_properties(self) -> None:
+        self.imports(self.put("PLAYED.csv", "from,to,rank", "Peru,Fiji,1", "Fiji,Chad,2"), "--open")
+        self.ask("MATCH (n) SET n.rank = 7")
+        self.sync(self.put("PLAYED.csv", "from,to,rank", "Peru,Fiji,1", "Fiji,Chad,2", "Chad,Mali,3"))
+        self.assertEqual(self.ask("MATCH (n) RETURN n.id, n.rank"), ["Chad,7", "Fiji,7", "Mali,", "Peru,7"])
+        self.sync(self.put("PLAYED.csv", "from,to,rank", "Fiji,Chad,2", "Chad,Mali,3"))
+        self.assertEqual(self.ask("MATCH (n) RETURN n.id, n.rank"), ["Chad,7", "Fiji,7", "Mali,"])
+
+    def test_a_changed_edge_without_a_key_keeps_its_properties(self) -> None:
+        self.imports(self.put("PAID.csv", "from,to,amount", "a,b,10", "b,a,20", "b,a,30"), "--open")
+        self.ask("MATCH ()-[r]->() SET r.seen = true")
+        for amount, name in enumerate(("PAID.csv", "[:PAID]=PAID.csv")):
+            self.put("PAID.csv", "from,to,amount", f"a,b,{amount}", "b,a,20", "b,a,30")
+            self.sync(name)
+            expected = [f"{amount},true", "20,true", "30,true"]
+            self.assertEqual(self.ask("MATCH ()-[r]->() RETURN r.amount, r.seen"), expected)
+            self.put("PAID.csv", "from,to,amount", f"a,b,{amount}", "b,a,20", "b,a,31")
+            self.assertIn("PAID.seen", self.refusal("import", name, "--mode", "sync"))
+        self.clean()
+
+    def test_a_vanished_foreign_key_takes_its_edges_along_only_if_allowed(self) -> None:
+        self.put("City.csv", "id,name", "1,Oslo")
+        self.put("Shop.csv", "id,city_id,staff", "0,,1", *(f"{i},1,1" for i in range(1, 30)))
+        self.imports("City.csv", "Shop.csv", "--link", "Shop.city_id=City")
+        self.put("Shop.csv", "id,staff", *(f"{i},2" for i in range(30)))
+        self.assertIn("Shop.city_id", self.refusal("import", "Shop.csv", "--mode", "sync"))
+        self.sync("Shop.csv", "--keep", "city_id", "--branch", "kept", "--create-branch")
+        self.assertEqual(self.done("count", "G", "Shop_city_id", "--branch", "kept").out, "29\n")
+        self.sync("Shop.csv", "--allow", "values-removed")
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), ["0"])
+
+
+class Limits(Base):
+    def rows_of(self, count: int) -> str:
+        return self.put("P.csv", "id,n", *(f"{i},x" for i in range(count)))
+
+    def test_a_sync_deletes_at_most_half_or_ten(self) -> None:
+        self.imports(self.rows_of(100), "--open")
+        self.rows_of(49)
+        for name in ("P=P.csv", ":P=P.csv"):
+            for command in ("import", "load"):
+                self.assertRegex(self.refusal(command, name, "--mode", "sync"), "(?s)51 of 100.*--max-deleted")
+        self.sync(self.rows_of(50))
+        self.sync(self.rows_of(12), "--max-deleted", "100%")
+        self.assertIn("11 of 12", self.refusal("import", self.rows_of(1), "--mode", "sync"))
+        self.sync(self.rows_of(2))
+
+    def test_rows_without_a_key_count_by_their_net_loss(self) -> None:
+        self.imports(self.put("E.csv", "from,to,w", *(f"a,b,{i}" for i in range(40))))
+        self.sync(self.put("E.csv", "from,to,w", *(f"a,b,{i}" for i in range(100, 140))))
+        self.put("E.csv", "from,to,w", *(f"a,b,{i}" for i in range(19)))
+        self.assertIn("21 of 40", self.refusal("import", "E.csv", "--mode", "sync"))
+
+    def test_an_overwrite_needs_rows(self) -> None:
+        self.imports(self.rows_of(3), "--open")
+        self.ask("CREATE (:P:Other {id: 9, n: 'y'})")
+        for file in (self.put("P.jsonl"), self.put("P.csv", "id,n")):
+            for name in ("P", ":P"):
+                self.assertIn("--max-deleted", self.refusal("load", f"{name}={file}", "--mode", "overwrite"))
+        self.load("P=P.csv", "--mode", "overwrite", "--max-deleted", "100%")
+        self.assertEqual(self.ask("MATCH (p:P) RETURN count(*)"), ["0"])
+
+
+class Upserts(Base):
+    SCHEMA = {
+        "nodes": {
+            "P": {
+                "key": "id",
+                "properties": {
+                    "id": "int64",
+                    "age": "int64",
+                    "city": "string?",
+                    "state": {"type": "string?", "default": "new"},
+                },
+            }
+        }
+    }
+
+    def people(self) -> list[str]:
+        return self.ask("MATCH (p:P) RETURN p.id, p.age, p.city, p.state")
+
+    def test_partial_rows_apply_in_order(self) -> None:
+        self.init({**self.SCHEMA, "open": True})
+        self.put("ages.csv", "id,age", *(f"{i},{i}" for i in range(9)))
+        self.put("cities.csv", "id,city", *(f"{i},c{i}" for i in reversed(range(9))))
+        self.put("more.jsonl", {"id": 1, "state": "paid", "age": 5}, {"id": 1, "city": None}, {"id": 1, "age": 6})
+        expected = [f"{i},{i},c{i},new" if i != 1 else "1,6,,paid" for i in range(9)]
+        for name in ("P", ":P"):
+            for flags, env in (((), {}), (("--on-error", "skip"), {}), (("--workers", "2"), SMALL_STEPS)):
+                with self.subTest(name=name, flags=flags):
+                    inputs = [f"{name}={file}" for file in ("ages.csv", "cities.csv", "more.jsonl")]
+                    self.done("load", "G", *inputs, "--mode", "upsert", "--strict", *flags, env=env)
+                    self.assertEqual(self.people(), expected)
+                    self.ask("MATCH (p:P) DELETE p")
+        self.clean()
+
+    def test_partial_rows_apply_to_properties_without_a_column(self) -> None:
+        self.done("init", "G", "--open")
+        self.ask("CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+        self.put("p.jsonl", {"id": 1, "a": 1, "b": 2}, {"id": 2, "a": "x"}, {"id": 1, "a": [1]}, {"id": 1, "c": 3})
+        self.load(":P=p.jsonl", "--mode", "upsert", "--strict")
+        self.assertEqual(self.ask("MATCH (p:P {id: 1}) RETURN p.a, p.b, p.c"), ["[1],2,3"])
+
+    def test_a_mapping_leaves_absent_members_alone(self) -> None:
+        self.init(self.SCHEMA)
+        self.load("P=" + self.put("p.csv", "id,age,city,state", "1,30,Oslo,paid"))
+        self.write("P.json", [{"id": 1, "city": "Rome"}, {"id": 2, "age": 3, "state": "old"}, {"id": 3, "age": 4}])
+        self.imports("P.json", "--mode", "upsert")
+        self.assertEqual(self.people(), ["1,30,Rome,paid", "2,3,,old", "3,4,,new"])
+
+    def test_an_empty_field_is_null_and_an_absent_one_the_default(self) -> None:
+        self.init(self.SCHEMA)
+        self.load("P=" + self.put("p.csv", "id,age,state", "1,1,paid", "2,2,"))
+        self.load("P=" + self.put("p.csv", "id,age", "3,3"))
+        self.write("P.json", [{"id": 4, "age": 4, "state": None}, {"id": 5, "age": 5}])
+        self.imports("P.json")
+        self.load("P=" + self.put("p.csv", "id,state", "1,"), "--mode", "upsert")
+        self.assertEqual(self.people(), ["1,1,,", "2,2,,", "3,3,,new", "4,4,,", "5,5,,new"])
+
+    def test_a_guessed_key_unites_no_different_edges(self) -> None:
+        self.put("PAID.csv", "from,to,amount", "a,b,10", "a,b,20")
+        self.assertRegex(self.refusal("import", "PAID.csv", "--mode", "upsert"), "PAID.csv:3: .*--edge-key")
+        self.imports(self.put("PAID.csv", "from,to,amount", "a,b,10", "a,b,10"), "--mode", "upsert")
+        self.put("PAID.csv", "from,to,amount", "b,a,1", "b,a,2")
+        self.assertIn("--edge-key", self.refusal("import", "PAID.csv", "--mode", "upsert"))
+        self.imports("PAID.csv", "--mode", "upsert", "--edge-key", "PAID=")
+        self.imports(self.put("PAID.csv", "from,to,amount", "b,a,3", "b,a,4"), "--mode", "upsert")
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN r.amount"), ["10", "4"])
+
+    def test_endpoints_unite_no_different_relationships(self) -> None:
+        self.imports(self.put("P.csv", "id,n", "a,1", "b,2"), "--open")
+        self.put("paid.csv", "from,to,amount", "a,b,10", "a,b,20")
+        self.assertIn("edges-united", self.refusal("load", "[:PAID]=paid.csv", "--mode", "upsert"))
+
+
+class Deletes(Base):
+    def test_every_given_column_must_match(self) -> None:
+        self.imports(self.put("P.csv", "id,n", "a,1", "b,2"), "--open")
+        self.put("all.csv", "from,to,amount,note", "a,b,10,x", "a,b,10,y", "a,b,20,x", "a,b,,x", "b,a,10,x")
+        self.imports("TYPED=all.csv")
+        self.load("[:LOOSE]=all.csv")
+        for name, label in (("TYPED", "TYPED"), ("[:LOOSE]", "LOOSE")):
+            with self.subTest(name=name):
+                words = [f"{name}=gone.csv", "--mode", "delete"]
+                amounts = f"MATCH ()-[r:{label}]->() RETURN r.amount, r.note"
+                self.put("gone.csv", "from,to,amount", "a,b,11")
+                self.assertIn("NOT_FOUND", self.run_program("load", "G", *words).err)
+                self.put("gone.csv", "from,to,amount", "a,b,10", "a,b,", "a,b,10")
+                self.load(*words)
+                self.assertEqual(self.ask(amounts), ["10,x", "20,x"])
+                self.put("gone.csv", "from,to", "a,b")
+                self.load(*words)
+                self.assertEqual(self.ask(amounts), ["10,x"])
+        self.clean()
+
+
+class Repeats(Base):
+    def test_an_import_without_a_mode_doubles_nothing(self) -> None:
+        self.imports(self.put("KNOWS.csv", "from,to,since", *(f"p{i},p{i + 1},{i}" for i in range(100))), "--open")
+        for name in ("KNOWS.csv", "[:KNOWS]=KNOWS.csv"):
+            self.assertRegex(self.refusal("import", name), "KNOWS.*--mode sync.*--mode insert")
+        self.imports(self.put("KNOWS-2.csv", "from,to,since", *(f"p{i},p{i + 1},{-i}" for i in range(100))))
+        self.imports("KNOWS.csv", "--mode", "insert")
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), ["300"])
+
+    def test_nor_nodes_without_a_key(self) -> None:
+        self.put("Event.csv", "name,size", "a,1", "a,1", "b,2", "b,")
+        self.imports("Event.csv", "--key", "Event=", "--open")
+        self.imports(":Visit=Event.csv")
+        for name in ("Event=Event.csv", ":Visit=Event.csv"):
+            self.assertIn("rows-may-repeat", self.refusal("import", name))
+        self.imports("Event=" + self.put("more.csv", "name,size", "a,1", "a,2", "b,3"))
+
+    def test_blank_nodes_that_span_parts_are_refused(self) -> None:
+        triples = ["<urn:a> <urn:address> _:b .", '_:b <urn:city> "Oslo" .']
+        parts = [self.put(f"dump-{i}.nt", triple) for i, triple in enumerate(triples)]
+        self.assertIn("blank-nodes-split", self.refusal("import", *parts))
+        self.imports(*(self.put(f"dump-{i}.nt", *triples) for i in range(2)))
+        self.assertEqual(self.ask("MATCH ()-[:address]->(b) RETURN b.city"), ["Oslo", "Oslo"])
+
+
+if __name__ == "__main__":
+    main()
