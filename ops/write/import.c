@@ -119,9 +119,15 @@ static sluice_status find_receipt(import_run *run, sluice_error *err)
     return imp_identify(run->job, err);
 }
 
+static sluice_status decide_and_compare(imp_job *job, bool samples, sluice_error *err)
+{
+    PF_TRY(imp_decide(job, samples, err));
+    return job->inference ? imp_compare_with_record(job->inference, err) : SLUICE_OK;
+}
+
 static sluice_status decide_tables(import_run *run, sluice_error *err)
 {
-    return run->job->entries ? SLUICE_OK : imp_decide(run->job, run->samples, err);
+    return run->job->entries ? SLUICE_OK : decide_and_compare(run->job, run->samples, err);
 }
 
 /* After a key conflict, the plan is worth loading only if another writer has inserted some of its missing nodes. */
@@ -438,11 +444,10 @@ static void add_hints(imp_job *job, sluice_status status, sluice_error *err)
         extend_hint(job, remembered, err);
     if (is_unfit && imp_evolves(job))
         extend_hint(job, "if the value is right, change the property's type with `schema apply`", err);
-    const op_value *links = imp_option(job, "link");
+    const imp_named_choice *link = imp_seek_choice(job->choices.named, "link");
     const bool names_label = status == SLUICE_INVALID_NAME && imp_names_label(job);
-    if (names_label && job->base && links->number > 0)
-        pf_hint(err, "the link %s needs a type for every input; import the label in a command of its own",
-                links->items[0]);
+    if (names_label && job->base && link)
+        pf_hint(err, "the link %s needs a type for every input; import the label in a command of its own", link->item);
     else if (names_label)
         pf_hint(err, "%srun `sluice load GRAPH :LABEL=FILE`; or remove the colon to declare a type",
                 job->base ? "to load under a label, "
@@ -500,7 +505,7 @@ static sluice_status write_plan(imp_job *job, sluice_error *err)
     op_call *call = job->call;
     const char *path = op_text(call, "plan-out");
 
-    PF_TRY(imp_decide(job, false, err));
+    PF_TRY(decide_and_compare(job, false, err));
     imp_report(job);
     PF_TRY(op_warnings_check(call, err));
     PF_TRY(imp_plan_indent(job, &call->document, err));

@@ -147,12 +147,14 @@ static sluice_status parse_link(imp_job *job, const char *option, imp_bound_link
 static sluice_status list_links(imp_job *job, imp_bound_link **ret_links, size_t *ret_count, sluice_error *err)
 {
     const imp_record *record = imp_recalled_record(job);
-    const op_value *chosen = imp_option(job, "link");
 
     *ret_count = 0;
-    IMP_NEW(job, *ret_links, record->links.count + chosen->number + 1);
-    for (uint64_t i = 0; i < chosen->number; i++)
-        PF_TRY(parse_link(job, chosen->items[i], &(*ret_links)[(*ret_count)++], err));
+    IMP_NEW(job, *ret_links, record->links.count + imp_option(job, "link")->number + 1);
+    IMP_EACH_CHOICE (choice, job, "link") {
+        imp_bound_link *link = &(*ret_links)[(*ret_count)++];
+        PF_TRY(parse_link(job, choice->item, link, err));
+        link->is_stated = choice->origin == IMP_STATED;
+    }
     for (size_t i = 0; job->as_loaded && i < record->links.count; i++) {
         const imp_stored_link *link = &record->links.items[i];
         if (link->member == 0 && !imp_has_input_for(job, link->edges))
@@ -296,6 +298,7 @@ static sluice_status add_table(imp_job *job, const edge_writer *writer, const ch
     imp_table *table = &job->tables[job->table_count];
     *table =
         (imp_table){.number = job->table_count++, .stem = name, .format = WK_FORMAT_CSV, .bound_link = writer->link};
+    imp_settle_table(job, table, NULL);
     table->dialect = imp_extracted_dialect(writer->table);
     table->dialect.no_header = false;
     table->given =
@@ -318,7 +321,7 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
     if (strchr(link->column, ','))
         return refuse_link(table, link, "so it can have only one column", NULL, err);
     writer.to = imp_match_column(table, link->column);
-    if (writer.to == IMP_NONE && (job->as_loaded || imp_is_recalled(job, "link", link->option)))
+    if (writer.to == IMP_NONE && !link->is_stated)
         return SLUICE_OK;
     if (writer.to == IMP_NONE)
         return refuse_link(table, link, "the file lacks its column", NULL, err);
@@ -361,7 +364,7 @@ bool imp_may_bind_edges(const imp_job *job)
     if (!record || job->entries || job->exported || job->has_triples || job->options.mode == CO_LOAD_DELETE)
         return false;
     if (!job->as_loaded)
-        return imp_option(job, "link")->given || imp_option(job, "endpoints")->given;
+        return imp_has_choices(job, "link") || imp_has_choices(job, "endpoints");
     for (const imp_stored_link *link = record->links.items; link < record->links.items + record->links.count; link++) {
         const bool has_generated_key =
             st_has_generated_key(link->node) || st_has_generated_key(&record->schema->types[link->edges->to]);
@@ -391,7 +394,7 @@ sluice_status imp_bind_edges(imp_job *job, sluice_error *err)
             PF_TRY(mark_endpoints(job, &job->tables[t], choice, err));
     }
     for (const imp_bound_link *link = links; link < links + count; link++) {
-        bool is_used = job->as_loaded || imp_is_recalled(job, "link", link->option);
+        bool is_used = !link->is_stated;
         for (uint32_t t = 0; t < given; t++) {
             if (!link->ends[0] || !imp_names_rows_of(job, t, link->ends[0]))
                 continue;

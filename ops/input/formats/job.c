@@ -39,16 +39,11 @@ sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code
     return imp_fail_with(table, &fault, err);
 }
 
-const op_value *imp_request(const imp_job *job)
-{
-    return job->recalled ? job->recalled : job->call->values;
-}
-
 const op_value *imp_option(const imp_job *job, const char *name)
 {
     static const op_value absent;
     int index = op_field_index(job->call->op, name);
-    return index < 0 ? &absent : &(job->assumed ? job->assumed : imp_request(job))[index];
+    return index < 0 ? &absent : &job->call->values[index];
 }
 
 bool imp_replaces_types(const imp_job *job)

@@ -56,8 +56,23 @@ typedef struct imp_column {
     st_type marked_type;
 } imp_column;
 
+typedef struct imp_choices {           /* of one input: stated, else remembered (ops/input/import/choices.h) */
+    const struct imp_reading *earlier; /* the record of its file, or an empty one */
+    bool has_delimiter;                /* even if that leaves one column */
+    bool has_header_rows;              /* as --header says */
+    bool shares_first_header;
+    bool creates_nodes, omits_dangling, drops_duplicates;
+} imp_choices;
+
+typedef struct imp_job_choices { /* of the whole import */
+    struct imp_named_choice *named;
+    const char *label; /* the column; NULL */
+    bool opens, shares_types;
+} imp_job_choices;
+
 typedef struct imp_table {
     co_load_input given; /* its type is "" unless the user named one */
+    imp_choices choices;
     uint32_t number;
     bool is_one_of_several; /* inputs of the request */
     const char *stem;       /* of its file name */
@@ -187,7 +202,8 @@ typedef struct imp_task {         /* what a worker has made for the caller so fa
 
 struct imp_job {
     op_call *call;
-    co_load_options options;   /* of the request; after imp_split, of the load */
+    co_load_options options; /* of the request; after imp_split, of the load */
+    imp_job_choices choices;
     bool as_loaded;            /* a load without a plan: the inputs are named and read as by `load` */
     bool schema_only;          /* that, or --infer: the files are meant for a load without a plan */
     bool meets_links;          /* a load's inputs have columns of recorded links (import/link_inputs.c) */
@@ -210,11 +226,9 @@ struct imp_job {
     st_tree *tree;
     struct imp_inference *inference;
     struct imp_inquiry *inquiry; /* of imp_decide */
-    op_value *assumed;           /* the request, with the answers that imp_decide assumes */
     struct imp_recall *recall;   /* what the record applies (ops/input/import/recall.h); NULL: nothing */
     struct imp_looks *looks;     /* of the tables (ops/input/import/signs.h); NULL: not examined */
     st_schema *recalled_schema;  /* into which that points */
-    const op_value *recalled;    /* the request, with the choices of `recall` */
     const char *summary;         /* of imp_summarize, like the next two */
     uint64_t loaded[2];          /* nodes, edges */
     uint64_t unconnected;        /* UINT64_MAX: not counted */
@@ -259,7 +273,6 @@ struct imp_job {
 
 /* ---- job.c ---- */
 
-const op_value *imp_request(const imp_job *job); /* by position in the operation's fields */
 void imp_close(imp_job *job);
 void imp_forget_moves(imp_job *job); /* frees job->options.moved */
 void imp_forget_steps(imp_job *job); /* before job->base or job->schema changes */

@@ -42,7 +42,7 @@ static bool is_made_from_endpoints(const imp_inference *in, const imp_type *node
 static bool may_be_created(const imp_inference *in, const imp_type *node)
 {
     IMP_EACH (const imp_group, group, in->groups)
-        if (imp_creates_nodes(in->job, group->source->table, node))
+        if (imp_creates_nodes(group->source->table, node))
             return true;
     return false;
 }

@@ -50,7 +50,7 @@ static sluice_status check_piece(void *context, imp_piece *piece, sluice_error *
 /* The loader's input as a table without columns. */
 static void describe_input(const imp_table *source, const co_load_input *given, imp_table *table)
 {
-    *table = (imp_table){*given, source->number, .format = source->format, .input = source->input};
+    *table = (imp_table){*given, source->choices, source->number, .format = source->format, .input = source->input};
     table->input.remap = given->remap;
     if (!given->remap.extracted)
         return;

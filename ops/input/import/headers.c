@@ -33,7 +33,7 @@ static sluice_status check_delimiter(imp_job *job, imp_table *table, bool has_ow
         (void)imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
                        imp_format(job, "choose one, for example: --delimiter '%c'", table->dialect.rival), &question,
                        "the delimiter may be '%c' or '%c'", table->dialect.delimiter, table->dialect.rival);
-    else if (inner && !imp_states_delimiter(job, table))
+    else if (inner && !table->choices.has_delimiter)
         (void)imp_fail(
             table, 1, SLUICE_INPUT_SYNTAX,
             imp_format(job, "if that is several columns, add: --delimiter '%c'; if it is one: --delimiter ,", *inner),
@@ -150,8 +150,8 @@ static const imp_table *list_owners(imp_job *job)
     const imp_table *first = NULL;
 
     for (uint32_t i = job->table_count; i-- > 0;)
-        if (imp_shares_first_header(job, &job->tables[i]) ||
-            (is_header_file(&job->tables[i]) && !job->schema_only && !imp_states_headers(job, &job->tables[i]))) {
+        if (job->tables[i].choices.shares_first_header ||
+            (is_header_file(&job->tables[i]) && !job->schema_only && !job->tables[i].choices.has_header_rows)) {
             job->tables[i].next_owner = first;
             first = &job->tables[i];
         }
@@ -159,11 +159,11 @@ static const imp_table *list_owners(imp_job *job)
 }
 
 /* The table whose header row names this one's columns. */
-static const imp_table *header_owner(const imp_job *job, const imp_table *owners, const imp_table *table)
+static const imp_table *header_owner(const imp_table *owners, const imp_table *table)
 {
     for (const imp_table *other = owners; other; other = other->next_owner)
         if (are_parts(other, table) &&
-            (imp_shares_first_header(job, table) || strcmp(other->columns[0].heading, table->columns[0].heading) != 0))
+            (table->choices.shares_first_header || strcmp(other->columns[0].heading, table->columns[0].heading) != 0))
             return other;
     return table;
 }
@@ -254,30 +254,29 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
     job->sets += 2;
     for (imp_table *table = job->tables; table < end; table++) {
         if (table->format == WK_FORMAT_CSV)
-            PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(job, owners, table) == table,
-                                   err));
-        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table))
+            PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(owners, table) == table, err));
+        if (table->format == WK_FORMAT_CSV && imp_had_no_header(table))
             PF_TRY(try_as_header(job, table, err));
         if (table->json) {
             PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, .with_malformed = true}, err));
             table->count = 0;
         }
-        doubt |= table->format == WK_FORMAT_CSV && !imp_states_headers(job, table) && !table->dialect.no_header &&
+        doubt |= table->format == WK_FORMAT_CSV && !table->choices.has_header_rows && !table->dialect.no_header &&
                  !imp_has_usual_name(job, table);
     }
     for (imp_table *table = job->tables; doubt && job->table_count > 1 && table < end; table++)
         if (!table->doubt)
             PF_TRY(imp_collect_first_rows(job, table, values, err));
     for (imp_table *table = job->tables; table < end; table++) {
-        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table) && !table->dialect.no_header)
+        if (table->format == WK_FORMAT_CSV && imp_had_no_header(table) && !table->dialect.no_header)
             PF_TRY(check_for_new_header(job, table, values, err));
         if (table->format != WK_FORMAT_CSV || table->dialect.no_header || table->doubt)
             continue;
-        const imp_table *owner = header_owner(job, owners, table);
+        const imp_table *owner = header_owner(owners, table);
         bool header = true;
         if (owner != table)
             PF_TRY(borrow_header(job, table, owner, err));
-        else if (!imp_states_headers(job, table) && !imp_had_header(job, table))
+        else if (!table->choices.has_header_rows && !imp_had_header(job, table))
             PF_TRY(decide_header(job, table, values, find_sibling(job, table, table) != NULL, &header, err));
         if (!header)
             PF_TRY(set_header(job, table, false, err));

@@ -55,6 +55,7 @@ typedef struct imp_bound_link {     /* between nodes that are found by their uni
     const char *column, *to_column; /* the latter may be NULL */
     const char *label;              /* of the edges */
     char form;
+    bool is_stated; /* so it must fit some input */
 } imp_bound_link;
 
 /* ---- link_items.c ---- */

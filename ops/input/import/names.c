@@ -56,16 +56,6 @@ bool imp_ends_in_id(const char *name)
                           (name[length - 3] >= 'a' && name[length - 2] == 'I' && (name[length - 1] | 32) == 'd'));
 }
 
-const char *imp_choice(const imp_job *job, const char *field, const char *type)
-{
-    const op_value *list = imp_option(job, field);
-    size_t length = strlen(type);
-    for (uint64_t i = 0; i < list->number; i++)
-        if (strncmp(list->items[i], type, length) == 0 && list->items[i][length] == '=')
-            return list->items[i] + length + 1;
-    return NULL;
-}
-
 void imp_chosen_columns(imp_job *job, const char *choice, const char *ret_names[2])
 {
     ret_names[0] = ret_names[1] = NULL;

@@ -18,6 +18,7 @@ static void accept_json(imp_job *job, co_load_input *input)
 
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
 {
+    PF_TRY(imp_state_choices(job, err));
     PF_TRY(imp_list_inputs(job, expand && !job->call->hosted, expand && !job->schema_only, err));
     job->options.dialect.infers = !job->schema_only || (!job->options.dialect.no_header && !job->as_loaded);
     if (imp_option(job, "plan")->given)
@@ -52,6 +53,7 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
     job->table_count = count;
     for (uint32_t i = 0; i < count; i++) {
         job->tables[i] = (imp_table){.given = inputs[i], .number = i};
+        imp_settle_table(job, &job->tables[i], imp_recalled_reading(job, &job->tables[i]));
         pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
         PF_TRY(imp_table_begin(job, &job->tables[i], &job->spec.inputs[i], err));
     }

@@ -19,7 +19,6 @@ typedef struct imp_recall {
     imp_record record;
     recalled_input *inputs;
     uint32_t input_count;
-    op_value values[OP_FIELDS_MAX];
     bool infers;
 } imp_recall;
 
@@ -269,16 +268,6 @@ static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_
 
 /* ---- what the record cannot supply ---- */
 
-static bool is_chosen(const op_value *list, uint64_t first, uint64_t end, const char *item)
-{
-    const size_t length = strcspn(item, "=") + 1;
-
-    for (uint64_t i = first; i < end; i++)
-        if (strncmp(list->items[i], item, length) == 0)
-            return true;
-    return false;
-}
-
 static const char *name_of(const imp_table *table)
 {
     return table->given.type[0] ? table->given.type : table->stem;
@@ -288,7 +277,6 @@ static const char *name_of(const imp_table *table)
 static void warn_of_unrecorded_links(imp_job *job, const st_type_def *node)
 {
     const imp_record *record = &job->recall->record;
-    const op_value *links = imp_option(job, "link");
     char word[PF_WORD_BYTES], source[PF_WORD_BYTES];
 
     for (uint32_t i = 0; node && i < node->property_count; i++) {
@@ -299,7 +287,7 @@ static void warn_of_unrecorded_links(imp_job *job, const st_type_def *node)
             continue;
         const char *column = imp_format(job, "%s.%s", node->name, node->properties[i].name);
         const char *choice = imp_format(job, "%s=%s", column, record->schema->types[edges->to].name);
-        if (!is_chosen(links, 0, links->number, choice))
+        if (!imp_find_choice(job, "link", column))
             op_warn(
                 job->call, OP_WARN_LINK_UNRECORDED,
                 "warning: the graph remembers no link for the edges %s, so they stay as they are; if they come from "
@@ -342,22 +330,6 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
 
 /* ---- choices ---- */
 
-/* The request's own choice for that name wins. */
-static sluice_status add_choice(imp_job *job, const char *field, const char *item, sluice_error *err)
-{
-    op_value *list = &job->recall->values[op_field_index(job->call->op, field)];
-    const char **items;
-
-    if (is_chosen(list, 0, list->number, item))
-        return SLUICE_OK;
-    IMP_NEW(job, items, list->number + 1);
-    for (uint64_t i = 0; i < list->number; i++)
-        items[i] = list->items[i];
-    items[list->number] = item;
-    *list = (op_value){.given = true, .items = items, .number = list->number + 1};
-    return SLUICE_OK;
-}
-
 /* One choice covers all files of a name, so each of them must have the columns. Those of JSON are not known yet. */
 static bool all_have_columns(imp_job *job, const char *name, const char *const columns[2])
 {
@@ -367,26 +339,6 @@ static bool all_have_columns(imp_job *job, const char *name, const char *const c
     return true;
 }
 
-/* A request that repeats the types of the endpoints, and names no columns, gets the remembered ones. */
-static sluice_status complete_choice(imp_job *job, const char *name, const imp_stored_endpoints *ends,
-                                     sluice_error *err)
-{
-    op_value *list = &job->recall->values[op_field_index(job->call->op, "endpoints")];
-    const char **items;
-
-    if (!ends->types[0] || !ends->columns[0])
-        return SLUICE_OK;
-    const char *types = imp_format(job, "%s=%s,%s", name, ends->types[0]->name, ends->types[1]->name);
-    IMP_NEW(job, items, list->number + 1);
-    for (uint64_t i = 0; i < list->number; i++) {
-        items[i] = list->items[i];
-        if (strcmp(items[i], types) == 0)
-            items[i] = imp_format(job, "%s=%s", name, imp_endpoints_choice(&job->recall->record, ends));
-    }
-    list->items = items;
-    return SLUICE_OK;
-}
-
 static sluice_status recall_endpoints(imp_job *job, const imp_table *table, imp_stored_endpoints ends,
                                       sluice_error *err)
 {
@@ -394,14 +346,18 @@ static sluice_status recall_endpoints(imp_job *job, const imp_table *table, imp_
 
     if (ends.columns[0] && !all_have_columns(job, name_of(table), ends.columns))
         ends.columns[0] = ends.columns[1] = NULL;
-    PF_TRY(complete_choice(job, name, &ends, err));
-    if (imp_is_requested(job, "endpoints", table->stem))
+    const char *item = imp_format(job, "%s=%s", name, imp_endpoints_choice(&job->recall->record, &ends));
+    imp_named_choice *stated = imp_find_choice(job, "endpoints", name);
+    /* A request that repeats the types of the endpoints, and names no columns, gets the remembered ones. */
+    if (stated && ends.types[0] &&
+        strcmp(stated->item, imp_format(job, "%s=%s,%s", name, ends.types[0]->name, ends.types[1]->name)) == 0)
+        stated->item = stated->settled = item;
+    if (imp_is_stated(job, "endpoints", table->stem))
         return SLUICE_OK;
     if (!ends.types[0] && !ends.columns[0])
         return SLUICE_OK;
     job->recall->infers = true;
-    return add_choice(job, "endpoints",
-                      imp_format(job, "%s=%s", name, imp_endpoints_choice(&job->recall->record, &ends)), err);
+    return imp_remember_choice(job, "endpoints", item, NULL, err);
 }
 
 static sluice_status recall_reading(imp_job *job, const imp_table *table, const imp_reading *reading, sluice_error *err)
@@ -411,10 +367,12 @@ static sluice_status recall_reading(imp_job *job, const imp_table *table, const 
     for (size_t i = 0; i < reading->endpoints.count; i++)
         PF_TRY(recall_endpoints(job, table, reading->endpoints.items[i], err));
     for (size_t i = 0; i < reading->keyed.count; i++)
-        PF_TRY(add_choice(job, "key", imp_key_choice(&recall->record, reading->keyed.items[i].type), err));
+        PF_TRY(
+            imp_remember_choice(job, "key", imp_key_choice(&recall->record, reading->keyed.items[i].type), NULL, err));
     for (size_t i = 0; i < reading->numbered.count; i++) {
         const imp_stored_type *nodes = &reading->numbered.items[i];
-        PF_TRY(add_choice(job, "positions", imp_format(job, "%s=%u", nodes->type->name, nodes->first_position), err));
+        PF_TRY(imp_remember_choice(job, "positions", imp_format(job, "%s=%u", nodes->type->name, nodes->first_position),
+                                   NULL, err));
     }
     recall->infers |= reading->numbered.count > 0 || reading->implied.count > 0 || reading->creates_nodes ||
                       reading->drops_duplicates;
@@ -469,11 +427,17 @@ static bool may_hold_nodes(const imp_job *job, const imp_table *table, const imp
 
 static sluice_status recall_link(imp_job *job, const imp_stored_link *link, sluice_error *err)
 {
+    imp_named_choice *added;
+    bool has_sources = false;
+
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        if (may_hold_nodes(job, table, link)) {
-            job->recall->infers = true;
-            return add_choice(job, "link", imp_link_choice(&job->recall->record, link), err);
-        }
+        has_sources |= may_hold_nodes(job, table, link);
+    if (!has_sources)
+        return SLUICE_OK;
+    job->recall->infers = true;
+    PF_TRY(imp_remember_choice(job, "link", imp_link_choice(&job->recall->record, link), &added, err));
+    if (added)
+        added->has_guessed_form = link->is_form_guessed;
     return SLUICE_OK;
 }
 
@@ -485,8 +449,6 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
         return SLUICE_OK;
     if (job->call->op != &op_import_def || job->entries || job->exported) /* their links come from link_inputs.c */
         return SLUICE_OK;
-    memcpy(recall->values, job->call->values, sizeof recall->values);
-    job->recalled = recall->values;
     for (size_t i = 0; i < recall->record.links.count; i++)
         if (recall->record.links.items[i].member == 0)
             PF_TRY(recall_link(job, &recall->record.links.items[i], err));
@@ -505,7 +467,7 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 
-/* ---- for inference ---- */
+/* ---- what the record says of a file ---- */
 
 const imp_reading *imp_recalled_reading(const imp_job *job, const imp_table *table)
 {
@@ -513,60 +475,10 @@ const imp_reading *imp_recalled_reading(const imp_job *job, const imp_table *tab
     return input && input->stored ? &input->reading : NULL;
 }
 
-static const imp_reading *reading_of(const imp_job *job, const imp_table *table)
-{
-    static const imp_reading none;
-    return job->recall ? &job->recall->inputs[table->number].reading : &none;
-}
-
 const char *imp_recalled_stem(const imp_job *job, const imp_table *table)
 {
     const char *stem = job->recall ? job->recall->inputs[table->number].stem : NULL;
     return stem ? stem : table->stem;
-}
-
-const char *imp_label_column(const imp_job *job, const imp_table *table)
-{
-    const char *stated = imp_option(job, "label")->text, *recalled = reading_of(job, table)->label;
-
-    if (!recalled || (stated && imp_column_find(table, stated, 0) != IMP_NONE))
-        return stated;
-    const uint32_t column =
-        imp_column_find(table, recalled, 0) == IMP_NONE ? imp_match_column(table, recalled) : IMP_NONE;
-    return column == IMP_NONE ? recalled : table->columns[column].name;
-}
-
-bool imp_omits_dangling(const imp_job *job, const imp_table *table)
-{
-    return imp_option(job, "omit-dangling")->given || reading_of(job, table)->omits_dangling;
-}
-
-bool imp_drops_duplicates(const imp_job *job, const imp_table *table)
-{
-    return imp_option(job, "drop-duplicates")->given || reading_of(job, table)->drops_duplicates;
-}
-
-bool imp_creates_nodes(const imp_job *job, const imp_table *table, const imp_type *node)
-{
-    const imp_reading *reading = reading_of(job, table);
-
-    return imp_option(job, "create-nodes")->given || reading->creates_nodes ||
-           (node ? !node->first && imp_stored_types_have(&reading->implied, node->name) : reading->implied.count > 0);
-}
-
-bool imp_states_delimiter(const imp_job *job, const imp_table *table)
-{
-    return job->options.dialect.delimiter || reading_of(job, table)->has_one_column;
-}
-
-bool imp_states_headers(const imp_job *job, const imp_table *table)
-{
-    return imp_option(job, "header")->given || reading_of(job, table)->header >= IMP_HEADER_EACH;
-}
-
-bool imp_shares_first_header(const imp_job *job, const imp_table *table)
-{
-    return job->options.dialect.header_first_only || reading_of(job, table)->header == IMP_HEADER_FIRST;
 }
 
 static bool resembles_property(const st_type_def *type, const imp_table *table, uint32_t column)
@@ -603,20 +515,14 @@ bool imp_is_remembered_column(const imp_job *job, const imp_reading *reading, co
     return is_known;
 }
 
-bool imp_has_stated_endpoints(const imp_job *job, const imp_table *table, const char *label)
-{
-    const imp_stored_endpoints *ends = imp_find_endpoint_columns(reading_of(job, table), label);
-    return ends && ends->are_stated;
-}
-
 bool imp_is_detected_again(const imp_job *job, const imp_table *table)
 {
     return job->recall && job->recall->inputs[table->number].is_detected;
 }
 
-bool imp_had_no_header(const imp_job *job, const imp_table *table)
+bool imp_had_no_header(const imp_table *table)
 {
-    const imp_reading *reading = reading_of(job, table);
+    const imp_reading *reading = table->choices.earlier;
     return reading->dialect.no_header && !reading->has_stated_no_header && !table->dialect.columns;
 }
 
@@ -624,7 +530,7 @@ bool imp_remembers_header(const imp_job *job, const imp_table *table)
 {
     const imp_table *first = job->tables;
 
-    if (reading_of(job, table)->header != IMP_HEADER_FOUND)
+    if (table->choices.earlier->header != IMP_HEADER_FOUND)
         return false;
     while (job->recall->inputs[first->number].stored != job->recall->inputs[table->number].stored)
         first++;
@@ -637,17 +543,11 @@ bool imp_had_header(const imp_job *job, const imp_table *table)
 {
     uint32_t known = 0;
 
-    if (reading_of(job, table)->header != IMP_HEADER_FOUND)
+    if (table->choices.earlier->header != IMP_HEADER_FOUND)
         return false;
     for (uint32_t i = 0; i < table->count && known < 2; i++)
-        known += imp_is_remembered_column(job, reading_of(job, table), table, i);
+        known += imp_is_remembered_column(job, table->choices.earlier, table, i);
     return known == 2 || (known == 1 && imp_remembers_header(job, table));
-}
-
-bool imp_is_recalled(const imp_job *job, const char *field, const char *item)
-{
-    const op_value *all = job->recalled ? &job->recalled[op_field_index(job->call->op, field)] : NULL;
-    return all && is_chosen(all, op_number(job->call, field), all->number, item);
 }
 
 uint32_t imp_count_recalled_links(const imp_job *job, const char *edges)
@@ -658,23 +558,6 @@ uint32_t imp_count_recalled_links(const imp_job *job, const char *edges)
         count += job->recall->record.links.items[i].member == 0 &&
                  strcmp(job->recall->record.links.items[i].edges->name, edges) == 0;
     return count;
-}
-
-bool imp_is_requested(imp_job *job, const char *field, const char *name)
-{
-    const op_value *list = op_arg(job->call, field);
-    return list->given && is_chosen(list, 0, list->number, imp_format(job, "%s=", name));
-}
-
-bool imp_requests_endpoint_columns(imp_job *job, const char *name)
-{
-    const op_value *list = op_arg(job->call, "endpoints");
-    const char *prefix = imp_format(job, "%s=", name);
-
-    for (uint64_t i = 0; i < list->number; i++)
-        if (strncmp(list->items[i], prefix, strlen(prefix)) == 0 && strchr(list->items[i] + strlen(prefix), ':'))
-            return true;
-    return false;
 }
 
 const char *imp_describe_remembered_spelling(imp_job *job)

@@ -181,7 +181,7 @@ static void observe_syntax(const recording *r, const imp_table *first, const wk_
     if (lacks_header && reading->header != IMP_HEADER_UNKNOWN &&
         !reading->has_stated_no_header) /* one file has lost its header row */
         return;
-    if (!lacks_header && reading->has_stated_no_header && !imp_states_headers(r->job, first))
+    if (!lacks_header && reading->has_stated_no_header && !first->choices.has_header_rows)
         return;
     kept->no_header = lacks_header;
     if (!lacks_header)
@@ -190,7 +190,7 @@ static void observe_syntax(const recording *r, const imp_table *first, const wk_
         kept->columns = found->columns;
         kept->short_rows |= found->short_rows;
     }
-    if (!imp_states_headers(r->job, first))
+    if (!first->choices.has_header_rows)
         reading->header = found->no_header || has_header_file ? IMP_HEADER_UNKNOWN : IMP_HEADER_FOUND;
 }
 
@@ -225,8 +225,8 @@ static sluice_status add_endpoints(const recording *r, const imp_group *group, c
     const imp_table *table = group->source->table;
     const bool has_types = choice ? choice[0] != ':' : group->source->group_count == 1;
     imp_stored_endpoints ends = {.label = label,
-                                 .are_stated = imp_requests_endpoint_columns(r->job, group->type->name) ||
-                                               imp_requests_endpoint_columns(r->job, table->stem)};
+                                 .are_stated = imp_states_endpoint_columns(r->job, group->type->name) ||
+                                               imp_states_endpoint_columns(r->job, table->stem)};
     size_t at = 0;
 
     for (int end = 0; end < 2; end++) {
@@ -303,7 +303,7 @@ static sluice_status observe_mappings(const recording *r, const imp_table *table
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         const st_type_def *type = stored_type(r, m->type->name);
-        if (!m->type->edge && imp_is_requested(r->job, "key", m->type->name))
+        if (!m->type->edge && imp_is_stated(r->job, "key", m->type->name))
             PF_TRY(imp_stored_types_add(arena, &reading->keyed, (imp_stored_type){type, 0}, err));
         reading->omits_dangling |= m->omits_dangling && !r->job->entries;
         if (m->if_missing)

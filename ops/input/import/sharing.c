@@ -146,7 +146,7 @@ static bool names_types(imp_inference *in)
     bool names = false;
 
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-        names |= imp_option(in->job, fields[i])->given;
+        names |= imp_has_choices(in->job, fields[i]);
     IMP_EACH (const imp_group, group, in->groups)
         for (int end = 0; group->edge && end < 2; end++) {
             const wk_heading heading = imp_heading_of(group->source->table, group->ends[end]);

@@ -387,8 +387,8 @@ bool imp_have_names_moved(const imp_signs *a, const imp_signs *b)
 
 bool imp_states_order(imp_job *job, const imp_table *table, const char *name)
 {
-    return job->options.dialect.columns || imp_requests_endpoint_columns(job, table->stem) ||
-           (name && imp_requests_endpoint_columns(job, name));
+    return job->options.dialect.columns || imp_states_endpoint_columns(job, table->stem) ||
+           (name && imp_states_endpoint_columns(job, name));
 }
 
 static const char *suggest_order(imp_job *job, const imp_table *table, const imp_reading *reading)

@@ -7,6 +7,7 @@
 #ifndef OPS_INPUT_IMPORT_SURVEY_H
 #define OPS_INPUT_IMPORT_SURVEY_H
 
+#include "ops/input/import/choices.h"
 #include "ops/input/import/import.h"
 #include "ops/input/passes/pass.h"
 #include "ops/input/passes/stored.h"
@@ -76,7 +77,8 @@ typedef struct imp_type {
 
 typedef struct imp_link { /* edges from each node to those that one of its properties refers to (links.h) */
     struct imp_link *next;
-    const char *option; /* as it was given; NULL in a suggestion */
+    const imp_named_choice *choice; /* NULL in a suggestion */
+    const char *option;             /* its item, before the values have completed it */
     imp_type *source, *target;
     imp_property *property;
     imp_property *members[ST_KEY_MEMBERS_MAX]; /* if several give a composite key: all of them, in its order */
@@ -187,7 +189,6 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
 const char *imp_type_name(imp_inference *in, imp_group *group);
 /* The columns that a value of --endpoints names; NULL for an endpoint without one. */
 void imp_chosen_columns(imp_job *job, const char *choice, const char *ret_names[2]);
-const char *imp_choice(const imp_job *job, const char *field, const char *type); /* VALUE of --field TYPE=VALUE; NULL */
 
 /* first_row.c */
 bool imp_names_columns(const imp_job *job, const imp_table *table); /* its headings name endpoints, or are all usual */

@@ -3,7 +3,6 @@
  * and each warning names the option that does.
  */
 #include "ops/input/import/links.h"
-#include "ops/input/import/recall.h"
 #include "ops/input/infer/questions.h"
 #include "worker/ingest/padding.h"
 #include <inttypes.h>
@@ -89,8 +88,8 @@ static sluice_status check_loops(imp_inference *in, const imp_type *type, sluice
     bool has_other_edge = type->rows < LOOPS_AT_LEAST;
     char word[PF_WORD_BYTES];
 
-    if (imp_requests_endpoint_columns(in->job, type->name) ||
-        imp_has_stated_endpoints(in->job, type->first->source->table, type->name))
+    if (imp_states_endpoint_columns(in->job, type->name) ||
+        imp_had_stated_endpoints(type->first->source->table, type->name))
         return SLUICE_OK;
     IMP_EACH (imp_group, group, in->groups) {
         has_other_edge |= group->type == type && !may_have_loops(group);
@@ -129,5 +128,5 @@ sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
     IMP_EACH (const imp_type, type, in->types)
         if (type->edge && type->first)
             PF_TRY(check_loops(in, type, err));
-    return imp_compare_with_record(in, err);
+    return SLUICE_OK;
 }

@@ -4,7 +4,6 @@
  * A column such as source_type must not contradict that type. Before an endpoint counts as missing, references.c looks for another
  * column that it refers to.
  */
-#include "ops/input/import/recall.h"
 #include "ops/input/infer/questions.h"
 #include "ops/input/infer/type_list.h"
 
@@ -268,7 +267,7 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
         PF_TRY(imp_find_reference(in, &(imp_reference){group, end, wanted, 0, NULL}, &found, err));
     if (found)
         return imp_end_step(job, err);
-    if (!job->schema_only && whole && (!listed || imp_creates_nodes(job, group->source->table, NULL)))
+    if (!job->schema_only && whole && (!listed || imp_creates_nodes(group->source->table, NULL)))
         return imply_nodes(in, group, end, wanted ? wanted : "Node", e, err);
     return ask_for_type(in, group, end, wanted, err);
 }
@@ -496,7 +495,7 @@ static bool is_detached(imp_inference *in, const imp_group *group)
     for (int end = 0; end < 2; end++) {
         const endpoint *e = &group->endpoints[end];
         const imp_type *node = e->candidates->node;
-        bool listed = node->rows || (node->known && !imp_creates_nodes(in->job, group->source->table, node));
+        bool listed = node->rows || (node->known && !imp_creates_nodes(group->source->table, node));
         if (e->found || !e->missing.shown || !listed || chosen_type(in, group, end))
             return false;
     }
@@ -551,7 +550,7 @@ static sluice_status decide(imp_inference *in, imp_group *group, int end, sluice
     const imp_table *table = group->source->table;
     const char *column = table->columns[group->ends[end]].name, *names = "";
     const candidate best = *best_candidate(e);
-    bool create = (imp_creates_nodes(job, table, best.node) || e->candidates->node->implied) && !best.node->numbered;
+    bool create = (imp_creates_nodes(table, best.node) || e->candidates->node->implied) && !best.node->numbered;
     bool numbered = false;
     uint32_t kept = 0;
     char word[PF_WORD_BYTES];
@@ -631,7 +630,7 @@ static bool needs_probe(const imp_job *job, const imp_group *group)
         return is_open(group);
     bool checked = !group->type->known || job->options.skip_bad_rows || group->endpoints[0].candidates->node->first ||
                    group->endpoints[1].candidates->node->first;
-    return is_open(group) || imp_creates_nodes(job, group->source->table, NULL) || (!job->sampled && checked);
+    return is_open(group) || imp_creates_nodes(group->source->table, NULL) || (!job->sampled && checked);
 }
 
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)

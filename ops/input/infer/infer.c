@@ -4,7 +4,6 @@
 #include "ops/input/infer/infer.h"
 #include "ops/input/import/again.h"
 #include "ops/input/import/links.h"
-#include "ops/input/import/recall.h"
 #include "ops/input/infer/type_list.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
@@ -115,9 +114,9 @@ static sluice_status put_edge_type(imp_inference *in, st_json *json, const char 
 static sluice_status put_schema(imp_inference *in, st_json *json, sluice_error *err)
 {
     op_put_object(json, "schema");
-    if (imp_option(in->job, "open")->given)
+    if (in->job->choices.opens)
         op_put_bool(json, "open", true);
-    if (imp_option(in->job, "shared-types")->given)
+    if (in->job->choices.shares_types)
         op_put_bool(json, "shared_types", true);
     if (in->job->shared_labels.count > 0)
         st_labels_write(json, "shared_labels", &in->job->shared_labels);
@@ -259,13 +258,13 @@ static void put_link_mappings(imp_job *job, st_json *json, const imp_group *grou
         op_put_text(json, "items", imp_form_text(job, link->form));
     if (link->column)
         op_put_text(json, "to_column", link->column);
-    if (imp_omits_dangling(job, group->source->table) && link->target->key_count == 1 &&
+    if (group->source->table->choices.omits_dangling && link->target->key_count == 1 &&
         imp_is_stored(link->target->key[0]) && (link->column || !link->target->implied))
         op_put_bool(json, "omit_dangling", true);
     op_put_object(json, "columns");
     put_endpoint(job, json, columns, "from", link->source, &from);
     put_endpoint(job, json, columns, "to", link->target, &to);
-    end_mapping(json, imp_drops_duplicates(job, group->source->table));
+    end_mapping(json, group->source->table->choices.drops_duplicates);
 }
 
 static void put_mappings(imp_inference *in, st_json *json, const imp_group *group)
@@ -273,7 +272,7 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
     const imp_table *table = group->source->table;
     const imp_type *type = group->type;
     const imp_pair nodes = {.name = type->name}, *first = group->pairs ? group->pairs : &nodes;
-    bool distinct = imp_drops_duplicates(in->job, table);
+    bool distinct = table->choices.drops_duplicates;
 
     for (int end = 0; group->pairs && end < 2; end++) {
         bool implied = first->ends[end]->implied;
@@ -474,16 +473,14 @@ void imp_report(imp_job *job)
 /* An option that applies to nothing is a mistake. */
 static sluice_status check_choices(imp_inference *in, const char *field, const char *form, sluice_error *err)
 {
-    const op_value *list = imp_option(in->job, field);
-
-    for (uint64_t i = 0; i < list->number; i++) {
-        const char *item = list->items[i], *value = item + strcspn(item, "=") + 1;
+    IMP_EACH_CHOICE (choice, in->job, field) {
+        const char *item = choice->item, *value = item + strcspn(item, "=") + 1;
         bool ends = strcmp(field, "endpoints") == 0, edges = ends || strcmp(field, "edge-key") == 0, used = false;
         IMP_EACH (const imp_group, group, in->groups)
             if (group->edge == edges)
                 used |= imp_choice(in->job, field, group->type->name) == value ||
                         (ends && imp_choice(in->job, field, group->source->table->stem) == value);
-        if ((!used && !imp_is_recalled(in->job, field, item)) || (ends && !strchr(value, ',')))
+        if ((!used && choice->origin != IMP_REMEMBERED) || (ends && !strchr(value, ',')))
             return pf_fail_private(
                 err, SLUICE_USAGE, "an option fits no input", "--%s %s: expected %s; %s", field, item, form,
                 imp_list_types(in, edges, imp_format(in->job, "%.*s", (int)strcspn(item, "="), item)));
@@ -493,7 +490,7 @@ static sluice_status check_choices(imp_inference *in, const char *field, const c
 
 static sluice_status check_options(imp_inference *in, sluice_error *err)
 {
-    const char *label = imp_option(in->job, "label")->text;
+    const char *label = in->job->choices.label;
     bool found = !label;
 
     for (uint32_t i = 0; i < in->job->table_count && !found; i++)

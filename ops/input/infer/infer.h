@@ -1,6 +1,7 @@
 /*
  * Inference: from tables to a plan. The rules are listed in docs/reference/import-rules.md and table-shapes.md.
  *
+ *   import/choices.c  what is stated or remembered, and so not guessed
  *   import/names.c    conventions: what the names of files and columns mean
  *   import/headers.c  which files have a header row or an envelope
  *   import/groups.c   rows -> groups
@@ -13,7 +14,6 @@
  *   edge_keys.c       the keys of edges
  *   import/evolve.c   what the types of the graph must allow
  *   checks.c          signs that the result is not what the user meant
- *   compare.c         what differs from earlier imports
  *   infer.c           the plan's text, and the report
  */
 #ifndef OPS_INPUT_INFER_INFER_H
@@ -51,9 +51,6 @@ sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, imp_relianc
 
 /* checks.c */
 sluice_status imp_check_decisions(imp_inference *in, sluice_error *err); /* calls imp_add_finding */
-
-/* compare.c */
-sluice_status imp_compare_with_record(imp_inference *in, sluice_error *err); /* likewise */
 
 /* false_edges.c */
 sluice_status imp_find_false_edges(imp_inference *in, sluice_error *err); /* may set in->again */

@@ -1,11 +1,10 @@
 /*
  * The links that --link TYPE.COLUMN=TARGET[.COLUMN][[FORM]][:EDGE] or --link TYPE.COLUMN,COLUMN=TARGET[:EDGE] asks for.
  *
- * What the flag leaves open is settled by the values (link_search.c), and written back into the request, so that the
+ * What the flag leaves open is settled by the values (link_search.c), and written back into the choice, so that the
  * same link can be stated in full. Once the graph has a link, the values no longer change the column that it refers to.
  * A link never changes the key of its target, unless that has none.
  */
-#include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
 #include "ops/input/infer/link_search.h"
 #include "ops/input/infer/type_list.h"
@@ -116,7 +115,7 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
     }
     if (!link->property && link->source && strchr(name + strlen(link->source->name), ','))
         PF_TRY(find_members(job, link, name + strlen(link->source->name) + 1, err));
-    if (!link->property && imp_is_recalled(job, "link", link->option))
+    if (!link->property && link->choice->origin == IMP_REMEMBERED)
         return SLUICE_OK;
     if (!link->property && link->source)
         return refuse(
@@ -137,9 +136,9 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
     return SLUICE_OK;
 }
 
-static bool creates_targets(const imp_job *job, const imp_link *link)
+static bool creates_targets(const imp_link *link)
 {
-    return imp_creates_nodes(job, link->source->first->source->table, link->target);
+    return imp_creates_nodes(link->source->first->source->table, link->target);
 }
 
 /* A type that is in no input is made of the references. */
@@ -155,7 +154,7 @@ static sluice_status add_target(imp_inference *in, const char *text, imp_link *l
                       imp_format(job, "expected TYPE.COLUMN=TYPE, where both types are nodes; %s",
                                  imp_list_types(in, false, name)),
                       NULL, err);
-    if (!creates_targets(job, link))
+    if (!creates_targets(link))
         return refuse(link->option,
                       imp_format(job, "there is no node type %s; %s", name, imp_list_types(in, false, name)),
                       "add its file, or --create-nodes to make a node of each value", err);
@@ -359,17 +358,17 @@ static sluice_status create_targets(imp_inference *in, imp_link *link, const imp
 }
 
 /* Under a sample, a plain foreign key is left to the loader. If that fails, the import starts again with all rows. */
-static bool is_plain(const imp_job *job, const imp_link *link)
+static bool is_plain(const imp_link *link)
 {
     return !link->column && !link->form && link->target->key_count == 1 && !link->target->implied &&
-           link->property->type == link->target->key[0]->type && !creates_targets(job, link);
+           link->property->type == link->target->key[0]->type && !creates_targets(link);
 }
 
 /* So is a link whose column and form the record names. */
-static bool is_settled_by_record(const imp_job *job, const imp_link *link)
+static bool is_settled_by_record(const imp_link *link)
 {
     return link->form && link->source->known && link->target->known && link->target->key_count == 1 &&
-           imp_is_recalled(job, "link", link->option) && !link->target->implied && !creates_targets(job, link);
+           link->choice->origin == IMP_REMEMBERED && !link->target->implied && !creates_targets(link);
 }
 
 /* If the graph has this link and the flag names no column, the link refers to the same column as before. */
@@ -404,7 +403,7 @@ static bool may_match_by_chance(const imp_link *link, const imp_lookup *other)
 
 static bool expects_missing_nodes(const imp_job *job, const imp_link *link)
 {
-    return job->options.skip_bad_rows || imp_omits_dangling(job, link->source->first->source->table);
+    return job->options.skip_bad_rows || link->source->first->source->table->choices.omits_dangling;
 }
 
 /* Another column fits better than the key. If the request provides for missing keys, the references may be just that. */
@@ -413,7 +412,7 @@ static bool may_be_missing_keys(const imp_job *job, const imp_link *link, const 
     if (!found->stated.lookup)
         return false;
     if (is_stored)
-        return expects_missing_nodes(job, link) || creates_targets(job, link);
+        return expects_missing_nodes(job, link) || creates_targets(link);
     return expects_missing_nodes(job, link) && (found->stated.hits || may_match_by_chance(link, found->other.lookup));
 }
 
@@ -458,21 +457,14 @@ static sluice_status settle_members(imp_job *job, imp_link *link, sluice_error *
 }
 
 /* An earlier import has only seen no list. Where a list would silently become one node or no edge, the values decide again. */
-static void reopen_guessed_form(const imp_job *job, imp_link *link)
+static void reopen_guessed_form(imp_link *link)
 {
-    const imp_record *record = imp_recalled_record(job);
-
-    if (!imp_is_recalled(job, "link", link->option))
+    if (!link->choice->has_guessed_form)
         return;
-    for (const imp_stored_link *stored = record->links.items; stored < record->links.items + record->links.count;
-         stored++) {
-        if (!stored->is_form_guessed || strcmp(imp_link_choice(record, stored), link->option) != 0)
-            continue;
-        link->names_form = false;
-        if (link->property->type == ST_STRING &&
-            (creates_targets(job, link) || imp_omits_dangling(job, link->source->first->source->table)))
-            link->form = IMP_FORM_NONE;
-    }
+    link->names_form = false;
+    if (link->property->type == ST_STRING &&
+        (creates_targets(link) || link->source->first->source->table->choices.omits_dangling))
+        link->form = IMP_FORM_NONE;
 }
 
 static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err)
@@ -484,21 +476,21 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
 
     if (link->member_count > 0)
         return settle_members(job, link, err);
-    reopen_guessed_form(job, link);
+    reopen_guessed_form(link);
     /* These endpoints are arrays of a key's members, or row ids. */
     if (!link->column && !link->form && (node->key_count > 1 || (node->known && !node->key_count)))
         return SLUICE_OK;
     PF_TRY(follow_stored_link(job, link, &is_stored, err));
-    if (job->sampled && is_plain(job, link)) {
+    if (job->sampled && is_plain(link)) {
         link->form = link->label ? IMP_FORM_ONE : IMP_FORM_NONE;
         return SLUICE_OK;
     }
-    if (job->sampled && is_settled_by_record(job, link))
+    if (job->sampled && is_settled_by_record(link))
         return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
     PF_TRY(imp_search_link(in, link, IMP_ALL_ROWS, &found, err));
     const imp_trial *trial = &found.stated;
-    const bool creates = node->implied || creates_targets(job, link);
+    const bool creates = node->implied || creates_targets(link);
     const bool key_fails = trial->hits * 9 <= trial->misses;
     if (found.other.lookup && (key_fails || found.other.misses == 0)) {
         if (may_be_missing_keys(job, link, &found, is_stored)) {
@@ -522,7 +514,7 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
                            imp_usual_form(link->source, link->property) == IMP_FORM_ONE && !trial->has_empty_text &&
                            !link->form && !link->column && !link->label && !creates;
     link->form = is_simple ? (char)IMP_FORM_NONE : trial->form;
-    PF_TRY(imp_restate(job, "link", source_of(job, link), imp_link_value(job, link), err));
+    PF_TRY(imp_assume(job, "link", source_of(job, link), imp_link_value(job, link), &(bool){false}, err));
     if (trial->misses && creates && !link->column && node->key[0]->name[0] == '_')
         return refuse(
             link->option,
@@ -531,20 +523,20 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
     if (trial->misses && creates && !link->column)
         return create_targets(in, link, &found, err);
     /* A writer ahead of this one may add the nodes to the graph, so the loader decides. */
-    const bool may_appear = node->known && !node->first && !link->column && (trial->hits || is_plain(job, link));
+    const bool may_appear = node->known && !node->first && !link->column && (trial->hits || is_plain(link));
     return trial->misses && !expects_missing_nodes(job, link) && !may_appear ? ask_for_nodes(job, link, trial, err)
                                                                              : SLUICE_OK;
 }
 
 sluice_status imp_list_links(imp_inference *in, sluice_error *err)
 {
-    const op_value *list = imp_option(in->job, "link");
     imp_link **last = &in->links;
 
-    for (uint64_t i = 0; i < list->number; i++) {
+    IMP_EACH_CHOICE (choice, in->job, "link") {
         imp_link *link;
         IMP_NEW(in->job, link, 1);
-        link->option = list->items[i];
+        link->choice = choice;
+        link->option = choice->item;
         PF_TRY(find_source(in, link, err));
         if (!link->property) /* a remembered link, whose column is in no input */
             continue;

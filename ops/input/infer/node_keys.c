@@ -2,7 +2,6 @@
  * Reads the keys of node types into sets, and finds those that repeat. A key that was only a guess then gives way to the next
  * column. For any other, a few repeats are faults in the data, which only the user can judge.
  */
-#include "ops/input/import/recall.h"
 #include "ops/input/infer/questions.h"
 #include <inttypes.h>
 
@@ -117,7 +116,7 @@ static sluice_status note_repeat(imp_job *job, void *context, imp_key *first, bo
     char shown[WK_SHOWN_ROOM];
 
     (void)err;
-    if (is_new || (is_identical && imp_drops_duplicates(job, table)) ||
+    if (is_new || (is_identical && table->choices.drops_duplicates) ||
         leaves_repeats_to_loader(job, reading->types[first->set - reading->first_set]))
         return SLUICE_OK;
     faults->repeats.conflicts += is_same_file && !is_identical;

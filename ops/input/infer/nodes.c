@@ -4,7 +4,6 @@
  * A table whose names reveal neither endpoints nor a key is undecided. Its first column is tried as a key; then its
  * columns are compared with the keys of all other types.
  */
-#include "ops/input/import/recall.h"
 #include "ops/input/infer/questions.h"
 #include <inttypes.h>
 
@@ -306,8 +305,8 @@ static sluice_status edges_by_choice(imp_inference *in, imp_type *type, const ch
     imp_property *first = skip_label(type, leading(type));
     imp_property *const by_position[2] = {first, first ? skip_label(type, first->next) : NULL};
     imp_property *ends[2] = {by_position[0], by_position[1]};
-    const bool is_recalled = imp_recalled_record(job) && !imp_requests_endpoint_columns(job, type->name) &&
-                             !imp_requests_endpoint_columns(job, table->stem);
+    const bool is_recalled =
+        !imp_states_endpoint_columns(job, type->name) && !imp_states_endpoint_columns(job, table->stem);
 
     imp_chosen_columns(job, choice, names);
     if (names[0] && names[1] && strcmp(names[0], names[1]) == 0 && imp_has_endpoints(table, names)) {

@@ -64,26 +64,19 @@ sluice_status imp_ask(imp_job *job, const imp_table *table, uint64_t line, sluic
     return job->inquiry ? add_question(job, table->given.path, &error, err) : status;
 }
 
-/* *ret_changed may be NULL. */
-static sluice_status set_value(imp_job *job, op_value *value, const char *type, const char *text, bool *ret_changed,
-                               sluice_error *err)
+static sluice_status set_value(imp_job *job, op_value *value, const char *type, const char *text, sluice_error *err)
 {
     const op_value old = *value;
-    bool same = old.given && !type;
 
     *value = (op_value){.given = true, .text = type ? NULL : text, .number = !text};
     if (type) {
         const char *item = imp_format(job, "%s=%s", type, text);
         IMP_NEW(job, value->items, old.number + 1);
-        for (uint64_t i = 0; i < old.number; i++) {
-            same |= strcmp(old.items[i], item) == 0;
+        for (uint64_t i = 0; i < old.number; i++)
             if (strncmp(old.items[i], item, strlen(type) + 1) != 0)
                 value->items[value->number++] = old.items[i];
-        }
         value->items[value->number++] = item;
     }
-    if (ret_changed && !same)
-        *ret_changed = true;
     return SLUICE_OK;
 }
 
@@ -97,16 +90,10 @@ sluice_status imp_answer(imp_job *job, imp_answer_kind kind, const char *field, 
         return SLUICE_OK;
     inquiry->has_blanks |= kind == IMP_BLANK && !inquiry->muted;
     if (kind & IMP_BLANK && !inquiry->muted) {
-        PF_TRY(set_value(job, &inquiry->shown[index], type, value, NULL, err));
-        PF_TRY(set_value(job, &inquiry->added[index], type, value, NULL, err));
+        PF_TRY(set_value(job, &inquiry->shown[index], type, value, err));
+        PF_TRY(set_value(job, &inquiry->added[index], type, value, err));
     }
-    return kind & IMP_ASSUMED ? set_value(job, &job->assumed[index], type, value, &inquiry->revised, err) : SLUICE_OK;
-}
-
-sluice_status imp_restate(imp_job *job, const char *field, const char *type, const char *value, sluice_error *err)
-{
-    return job->assumed ? set_value(job, &job->assumed[op_field_index(job->call->op, field)], type, value, NULL, err)
-                        : SLUICE_OK;
+    return kind & IMP_ASSUMED ? imp_assume(job, field, type, value, &inquiry->revised, err) : SLUICE_OK;
 }
 
 const char *imp_or_skip(const imp_job *job)
@@ -288,14 +275,12 @@ static sluice_status refuse(imp_job *job, sluice_error *err)
 /* As node types, they would silently split every node in two. */
 static sluice_status check_placeholders(const imp_job *job, sluice_error *err)
 {
-    const op_value *list = imp_option(job, "endpoints");
-
-    for (uint64_t i = 0; i < list->number; i++)
-        if (strstr(list->items[i], "=FROM_TYPE") || strstr(list->items[i], ",TO_TYPE"))
+    IMP_EACH_CHOICE (choice, job, "endpoints")
+        if (strstr(choice->item, "=FROM_TYPE") || strstr(choice->item, ",TO_TYPE"))
             return pf_fail_private(err, SLUICE_USAGE, "an option has a placeholder",
                                    "--endpoints %s: replace FROM_TYPE and TO_TYPE with node types; use the same name "
                                    "twice if both columns hold the same kind of node",
-                                   list->items[i]);
+                                   choice->item);
     return SLUICE_OK;
 }
 
@@ -306,8 +291,7 @@ sluice_status imp_decide(imp_job *job, bool sample, sluice_error *err)
     uint32_t rounds = 0;
 
     IMP_NEW(job, job->inquiry, 1);
-    IMP_NEW(job, job->assumed, OP_FIELDS_MAX);
-    memcpy(job->assumed, imp_request(job), sizeof job->call->values);
+    imp_forget_guesses(job);
     memcpy(job->inquiry->shown, job->call->values, sizeof job->call->values);
     PF_TRY(check_placeholders(job, err));
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)

@@ -28,8 +28,6 @@ typedef enum imp_answer_kind {
 /* --field VALUE, or with `type` --field TYPE=VALUE, which replaces the one for that type. A flag has no `value`. */
 sluice_status imp_answer(imp_job *job, imp_answer_kind kind, const char *field, const char *type, const char *value,
                          sluice_error *err);
-/* Replaces the request's --field TYPE=VALUE by a fuller one that means the same, so no further round is needed. */
-sluice_status imp_restate(imp_job *job, const char *field, const char *type, const char *value, sluice_error *err);
 /* Fails, which starts the next round, if this one has made an assumption. */
 sluice_status imp_end_step(const imp_job *job, sluice_error *err);
 const char *imp_or_skip(const imp_job *job); /* ", or --on-error skip ...", if the mode allows that; else "" */

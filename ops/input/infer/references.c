@@ -238,12 +238,11 @@ static numbering search_positions(const imp_inference *in, const search *s)
 
 sluice_status imp_number_rows(imp_inference *in, sluice_error *err)
 {
-    const op_value *list = imp_option(in->job, "positions");
     char text[ST_SCALAR_TEXT_MAX] = "";
     imp_key *added;
 
-    for (uint64_t i = 0; i < list->number; i++) {
-        const char *item = list->items[i], *first = item + strcspn(item, "=");
+    IMP_EACH_CHOICE (choice, in->job, "positions") {
+        const char *item = choice->item, *first = item + strcspn(item, "=");
         const char *name = imp_format(in->job, "%.*s", (int)(first - item), item);
         imp_type *node = imp_type_find(in, name, false);
         PF_TRY(imp_need_all_rows(in->job, err));

@@ -4,7 +4,6 @@
  */
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
-#include "ops/input/infer/infer.h"
 
 typedef struct comparison {
     imp_inference *in;
@@ -67,7 +66,7 @@ static sluice_status compare_endpoints(const comparison *c, const imp_group *gro
                *to = imp_column_name(job, c->table, group->ends[1]);
     const char *now = imp_format(job, "the edges %s lead from column %s to %s", group->type->name, from, to);
 
-    if (imp_requests_endpoint_columns(job, group->type->name) || imp_requests_endpoint_columns(job, c->table->stem) ||
+    if (imp_states_endpoint_columns(job, group->type->name) || imp_states_endpoint_columns(job, c->table->stem) ||
         group->rows == 0)
         return SLUICE_OK;
     const char *either =
@@ -97,7 +96,7 @@ static sluice_status compare_type(const comparison *c, const imp_group *group, s
     char word[PF_WORD_BYTES];
 
     if (!before || !before->edge || group->rows == 0 || c->source->group_count > 1 || st_schema_find(job->base, name) ||
-        imp_is_requested(job, "endpoints", group->type->name) || imp_is_requested(job, "key", group->type->name))
+        imp_is_stated(job, "endpoints", group->type->name) || imp_is_stated(job, "key", group->type->name))
         return SLUICE_OK;
     IMP_EACH (const imp_pair, pair, group->pairs)
         if (strcmp(pair->name, before->name) == 0)
@@ -155,8 +154,7 @@ static sluice_status compare_label(const comparison *c, sluice_error *err)
 {
     const char *label = c->earlier->label;
 
-    if (!label || c->table->row == 0 || imp_option(c->job, "label")->given ||
-        imp_match_column(c->table, label) != IMP_NONE)
+    if (!label || c->table->row == 0 || c->job->choices.label || imp_match_column(c->table, label) != IMP_NONE)
         return SLUICE_OK;
     return warn(c,
                 imp_format(c->job,
@@ -218,8 +216,8 @@ static sluice_status check_new_name(const comparison *c, sluice_error *err)
     uint32_t best_fit = 0;
     char words[2][PF_WORD_BYTES];
 
-    if (c->table->given.type[0] || c->source->group_count == 0 || imp_is_requested(job, "key", c->table->stem) ||
-        imp_is_requested(job, "endpoints", c->table->stem))
+    if (c->table->given.type[0] || c->source->group_count == 0 || imp_is_stated(job, "key", c->table->stem) ||
+        imp_is_stated(job, "endpoints", c->table->stem))
         return SLUICE_OK;
     const imp_group *first = c->source->groups[0];
     if (first->type->known || (first->edge && imp_stored_edges(job, first->type->name)))
