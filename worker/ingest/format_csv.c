@@ -20,7 +20,7 @@ typedef struct csv_reader {
     wk_csv *csv;
     char delimiter;
     bool doubts_quotes, doubts_header;
-    pf_buffer header; /* the text of a header row that no record may repeat; else empty */
+    pf_buffer header; /* that no record may repeat, in small letters and without framing; else empty */
 } csv_reader;
 
 static void prepare(wk_input *input)
@@ -86,6 +86,16 @@ static wk_name trim_record(const wk_record *record)
     return (wk_name){text.text + mark, text.length - mark};
 }
 
+static bool is_framing(uint8_t byte)
+{
+    return byte == '"' || byte == ' ' || byte == '\r' || byte == '\n';
+}
+
+static uint8_t to_lower(uint8_t byte)
+{
+    return byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte - 'A' + 'a') : byte;
+}
+
 /* A row may well equal a header of one name, or of only numbers and single letters. */
 static sluice_status keep_header(csv_reader *r, const wk_record *header, sluice_error *err)
 {
@@ -97,7 +107,12 @@ static sluice_status keep_header(csv_reader *r, const wk_record *header, sluice_
                     (uint8_t)text.text[i - 1] >= 'A' && (uint8_t)text.text[i] >= 'A';
     if (header->count < 2 || !has_word)
         return SLUICE_OK;
-    return pf_buffer_append(&r->header, text.text, text.length, err);
+    for (size_t i = 0; i < text.length; i++) {
+        const uint8_t byte = to_lower((uint8_t)text.text[i]);
+        if (!is_framing(byte))
+            PF_TRY(pf_buffer_append(&r->header, &byte, 1, err));
+    }
+    return SLUICE_OK;
 }
 
 /* For a chunk that does not begin with it. */
@@ -115,16 +130,21 @@ static sluice_status fetch_header(csv_reader *r, const wk_input *input, sluice_e
     return status;
 }
 
+/* Concatenated files may differ in their quotes, spaces and capitals. Most records differ from the header in their first byte. */
 static bool repeats_header(const csv_reader *r, const wk_record *record)
 {
-    const size_t longest_frame = strlen("\xEF\xBB\xBF\r\n");
+    const size_t mark = pf_utf8_mark_length(record->text, record->length);
+    size_t matched = 0;
 
-    if (r->header.length == 0 || record->length < r->header.length || record->length > r->header.length + longest_frame)
+    if (r->header.length == 0)
         return false;
-    if (record->text[0] != r->header.data[0] && record->text[0] != 0xEF)
-        return false;
-    const wk_name text = trim_record(record);
-    return text.length == r->header.length && memcmp(text.text, r->header.data, text.length) == 0;
+    for (size_t i = mark; i < record->length; i++) {
+        if (is_framing(record->text[i]))
+            continue;
+        if (matched == r->header.length || to_lower(record->text[i]) != r->header.data[matched++])
+            return false;
+    }
+    return matched == r->header.length;
 }
 
 /* Would each line of the record be a row of the table if quotes were plain text? */
