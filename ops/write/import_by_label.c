@@ -104,13 +104,17 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
 
     if (imp_may_bind_edges(job)) {
         PF_TRY(imp_open_for_loader(job, err));
-        PF_TRY(imp_bind_edges(job, err));
+        PF_TRY(imp_find_generated_ends(job, err));
     }
-    if (job->as_loaded && !job->binds_edges && imp_may_meet_links(job)) {
+    if ((job->as_loaded || imp_names_label(job)) && !job->binds_edges && imp_may_meet_links(job)) {
         PF_TRY(imp_open_for_loader(job, err));
         PF_TRY(imp_find_linked_inputs(job, err));
     }
     PF_TRY(bind_find_need(job, &need, err));
+    if (job->binds_edges) {
+        PF_TRY(imp_bind_edges(job, err));
+        need = BIND_ALWAYS;
+    }
     PF_TRY(load_as_needed(job, need, by_type, result, err));
     restore_names(job, result);
     return SLUICE_OK;

@@ -98,6 +98,25 @@ class Loads(Links):
                     self.assertEqual(self.edges(), edges)
                 graph.revert(2)
 
+    def test_an_insert_under_further_labels_makes_the_edges(self) -> None:
+        self.begin("--open")
+        for number, command in (3, "import"), (4, "load"):
+            files = {":Shop:Big=a.csv": f"id,name,city\n{number},Cy,2\n"}
+            self.give(command, files)
+            for mode in "upsert", "sync":
+                self.assertIn("linked column", self.refusal("USAGE", command, files, f"--mode {mode}"))
+        self.assertEqual(self.edges(), [(1, 1), (2, 1), (3, 2), (4, 2)])
+
+    def test_missing_targets_are_created_if_an_import_did_so(self) -> None:
+        self.give("import", {"M.csv": "id,g\n1,a|b\n"}, "--link M.g=G[|] --create-nodes")
+        self.give("load", {"M=new.csv": "id,g\n2,b|c\n"})
+        self.give("load", {"M=new.csv": "id,g\n1,d\n"}, "--mode upsert")
+        self.assertEqual(self.query("MATCH (m)-->(g) RETURN m.id, g.id"), [(1, "d"), (2, "b"), (2, "c")])
+
+    def test_an_unknown_column_gets_the_hint_of_any_load(self) -> None:
+        self.begin()
+        self.assertIn("--evolve", self.refusal("INPUT_SYNTAX", "load", {"Shop=a.csv": "id,name,city,z\n3,Cy,1,x\n"}))
+
     def run_skipping(self, text: str) -> None:
         with sluice.Graph.open(self.at) as graph:
             graph.load({"Shop": self.put({"a.csv": text})[0]}, on_error="skip", rejects=[])
@@ -210,6 +229,24 @@ class Identities(Links):
         said = self.refusal("USAGE", "import", {"Match.csv": MATCHES}, "--mode sync")
         self.assertIn("give the node type a key, or use --mode overwrite", said)
 
+    def test_a_dropped_duplicate_makes_no_edge(self) -> None:
+        files = {"M.csv": "w,h\n0.5,a\n0.5,a\n0.7,a\n"}
+        self.give("import", files, "--key M= --link M.h=T --create-nodes --drop-duplicates")
+        self.assertEqual(self.query("MATCH (m:M) OPTIONAL MATCH (m)-->(t) RETURN m.w, t.id"), [(0.5, "a"), (0.7, "a")])
+
+    def test_a_unique_value_ends_a_link_at_a_composite_key(self) -> None:
+        def targets() -> list[tuple[Any, ...]]:
+            return self.query("MATCH (n:N)-->(m) RETURN n.id, m.a, m.b")
+
+        files = {"M.csv": "a,b,u\n1,x,p\n1,7,q\n", "N.csv": "id,r\n1,q\n2,p\n"}
+        self.give("import", files, "--key M=a,b --link N.r=M.u")
+        self.assertEqual(targets(), [(1, 1, "7"), (2, 1, "x")])
+        self.assertIsNone(self.give("import", files, "--mode sync")["commit"])
+        self.give("load", {"N=N.csv": "id,r\n1,p\n2,p\n"}, "--mode upsert")
+        self.assertEqual(targets(), [(1, 1, "x"), (2, 1, "x")])
+        self.assertIn('no M whose u is "z"', self.refusal("CONSTRAINT_ENDPOINT", "import", {"N.csv": "id,r\n3,z\n"}))
+        self.refusal("CONSTRAINT_ENDPOINT", "load", {"M=M.csv": "a,b,u\n1,x,new\n"}, "--mode upsert")
+
     def test_several_columns_end_a_link(self) -> None:
         def goals() -> list[tuple[Any, ...]]:
             return self.query("MATCH (g:Goal)-[:IN]->(m) RETURN g.id, m.home")
@@ -262,6 +299,8 @@ class UniqueValues(Links):
         for command in "import", "load":
             said = self.refusal("USAGE", command, {"Shop=Shop.csv": SHOPS}, "--mode upsert")
             self.assertIn("cannot move edges", said)
+        self.assertIn("only some", self.refusal("USAGE", "import", {"Shop.csv": SHOPS}, "--mode sync --where id=1"))
+        self.assertIn("lacks", self.refusal("USAGE", "load", {"Shop=a.csv": "id,name\n1,Al\n"}, "--mode overwrite"))
         self.give("load", {"Shop=names.csv": "id,name\n1,Al\n"}, "--mode upsert")
         said = self.refusal("INPUT_SYNTAX", "import", {"road.csv": "y,x,km\n2,1,5\n"}, "--mode sync")
         self.assertIn("--endpoints", said)

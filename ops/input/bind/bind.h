@@ -39,8 +39,9 @@ typedef enum bind_need {
 } bind_need;
 
 bool imp_may_bind_edges(const imp_job *job); /* it reads no input */
-/* Sets job->binds_edges if some of the edges need a binder, and then prepares the open tables for it. */
-sluice_status imp_bind_edges(imp_job *job, sluice_error *err);
+/* Sets job->binds_edges if the open tables have links or endpoints at nodes with generated keys. */
+sluice_status imp_find_generated_ends(imp_job *job, sluice_error *err);
+sluice_status imp_bind_edges(imp_job *job, sluice_error *err); /* prepares those tables for the binder */
 
 /* From the names of the inputs and job->base. It reads no input. A label that has a declared table gets the name of that table
  * in job->options.inputs and job->tables, and keeps its own as `given_name`. */

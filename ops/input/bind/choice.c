@@ -180,6 +180,8 @@ static sluice_status take_name(imp_job *job, uint32_t *input, bind_need *ret_nee
         *ret_need = BIND_NEVER;
         if (source && source->part_count == 1 && source->parts->whole)
             table = imp_format(job, "%s", source->parts->type->name);
+        else if (job->options.mode == CO_LOAD_INSERT) /* it moves and deletes no edge */
+            job->binds_edges = true;
         else
             status = refuse_beside_links(name, err);
     }
@@ -209,8 +211,6 @@ sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *er
         *ret_need = BIND_NEVER;
     if (overwrites_label_sets(job))
         *ret_need = BIND_IF_NEEDED;
-    if (job->binds_edges)
-        *ret_need = BIND_ALWAYS;
     return SLUICE_OK;
 }
 

@@ -7,7 +7,7 @@
  *   endpoints  their two columns get the headings :START_ID(LABEL) and :END_ID(LABEL)
  *   a link     its edges become one more table, with the unique value of each row and its reference
  *
- * That load cannot move an edge, so an upsert of a linked column is refused.
+ * An insert under a set of labels takes the same way. That load cannot move an edge, so an upsert of a linked column is refused.
  */
 #include "ops/input/bind/binder.h"
 #include "ops/input/import/links.h"
@@ -139,11 +139,12 @@ static sluice_status parse_link(imp_job *job, const char *option, imp_bound_link
         link->label = st_type_label(recorded, 0);
     if (!link->label)
         link->label = imp_format(job, "%s_%s", link->labels[0], link->column);
+    link->edges = recorded;
     PF_TRY(find_nodes(job, link->labels[0], &link->ends[0], err));
     return find_nodes(job, link->labels[1], &link->ends[1], err);
 }
 
-/* A load has only the links of the record, and an import has them among its choices. */
+/* The chosen links, and the others of the record. */
 static sluice_status list_links(imp_job *job, imp_bound_link **ret_links, size_t *ret_count, sluice_error *err)
 {
     const imp_record *record = imp_recalled_record(job);
@@ -155,9 +156,10 @@ static sluice_status list_links(imp_job *job, imp_bound_link **ret_links, size_t
         PF_TRY(parse_link(job, choice->item, link, err));
         link->is_stated = choice->origin == IMP_STATED;
     }
-    for (size_t i = 0; job->as_loaded && i < record->links.count; i++) {
+    for (size_t i = 0; i < record->links.count; i++) {
         const imp_stored_link *link = &record->links.items[i];
-        if (link->member == 0 && !imp_has_input_for(job, link->edges))
+        if (link->member == 0 && !imp_has_input_for(job, link->edges) &&
+            !imp_find_choice(job, "link", imp_link_name(record, link)))
             PF_TRY(parse_link(job, imp_link_choice(record, link), &(*ret_links)[(*ret_count)++], err));
     }
     return SLUICE_OK;
@@ -312,6 +314,22 @@ static sluice_status add_table(imp_job *job, const edge_writer *writer, const ch
     return SLUICE_OK;
 }
 
+/* Would a file without the link's column empty its values, or lose its edges to another link of that name? */
+static bool would_strand_edges(const imp_job *job, const imp_bound_link *link)
+{
+    if (job->options.mode != CO_LOAD_SYNC)
+        return job->options.mode == CO_LOAD_OVERWRITE;
+    return op_allows(job->call, OP_WARN_VALUES_REMOVED) ||
+           (link->edges && imp_count_recalled_links(job, link->edges->name) > 1);
+}
+
+/* A sync or an overwrite replaces all edges of the link. */
+static bool has_all_sources(const imp_job *job, const imp_table *table, const imp_bound_link *link)
+{
+    const char *name = imp_without_type_prefix(bind_name_of(job, table->number));
+    return !job->options.where && strcmp(name + (name[0] == ':'), link->labels[0]) == 0;
+}
+
 static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bound_link *link, sluice_error *err)
 {
     edge_writer writer = {job, link, .table = table};
@@ -319,9 +337,9 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
 
     PF_TRY(imp_list_members(job, table, err));
     if (strchr(link->column, ','))
-        return refuse_link(table, link, "so it can have only one column", NULL, err);
+        return refuse_link(table, link, "so it cannot have several columns", NULL, err);
     writer.to = imp_match_column(table, link->column);
-    if (writer.to == IMP_NONE && !link->is_stated)
+    if (writer.to == IMP_NONE && !link->is_stated && !would_strand_edges(job, link))
         return SLUICE_OK;
     if (writer.to == IMP_NONE)
         return refuse_link(table, link, "the file lacks its column", NULL, err);
@@ -333,6 +351,8 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
     if (job->options.mode == CO_LOAD_UPSERT || job->options.skip_bad_rows)
         return refuse_link(table, link, "so it cannot move edges or skip rows", "sync all rows, or omit the column",
                            err);
+    if (job->options.mode != CO_LOAD_INSERT && !has_all_sources(job, table, link))
+        return refuse_link(table, link, "the input covers only some of them", "give all rows of their label", err);
     PF_TRY(name_edges(job, table, link, &name, err));
     PF_TRY(imp_scratch_open(job, err));
     PF_TRY(imp_stream_new(job, &writer.stream, err));
@@ -363,8 +383,8 @@ bool imp_may_bind_edges(const imp_job *job)
 
     if (!record || job->entries || job->exported || job->has_triples || job->options.mode == CO_LOAD_DELETE)
         return false;
-    if (!job->as_loaded)
-        return imp_has_choices(job, "link") || imp_has_choices(job, "endpoints");
+    if (imp_has_choices(job, "link") || imp_has_choices(job, "endpoints"))
+        return true;
     for (const imp_stored_link *link = record->links.items; link < record->links.items + record->links.count; link++) {
         const bool has_generated_key =
             st_has_generated_key(link->node) || st_has_generated_key(&record->schema->types[link->edges->to]);
@@ -374,6 +394,19 @@ bool imp_may_bind_edges(const imp_job *job)
     return false;
 }
 
+sluice_status imp_find_generated_ends(imp_job *job, sluice_error *err)
+{
+    imp_bound_link *links;
+    size_t count;
+
+    PF_TRY(list_links(job, &links, &count, err));
+    for (size_t i = 0; i < count; i++)
+        job->binds_edges |= link_needs_binder(job, &links[i]);
+    for (uint32_t t = 0; t < job->table_count; t++)
+        PF_TRY(endpoints_need_binder(job, &job->tables[t], &job->binds_edges, err));
+    return SLUICE_OK;
+}
+
 sluice_status imp_bind_edges(imp_job *job, sluice_error *err)
 {
     const uint32_t given = job->table_count;
@@ -381,12 +414,6 @@ sluice_status imp_bind_edges(imp_job *job, sluice_error *err)
     size_t count;
 
     PF_TRY(list_links(job, &links, &count, err));
-    for (size_t i = 0; i < count; i++)
-        job->binds_edges |= link_needs_binder(job, &links[i]);
-    for (uint32_t t = 0; t < given; t++)
-        PF_TRY(endpoints_need_binder(job, &job->tables[t], &job->binds_edges, err));
-    if (!job->binds_edges)
-        return SLUICE_OK;
     PF_TRY(refuse_other_choices(job, err));
     for (uint32_t t = 0; t < given; t++) {
         const char *choice = find_endpoints_choice(job, &job->tables[t]);

@@ -276,13 +276,18 @@ static sluice_status extract_row(splitter *s, const imp_table *table, const imp_
         return number_row(job, numbered, table, mapping, err);
     if (!mapping->stream || (mapping->if_missing && !is_missing) || (imp_is_rehearsal(job) && !is_distinct(mapping)))
         return SLUICE_OK;
+    if (mapping->from_row && s->all->numbered[mapping->type->from].is_dropped)
+        return SLUICE_OK;
     PF_TRY(put_fields(s, table, mapping, target, err));
-    if (numbered->wanted)
+    if (numbered->has_positions)
         PF_TRY(number_row(job, numbered, table, mapping, err));
     if (mapping->from_row)
         PF_TRY(put_own_row(s, mapping, err));
     if (is_distinct(mapping))
         PF_TRY(is_first_such_row(s, table, mapping, &is_first, err));
+    numbered->is_dropped = !is_first;
+    if (numbered->wanted && !numbered->has_positions) /* only now, since its number would make each row distinct */
+        PF_TRY(number_row(job, numbered, table, mapping, err));
     s->counts[table->number].missing_nodes += mapping->if_missing;
     /* A retry stores nothing, and a receipt of 0.3.0 has the load's digest, of unmarked rows (retry.c). */
     const bool marks_absent = !job->repeats;
@@ -494,7 +499,9 @@ static sluice_status split_row(void *context, imp_table *table, sluice_error *er
                         err, "no mapping of the plan selects this row");
     if (best)
         PF_TRY(extract(s, table, best, err));
-    return selected ? imp_check_used(s->all, table, true, err) : SLUICE_OK;
+    if (!selected || table->mappings->as_is) /* the loader checks the columns of a file that it reads itself */
+        return SLUICE_OK;
+    return imp_check_used(s->all, table, true, err);
 }
 
 /* ---- the passes ---- */

@@ -10,6 +10,7 @@
 typedef struct imp_numbered_rows { /* of a node type whose positions some edges give, or that has links but no key */
     bool wanted;
     bool has_positions; /* some edges give them; otherwise only the current row is needed (imp_mapping.from_row) */
+    bool is_dropped;    /* the current row repeats an earlier one */
     uint64_t count;
     pf_buffer keys, ends; /* the texts of their keys, and where each ends (size_t); without a key, the positions */
 } imp_numbered_rows;

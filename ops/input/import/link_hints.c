@@ -8,6 +8,20 @@
 #include "store/labels/source.h"
 #include <inttypes.h>
 
+/* Is the label of these nodes among :A:B? The others may be new to the graph. */
+static bool lists_label_of(const char *name, const st_type_def *type)
+{
+    if (type->edge || type->shared || st_type_label_count(type) != 1)
+        return false;
+    const char *label = st_type_label(type, 0);
+    for (size_t length; *name == ':'; name += length) {
+        length = strcspn(++name, ":");
+        if (imp_equals((wk_name){name, length}, label))
+            return true;
+    }
+    return false;
+}
+
 bool imp_names_rows_of(const imp_job *job, uint32_t input, const st_type_def *type)
 {
     const char *name = job->options.inputs[input].type;
@@ -18,6 +32,8 @@ bool imp_names_rows_of(const imp_job *job, uint32_t input, const st_type_def *ty
         name = job->tables[input].stem;
     if (imp_without_type_prefix(name) != name || imp_option(job, "tables")->given)
         return strcmp(imp_without_type_prefix(name), type->name) == 0;
+    if (lists_label_of(name, type))
+        return true;
     name = st_resolve_name(job->base, name, ST_WANT_ANY, label);
     const bool covers = st_source_find(job->base, name, ST_WANT_ANY, &source, NULL) == SLUICE_OK && source &&
                         st_source_part(source, type->table);

@@ -328,6 +328,44 @@ static bool omits_dangling(const imp_record *record, const imp_stored_link *link
     return false;
 }
 
+/* Has an import made the link's missing targets? A sync or an overwrite of those would also delete the unreferenced ones. */
+static bool creates_targets(const imp_job *job, const imp_stored_link *link)
+{
+    const imp_record *record = imp_recalled_record(job);
+    const st_type_def *target = target_of(record, link);
+
+    if (link->target || target->key_count != 1 || st_has_generated_key(target) || job->options.mode == CO_LOAD_SYNC ||
+        job->options.mode == CO_LOAD_OVERWRITE)
+        return false;
+    for (const imp_reading *reading = record->readings.items; reading < record->readings.items + record->readings.count;
+         reading++)
+        if (reading->type == link->node &&
+            (reading->creates_nodes || imp_stored_types_have(&reading->implied, target->name)))
+            return true;
+    return false;
+}
+
+/* The mapping that makes a node of each reference in the last mapping, which is a link. */
+static sluice_status add_targets(imp_job *job, imp_table *table, sluice_error *err)
+{
+    const imp_mapping *edges = &table->mappings[table->mapping_count - 1];
+    const st_type_def *type = &job->schema->types[edges->type->to];
+    imp_mapping *nodes = &table->mappings[table->mapping_count++];
+
+    *nodes = (imp_mapping){type,
+                           .where = edges->where,
+                           .where_count = edges->where_count,
+                           .if_missing = true,
+                           .keys = {edges->keys[1], IMP_NONE},
+                           .members = {edges->members[1]},
+                           .form = edges->form};
+    IMP_NEW(job, nodes->headings, 3);
+    IMP_NEW(job, nodes->sources, 1);
+    IMP_NEW(job, nodes->types, 1);
+    add_field(nodes, type->properties[type->key[0]].name, edges->keys[1]);
+    return SLUICE_OK;
+}
+
 static char find_form(const imp_record *record, const imp_stored_link *link)
 {
     if (link->form)
@@ -345,7 +383,7 @@ static sluice_status add_mapping(imp_job *job, imp_table *table, uint32_t source
     const imp_record *record = imp_recalled_record(job);
     const imp_mapping *earlier = table->mappings;
 
-    IMP_NEW(job, table->mappings, table->mapping_count + 1);
+    IMP_NEW(job, table->mappings, table->mapping_count + 2);
     memcpy(table->mappings, earlier, table->mapping_count * sizeof *earlier);
     imp_mapping *nodes = &table->mappings[source], *edges = &table->mappings[table->mapping_count++];
     *edges = (imp_mapping){st_schema_find(job->schema, link->edges->name),
@@ -369,7 +407,10 @@ static sluice_status add_mapping(imp_job *job, imp_table *table, uint32_t source
     for (uint32_t i = 0; i < to->count; i++)
         edges->where[edges->where_count++] = (imp_condition){to->columns[i], &any_value};
     nodes->as_is &= !edges->from_row; /* its rows need names, so they are extracted */
-    return SLUICE_OK;
+    if (!creates_targets(job, link))
+        return SLUICE_OK;
+    edges->omits_dangling = false;
+    return add_targets(job, table, err);
 }
 
 /* A link of several columns may share some with the key of its rows, which a file has even if it lacks the link. */

@@ -43,28 +43,38 @@ static sluice_status add_entry(imp_job *job, const imp_lookup *lookup, imp_key v
     return imp_collect(job, &mention, err);
 }
 
-sluice_status imp_lookup_add(imp_job *job, const imp_lookup *lookup, const wk_cell *value, const wk_cell *key,
-                             sluice_error *err)
+/* Adds a row of the inputs. `digest` is that of its value, and job->key is its key. */
+static sluice_status add_listed(imp_job *job, const imp_lookup *lookup, const wk_cell *value, imp_key digest,
+                                sluice_error *err)
 {
-    if (key->kind <= WK_CELL_NULL || (value->kind == WK_CELL_ABSENT && job->options.mode == CO_LOAD_UPSERT))
+    if (value->kind == WK_CELL_ABSENT && job->options.mode == CO_LOAD_UPSERT)
         return SLUICE_OK; /* an upsert keeps the stored value */
-    PF_TRY(imp_key_set(job, value, lookup->type, err));
-    const imp_key digest = imp_key_digest(job, lookup->set);
-    PF_TRY(imp_key_set(job, key, lookup->key_type, err));
     if (lookup->listed)
         PF_TRY(imp_collect(job, &(imp_mention){.key = imp_key_digest(job, lookup->listed)}, err));
     return value->kind > WK_CELL_NULL ? add_entry(job, lookup, digest, err) : SLUICE_OK;
 }
 
+sluice_status imp_lookup_add(imp_job *job, const imp_lookup *lookup, const wk_cell *value, const wk_cell *key,
+                             sluice_error *err)
+{
+    if (key->kind <= WK_CELL_NULL)
+        return SLUICE_OK;
+    PF_TRY(imp_key_set(job, value, lookup->type, err));
+    const imp_key digest = imp_key_digest(job, lookup->set);
+    PF_TRY(imp_key_set(job, key, lookup->key_type, err));
+    return add_listed(job, lookup, value, digest, err);
+}
+
 static sluice_status add_stored_row(imp_job *job, void *context, const imp_stored_row *row, sluice_error *err)
 {
     const imp_lookup *lookup = context;
+    const uint32_t members = lookup->composite ? lookup->composite->key_count : 1;
 
-    if (!st_column_datum(&row->columns[1], row->row).bytes)
+    if (!st_column_datum(&row->columns[members], row->row).bytes)
         return SLUICE_OK;
-    PF_TRY(imp_key_of_stored(job, &row->columns[1], 1, row->row, err));
+    PF_TRY(imp_key_of_stored(job, &row->columns[members], 1, row->row, err));
     const imp_key digest = imp_key_digest(job, lookup->set);
-    PF_TRY(imp_key_of_stored(job, row->columns, 1, row->row, err));
+    PF_TRY(imp_key_of_stored(job, row->columns, members, row->row, err));
     return lookup->listed && imp_key_find(job, lookup->listed) ? SLUICE_OK : add_entry(job, lookup, digest, err);
 }
 
@@ -85,9 +95,20 @@ typedef struct filling {
 /* The column from which a mapping fills the lookup's property; IMP_NONE. */
 static uint32_t source_of(const imp_mapping *mapping, const imp_lookup *lookup)
 {
-    if (strcmp(mapping->type->name, lookup->node) != 0 || mapping->keys[0] == IMP_NONE)
+    if (strcmp(mapping->type->name, lookup->node) != 0 || mapping->members[0].count == 0)
         return IMP_NONE;
     return imp_source_of(mapping, lookup->column);
+}
+
+static sluice_status add_with_members(imp_job *job, const imp_lookup *lookup, const imp_table *table,
+                                      const imp_mapping *mapping, const wk_cell *value, sluice_error *err)
+{
+    if (!imp_has_values(table, &mapping->members[0]))
+        return SLUICE_OK;
+    PF_TRY(imp_key_set(job, value, lookup->type, err));
+    const imp_key digest = imp_key_digest(job, lookup->set);
+    PF_TRY(imp_key_of_row(job, table, lookup->composite, &mapping->members[0], err));
+    return add_listed(job, lookup, value, digest, err);
 }
 
 static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
@@ -96,7 +117,11 @@ static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         const uint32_t column = source_of(m, f->lookup);
-        if (column != IMP_NONE && imp_selects(f->job, table, m))
+        if (column == IMP_NONE || !imp_selects(f->job, table, m))
+            continue;
+        if (f->lookup->composite)
+            PF_TRY(add_with_members(f->job, f->lookup, table, m, &table->cells[column], err));
+        else
             PF_TRY(imp_lookup_add(f->job, f->lookup, &table->cells[column], &table->cells[m->keys[0]], err));
     }
     return SLUICE_OK;
@@ -152,6 +177,7 @@ static sluice_status open_lookup(imp_job *job, imp_mapping *mapping, sluice_erro
     *mapping->lookup = imp_lookup_make(job, node->name, column->name, column->type,
                                        node->key_count ? node->properties[node->key[0]].type : ST_STRING);
     mapping->lookup->keeps_keys = mapping->to_column != NULL;
+    mapping->lookup->composite = node->key_count > 1 ? node : NULL;
     mapping->lookup->next = job->lookups;
     job->lookups = mapping->lookup;
     return fill(job, mapping->lookup, node, err);
@@ -177,6 +203,29 @@ typedef struct resolving {
     void *context;
 } resolving;
 
+/* Passes a composite key on as an array. Each of its members ends in a zero byte. */
+static sluice_status pass_members(const resolving *r, const st_type_def *node, const char *members, sluice_error *err)
+{
+    pf_buffer text = {0};
+    st_json json;
+
+    st_json_begin(&json, &text);
+    st_json_array(&json);
+    for (uint32_t i = 0; i < node->key_count; i++, members += strlen(members) + 1) {
+        const st_type type = node->properties[node->key[i]].type;
+        if (st_type_is_number(type) || type == ST_BOOL)
+            st_json_raw(&json, members, strlen(members));
+        else
+            st_json_text(&json, members);
+    }
+    st_json_array_end(&json);
+    sluice_status status = st_json_end(&json, false, err);
+    if (status == SLUICE_OK)
+        status = r->each(r->context, &(wk_cell){WK_CELL_QUOTED, (const char *)text.data, text.length}, NULL, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
 static sluice_status resolve(void *context, const wk_cell *item, sluice_error *err)
 {
     const resolving *r = context;
@@ -194,6 +243,8 @@ static sluice_status resolve(void *context, const wk_cell *item, sluice_error *e
         return r->each(r->context, item, NULL, err);
     if (entry && entry->row_hash != IMP_SEVERAL) {
         const char *key = imp_key_text(r->job, entry);
+        if (lookup->composite)
+            return pass_members(r, lookup->composite, key, err);
         return r->each(r->context, &(wk_cell){WK_CELL_QUOTED, key, strlen(key)}, NULL, err);
     }
     wk_fault fault = {0};

@@ -54,6 +54,7 @@ typedef struct imp_bound_link {     /* between nodes that are found by their uni
     const st_type_def *ends[2];     /* their types; NULL */
     const char *column, *to_column; /* the latter may be NULL */
     const char *label;              /* of the edges */
+    const st_type_def *edges;       /* their type, if the option names it; NULL */
     char form;
     bool is_stated; /* so it must fit some input */
 } imp_bound_link;
@@ -89,8 +90,9 @@ typedef struct imp_lookup {
     const char *node, *column;
     st_type type, key_type;
     uint32_t set;
-    uint32_t listed; /* the set of keys whose stored values the inputs replace; 0: there are none */
-    bool keeps_keys; /* the key is then the text of an entry */
+    uint32_t listed;              /* the set of keys whose stored values the inputs replace; 0: there are none */
+    const st_type_def *composite; /* the node type, if its key has several members; else NULL */
+    bool keeps_keys;              /* the key is then the text of an entry */
 } imp_lookup;
 
 imp_lookup imp_lookup_make(imp_job *job, const char *node, const char *column, st_type type, st_type key_type);

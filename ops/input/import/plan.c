@@ -506,8 +506,8 @@ static sluice_status bind_references(imp_job *job, const st_node *node, imp_mapp
     if (mapping->target_field == IMP_NONE || mapping->by_endpoints || mapping->by_position[1] ||
         !(target || (mapping->if_missing && !column)))
         return refuse(job, items ? items : column, "it needs a column \"to\" that refers to nodes of one type", err);
-    if (column && (target->key_count > 1 || st_type_find_property(target, column->text) < 0))
-        return refuse(job, column, "expected a property of the target, whose key has one column", err);
+    if (column && st_type_find_property(target, column->text) < 0)
+        return refuse(job, column, "expected a property of the target", err);
     mapping->to_column = column ? column->text : NULL;
     return SLUICE_OK;
 }

@@ -578,7 +578,7 @@ void imp_note_unmapped(imp_job *job)
         for (uint32_t i = 0; i < table->count; i++) {
             const imp_column *column = &table->columns[i];
             bool unwanted = job->entries ? !column->ignored : column->stored == WK_UNREADABLE || job->schema_only;
-            if (unwanted && !column->used_at)
+            if (unwanted && !column->used_at && !job->meets_links) /* the loader of a load reports them itself */
                 op_warn(job->call, OP_WARN_COLUMN_IGNORED, "%s: --ignore-unknown skips column \"%s\"",
                         table->given.path, column->heading);
         }

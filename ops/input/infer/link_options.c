@@ -477,6 +477,10 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
     if (link->member_count > 0)
         return settle_members(job, link, err);
     reopen_guessed_form(link);
+    if (link->column && node->key_count > 1) { /* the extraction looks each value up, and reports one without a node */
+        link->form = link->form ? link->form : imp_usual_form(link->source, link->property);
+        return SLUICE_OK;
+    }
     /* These endpoints are arrays of a key's members, or row ids. */
     if (!link->column && !link->form && (node->key_count > 1 || (node->known && !node->key_count)))
         return SLUICE_OK;
