@@ -174,6 +174,19 @@ class LaterNights(Links):
         self.give("import", {"delta.csv": "uid:ID(User),name,:LABEL\n1,A,Person\n3,c,Person\n"}, "--mode upsert")
         self.assertEqual(self.query("MATCH (p:Person) RETURN p.uid, p.name"), [(1, "A"), (2, "b"), (3, "c")])
 
+    def test_the_identifying_property_is_remembered(self) -> None:
+        self.done("init", "G", "--open")
+        for name in "mail", "desk":
+            self.query(f"CREATE CONSTRAINT FOR (p:P) REQUIRE p.{name} IS UNIQUE")
+        self.give("import", {":P=staff.csv": "mail,desk\na,1\n"}, "--mode upsert --identify-by mail")
+        for command, desk in ("import", 2), ("load", 3):
+            self.give(command, {":P=staff.csv": f"mail,desk\na,{desk}\n"}, "--mode upsert")
+            self.assertEqual(self.query("MATCH (p:P) RETURN p.mail, p.desk"), [("a", desk)])
+        self.refusal("KEY_CONFLICT", "load", {":P=other.csv": "mail,desk\na,4\n"}, "--mode upsert")
+        self.give("import", {"staff.csv": "mail,desk\nb,3\n"}, "--mode upsert --identify-by desk")
+        self.assertEqual(self.query("MATCH (p:P) RETURN p.mail, p.desk"), [("b", 3)])
+        self.assertRegex(self.done("imports", "show", "G").out, "(?m)each --identify-by desk$")
+
     def test_only_a_file_that_looks_renamed_is_refused(self) -> None:
         self.begin()
         self.give("import", {"Pet.csv": "id,kind,legs\n1,cat,4\n"}, "--strict --mode sync")

@@ -221,13 +221,16 @@ typedef struct edge_writer {
     uint64_t line; /* the last one written */
 } edge_writer;
 
-/* The key or the first unique constraint that the table has the columns of; NULL. */
+/* The key, or else the chosen or first unique constraint, that the table has the columns of; NULL. */
 static const st_rule *find_identity(edge_writer *writer)
 {
     const st_schema *base = writer->job->base;
+    const op_value *chosen = &writer->table->choices.identify_by;
 
     for (const st_rule *rule = base->rules; rule < base->rules + base->rule_count; rule++) {
         bool has_all = constrains(rule, writer->link->ends[0]);
+        has_all &=
+            chosen->number == 0 || rule->kind == ST_RULE_KEY || strcmp(rule->properties[0], chosen->items[0]) == 0;
         writer->from.count = rule->count;
         for (uint32_t i = 0; has_all && i < rule->count; i++) {
             writer->from.columns[i] = imp_match_column(writer->table, rule->properties[i]);

@@ -352,8 +352,8 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     PF_TRY(bind_open_fields(binder, err));
     for (bind_role end = BIND_FROM; input->edge && end <= BIND_TO; end++)
         PF_TRY(bind_open_end(binder, end, err));
-    if (imp_option(binder->job, "identify-by")->given)
-        input->identify_by = imp_option(binder->job, "identify-by");
+    if (input->table->choices.identify_by.given)
+        input->identify_by = &input->table->choices.identify_by;
     PF_TRY(list_rules(binder, input, err));
     PF_TRY(check_identifying_rules(binder, input, err));
     if (!input->edge)

@@ -61,6 +61,7 @@ typedef struct imp_choices {           /* of one input: stated, else remembered 
     bool has_delimiter;                /* even if that leaves one column */
     bool has_header_rows;              /* as --header says */
     bool shares_first_header;
+    op_value identify_by; /* the unique properties that identify its rows under a label */
     bool creates_nodes, omits_dangling, drops_duplicates;
 } imp_choices;
 

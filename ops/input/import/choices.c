@@ -104,7 +104,11 @@ void imp_settle_table(const imp_job *job, imp_table *table, const imp_reading *e
         .shares_first_header = job->options.dialect.header_first_only || before->header == IMP_HEADER_FIRST,
         .creates_nodes = imp_option(job, "create-nodes")->given || before->creates_nodes,
         .omits_dangling = imp_option(job, "omit-dangling")->given || before->omits_dangling,
-        .drops_duplicates = imp_option(job, "drop-duplicates")->given || before->drops_duplicates};
+        .drops_duplicates = imp_option(job, "drop-duplicates")->given || before->drops_duplicates,
+        .identify_by = *imp_option(job, "identify-by")};
+    if (!table->choices.identify_by.given && before->identifying.count > 0)
+        table->choices.identify_by =
+            (op_value){.given = true, .items = before->identifying.items, .number = before->identifying.count};
 }
 
 /* --label applies to all inputs, so it yields to the record in one that lacks its column. JSON lists its columns as it is read. */

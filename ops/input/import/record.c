@@ -269,6 +269,7 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
     reading.signs = read_signs(root);
     PF_TRY(read_names(record, root, "padded_columns", &reading.padded_columns, err));
     PF_TRY(read_names(record, root, "supplied", &reading.supplied, err));
+    PF_TRY(read_names(record, root, "identify_by", &reading.identifying, err));
     PF_TRY(read_names(record, root, "keep", &reading.kept, err));
     reading.knows_supplied = op_member_bool(root, "all_supplied");
     reading.has_guessed_key = op_member_bool(root, "guessed_key");
@@ -446,6 +447,7 @@ static void put_decisions(st_json *json, const imp_record *record, const void *v
     put_flag(json, "drop_duplicates", reading->drops_duplicates);
     put_flag(json, "planned", reading->was_planned);
     put_flag(json, "guessed_key", reading->has_guessed_key);
+    put_names(json, "identify_by", &reading->identifying);
     put_names(json, "keep", &reading->kept);
     /* A flag that is stated for a doubtful line decides what that line is. */
     put_flag(json, "skipped_row", reading->signs.is_row_skipped);
@@ -703,6 +705,8 @@ const char *imp_reading_flags(const imp_record *record, const imp_reading *readi
                                 reading->numbered.items[i].first_position));
     if (reading->creates_nodes || reading->implied.count > 0)
         flags = add_flag(record, flags, "create-nodes", NULL);
+    for (size_t i = 0; i < reading->identifying.count; i++)
+        flags = add_flag(record, flags, "identify-by", reading->identifying.items[i]);
     for (size_t i = 0; i < reading->kept.count; i++)
         flags = add_flag(record, flags, "keep", reading->kept.items[i]);
     if (reading->omits_dangling)

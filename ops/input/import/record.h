@@ -97,8 +97,9 @@ typedef struct imp_reading { /* how the files of one name were read */
     imp_stored_types keyed;    /* node types whose key was stated, which settles what edges refer to */
     imp_stored_types numbered; /* node types to whose rows the edges refer by position */
     PF_ARRAY(imp_stored_endpoints) endpoints;
-    imp_names kept;       /* the arguments of --keep */
-    bool has_guessed_key; /* of the edges: an upsert has made it their endpoints */
+    imp_names identifying; /* the arguments of --identify-by, in their order */
+    imp_names kept;        /* the arguments of --keep */
+    bool has_guessed_key;  /* of the edges: an upsert has made it their endpoints */
 
     /* How they came about */
     imp_padding padding;

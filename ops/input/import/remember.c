@@ -343,6 +343,7 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
         reading->header = IMP_HEADER_FOUND; /* its columns had names */
     }
     reading->label = earlier->label;
+    reading->identifying = earlier->identifying;
     reading->creates_nodes = earlier->creates_nodes;
     reading->omits_dangling = earlier->omits_dangling;
     reading->drops_duplicates = earlier->drops_duplicates;
@@ -475,6 +476,9 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
         PF_TRY(inherit(r, earlier, reading, err));
     PF_TRY(observe_dialect(r, table, reading, err));
     reading->was_planned = job->entries;
+    const op_value *identifying = imp_option(job, "identify-by");
+    if (identifying->given)
+        reading->identifying = (imp_names){.items = identifying->items, .count = identifying->number};
     if (job->has_triples) /* the name under which it is shown and forgotten */
         return imp_stored_types_add(r->record.arena, &reading->filled,
                                     (imp_stored_type){stored_type(r, RDF_NODE_TYPE), 0}, err);
@@ -538,7 +542,8 @@ static bool states_a_choice(const imp_job *job, const imp_table *table)
 {
     const wk_dialect stated = imp_stated_dialect(job, &table->given);
 
-    return imp_has_inference_flag(job) || !imp_dialects_are_equal(&stated, &(wk_dialect){0});
+    return imp_has_inference_flag(job) || imp_option(job, "identify-by")->given ||
+           !imp_dialects_are_equal(&stated, &(wk_dialect){0});
 }
 
 static sluice_status record_reading(recording *r, const imp_table *table, sluice_error *err)
