@@ -26,8 +26,11 @@ bool load_is_named(const load_job *job, const st_type_def *type)
 
 bool load_is_sparse(const load_job *job, uint32_t input)
 {
-    return load_commits_parts(job) || job->spec->options->inputs[input].is_sparse ||
-           job->spec->inputs[input].format == WK_FORMAT_JSONL;
+    const load_input *own = &job->spec->inputs[input];
+
+    if (load_commits_parts(job))
+        return own->was_sparse;
+    return job->spec->options->inputs[input].is_sparse || own->format == WK_FORMAT_JSONL || own->dialect.annotated;
 }
 
 sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,

@@ -17,6 +17,7 @@ typedef struct load_input {
     uint64_t table; /* of the type, when the command was given */
     bool scratch;   /* its staged rows are only compared (worker/sink/sink.h) */
     bool has_header;
+    bool was_sparse;    /* in the commit of a load in parts: see load_is_sparse */
     uint32_t header_of; /* the input whose header names its columns: itself, or with --header first the type's first */
     wk_packing packing;
     bool spooled;               /* its plain bytes are copied into the attempt first */

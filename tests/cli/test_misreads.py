@@ -83,10 +83,11 @@ class Misreads(ProgramTest):
         self.init({"nodes": {"P": {"key": "id", "properties": properties}}}, "D")
         self.load("P=" + self.write("p.jsonl", '{"id":1,"n":null}\n{"id":2,"s":""}\n'), graph="D")
         self.done("export", "D", "out")
-        self.assertEqual(self.read("out/P.csv").splitlines()[0], 'id,"n:decimal(3,1){empty:null}",s')
+        self.assertEqual(self.read("out/P.csv").splitlines()[0], "id,n,s")
         self.load("P=out/P.csv", "--mode", "overwrite", graph="D")
         self.assertEqual(self.rows("P", "D"), [{"id": 1, "n": None, "s": "x"}, {"id": 2, "n": "5.0", "s": ""}])
-        self.assertIn("null in n into its default", self.done("scan", "D", "P", "--format", "csv").err)
+        self.load("P=" + self.write("old.csv", 'id,"n:decimal(3,1){empty:null}"\n3,\n'), graph="D")
+        self.assertEqual(self.rows("P", "D")[2], {"id": 3, "n": None, "s": "x"})
 
     def test_formulas_are_exact_with_one_warning_or_neutralised_on_request(self):
         text = 'id,s\n1,=1+1\n2,"\t@a"\n3,-2+3\n4,+a\n-5,-5\n-6,a=b\n'

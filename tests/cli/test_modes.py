@@ -39,7 +39,7 @@ class Modes(ProgramTest):
         self.write("over.csv", "id,n\n" + "".join("%d,%d\n" % (i, i) for i in reversed(range(0, 200, 2))))
         self.write("kover.csv", "from,to\n" + "".join("%d,%d\n" % (i, 198 - i) for i in range(0, 200, 2)))
         self.upsert = ("P=up1.csv", "K=kup.csv", "Q=qup.csv", "P=up2.csv", "--mode", "upsert")
-        self.overwrite = ("P=over.csv", "K=kover.csv", "M=none.csv", "--mode", "overwrite")
+        self.overwrite = ("P=over.csv", "K=kover.csv", "M=none.csv", "--mode", "overwrite", "--max-deleted", "100%")
         self.write("none.csv", "from.a,from.b,to\n")
 
     def graph(self, name):
@@ -73,7 +73,7 @@ class Modes(ProgramTest):
             else:
                 self.assertEqual(first[2], [200, 0, 600])
 
-    def test_the_last_row_of_a_key_counts_however_the_input_is_cut(self):
+    def test_the_rows_of_a_key_apply_in_order_however_the_input_is_cut(self):
         dice = random.Random(5)
         # up to many rows of one key, over two files and both formats; some known, some new, some as they were at last
         lines, more, wanted, edges, ends = [], [], {}, [], {}
@@ -82,7 +82,7 @@ class Modes(ProgramTest):
             row = {"id": key, "n": dice.choice((key % 7, number))}
             if number % 3:
                 row["t"] = dice.choice((None, "a\n%d" % key, "line\n%d" % number))
-            wanted[key] = row
+            wanted.setdefault(key, {}).update(row)
             (lines if number < 500 else more).append(json.dumps(row))
             end = dice.randrange(150, 200)
             edges.append("%d,%d,%d" % (end, (end * 7) % 200 if number % 2 else 1, number))

@@ -248,7 +248,7 @@ class Rdf(ProgramTest):
         lost = ['e:b e:age "2"', 'e:b e:at "10:00:02"^^xsd:time', 'e:b e:name "B"', "e:b rdf:type e:C"]
         self.imported(*kept, *lost)
         said = self.imported(*kept, flags=["--mode", "sync"]).err
-        self.assertEqual(re.findall("the input lacks (.*?),", said), ["Resource.name"])
+        self.assertEqual(re.findall("the input lacks (.*?),", said), ["Resource.name", "Resource._labels"])
         self.assertEqual(self.nodes()["b"], {})
 
     def test_hints_for_compressed_files(self):
@@ -328,15 +328,28 @@ class Rdf(ProgramTest):
             self.assertEqual((self.nodes(), self.edges()), ({"a": {"n": other}, other: {}}, [f"a {other} {other}"]))
         self.clean()
 
-    def test_an_upsert_counts_the_facts_that_it_removes(self):
+    def test_the_triples_of_an_upsert_add_to_the_stored_ones(self):
         facts = ["e:a rdf:type e:A", "e:a rdf:type e:B", 'e:a e:v "x"', 'e:a e:v "y"', 'e:a e:at "10:00:01"^^xsd:time',
                  'e:b e:v "2.5"^^xsd:double', 'e:b e:on "2020-01-31T10:00:00Z"^^xsd:dateTime', 'e:b e:n "41"']
         self.init({"open": True, "nodes": {"Resource": {"key": "uri", "properties": {"uri": "string", "n": "int32?"}}}})
         self.imported(*facts)
         more = ["e:a rdf:type e:C", 'e:a e:v "z"', 'e:a e:at "11:00:01"^^xsd:time', 'e:b e:v "w"', 'e:c e:v "new"']
-        self.assertNotIn("removes", self.imported(*facts, *more, flags=["--mode", "upsert", "--dry-run"]).err)
-        said = self.imported(*more, "e:a rdf:type e:B", 'e:a e:v "y"', flags=["--mode", "upsert"]).err
-        self.assertRegex(said, r"in.nt:1: the upsert removes .* label A \(labels: 1, values: 3\).* together")
+        more += ['e:b e:on "2021-01-31"^^xsd:date', 'e:b e:n "41"']
+        self.done("query", "G", "MATCH (r:A) SET r:Own")
+        self.imported(*more, flags=["--mode", "upsert", "--strict"])
+        a, b = self.nodes()["a"], self.nodes()["b"]
+        self.assertEqual((a["v"], len(a["at"]), b["v"], len(b["on"]), b["n"]), (["x", "y", "z"], 2, [2.5, "w"], 2, 41))
+        self.assertEqual(self.done("count", "G", ":A:B:C:Own").out, "1\n")
+        self.assertIn("nothing to do", self.imported(*facts, flags=["--mode", "upsert"]).out)
+        self.done("query", "G", "MATCH (r:A) SET r.v = point({x: 1, y: 2})")
+        self.assertIn("removes a stored value of v", self.refused(4, "import", "G", "in.nt", "--mode=upsert", "--strict").err)
+
+    def test_a_sync_keeps_what_no_triple_ever_gave(self):
+        self.imported("e:a rdf:type e:A", "e:b rdf:type e:A", 'e:a e:v "x"', 'e:b e:v "y"', flags=["--open"])
+        self.done("query", "G", "MATCH (r) SET r:Own, r.rank = 1")
+        self.imported("e:a rdf:type e:B", 'e:b e:v "z"', flags=["--mode", "sync", "--strict"])
+        text = "MATCH (r:Own) RETURN r:A, r:B, r.v, r.rank ORDER BY r.uri"
+        self.assertEqual(self.done("query", "G", text, "--format", "csv").out.split()[1:], ["false,true,,1", "false,false,z,1"])
 
     def test_a_sync_covers_a_predicate_that_another_import_adds_meanwhile(self):
         self.imported('e:a e:v "1"', "e:a e:p e:b")

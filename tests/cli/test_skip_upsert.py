@@ -41,9 +41,10 @@ class Model:
         self.codes = {i: "CONSTRAINT_TYPE" for i, row in enumerate(rows) if row[3] is None}
         self.counting = {}
         self.passed = {}
+        self.folded = {}  # the last row of each key, with what only earlier ones give
         for name in ("P", "K"):
             self.choose(name)
-        self.whole = {i: {**dict.fromkeys(PROPERTIES[rows[i][2]]), **self.old(i), **rows[i][3]} for i in self.counting.values()}
+        self.whole = {i: {**dict.fromkeys(PROPERTIES[rows[i][2]]), **self.old(i), **self.folded[i]} for i in self.counting.values()}
         self.settle()
         self.check_ends()
         self.check_counts()
@@ -64,14 +65,13 @@ class Model:
             if type_name == name and values is not None:
                 by_key.setdefault(key_of(name, values), []).append(i)
         for key, group in by_key.items():
-            strong = [i for i in group if key in self.base[name] or all(self.rows[i][3].get(p) is not None for p in NEEDED[name])]
-            if strong:
-                self.counting[name, key] = strong[-1]
-            for i in group:
-                if strong and i < strong[-1]:
-                    self.passed[i] = strong[-1]
-                elif i not in strong:
-                    self.codes[i] = "CONSTRAINT_NULL"
+            *earlier, last = group
+            self.folded[last] = {name: value for i in group for name, value in self.rows[i][3].items()}
+            if key in self.base[name] or all(self.folded[last].get(p) is not None for p in NEEDED[name]):
+                self.counting[name, key] = last
+                self.passed.update(dict.fromkeys(earlier, last))
+            else:
+                self.codes.update(dict.fromkeys(group, "CONSTRAINT_NULL"))
 
     def changes(self, i, unique):
         return not self.old(i) or [self.old(i)[p] for p in unique] != [self.whole[i][p] for p in unique]
@@ -241,30 +241,31 @@ class SkipUpsert(ProgramTest):
         self.assertEqual({row["n"] for row in self.rows("P")}, {"n%d" % i for i in range(count)})
         self.assertEqual([row["n"] for row in self.rows("P") if row["id"] == 7], ["n8"])
 
-    def test_of_rows_with_one_key_the_last_good_one_counts(self):
+    def test_the_good_rows_of_one_key_stand_or_fall_together(self):
         base = self.base({"P": [{"id": 1, "a": 1, "n": "one"}, {"id": 2, "a": 2, "n": "two"}]})
         model, messages = self.check([("p.jsonl", "P", [
             {"id": 1, "n": "eins"}, None,                      # bad by itself: as if it were not there (the key is not even known)
-            {"id": 3, "a": 3}, {"id": 3, "n": "drei"},         # a new key must have a: so the row before counts
-            {"id": 4, "n": "vier"}, {"id": 4, "a": 4},         # and a row that cannot stand may be passed over
+            {"id": 3, "a": 3}, {"id": 3, "n": "drei"},         # a new key must have a, which an earlier row may give
+            {"id": 4, "n": "vier"}, {"id": 4, "a": 4},         # or a later one
             {"id": 2, "n": "zwei"}, {"id": 2, "n": "drei"}, {"id": 2, "n": "eins"},  # falls by what it says at last, with all before it
+            {"id": 5, "n": "fuenf"},
         ])], base, {})
-        self.assertEqual(model.rejects(), [("p.jsonl", 2, "CONSTRAINT_TYPE"), ("p.jsonl", 4, "CONSTRAINT_NULL"), ("p.jsonl", 7, "KEY_CONFLICT"),
-                                           ("p.jsonl", 8, "KEY_CONFLICT"), ("p.jsonl", 9, "CONSTRAINT_UNIQUE")])
-        self.assertEqual(messages[2], 'column id: the key "2" is superseded by line 9, which is skipped')
-        self.assertEqual(messages[1], "column a: the key is new, and there is no value for this column, which may not be null")
-        self.assertEqual({row["id"]: row["n"] for row in self.rows("P")}, {1: "eins", 2: "two", 3: None, 4: None})
+        self.assertEqual(model.rejects(), [("p.jsonl", 2, "CONSTRAINT_TYPE"), ("p.jsonl", 7, "KEY_CONFLICT"),
+                                           ("p.jsonl", 8, "KEY_CONFLICT"), ("p.jsonl", 9, "CONSTRAINT_UNIQUE"), ("p.jsonl", 10, "CONSTRAINT_NULL")])
+        self.assertEqual(messages[1], 'column id: the key "2" is superseded by line 9, which is skipped')
+        self.assertEqual(messages[4], "column a: the key is new, and there is no value for this column, which may not be null")
+        self.assertEqual({row["id"]: row["n"] for row in self.rows("P")}, {1: "eins", 2: "two", 3: "drei", 4: "vier"})
 
     def test_a_refused_edge_leaves_the_old_one_as_it_is(self):
         base = self.base({"P": [{"id": i, "a": i} for i in range(9)],
                           "K": [{"from": 0, "to": i, "y": 0, "u": i} for i in (1, 2)]})
         model, _ = self.check([("k.jsonl", "K", [
-            {"from": 0, "to": 1, "y": 0, "u": 2, "w": 1},  # 2 is not free, for the next line falls
-            {"from": 0, "to": 2, "y": 0, "u": 7},          # 7 is the line's before that
+            {"from": 0, "to": 1, "y": 0, "u": 2, "w": 1},  # the next line frees 2
+            {"from": 0, "to": 2, "y": 0, "u": 7},
             {"from": 0, "to": 3, "y": 0}, {"from": 0, "to": 4, "y": 0}, {"from": 0, "to": 3, "y": 0, "w": 4}]), ("k2.jsonl", "K", [{"from": 0, "to": 77, "y": 0}, {"from": 0, "to": 1, "y": 0, "w": 5}])], base, {})
         self.assertEqual(model.rejects(), [("k.jsonl", 3, "KEY_CONFLICT"), ("k.jsonl", 5, "CONSTRAINT_CARDINALITY"), ("k2.jsonl", 1, "CONSTRAINT_ENDPOINT")])
         edges = {(row["to"]): (row["u"], row["w"]) for row in self.rows("K")}
-        self.assertEqual(edges, {1: (1, 5), 2: (7, None), 4: (None, None)})
+        self.assertEqual(edges, {1: (2, 5), 2: (7, None), 4: (None, None)})
 
     def ordinary(self):
         if os.path.exists(self.path("template")):

@@ -94,9 +94,9 @@ DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     "a closed schema": lambda mode: mode.naming.startswith("declared"),
     # open-graphs.md: a schema lists, and so can drop or rename, only the properties that have a column.
     "columns": lambda mode: mode.values in ("columns", "extra"),
-    # sync.md: a property stays if a header lacks it, but not if all records of JSON do. Parts always keep it.
+    # sync.md: a property stays if a header lacks it, but not if all records of JSON do.
     "a header": lambda mode: mode.format != "jsonl",
-    "JSON in one piece": lambda mode: mode.format == "jsonl" and mode.route != "parts",
+    "JSON": lambda mode: mode.format == "jsonl",
     # search.md: embed takes a label only if its keys are generated.
     "embed": lambda mode: mode.naming not in ("declared-label", "opened-label"),
 }

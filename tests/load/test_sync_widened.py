@@ -26,7 +26,8 @@ class Widened(ProgramTest):
             graph.load({"P": self.path(rows)})
             graph.apply_schema(schema(wide))
             for name, (where, covered) in zip("abc", FILTERS.items()):
-                graph.load({"P": self.path(new)}, mode="sync", where=where, branch=name, create_branch=True)
+                graph.load({"P": self.path(new)}, mode="sync", where=where, max_deleted="100%", branch=name,
+                           create_branch=True)
                 left = sorted(graph.to_arrow("P", branch=name)["id"].to_pylist())
                 self.assertEqual(left, [-1] + [i for i, x in enumerate(VALUES) if x not in covered], (wide, where))
 

@@ -295,11 +295,14 @@ static sluice_status list_inputs(const load_parts *parts, pf_buffer *names, co_l
     *ret_given = calloc((size_t)count + 1, sizeof **ret_given);
     if (!spec->inputs || !*ret_given)
         return pf_fail_memory(err);
-    for (const char *type = (const char *)names->data; spec->input_count < count;) {
-        const char *path = type + strlen(type) + 1;
-        spec->inputs[spec->input_count++] = (load_input){.type = type, .path = path};
-        type = path + strlen(path) + 1;
-    }
+    const char *type = (const char *)names->data;
+    for (uint64_t part = 0; part < parts->count; part++)
+        for (const cJSON *input = st_json_field(parts->results[part], "inputs")->child; input; input = input->next) {
+            const char *path = type + strlen(type) + 1;
+            const bool was_sparse = cJSON_IsTrue(st_json_field(input, "sparse"));
+            spec->inputs[spec->input_count++] = (load_input){.type = type, .path = path, .was_sparse = was_sparse};
+            type = path + strlen(path) + 1;
+        }
     return SLUICE_OK;
 }
 

@@ -65,6 +65,10 @@ static sluice_status encode_result(load_job *job, sluice_error *err)
         st_json_named_text(&json, "type", job->spec->inputs[i].type);
         st_json_named_text(&json, "name", job->spec->inputs[i].path);
         load_share_put(&job->files[i].share, &json);
+        if (load_parts_must_carry(job->spec) && load_is_sparse(job, i)) {
+            st_json_name(&json, "sparse");
+            st_json_bool(&json, true);
+        }
         if (job->files[i].columns.type == &job->files[i].id_type) {
             st_json_name(&json, "row_ids");
             st_json_bool(&json, true);

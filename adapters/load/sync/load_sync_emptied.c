@@ -160,18 +160,17 @@ static bool is_null_by_absence(const load_job *job, const st_type_def *type, con
     const bool is_member = wk_replaces_member(&own, &lacked, &load_sync_of(job, type)->diff.given);
     const char *path = NULL;
 
-    if (load_commits_parts(job)) /* the records may come from files with different headers */
-        return false;
     for (uint32_t i = 0; i < spec->input_count; i++) {
         if (job->files[i].columns.type != type)
             continue;
-        if (!is_member && !load_is_sparse(job, i))
+        /* Annotated rows may come from files with different headers. */
+        if (!is_member && (!load_is_sparse(job, i) || spec->inputs[i].dialect.annotated))
             return false;
         path = spec->inputs[i].path;
     }
     for (uint32_t i = 0; i < spec->input_count; i++) {
         const st_type_def *other = job->files[i].columns.type;
-        const bool has_same_name = other != type && spec->options->inputs[i].given_name;
+        const bool has_same_name = other != type && !load_commits_parts(job) && spec->options->inputs[i].given_name;
         const st_properties layout = st_properties_of(other);
         const st_named property = st_properties_find(&layout, name);
         if ((other == type || (has_same_name && spec->inputs[i].path == path)) &&

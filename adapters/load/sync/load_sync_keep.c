@@ -21,7 +21,7 @@ static sluice_status add_supplied(const co_load_supplied *supplied, pf_arena *ar
     return SLUICE_OK;
 }
 
-/* The parts of a distributed load have no earlier versions, and count as having given nothing. */
+/* The commit of a distributed load knows no earlier versions. Rows that it reads back may have had a header. */
 sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_type_def *type,
                                   pf_arena *arena, wk_keep *ret_keep, sluice_error *err)
 {
@@ -29,13 +29,14 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
     const char *const *previous = NULL;
     name_list names = {0};
 
-    *ret_keep = (wk_keep){listed, spec->options->overwrites, load_commits_parts(job), .knows_supplied = true};
-    for (uint32_t i = 0; !load_commits_parts(job) && i < spec->input_count; i++) {
-        const co_load_supplied *supplied = &spec->options->inputs[i].supplied;
+    *ret_keep = (wk_keep){listed, spec->options->overwrites, .knows_supplied = true};
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        static const co_load_supplied unknown;
+        const co_load_supplied *supplied = load_commits_parts(job) ? &unknown : &spec->options->inputs[i].supplied;
         if (strcmp(spec->inputs[i].type, type->name) != 0)
             continue;
         ret_keep->is_sparse |= load_is_sparse(job, i);
-        ret_keep->knows_supplied &= supplied->is_known || !load_is_sparse(job, i);
+        ret_keep->knows_supplied &= supplied->is_known || !load_is_sparse(job, i) || spec->inputs[i].dialect.annotated;
         if (supplied->names != previous) /* the parts of one file have one list */
             PF_TRY(add_supplied(supplied, arena, &names, err));
         previous = supplied->names;

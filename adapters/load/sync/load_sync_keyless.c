@@ -11,7 +11,6 @@
  *
  * The leader does all of this, at a cost that follows the vanished and added rows. It leaves the pairs in a list for the workers.
  */
-#include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/read/row_cursor.h"
 #include "store/read/semi_join.h"
@@ -27,7 +26,6 @@ typedef struct keyless {
     const load_sync_type *sync;
     wk_given by_all; /* the columns that all records give */
     uint64_t records;
-    bool has_parts; /* of a distributed load, which may have different headers */
     st_properties stored;
     wk_emptied *emptied; /* NULL: nothing is noted */
     bool notes_kept;     /* values too, and not only cleared ones */
@@ -45,7 +43,6 @@ static sluice_status open_keyless(load_job *job, keyless *k, sluice_error *err)
     st_extent *skipped;
 
     k->records = diff->staged.starts[diff->staged.fragments];
-    k->has_parts = load_commits_parts(job);
     k->stored = st_properties_of(type);
     PF_TRY(load_sync_find_lacking(job, type, LOAD_SOME_RECORD, &k->by_all.absent, err));
     PF_TRY(PF_ARENA_NEW(&job->plan.arena, skipped, (size_t)ends + type->property_count + 1, err));
@@ -101,8 +98,7 @@ static sluice_status judge_value(keyless *k, uint64_t place, const st_named *pro
     if (as_member == k->records || wk_gives(&k->by_all, property) || has_default(&k->stored, property))
         return SLUICE_OK;
     const bool is_kept = wk_keeps(k->sync->diff.keep, &k->stored, property, &k->by_all);
-    const bool may_be_null =
-        !k->has_parts && (k->sync->keep.is_sparse || wk_replaces_member(&k->stored, property, &k->by_all));
+    const bool may_be_null = k->sync->keep.is_sparse || wk_replaces_member(&k->stored, property, &k->by_all);
     const bool is_cleared = !is_kept && !(may_be_null && wk_gives(&k->sync->diff.given, property));
     if (is_kept && !k->notes_kept)
         return st_row_set_add(k->holders, place, err);

@@ -47,7 +47,7 @@ static sluice_status copy_item(co_result *bytes, pf_arena *arena, co_result *ret
     return SLUICE_OK;
 }
 
-/* The parts of a distributed load count as having given nothing before. */
+/* Rows that a distributed load reads back count as having given nothing before. */
 static void describe_records(const imp_table *table, co_load_input *input)
 {
     input->is_sparse = table->json || table->dialect.annotated;

@@ -288,19 +288,28 @@ static sluice_status add_emptied_links(imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A sync of a file with labels also covers the types whose last row has left it. */
+/* Is the table a later version of the file that filled the reading's types? Its name alone may be a coincidence. */
+static bool is_same_source(imp_job *job, const imp_table *table, const imp_reading *reading)
+{
+    for (uint32_t i = 0; i < table->mapping_count; i++)
+        if (!table->mappings[i].if_missing && imp_stored_types_have(&reading->filled, table->mappings[i].type->name))
+            return reading->file == imp_file_hash(job, table->given.path);
+    return false;
+}
+
+/* A sync of a file with labels also covers the types whose last row has left it. A shared type may have rows of other files. */
 static sluice_status add_vanished_types(imp_job *job, sluice_error *err)
 {
     if (job->options.mode != CO_LOAD_SYNC || !job->inference || job->as_loaded)
         return SLUICE_OK;
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         const imp_reading *reading = imp_recalled_reading(job, table);
-        if (!reading || table->mapping_count == 0 || reading->file != imp_file_hash(job, table->given.path))
+        if (!reading || !is_same_source(job, table, reading))
             continue;
         for (size_t i = 0; i < reading->filled.count; i++) {
-            const char *type = reading->filled.items[i].type->name;
-            if (st_schema_find(job->schema, type) && !has_input(job, type))
-                PF_TRY(add_empty_input(job, (co_load_input){type, .path = table->given.path}, err));
+            const st_type_def *type = reading->filled.items[i].type;
+            if (!type->shared && st_schema_find(job->schema, type->name) && !has_input(job, type->name))
+                PF_TRY(add_empty_input(job, (co_load_input){type->name, .path = table->given.path}, err));
         }
     }
     return SLUICE_OK;

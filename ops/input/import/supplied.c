@@ -1,5 +1,6 @@
 /* See supplied.h. */
 #include "ops/input/import/supplied.h"
+#include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/survey.h"
 #include "store/schema/grow.h"
@@ -156,11 +157,13 @@ sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_
 {
     size_t bytes = 0;
 
+    if (!is_mapped)
+        reading->has_guessed_key = part->given.has_guessed_key;
     if (!is_mapped || (part->mapping_count > 0 && part->mappings->as_is))
         PF_TRY(add_columns(job, part, reading, err));
     for (uint32_t i = 0; is_mapped && i < part->mapping_count; i++) {
         const imp_mapping *mapping = &part->mappings[i];
-        if (mapping->if_missing)
+        if (mapping->if_missing || imp_linked_property(job, part, mapping))
             continue;
         PF_TRY(add_mapped(job, mapping, reading, err));
         reading->has_guessed_key |= imp_has_guessed_key(job, mapping->type);

@@ -332,14 +332,8 @@ static sluice_status put_node(grouper *g, const node *n, const rdf_value *values
         PF_TRY(add_to_sum(g, term * RDF_SHAPES + shape, 1, err));
     }
     PF_TRY(rdf_reserve(&g->outputs->records, bytes, err));
-    uint8_t *at = st_varint_put(g->outputs->records.data + g->outputs->records.length, n->position);
-    at = st_varint_put(rdf_put_bytes(at, key), count);
-    for (const rdf_value *value = values; value < values + count; value++) {
-        at = st_varint_put(at, value->term);
-        *at++ = (uint8_t)value->kind;
-        at = rdf_put_bytes(at, value->datum);
-    }
-    return end_record(g, g->outputs, at, err);
+    uint8_t *at = g->outputs->records.data + g->outputs->records.length;
+    return end_record(g, g->outputs, rdf_put_node(at, n->position, key, values, count), err);
 }
 
 static sluice_status put_resource(grouper *g, const node *n, sluice_error *err)

@@ -8,7 +8,6 @@
 #include "store/value/scalar.h"
 #include <math.h>
 
-#define XSD          "http://www.w3.org/2001/XMLSchema#"
 #define NUMBER_BYTES 400u /* the plain digits of any double fit */
 #define EXACT_DIGITS 15u  /* a double holds any decimal number of so many */
 
@@ -267,13 +266,13 @@ static const struct datatype {
 
 rdf_reading rdf_read_literal(wk_name text, wk_name datatype, uint64_t *room, rdf_value *value)
 {
-    const size_t prefix = strlen(XSD);
+    const size_t prefix = strlen(RDF_XSD);
 
     value->kind = RDF_STRING;
     value->datum = (st_datum){text.text, text.length};
     if (datatype.length == 0)
         return RDF_CONVERTED;
-    if (datatype.length <= prefix || memcmp(datatype.text, XSD, prefix) != 0)
+    if (datatype.length <= prefix || memcmp(datatype.text, RDF_XSD, prefix) != 0)
         return RDF_UNKNOWN;
     for (const struct datatype *known = datatypes; known < datatypes + sizeof datatypes / sizeof *known; known++)
         if (known->length == datatype.length - prefix &&

@@ -356,7 +356,7 @@ sluice_status rdf_plan(imp_job *job, sluice_error *err)
     PF_TRY(read_stored_keys(import, err));
     PF_TRY(rdf_group(import, err));
     PF_TRY(rdf_recall(import, rdf_choose_scopes, err));
-    PF_TRY(rdf_count_losses(import, err));
+    PF_TRY(rdf_add_stored_facts(import, err));
     imp_keys_clear(job);
     PF_TRY(plan_schema(import, err));
     free(import->shapes); /* each worker of the load would inherit these */
@@ -445,11 +445,9 @@ static void warn_of_losses(const rdf_import *import)
         return;
     const char *path = rdf_locate(import, losses->first, &line)->given.path;
     op_warn(import->job->call, OP_WARN_VALUES_REMOVED,
-            "warning: %s:%" PRIu64 ": the upsert removes stored facts that the input lacks, such as this resource's %s "
-            "(labels: %" PRIu64 ", values: %" PRIu64
-            "); if the triples of several files add up, import all those files "
-            "together",
-            path, line, losses->name, losses->labels, losses->values);
+            "warning: %s:%" PRIu64
+            ": the upsert removes a stored value of %s that cannot stand in a list with literals (%" PRIu64 " in all)",
+            path, line, losses->name, losses->values);
 }
 
 void rdf_report(imp_job *job)

@@ -9,7 +9,7 @@
  *   | parse | each range     | a run: its triples, partitioned by the hash of the subject; its terms   | parse.c  |
  *   | name  | the caller     | a name for each term, and a type for each kind of edge                  | names.c  |
  *   | group | each partition | blocks of nodes and of edges without duplicates; the shapes of values   | group.c  |
- *   | count | the caller     | for an upsert, the stored labels and values that it removes             | losses.c |
+ *   | unite | the caller     | for an upsert, rows that also have the stored labels and values         | stored_facts.c |
  *   | plan  | the caller     | the schema, and an input of the loader for each type                    | plan.c   |
  *
  * The loader reads the blocks as a format (rows.c), so modes, checks and rejects are those of any load.

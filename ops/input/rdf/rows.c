@@ -258,8 +258,10 @@ static sluice_status add_labels(wk_rows *rows, reader *r, size_t classes, wk_fau
     const uint32_t field = r->stream->import->label_field;
 
     r->labels.count = r->packed.length = 0;
-    for (size_t i = 0; i < classes; i++)
-        PF_TRY(PF_ARRAY_PUSH(&r->labels, err, term_of(r, r->values.items[i].term)->name));
+    for (const rdf_value *value = r->values.items; value < r->values.items + classes; value++) {
+        const char *label = value->datum.length > 0 ? value->datum.bytes : term_of(r, value->term)->name;
+        PF_TRY(PF_ARRAY_PUSH(&r->labels, err, label));
+    }
     for (uint32_t i = 0; i < st_type_label_count(type); i++)
         PF_TRY(PF_ARRAY_PUSH(&r->labels, err, st_type_label(type, i)));
     PF_ARRAY_SORT(&r->labels, by_text);

@@ -29,6 +29,7 @@
 #define RDF_SHARED_TYPE "Resource_shared_Resource"
 #define RDF_KEY         "uri"
 #define RDF_FULL_IRI    "urn:sluice:full_uri" /* the predicate of an IRI that is too long for a key */
+#define RDF_XSD         "http://www.w3.org/2001/XMLSchema#"
 #define RDF_TERMS_MAX   100000u
 #define RDF_BLANK_HEAD  5u  /* bytes of a blank node's key before its label */
 #define RDF_NUMBER_MAX  10u /* bytes of a varint */
@@ -48,7 +49,7 @@ typedef enum rdf_kind {
     RDF_TIME,
     RDF_LOCAL_TIME,
     RDF_DURATION,
-    RDF_CLASS,    /* no bytes: its term says all */
+    RDF_CLASS,    /* no bytes, since its term says all; or a stored label, with its zero */
     RDF_RESOURCE, /* a key */
     RDF_SUBJECT,  /* these are not values */
     RDF_MENTION   /* an object, which may be the subject of no triple */
@@ -178,9 +179,9 @@ typedef struct rdf_import {
     bool has_cut_blank_node; /* the triples of one seem to lie in several parts */
     rdf_finding malformed, named_graphs;
     struct rdf_losses { /* of stored nodes, in an upsert */
-        uint64_t labels, values;
+        uint64_t values;
         uint64_t first;   /* the position of the first such node */
-        const char *name; /* of a label or property that it loses */
+        const char *name; /* of the property that loses one */
     } losses;
     pf_arena arena;
 } rdf_import;
@@ -237,7 +238,7 @@ co_load_annotate_fn rdf_record_names;
 sluice_status rdf_fail_renamed(sluice_error *err);
 sluice_status rdf_name_terms(rdf_import *import, sluice_error *err);
 sluice_status rdf_group(rdf_import *import, sluice_error *err);
-sluice_status rdf_count_losses(rdf_import *import, sluice_error *err); /* after rdf_group */
+sluice_status rdf_add_stored_facts(rdf_import *import, sluice_error *err); /* after rdf_group */
 void rdf_stream_open(rdf_stream *stream); /* rows.c: sets its source and route, once it has all blocks */
 
 /* ---- records ---- */
@@ -262,6 +263,17 @@ static inline sluice_status rdf_reserve(pf_buffer *buffer, size_t text, sluice_e
 {
     const size_t most = text + 5 * RDF_NUMBER_MAX;
     return buffer->capacity - buffer->length >= most ? SLUICE_OK : pf_buffer_reserve(buffer, most, err);
+}
+
+static inline uint8_t *rdf_put_node(uint8_t *to, uint64_t position, st_datum key, const rdf_value *values, size_t count)
+{
+    to = st_varint_put(rdf_put_bytes(st_varint_put(to, position), key), count);
+    for (const rdf_value *value = values; value < values + count; value++) {
+        to = st_varint_put(to, value->term);
+        *to++ = (uint8_t)value->kind;
+        to = rdf_put_bytes(to, value->datum);
+    }
+    return to;
 }
 
 static inline rdf_value rdf_take_value(const uint8_t **at) /* of a node */
