@@ -6,8 +6,10 @@
  * That is only a sign, so it adds nothing to the read set.
  */
 #include "adapters/load/load_mode.h"
+#include "store/arrow/bits.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/labels.h"
+#include "worker/load/absent.h"
 #include "worker/load/finder.h"
 #include "worker/load/pattern.h"
 #include <stdio.h>
@@ -56,12 +58,21 @@ static sluice_status read_staged(search *s, uint64_t code, sluice_error *err)
     return st_properties_read(&s->view, s->columns, row, err);
 }
 
+/* A property that this load adds to the schema tells no row from the stored ones. */
+static bool is_new(const search *s, uint32_t property)
+{
+    const st_schema *older = s->job->spec->options->evolved_from;
+    const st_type_def *type = older ? st_schema_find_table(older, s->type->table) : NULL;
+
+    return type && st_type_find_property(type, s->type->properties[property].name) < 0;
+}
+
 static void narrow_filled(search *s)
 {
     uint32_t kept = 0;
 
     for (uint32_t i = 0; s->count == 0 && i < s->type->property_count && s->filled_count < ST_RUN_COLUMNS_MAX; i++)
-        if (s->type->properties[i].name[0] != '_' && !st_type_is_nested(s->type->properties[i].type))
+        if (s->type->properties[i].name[0] != '_' && !st_type_is_nested(s->type->properties[i].type) && !is_new(s, i))
             s->filled[s->filled_count++] = i;
     for (uint32_t i = 0; i < s->filled_count; i++)
         if (!st_column_is_null(&s->columns[s->filled[i]], s->view.row))
@@ -76,7 +87,11 @@ static sluice_status add_sample(search *s, uint64_t code, sluice_error *err)
         narrow_filled(s);
     sample *row = &s->samples[s->count++];
     row->row = code;
-    PF_TRY(wk_pattern_take(&row->pattern, &s->view, NULL, err));
+    uint8_t skipped[WK_ABSENT_BYTES] = {0};
+    for (uint32_t i = 0, column = s->type->edge ? 2 : 0; i < s->type->property_count; i++, column++)
+        if (st_column_is_null(&s->columns[column], s->view.row) || is_new(s, i))
+            st_bit_set(skipped, column);
+    PF_TRY(wk_pattern_take(&row->pattern, &s->view, skipped, err));
     return wk_pattern_hash(&row->pattern, &s->view, &row->hash, err);
 }
 

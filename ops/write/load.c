@@ -139,7 +139,8 @@ static void warn_of_rows(op_call *call, const co_load_doubt *doubt)
         op_warn(call, OP_WARN_EDGES_UNITED, "warning: %s, so the upsert makes one edge of them; %s", doubt->text,
                 doubt->kind == CO_LOAD_UNITED_BY_LABEL
                     ? "to keep both, give them a property with a unique constraint, or use --mode insert or sync"
-                    : "to keep both, name the columns that tell them apart with --edge-key, or use --mode sync");
+                    : "to keep both, name the columns that tell them apart with --edge-key, or use --mode sync; only a "
+                      "change of the schema gives an existing type another key");
 }
 
 /* Of a result, or of a plan. A warning with a risk may use only the members that co_load_describe sets. */

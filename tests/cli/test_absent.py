@@ -94,11 +94,36 @@ class Syncs(Base):
         self.assertEqual(self.ask("MATCH (s:Shop:Vip) RETURN s.id, s:New"), ["a,false", "b,true", "c,false"])
         self.clean()
 
+    def test_a_label_of_unknown_origin_is_not_removed_unasked(self) -> None:
+        self.done("init", "G", "--open")
+        self.ask("CREATE CONSTRAINT FOR (p:P) REQUIRE p.name IS UNIQUE")
+        self.imports(":P=" + self.put("p.csv", "name,:LABEL", "a,P;Staff", "b,P"))
+        self.sync(":P=" + self.put("p.csv", "name,:LABEL", "a,P", "b,P;Staff"))
+        self.ask("MATCH (p:P) SET p:Vip")
+        self.put("p.csv", "name,:LABEL", "a,P;Staff", "b,P")
+        self.assertIn("P._labels", self.refusal("import", ":P=p.csv", "--mode", "sync"))
+        self.sync(":P=p.csv", "--keep", "_labels")
+        self.sync(":P=p.csv")
+        self.assertEqual(self.ask("MATCH (p:Vip) RETURN p.name, p:Staff"), ["a,true", "b,false"])
+
+    def test_a_file_with_labels_supplies_each_type_its_own_properties(self) -> None:
+        self.import_shops("n.csv", "id:ID,rating,:LABEL", "a,,Shop", "b,4,Town")
+        self.sync("n.csv", "--evolve")
+        self.assertEqual(self.ask("MATCH (n) RETURN n.id, n.rating"), ["a,5", "b,4"])
+
+    def test_an_added_property_may_be_named_like_an_endpoint(self) -> None:
+        self.imports(self.put("P.csv", "id", "1", "2"), self.put("K.csv", "source,target,w", "1,2,3"), "--open")
+        self.ask("MATCH ()-[r]->() SET r.source = 'crm'")
+        self.sync("P.csv", self.put("K.csv", "source,target,w", "1,2,4"))
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN r.source, r.w"), ["crm,4"])
+
     def test_rows_go_with_the_last_of_their_label(self) -> None:
         self.put("m.csv", "id:ID,:LABEL", "x,Road")
         self.imports(self.put("n.csv", "id:ID,:LABEL", "a,Shop", "b,Town", "c,Shop"), "m.csv")
         self.sync(self.put("n.csv", "id:ID,:LABEL", "a,Shop", "c,Shop"))
         self.assertEqual(self.ask("MATCH (n) RETURN n.id"), ["a", "c", "x"])
+        self.sync(self.put("n.csv", "id:ID,:LABEL", "y,Road"))  # another file of that name
+        self.assertEqual(self.ask("MATCH (n) RETURN n.id"), ["a", "c", "y"])
 
     def test_nodes_from_endpoints_keep_their_properties(self) -> None:
         self.imports(self.put("PLAYED.csv", "from,to,rank", "Peru,Fiji,1", "Fiji,Chad,2"), "--open")
@@ -225,6 +250,8 @@ class Upserts(Base):
         self.imports(self.put("PAID.csv", "from,to,amount", "a,b,10", "a,b,10"), "--mode", "upsert")
         self.put("PAID.csv", "from,to,amount", "b,a,1", "b,a,2")
         self.assertIn("--edge-key", self.refusal("import", "PAID.csv", "--mode", "upsert"))
+        other = self.put("other.csv", "from,to,amount", "b,a,1", "b,a,2")
+        self.assertIn("edges-united", self.refusal("load", "PAID=" + other, "--mode", "upsert"))
         self.imports("PAID.csv", "--mode", "upsert", "--edge-key", "PAID=")
         self.imports(self.put("PAID.csv", "from,to,amount", "b,a,3", "b,a,4"), "--mode", "upsert")
         self.assertEqual(self.ask("MATCH ()-[r]->() RETURN r.amount"), ["10", "4"])
@@ -261,6 +288,8 @@ class Repeats(Base):
         self.imports(self.put("KNOWS.csv", "from,to,since", *(f"p{i},p{i + 1},{i}" for i in range(100))), "--open")
         for name in ("KNOWS.csv", "[:KNOWS]=KNOWS.csv"):
             self.assertRegex(self.refusal("import", name), "KNOWS.*--mode sync.*--mode insert")
+        self.put("KNOWS-3.csv", "from,to,since,new", *(f"p{i},p{i + 1},{i},x" for i in range(100)))
+        self.assertIn("rows-may-repeat", self.refusal("import", "KNOWS-3.csv", "--evolve"))
         self.imports(self.put("KNOWS-2.csv", "from,to,since", *(f"p{i},p{i + 1},{-i}" for i in range(100))))
         self.imports("KNOWS.csv", "--mode", "insert")
         self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), ["300"])

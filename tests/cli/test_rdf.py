@@ -314,10 +314,11 @@ class Rdf(ProgramTest):
         said = self.refused(4, "import", "G", self.write("first.nt", triples("e:y e:p e:z")), "more.nt").err
         self.assertRegex(said, "more.nt:2: .*already exists.*\n.*--mode upsert")
         self.done("import", "G", "more.nt", "--mode", "upsert")
-        self.assertEqual(self.nodes()["a"], {":": ["A"], "n": "one", "at": at})
+        self.assertEqual(self.nodes()["a"], {":": ["A"], "n": [1, "one"], "at": at})
         self.imported('e:a e:n "2"^^xsd:int', "e:a rdf:type e:B", flags=["--mode", "upsert"])
         self.assertEqual(
-            self.nodes(), {"a": {":": ["B"], "n": 2, "at": at}, "b": {}, "c": {":": ["C"], "new": "x"}, "z": {}}
+            self.nodes(),
+            {"a": {":": ["A", "B"], "n": [1, 2, "one"], "at": at}, "b": {}, "c": {":": ["C"], "new": "x"}, "z": {}},
         )
         self.assertEqual(self.edges(), ["a p b", "a q b", "c p a", "z p a"])
         self.assertIn(
@@ -367,7 +368,7 @@ class Rdf(ProgramTest):
         second = ['e:a schema:name "s"', 'e:a e:title "T"@de', "e:a schema:knows e:a", "e:a rdf:type schema:Person"]
         self.imported(*second, flags=["--mode", "upsert"])
         wanted = {":": ["schema_Person"], "schema_name": "s", "title_de": "T"}
-        self.assertEqual(self.nodes()["a"], {**wanted, "name": "f", "title": "t"})
+        self.assertEqual(self.nodes()["a"], {**wanted, ":": ["Person", "schema_Person"], "name": "f", "title": "t"})
         self.imported(*second, flags=["--mode", "sync"])
         self.assertEqual((self.nodes()["a"], self.edges()), (wanted, ["a schema_knows a"]))
 

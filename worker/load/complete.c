@@ -303,8 +303,10 @@ static void close_all(completing *c)
 static sluice_status lacks_null_members(const completing *c, bool *ret_lacks, sluice_error *err)
 {
     wk_member_tally tally = {0};
-    const sluice_status status = wk_tally_add_chunk(&tally, c->request->spool, c->request->type, c->staged, err);
+    sluice_status status = SLUICE_OK;
 
+    if (st_type_spills(c->request->type))
+        status = wk_tally_add_chunk(&tally, c->request->spool, c->request->type, c->staged, err);
     *ret_lacks = !tally.has_null;
     wk_tally_free(&tally);
     return status;

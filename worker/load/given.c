@@ -3,6 +3,8 @@
 
 #include "platform/digest.h"
 #include "store/arrow/bits.h"
+#include "store/arrow/list.h"
+#include "store/schema/equality.h"
 #include "worker/sink/sink.h"
 
 sluice_status wk_tally_add(wk_member_tally *tally, wk_member_count count, sluice_error *err)
@@ -28,6 +30,31 @@ static sluice_status add_row(wk_member_tally *tally, st_properties *view, const 
     return SLUICE_OK;
 }
 
+static uint64_t hash_label(st_datum label)
+{
+    return ~pf_xxh64_of(label.bytes, label.length); /* unlike that of a member with this name */
+}
+
+/* Only whether a label occurs matters, so a cell like the last one is skipped. */
+static sluice_status add_labels(wk_member_tally *tally, const st_column *cells, uint64_t rows, sluice_error *err)
+{
+    st_datum last = {"", 0};
+
+    for (uint64_t row = 0; row < rows; row++) {
+        if (st_column_is_null(cells, row) || st_canonical_equal(st_column_datum(cells, row), last))
+            continue;
+        st_datum rest = last = st_column_datum(cells, row);
+        for (st_datum label; st_items_next(ST_LIST_OF(ST_STRING), &rest, &label);)
+            PF_TRY(wk_tally_add(tally, (wk_member_count){hash_label(label), 1}, err));
+    }
+    return SLUICE_OK;
+}
+
+bool wk_tally_has_label(const wk_member_tally *tally, const char *label)
+{
+    return pf_number_map_find(&tally->positions, hash_label((st_datum){label, strlen(label)})) != PF_NO_POSITION;
+}
+
 /* `columns` has room for the type's layout, of which there are `count`. */
 static sluice_status add_fragment(wk_member_tally *tally, st_properties *view, st_fragment *fragment,
                                   st_column *columns, uint32_t count, sluice_error *err)
@@ -40,6 +67,8 @@ static sluice_status add_fragment(wk_member_tally *tally, st_properties *view, s
         for (uint64_t row = 0; row < rows; row++)
             if (st_properties_may_spill(view, columns, row))
                 PF_TRY(add_row(tally, view, columns, row, err));
+        if (!view->type->edge && view->label_column >= 0)
+            PF_TRY(add_labels(tally, &columns[view->label_column], rows, err));
         st_fragment_drop_unpacked(fragment);
     }
     return SLUICE_OK;
@@ -53,7 +82,7 @@ sluice_status wk_tally_add_chunk(wk_member_tally *tally, const wk_spool *spool, 
     st_fragment *fragment = NULL;
     st_column *columns = NULL;
 
-    if (!st_type_spills(type) || chunk->add.fragment.rows == 0)
+    if (chunk->add.fragment.rows == 0)
         return SLUICE_OK;
     PF_TRY(PF_NEW(columns, count, err));
     sluice_status status = wk_fragment_open(spool, type->table, &chunk->add.fragment, &fragment, err);

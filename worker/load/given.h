@@ -23,11 +23,12 @@ typedef struct wk_member_tally { /* of the members of many records; zeroed at fi
     bool has_null;
 } wk_member_tally;
 
-/* Adds the members of all rows of a staged chunk. */
+/* Adds the members and the labels of all rows of a staged chunk. */
 sluice_status wk_tally_add_chunk(wk_member_tally *tally, const wk_spool *spool, const st_type_def *type,
                                  const wk_staged *chunk, sluice_error *err);
 sluice_status wk_tally_add(wk_member_tally *tally, wk_member_count count, sluice_error *err);
 uint64_t wk_tally_records(const wk_member_tally *tally, const st_named *property);
+bool wk_tally_has_label(const wk_member_tally *tally, const char *label);
 void wk_tally_free(wk_member_tally *tally);
 
 typedef struct wk_given {         /* by one record, or by any of many; all is borrowed */

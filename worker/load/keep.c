@@ -160,12 +160,19 @@ static bool is_listed(const wk_keep *keep, const st_properties *stored, const st
 }
 
 /* The record may have the name of a column, which a load matches loosely. */
-static bool was_supplied(const wk_keep *keep, const st_named *property)
+static bool was_supplied(const wk_keep *keep, const st_type_def *type, const st_named *property)
 {
-    for (size_t i = 0; i < keep->supplied_count; i++)
-        if (keep->supplied[i][0] != ':' &&
-            wk_is_loosely(&(wk_name){property->name, property->length}, keep->supplied[i]))
+    const size_t length = strlen(type->name);
+
+    for (size_t i = 0; i < keep->supplied_count; i++) {
+        const char *name = keep->supplied[i];
+        if (name[0] == '[' && strncmp(name + 1, type->name, length) == 0 && name[1 + length] == ']')
+            name += length + 2;
+        else if (name[0] == '[' || name[0] == ':')
+            continue;
+        if (wk_is_loosely(&(wk_name){property->name, property->length}, name))
             return true;
+    }
     return false;
 }
 
@@ -179,7 +186,7 @@ bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *
         return false;
     if (is_listed(keep, stored, property, given))
         return true;
-    if (was_supplied(keep, property))
+    if (was_supplied(keep, stored->type, property))
         return false;
     const bool is_replaced = wk_replaces_member(stored, property, given);
     if (!keep->is_sparse && !is_replaced)
@@ -211,53 +218,64 @@ st_extent wk_keep_extent(const wk_keep *keep, const st_properties *layout, uint3
 
 #define LABEL_LIST ST_LIST_OF(ST_STRING)
 
-static bool keeps_label(const wk_keep *keep, const st_type_def *type, const char *label)
+bool wk_keep_knows_labels(const wk_keep *keep)
 {
-    bool knows_labels = false;
+    for (size_t i = 0; i < keep->supplied_count; i++)
+        if (keep->supplied[i][0] == ':')
+            return true;
+    return false;
+}
 
-    if (keep->overwrites || st_type_has_label(type, label))
+static bool keeps_label(const wk_keep *keep, const st_properties *stored, const char *label, bool *is_doubtful)
+{
+    if (keep->overwrites || st_type_has_label(stored->type, label))
         return false;
-    for (size_t i = 0; i < keep->supplied_count; i++) {
-        if (keep->supplied[i][0] != ':')
-            continue;
-        if (strcmp(keep->supplied[i] + 1, label) == 0)
+    for (size_t i = 0; i < keep->supplied_count; i++)
+        if (keep->supplied[i][0] == ':' && strcmp(keep->supplied[i] + 1, label) == 0)
             return false;
-        knows_labels = true;
-    }
-    return knows_labels;
+    if (wk_keep_knows_labels(keep))
+        return true;
+    if (keep->any && wk_tally_has_label(keep->any->tally, label))
+        return false;
+    const st_named column = st_properties_column(stored, (uint32_t)stored->label_column);
+    const bool is_kept = keep->any && find_listed(keep, stored, &column) == ST_ALL_ROWS;
+    *is_doubtful |= !is_kept;
+    return is_kept;
 }
 
 /* Adds the labels in a row's cell. With `keep`, only those that stay. */
-static sluice_status add_labels(const wk_keep *keep, const st_properties *row, st_labels *labels, sluice_error *err)
+static sluice_status add_labels(const wk_keep *keep, const st_properties *row, st_labels *labels, bool *is_doubtful,
+                                sluice_error *err)
 {
     st_datum rest = st_properties_labels(row);
     char label[256];
 
     for (st_datum item; rest.bytes && st_items_next(LABEL_LIST, &rest, &item);) {
         (void)snprintf(label, sizeof label, "%.*s", (int)item.length, (const char *)item.bytes);
-        if (!keep || keeps_label(keep, row->type, label))
+        if (!keep || keeps_label(keep, row, label, is_doubtful))
             PF_TRY(st_labels_add(labels, label, err));
     }
     return SLUICE_OK;
 }
 
 static sluice_status unite_labels(const wk_keep *keep, const st_properties *stored, const st_properties *record,
-                                  st_labels *labels, sluice_error *err)
+                                  st_labels *labels, bool *is_doubtful, sluice_error *err)
 {
-    PF_TRY(add_labels(keep, stored, labels, err));
+    PF_TRY(add_labels(keep, stored, labels, is_doubtful, err));
     if (labels->count == 0)
         return SLUICE_OK;
     for (uint32_t i = 0; !st_properties_labels(record).bytes && i < st_type_label_count(record->type); i++)
         PF_TRY(st_labels_add(labels, st_type_label(record->type, i), err));
-    return add_labels(NULL, record, labels, err);
+    return add_labels(NULL, record, labels, NULL, err);
 }
 
 sluice_status wk_keep_labels(const wk_keep *keep, const st_properties *stored, const st_properties *record,
-                             pf_buffer *packed, sluice_error *err)
+                             pf_buffer *packed, bool *ret_is_doubtful, sluice_error *err)
 {
     st_labels labels = {0};
-    sluice_status status = unite_labels(keep, stored, record, &labels, err);
 
+    *ret_is_doubtful = false;
+    sluice_status status = unite_labels(keep, stored, record, &labels, ret_is_doubtful, err);
     packed->length = 0;
     for (uint32_t i = 0; status == SLUICE_OK && i < labels.count; i++)
         status = st_items_put(LABEL_LIST, (st_datum){labels.names[i], strlen(labels.names[i])}, packed, err);

@@ -14,7 +14,8 @@
  *
  * A cleared value becomes the default or null. If no record gives the property, that is reported (emptied.h).
  *
- * A record that lists labels replaces only those that earlier versions gave, if those are known.
+ * A record that lists labels replaces only those that earlier versions gave. If they are unknown, it replaces all. A label that
+ * no record lists is then reported, or stays under --keep _labels.
  *
  * P_source is a hash of the embedded text. It stays when that text changes, so the next `embed` finds the row.
  */
@@ -35,10 +36,11 @@ typedef PF_ARRAY(wk_keep_entry) wk_keep_list; /* of one sync, under one schema *
 
 typedef struct wk_keep { /* of one type; all is borrowed */
     const wk_keep_list *listed;
-    bool overwrites;             /* the sync stands for an overwrite, so it clears all but `_twins` */
-    bool is_sparse;              /* some input has no header: each record names its own properties */
-    bool knows_supplied;         /* of all such inputs */
-    const char *const *supplied; /* the properties that earlier versions of the inputs gave, and as ":A" their labels */
+    bool overwrites;     /* the sync stands for an overwrite, so it clears all but `_twins` */
+    bool is_sparse;      /* some input has no header: each record names its own properties */
+    bool knows_supplied; /* of all such inputs */
+    const char *const *
+        supplied; /* the properties that earlier versions of the inputs gave, also as "[TYPE]NAME", and as ":A" their labels */
     size_t supplied_count;
     const wk_given *any; /* what any record gives; NULL: nothing is known to be given */
 } wk_keep;
@@ -58,7 +60,8 @@ bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *
 st_extent wk_keep_extent(const wk_keep *keep, const st_properties *layout, uint32_t column, const wk_given *given);
 /* Sets `packed` to the labels that a record lists, with the stored ones that stay. It is empty if none stays. */
 sluice_status wk_keep_labels(const wk_keep *keep, const st_properties *stored, const st_properties *record,
-                             pf_buffer *packed, sluice_error *err);
+                             pf_buffer *packed, bool *ret_is_doubtful, sluice_error *err);
+bool wk_keep_knows_labels(const wk_keep *keep);
 /* Does a record that gives `_extra` itself say that its row lacks this property? */
 bool wk_replaces_member(const st_properties *stored, const st_named *property, const wk_given *given);
 

@@ -12,7 +12,7 @@ typedef struct wk_pattern { /* zeroed: empty */
     pf_buffer bytes;
 } wk_pattern;
 
-/* The properties that a staged row gives, without a generated key. Without `absent`: those in which it has a value. */
+/* The properties that a staged row gives, without a generated key. */
 sluice_status wk_pattern_take(wk_pattern *pattern, const st_properties *row, const uint8_t *absent, sluice_error *err);
 /* Of a row's endpoints, and of its values under the pattern. */
 sluice_status wk_pattern_hash(wk_pattern *pattern, const st_properties *row, uint64_t *ret_hash, sluice_error *err);

@@ -279,6 +279,9 @@ static sluice_status decide_stored(wk_upsert *upsert, const wk_given *given, con
     *ret_stays = lacked && (!upsert->keep || wk_keeps(upsert->keep, &upsert->stored_row, property, given));
     if (!lacked || !has_value || *ret_stays)
         return SLUICE_OK;
+    const bool has_labels = property->column >= 0 && property->column == upsert->stored_row.label_column;
+    if (has_labels && upsert->keep->any && wk_gives(upsert->keep->any, property)) /* complete_labels decides */
+        return SLUICE_OK;
     return wk_emptied_note(&upsert->emptied, &upsert->stored_row, property, err);
 }
 
@@ -320,6 +323,24 @@ static sluice_status complete_members(wk_upsert *upsert, const wk_given *given, 
     return wk_upsert_append(out, column, &upsert->stored[column], 0, err);
 }
 
+/* In a sync, for a row whose labels differ from those of its record. */
+static sluice_status complete_labels(wk_upsert *upsert, uint32_t column, wk_upsert_output *out, bool *ret_changed,
+                                     sluice_error *err)
+{
+    const st_properties *stored = &upsert->stored_row, *record = &upsert->staged_row;
+    const st_named property = st_properties_column(stored, column);
+    pf_buffer *labels = &upsert->scratch;
+    bool is_doubtful;
+
+    PF_TRY(wk_keep_labels(upsert->keep, stored, record, labels, &is_doubtful, err));
+    if (is_doubtful)
+        PF_TRY(wk_emptied_note(&upsert->emptied, stored, &property, err));
+    if (labels->length == 0)
+        return wk_upsert_append(out, column, &record->columns[column], record->row, err);
+    *ret_changed = !st_canonical_equal(st_bytes_of(labels), st_properties_labels(stored));
+    return wk_upsert_append_text(out, column, labels, err);
+}
+
 static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, uint32_t column, bool absent,
                                      wk_upsert_output *out, bool *ret_changed, sluice_error *err)
 {
@@ -340,14 +361,8 @@ static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, u
         PF_TRY(decide_stored(upsert, given, &property, !st_column_is_null(stored, 0), &stays, err));
     }
     *ret_changed = !stays;
-    if (!stays && upsert->keep && (int)column == upsert->stored_row.label_column && !upsert->slice.type->edge) {
-        pf_buffer *labels = &upsert->scratch;
-        PF_TRY(wk_keep_labels(upsert->keep, &upsert->stored_row, &upsert->staged_row, labels, err));
-        if (labels->length > 0) {
-            *ret_changed = !st_canonical_equal(st_bytes_of(labels), st_properties_labels(&upsert->stored_row));
-            return wk_upsert_append_text(out, column, labels, err);
-        }
-    }
+    if (!stays && upsert->keep && (int)column == upsert->stored_row.label_column && !upsert->slice.type->edge)
+        return complete_labels(upsert, column, out, ret_changed, err);
     return wk_upsert_append(out, column, stays ? stored : staged, stays ? 0 : row, err);
 }
 

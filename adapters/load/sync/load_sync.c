@@ -45,7 +45,9 @@ static sluice_status list_tallied(load_job *job, sluice_error *err)
         if (job->catalogue.items[item].add.fragment.rows == 0)
             continue;
         const wk_diff *diff = &sync_of_item(job, item)->diff;
-        if (diff->buckets > 0 && st_type_spills(diff->type))
+        const bool needs_labels =
+            !diff->type->edge && st_type_stores_labels(diff->type) && !wk_keep_knows_labels(diff->keep);
+        if (diff->buckets > 0 && (st_type_spills(diff->type) || needs_labels))
             PF_TRY(PF_ARRAY_PUSH(&state->tallied, err, item));
     }
     return SLUICE_OK;

@@ -50,7 +50,10 @@ sluice_status co_load_keeps(const co_load_options *options, const co_load_input 
                             const st_type_def *type, const char *column, bool *ret_keeps, sluice_error *err)
 {
     const st_properties layout = st_properties_of(type);
-    const st_named property = st_properties_find(&layout, column);
+    const int at = st_type_find_property(type, column);
+
+    PF_ASSERT(at >= 0);
+    const st_named property = st_properties_column(&layout, (uint32_t)at + (type->edge ? 2 : 0));
     uint8_t all[WK_ABSENT_BYTES];
     wk_keep_list listed;
     const wk_keep keep = {&listed,

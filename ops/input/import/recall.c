@@ -318,6 +318,9 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
             recalled->stored = find_reading_for_load(job, &inputs[i]);
         else
             PF_TRY(find_reading(job, &inputs[i], &recalled->stored, err));
+        if (job->options.mode == CO_LOAD_UPSERT)
+            inputs[i].has_guessed_key =
+                imp_remembers_guessed_key(&recall->record, imp_without_type_prefix(inputs[i].type));
         if (!recalled->stored)
             continue;
         recalled->reading = *recalled->stored;

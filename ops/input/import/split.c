@@ -22,6 +22,9 @@ static bool is_understood(const imp_mapping *mapping, const char *own, const cha
                (imp_has_word(&heading, "ID") && !mapping->type->edge &&
                 (same || !heading.name.length || strcmp(wanted, "_row_id") == 0)) ||
                (imp_has_word(&heading, "LABEL TYPE") && strcmp(wanted, ":LABEL") == 0);
+    for (uint32_t i = 0; i < mapping->type->property_count; i++) /* the loader would take it for that property */
+        if (!same && imp_equals(heading.name, mapping->type->properties[i].name))
+            return false;
     return same || imp_equals(heading.name, from ? "src" : "dst") ||
            imp_equals(heading.name, from ? "source" : "target") ||
            imp_has_word(&heading, from ? "START_ID" : "END_ID") ||

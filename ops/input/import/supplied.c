@@ -6,7 +6,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/labels.h"
 
-#define SUPPLIED_BYTES_MAX 16384u /* of all names in one note; the properties of a wider file count as unknown */
+#define SUPPLIED_BYTES_MAX 65536u /* of all names in one note; the properties of a wider file count as unknown */
 
 static sluice_status add_name(imp_job *job, imp_names *names, wk_name name, sluice_error *err)
 {
@@ -39,28 +39,34 @@ static bool states_edge_key(imp_job *job, const st_type_def *edges)
 
 /* ---- remembering ---- */
 
-static sluice_status add_property(imp_job *job, wk_heading heading, imp_reading *reading, sluice_error *err)
+static sluice_status add_property(imp_job *job, const char *prefix, wk_heading heading, imp_reading *reading,
+                                  sluice_error *err)
 {
+    wk_name name = heading.name;
+
     if (imp_has_word(&heading, "LABEL"))
-        return add_text(job, &reading->supplied, ST_PROPERTY_LABELS, err);
-    if (heading.name.length == 0 || imp_has_word(&heading, "IGNORE START_ID END_ID TYPE"))
+        name = (wk_name){ST_PROPERTY_LABELS, strlen(ST_PROPERTY_LABELS)};
+    if (name.length == 0 || imp_has_word(&heading, "IGNORE START_ID END_ID TYPE"))
         return SLUICE_OK;
-    return add_name(job, &reading->supplied, heading.name, err);
+    return add_text(job, &reading->supplied, imp_format(job, "%s%.*s", prefix, (int)name.length, name.text), err);
 }
 
 static sluice_status add_columns(imp_job *job, const imp_table *table, imp_reading *reading, sluice_error *err)
 {
     for (uint32_t i = 0; i < table->count; i++)
-        PF_TRY(add_property(job, imp_heading_of(table, i), reading, err));
+        PF_TRY(add_property(job, "", imp_heading_of(table, i), reading, err));
     return SLUICE_OK;
 }
 
+/* A file with labels may give a property to only some of its types. */
 static sluice_status add_mapped(imp_job *job, const imp_mapping *mapping, imp_reading *reading, sluice_error *err)
 {
+    const char *prefix = reading->name ? "" : imp_format(job, "[%s]", mapping->type->name);
+
     for (uint32_t i = 0; i < mapping->count; i++) {
         const wk_heading heading = wk_heading_split(mapping->headings[i].text, mapping->headings[i].length);
         if (!mapping->type->edge || !imp_is_one_of(heading.name.text, heading.name.length, "from to"))
-            PF_TRY(add_property(job, heading, reading, err));
+            PF_TRY(add_property(job, prefix, heading, reading, err));
     }
     return SLUICE_OK;
 }
@@ -202,7 +208,8 @@ static sluice_status add_keep(imp_job *job, const char *argument, sluice_error *
 sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err)
 {
     input->supplied = (co_load_supplied){reading->knows_supplied, reading->supplied.items, reading->supplied.count};
-    input->has_guessed_key = reading->has_guessed_key;
+    if (reading->type)
+        input->has_guessed_key = imp_remembers_guessed_key(imp_recalled_record(job), reading->type->name);
     for (size_t i = 0; job->options.mode == CO_LOAD_SYNC && i < reading->kept.count; i++)
         PF_TRY(add_keep(job, reading->kept.items[i], err));
     return SLUICE_OK;
@@ -216,11 +223,17 @@ bool imp_has_guessed_key(imp_job *job, const st_type_def *edges)
         return false;
     if (!job->base || !st_schema_find(job->base, edges->name))
         return true;
+    return record && imp_remembers_guessed_key(record, edges->name);
+}
+
+bool imp_remembers_guessed_key(const imp_record *record, const char *edges)
+{
+    const st_type_def *type = st_schema_find(record->schema, edges);
     const imp_reading *latest = NULL;
-    for (size_t i = 0; record && i < record->readings.count; i++) {
+
+    for (size_t i = 0; type && is_endpoints_only(type) && i < record->readings.count; i++) {
         const imp_reading *reading = &record->readings.items[i];
-        const bool has_type = reading->type ? strcmp(reading->type->name, edges->name) == 0
-                                            : imp_stored_types_have(&reading->filled, edges->name);
+        const bool has_type = reading->type == type || imp_stored_types_have(&reading->filled, edges);
         if (has_type && (!latest || reading->order > latest->order))
             latest = reading;
     }
