@@ -2,7 +2,7 @@
  * Every warning of an import, a load, a merge, an undo or a change of schema (docs/reference/warnings.md).
  *
  * A code is stable: programs pass it to --allow, and find it in results. So a row is never renamed or removed. Its risk says
- * what may have happened to the data, and --strict refuses every risk but OP_ADVICE. A meaning has no quotes or backslashes, since
+ * what may have happened to the data, and every risk but OP_ADVICE refuses the write. A meaning has no quotes or backslashes, since
  * it is also sent as JSON in place of a text.
  */
 #ifndef OPS_WARNING_CODES_H
@@ -36,6 +36,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(READING_CHANGED, "reading-changed", MISREAD, "A file is read otherwise than by an earlier import.") \
     X(READING_DOUBTFUL, "reading-doubtful", MISREAD, "A first import would read a file otherwise than the record does.") \
     X(FILE_UNKNOWN, "file-unknown", MISREAD, "A file has a new name, while a remembered type has no input.") \
+    X(FILE_MISSING, "file-missing", ADVICE, "A directory lacks a file that an earlier import has read, so its rows stay.") \
     X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", ADVICE, "An earlier release did not record the endpoint members of JSON.") \
     X(LINK_UNRECORDED, "link-unrecorded", ADVICE, "Edges look like those of a link, but the graph remembers none.") \
     X(LINK_STALE, "link-stale", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
@@ -49,6 +50,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(VALUE_UNFIT, "value-unfit", MISREAD, "A value does not fit its declared type.") \
     /* Names and identities */ \
     X(NAME_SIMILAR, "name-similar", MISREAD, "A new name resembles one that the graph has.") \
+    X(NAME_NEW, "name-new", ADVICE, "A new label is a few letters away from one that the graph has.") \
     X(NAME_AMBIGUOUS, "name-ambiguous", MISREAD, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(NAME_RESOLVED, "name-resolved", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(PROPERTY_NEW, "property-new", ADVICE, "A column becomes a new property.") \

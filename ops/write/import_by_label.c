@@ -71,6 +71,9 @@ static sluice_status load_as_needed(imp_job *job, bind_need need, imp_load_fn *b
     if (job->repeats)
         return imp_repeat_by_name(job, &first, by_type, result, err);
     PF_TRY(bind_check_names(job, need, err));
+    if (need == BIND_ALWAYS)
+        PF_TRY(imp_open_for_loader(job, err));
+    PF_TRY(imp_adopt_partitions(job, need == BIND_ALWAYS, err));
     if (need == BIND_NEVER)
         return by_type(job, result, err);
     const sluice_status status = bind_and_load(job, need, by_type, result, err);

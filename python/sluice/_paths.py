@@ -342,6 +342,20 @@ def _skip_repeats(files: list[File], planned: bool) -> None:
             kept[key] = file
 
 
+def _warn_of_other_formats(files: list[File], warn: Callable[[str], None]) -> None:
+    """Such files are neighbors, since a search and a shell both sort by name."""
+
+    def split(file: File) -> tuple[str, str]:
+        return os.path.splitext(re.sub(r"(?i)\.(gz|zst)\Z", "", file.path))
+
+    found = [file for file in files if not file.skipped and (file.named < len(file.path) or not file.type)]
+    for previous, file in zip(found, found[1:]):
+        (first, first_format), (second, second_format) = split(previous), split(file)
+        are_tables = {first_format.lower(), second_format.lower()} <= {*_DATA, ".json"}
+        if are_tables and (previous.type, first) == (file.type, second) and first_format != second_format:
+            warn(Overlap(f"{file.path}: read, although it may hold the same rows as {previous.path}"))
+
+
 def expand(
     sources: Iterable[tuple[str, object]],
     warn: Callable[[str], None],
@@ -362,6 +376,7 @@ def expand(
                 _order_namesakes(own, by_time)
             files += own
     _skip_repeats(files, planned)
+    _warn_of_other_formats(files, warn)
     paths: dict[int, list[str]] = {file.argument: [] for file in files}
     for file in files:
         if file.skipped:

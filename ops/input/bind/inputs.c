@@ -170,15 +170,18 @@ static sluice_status open_end(bind_state *binder, bind_input *input, bind_role e
     return keep_source(binder, hash, *own, err);
 }
 
-/* A bare name may be a misspelled one. */
+/* A bare name may be a misspelled one. But Post and Host are two words, so a few letters of difference are only advice. */
 static void report_new_name(bind_state *binder, const bind_input *input)
 {
     if (input->only || imp_is_label_name(input->name))
         return;
     const char *nearest = st_schema_nearest(binder->base, input->name);
-    if (nearest)
-        op_warn(binder->job->call, OP_WARN_NAME_SIMILAR, "warning: %s is new to the graph, which has %s", input->name,
-                nearest);
+    if (!nearest)
+        return;
+    const bool is_same_word = imp_is_similar(nearest, input->name);
+    op_warn(binder->job->call, is_same_word ? OP_WARN_NAME_SIMILAR : OP_WARN_NAME_NEW,
+            "warning: %s is new to the graph, which has %s; if it is meant to be, write :%s", input->name, nearest,
+            input->name);
 }
 
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)

@@ -208,6 +208,7 @@ struct imp_job {
     bool as_loaded;            /* a load without a plan: the inputs are named and read as by `load` */
     bool schema_only;          /* that, or --infer: the files are meant for a load without a plan */
     bool meets_links;          /* a load's inputs have columns of recorded links (import/link_inputs.c) */
+    bool lists_directory;      /* a directory without a type has supplied some inputs */
     bool sampled;              /* the plan rests on the first rows of some table */
     bool binds_edges;          /* links and endpoints are found by unique values (bind/chosen_edges.c) */
     bool retypes;              /* a column without values may get another type */
@@ -431,6 +432,8 @@ uint32_t imp_find_padded_column(const imp_table *table);                        
 sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t named, sluice_error *err);
 const char *imp_marked_path(imp_job *job, const co_load_input *input); /* gives a host the same partitions */
 sluice_status imp_find_partitions(imp_job *job, sluice_error *err);    /* once the tables have their own columns */
+/* Gives the rows of an open CSV or JSON table this value, which may be NULL, unless the table has such a column. */
+sluice_status imp_add_partition(imp_job *job, imp_table *table, const char *name, const char *value, sluice_error *err);
 sluice_status imp_fill_partitions(imp_job *job, imp_table *table, sluice_error *err); /* in the current row */
 
 /* ---- shapes.c ---- */

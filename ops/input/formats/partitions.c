@@ -5,7 +5,7 @@
  *   CSV and JSON with a plan   the same directories are columns of the table, inferred like CSV fields
  *   any other input            the loader fills existing properties from the directories that a search has found. Those
  *                              that the user spelled out count only after the mark "/./", as in rsync. So a path alone
- *                              carries them to a host.
+ *                              carries them to a host. A load by label makes columns of those that are new to the label.
  */
 #include "ops/input/formats/job.h"
 #include "platform/files/path.h"
@@ -92,12 +92,28 @@ static sluice_status add_column(imp_job *job, imp_table *table, const char *name
     return SLUICE_OK;
 }
 
+sluice_status imp_add_partition(imp_job *job, imp_table *table, const char *name, const char *value, sluice_error *err)
+{
+    imp_partition **last = &table->partitions;
+
+    for (uint32_t i = 0; !table->json && i < table->count; i++)
+        if (st_ascii_is(imp_heading_of(table, i).name.text, imp_heading_of(table, i).name.length, name))
+            return SLUICE_OK;
+    while (*last)
+        last = &(*last)->next;
+    IMP_NEW(job, *last, 1);
+    **last = (imp_partition){.name = name, .value = {WK_CELL_NULL, "", 0}};
+    if (value)
+        (*last)->value = (wk_cell){WK_CELL_QUOTED, value, strlen(value)};
+    table->partition_columns += !table->json;
+    return table->json ? SLUICE_OK : add_column(job, table, name, err);
+}
+
 /* The directory that ends at `end` in the table's path, after its parents. */
 static sluice_status add_directory(imp_job *job, imp_table *table, const char *end, sluice_error *err)
 {
     const char *path = table->given.path, *start = pf_path_name_before(path, end);
     const char *slash = pf_path_separator_before(path, start), *equals = memchr(start, '=', (size_t)(end - start));
-    imp_partition **last = &table->partitions;
 
     if (!equals || equals == start)
         return SLUICE_OK;
@@ -106,17 +122,7 @@ static sluice_status add_directory(imp_job *job, imp_table *table, const char *e
     const char *name = unescape(job, start, equals), *value = unescape(job, equals + 1, end);
     if (!name[0] || (!value[0] && equals + 1 < end))
         return imp_fail(table, 0, SLUICE_RESOURCE_LIMIT, NULL, err, "a partition is longer than 256 bytes");
-    for (uint32_t i = 0; !table->json && i < table->count; i++)
-        if (st_ascii_is(imp_heading_of(table, i).name.text, imp_heading_of(table, i).name.length, name))
-            return SLUICE_OK;
-    while (*last)
-        last = &(*last)->next;
-    IMP_NEW(job, *last, 1);
-    bool null = is_null(value);
-    **last =
-        (imp_partition){.name = name, .value = {null ? WK_CELL_NULL : WK_CELL_QUOTED, value, null ? 0 : strlen(value)}};
-    table->partition_columns += !table->json;
-    return table->json ? SLUICE_OK : add_column(job, table, name, err);
+    return imp_add_partition(job, table, name, is_null(value) ? NULL : value, err);
 }
 
 sluice_status imp_find_partitions(imp_job *job, sluice_error *err)

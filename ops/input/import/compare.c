@@ -180,16 +180,6 @@ static sluice_status compare_source(const comparison *c, sluice_error *err)
 
 /* ---- a file without a record ---- */
 
-static bool has_input_for(const imp_job *job, const imp_reading *reading)
-{
-    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        const imp_reading *own = imp_recalled_reading(job, table);
-        if (own && imp_have_same_target(own, reading))
-            return true;
-    }
-    return false;
-}
-
 /* How well the file fits the reading of another name; 0 if it is no renamed file. Unrelated files often share a few columns, and
  * a new type may have all those of another. So most columns must be the same, and either the mode expects stored rows, or the
  * file's name contains the type's. */
@@ -226,7 +216,7 @@ static sluice_status check_new_name(const comparison *c, sluice_error *err)
          idle++) {
         const bool is_same_kind = !idle->type || idle->type->edge == first->edge;
         const uint32_t fit =
-            is_same_kind && imp_reading_name(idle) && !has_input_for(job, idle) ? rate_fit(c, idle) : 0;
+            is_same_kind && imp_reading_name(idle) && !imp_is_reading_in_use(job, idle) ? rate_fit(c, idle) : 0;
         if (fit > best_fit) {
             best = idle;
             best_fit = fit;

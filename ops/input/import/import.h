@@ -34,6 +34,8 @@ bool imp_is_label_name(const char *name);              /* :A or [:R], which no t
 
 /* May rows with this name go to a type with a column for the property? If so, the binder warns of those that do not. */
 bool imp_may_fill(const imp_job *job, const st_schema *schema, const char *name, const char *property);
+/* Settles the directories that imp_check_partitions has left to a load by label. With `is_bound`, the tables are open. */
+sluice_status imp_adopt_partitions(imp_job *job, bool is_bound, sluice_error *err);
 void imp_check_partitions(imp_job *job); /* of job->inputs; warns of the columns that are skipped */
 
 /* ---- neo4j.c ---- */

@@ -24,6 +24,7 @@ typedef struct candidate {
     size_t position;
     int64_t modified_ns; /* of a local file that was compared with its namesake; else 0 */
     const char *skipped; /* the reason; NULL: it is read */
+    bool is_stated;      /* the request has spelled out both its path and its type */
 } candidate;
 
 typedef struct listing {
@@ -95,6 +96,8 @@ static sluice_status add_file(void *context, const pf_found *found, sluice_error
             op_on_info(job->call, imp_format(job, "%s: skipped, not a data file", path));
         return SLUICE_OK;
     }
+    file.is_stated = !searched && file.input.type[0];
+    job->lists_directory |= found->listed && !file.input.type[0];
     size_t named = strlen(argument); /* the part of the path that the user spelled out */
     if (strncmp(path, argument, named) != 0 && strpbrk(argument, PF_WILDCARDS))
         named = (size_t)(pf_path_name_before(argument, strpbrk(argument, PF_WILDCARDS "\\")) - argument);
@@ -352,6 +355,52 @@ static void skip_repeats(listing *list)
     PF_ARRAY_SORT(&list->files, by_position);
 }
 
+/* ---- one table in two formats ---- */
+
+/* The extension of a file's format, without that of its compression; empty if it is none of a table. */
+static wk_name find_format(const char *path)
+{
+    const char *name = pf_path_name(path), *end = name + strlen(name);
+
+    if (has_extension(name, ".gz .zst"))
+        end = strrchr(name, '.');
+    const char *dot = end;
+    while (dot > name && *--dot != '.') {
+    }
+    if (!imp_is_one_of(dot, (size_t)(end - dot), DATA_EXTENSIONS " .json"))
+        return (wk_name){end, 0};
+    return (wk_name){dot, (size_t)(end - dot)};
+}
+
+static bool differ_only_in_format(const candidate *a, const candidate *b)
+{
+    const wk_name first = find_format(a->found.path), second = find_format(b->found.path);
+    const size_t length = (size_t)(first.text - a->found.path);
+
+    if (first.length == 0 || second.length == 0 || strcmp(a->input.type, b->input.type) != 0)
+        return false;
+    if (second.text != b->found.path + length || memcmp(a->found.path, b->found.path, length) != 0)
+        return false;
+    return first.length != second.length || memcmp(first.text, second.text, first.length) != 0;
+}
+
+/* Such files are neighbors, since a search and a shell both sort by name. */
+static void warn_of_other_formats(const listing *list)
+{
+    const candidate *previous = NULL;
+
+    for (size_t i = 0; i < list->files.count; i++) {
+        const candidate *file = &list->files.items[i];
+        if (file->skipped || file->is_stated || !file->found.path)
+            continue;
+        if (previous && differ_only_in_format(previous, file))
+            op_warn_of_input(
+                list->job->call, OP_WARN_FILES_OVERLAP, file->found.path,
+                imp_format(list->job, "read, although it may hold the same rows as %s", previous->found.path));
+        previous = file;
+    }
+}
+
 /* Adds the hidden files of an export, if the first argument is one. */
 static sluice_status add_export(listing *list, sluice_error *err)
 {
@@ -411,6 +460,7 @@ static sluice_status list_files(listing *list, bool expand, bool untyped, sluice
                                    given->path);
     }
     skip_repeats(list);
+    warn_of_other_formats(list);
     for (size_t i = 0; i < list->files.count; i++) {
         const candidate *file = &list->files.items[i];
         if (file->skipped)

@@ -65,12 +65,6 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
         if (i > 0)
             job->tables[i - 1].input.next = &job->tables[i].input;
     }
-    for (const imp_table *table = job->tables + 1; table < job->tables + count; table++)
-        if (table->format != table[-1].format && strncmp(table->given.path, table[-1].given.path,
-                                                         (size_t)(pf_path_name(table->given.path) - table->given.path) +
-                                                             strcspn(pf_path_name(table->given.path), ".") + 1) == 0)
-            op_warn(job->call, OP_WARN_FILES_OVERLAP, "warning: %s and %s may hold the same rows; both are read",
-                    table[-1].given.path, table->given.path);
     PF_TRY(imp_warn_of_apoc_export(job, err));
     if (job->exported)
         return SLUICE_OK;

@@ -444,6 +444,37 @@ static sluice_status recall_link(imp_job *job, const imp_stored_link *link, slui
     return SLUICE_OK;
 }
 
+bool imp_is_reading_in_use(const imp_job *job, const imp_reading *reading)
+{
+    const imp_recall *recall = job->recall;
+
+    for (uint32_t i = 0; i < recall->input_count; i++)
+        if (recall->inputs[i].stored && imp_have_same_target(recall->inputs[i].stored, reading))
+            return true;
+    return false;
+}
+
+/* The record does not say in which directory a file was, so this is only advice. A directory without any remembered file is
+ * another data set, and a file that was given as NAME=FILE did not come from such a listing. */
+static void warn_of_missing_files(imp_job *job)
+{
+    const imp_recall *recall = job->recall;
+    bool has_remembered_file = false;
+    char word[PF_WORD_BYTES];
+
+    for (uint32_t i = 0; i < recall->input_count; i++)
+        has_remembered_file |= recall->inputs[i].stored != NULL;
+    for (size_t i = 0; has_remembered_file && i < recall->record.readings.count; i++) {
+        const imp_reading *reading = &recall->record.readings.items[i];
+        if (reading->name_was_given || !imp_reading_name(reading) || imp_is_reading_in_use(job, reading))
+            continue;
+        op_warn(job->call, OP_WARN_FILE_MISSING,
+                "warning: the directory has no file for %s, so its rows stay as they are; if none will come again, run "
+                "`sluice imports forget GRAPH %s`",
+                imp_reading_name(reading), pf_word(word, imp_forgettable_name(reading)));
+    }
+}
+
 sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
 {
     imp_recall *recall = job->recall;
@@ -467,6 +498,8 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
         warn_of_unrecorded_links(job, input->reading.type ? input->reading.type
                                                           : st_schema_find(recall->record.schema, name_of(table)));
     }
+    if (job->lists_directory && imp_replaces_types(job))
+        warn_of_missing_files(job);
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 

@@ -31,6 +31,8 @@ bool imp_is_detected_again(const imp_job *job, const imp_table *table); /* the r
 /* ---- what the record has added ---- */
 
 const struct imp_record *imp_recalled_record(const imp_job *job); /* NULL without a graph */
+/* For one of its readings: does an input have a reading for the same type or label? */
+bool imp_is_reading_in_use(const imp_job *job, const struct imp_reading *reading);
 /* The reading that applies to the table, with what the request overrides; NULL. */
 const struct imp_reading *imp_recalled_reading(const imp_job *job, const imp_table *table);
 uint32_t imp_count_recalled_links(const imp_job *job, const char *edges); /* that fill this type */

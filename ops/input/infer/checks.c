@@ -75,8 +75,13 @@ static sluice_status declare_other_edge(imp_inference *in, imp_group *group, slu
     return imp_tally(in->job, group->work, sizeof(bool), imp_merge_flags, err);
 }
 
+/* A header row with :START_ID has stated the endpoints, so its loops are meant. */
 static bool may_have_loops(const imp_group *group)
 {
+    const wk_heading from = imp_heading_of(group->source->table, group->ends[0]);
+
+    if (imp_has_word(&from, "START_ID"))
+        return false;
     return group->pairs && !group->pairs->next && group->pairs->ends[0] == group->pairs->ends[1] &&
            group->pairs->ends[0]->key_count <= 1 && group->source->group_count == 1;
 }

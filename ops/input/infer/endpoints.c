@@ -570,7 +570,7 @@ static sluice_status decide(imp_inference *in, imp_group *group, int end, sluice
     if (best.hits == e->found && job->schema_only) /* where the others get a key only if they need one */
         (void)narrow(in, e, BY_NAMED_KEY, "");
     if (e->count == 1 && e->missing.shown && create && !e->found && !chosen_type(in, group, end) &&
-        (e->candidates->node->rows || e->candidates->node->known))
+        !group->type->known && (e->candidates->node->rows || e->candidates->node->known))
         group->unmatched[end] = e->candidates->node;
     if (e->count == 1)
         return e->missing.shown && create ? imply_nodes(in, group, end, e->candidates->node->name, e, err) : SLUICE_OK;

@@ -150,13 +150,14 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
     if (refers)
         return SLUICE_OK;
     const char *from = name_of(job, group, group->ends[0]), *to = name_of(job, group, group->ends[1]);
-    char word[PF_WORD_BYTES];
+    char word[PF_WORD_BYTES], columns[PF_WORD_BYTES];
     if (found == INCONCLUSIVE) {
         group->doubt = imp_format(job,
                                   "warning: %s became edges, although %s is unique and %s and %s have no value in "
-                                  "common; if its rows are nodes, add --key %s",
+                                  "common; if its rows are nodes, add --key %s; if they are edges, add --endpoints %s",
                                   table->given.path, name_of(job, group, id), from, to,
-                                  pf_word(word, imp_format(job, "%s=%s", type, name_of(job, group, id))));
+                                  pf_word(word, imp_format(job, "%s=%s", type, name_of(job, group, id))),
+                                  pf_word(columns, imp_format(job, "%s=:%s,:%s", type, from, to)));
         return SLUICE_OK;
     }
     const char *cause = imp_format(job, "%s and %s hold dates", from, to);

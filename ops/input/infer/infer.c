@@ -404,14 +404,15 @@ static void report_unmatched(imp_job *job, const imp_group *group, int end)
 {
     const imp_table *table = group->source->table;
     const char *name = group->unmatched[end]->name, *other = group->pairs->ends[!end]->name;
-    char word[PF_WORD_BYTES];
+    const char *type = group->type->name;
+    char words[2][PF_WORD_BYTES];
 
     op_warn(job->call, OP_WARN_ENDPOINTS_DOUBTFUL,
-            "warning: %s: column %s: no value is a key of %s, and --create-nodes adds them all to %s; if they are "
-            "another kind of node, import into a new graph with --endpoints %s",
+            "warning: %s: column %s: no value is a key of %s, and --create-nodes adds them all to %s; to confirm "
+            "that, add --endpoints %s; if they are another kind of node, add --endpoints %s",
             table->given.path, table->columns[group->ends[end]].name, name, name,
-            pf_word(word, imp_format(job, "%s=%s,%s", group->type->name, end ? other : "FROM_TYPE",
-                                     end ? "TO_TYPE" : other)));
+            pf_word(words[0], imp_format(job, "%s=%s,%s", type, end ? other : name, end ? name : other)),
+            pf_word(words[1], imp_format(job, "%s=%s,%s", type, end ? other : "FROM_TYPE", end ? "TO_TYPE" : other)));
 }
 
 /* These may change the nodes and edges, so they come last. */

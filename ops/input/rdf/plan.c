@@ -80,7 +80,7 @@ static sluice_status check_empty_files(const rdf_import *import, sluice_error *e
             return imp_fail(&job->tables[i], 0, SLUICE_CONSTRAINT_CHECK,
                             "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%", err,
                             "the file has no triples, so the import would delete all that it had");
-        op_warn_of_input(job->call, OP_WARN_FILE_EMPTY, job->tables[i].given.path, "the file has no triples");
+        op_warn_of_input(job->call, OP_WARN_FILE_SKIPPED, job->tables[i].given.path, "the file has no triples");
     }
     return SLUICE_OK;
 }
