@@ -11,7 +11,7 @@
 #include "platform/ids.h"
 #include <stddef.h>
 
-#define OP_FIELDS_MAX 64
+#define OP_FIELDS_MAX 72
 #define OP_NAME_BYTES 40
 
 typedef enum op_kind {

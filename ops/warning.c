@@ -221,9 +221,7 @@ bool op_is_strict(const op_call *call)
 {
     if (!call->op || op_field_index(call->op, "strict") < 0)
         return false;
-    if (op_given(call, "strict"))
-        return true;
-    return op_field_index(call->op, "no-strict") >= 0 && !op_given(call, "no-strict");
+    return op_given(call, "strict") || !op_given(call, "no-strict");
 }
 
 bool op_allows(const op_call *call, op_warning code)
@@ -269,7 +267,7 @@ sluice_status op_check_allowed_codes(const op_call *call, sluice_error *err)
         if (nearest.best)
             pf_hint(err, "did you mean \"%s\"?", nearest.best);
         else
-            pf_hint(err, "give one code at a time, as the error of --strict names it");
+            pf_hint(err, "give one code at a time, as the refusal names it");
         return SLUICE_USAGE;
     }
     return SLUICE_OK;

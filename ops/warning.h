@@ -1,8 +1,9 @@
 /*
  * Warnings as data. A warning is a note with a code (warning_codes.h). It is sent at once, and kept for the call's result.
  *
- * Under --strict, a write calls op_warnings_check before it commits. So a warning with a risk must be raised before that. The
- * warnings of a plan are raised twice by one function: on trial before the commit (op_warnings_try), and for the user after it.
+ * A *doubt* is a warning with a risk. op_warnings_check alone decides whether it refuses a write, and each write calls that before
+ * it commits. So a doubt must be raised before then, and must not depend on whether the call is strict. The warnings
+ * of a plan are raised twice by one function: on trial before the commit (op_warnings_try), and for the user after it.
  *
  * Only a call that op_run or an upload has opened keeps warnings. Any other, such as a worker's, sends each one, and its
  * receiver passes the event to op_relay_note.
@@ -17,10 +18,6 @@
 
 /* clang-format off */
 #define OP_STRICT_FIELDS \
-    {"strict", 0, OP_FLAG, NULL, "fail without a commit if data may be misread, united or dropped", 0}, \
-    {"allow", 0, OP_LIST, "CODE", "with --strict: accept the warnings with this code (repeatable)", OP_ONE_OR_MORE}
-/* For an operation that is strict by default. */
-#define OP_DEFAULT_STRICT_FIELDS \
     {"strict", 0, OP_FLAG, NULL, "fail without a commit if data may be misread, united or dropped (the default)", 0}, \
     {"no-strict", 0, OP_FLAG, NULL, "only warn of that, and commit", 0}, \
     {"allow", 0, OP_LIST, "CODE", "accept the warnings with this code (repeatable)", OP_ONE_OR_MORE}
@@ -57,7 +54,7 @@ void op_warnings_withdraw(op_call *call, size_t mark);
 
 /* ---- the strict mode ---- */
 
-bool op_is_strict(const op_call *call);
+bool op_is_strict(const op_call *call);               /* it has OP_STRICT_FIELDS, and is not given --no-strict alone */
 bool op_allows(const op_call *call, op_warning code); /* by --allow */
 bool op_refuses(const op_call *call, op_warning code);
 /* Fails if the call is strict, and has kept a warning with a risk that it does not allow: CONSTRAINT_CHECK, with

@@ -40,7 +40,7 @@ static const struct {
      "A value in the rows of query. A path is an array of nodes and relationships in turn."},
     {"CommitRef", "", "{id:id," POSITION ",branch?:text}", NULL},
     {"CodedWarning", "", "{code:text,risk:text,text:text}",
-     "risk is misread, united, dropped or advice. With strict=true, all but advice fail the write, unless allow has the code."},
+     "risk is misread, united, dropped or advice. All but advice fail the write, unless allow has the code or no_strict=true."},
     {"Reader", "", "{branch:?text,generation:int,head:int,pid?:int,process?:text}", NULL},
     {"Size", "", "{fragments:int,bytes:int,indexed:int}", NULL},
     {"Files", "", "{files:int,bytes:int}", NULL},

@@ -38,7 +38,7 @@ const char *sluice_parts_ticket(const sluice_parts *parts); /* valid until the h
 
 /* Parses, checks and stores the rows of part `number`, counted from 0. `graph` is any handle of the graph that can
  * write. `request` and `options` are those of sluice_call for "load", limited to the inputs, the fields that say how
- * to read them, "compress", "mode", "on_error" and "max_errors". Free *ret_result with sluice_free.
+ * to read them, "compress", "mode", "on_error", "max_errors", "no_strict" and "allow". Free *ret_result with sluice_free.
  * READ_SET_CHANGED: the schema changed since the load began, unless the part writes by label. FENCED: the load has ended.
  * UNSUPPORTED_FORMAT: the ticket is of a release with another format. */
 sluice_status sluice_parts_stage(sluice_graph *graph, const char *ticket, uint64_t number, const char *request,
@@ -46,7 +46,7 @@ sluice_status sluice_parts_stage(sluice_graph *graph, const char *ticket, uint64
 
 /* Checks keys, unique values, endpoints and cardinality over all parts, and makes one commit. `results` are in any
  * order. `request` may have "mode" (that of the parts), "on_error", "max_errors", "detach", "where", "max_deleted", "keep",
- * "compress", "index", "strict", "allow", "if_head" and "message"; these, `options` and *ret_result are as for sluice_call of
+ * "compress", "index", "no_strict", "allow", "if_head" and "message"; these, `options` and *ret_result are as for sluice_call of
  * "load". It also reports the rows that the parts skipped. After a failure it may be called again, and commits at most once. */
 sluice_status sluice_parts_commit(sluice_parts *parts, const char *const *results, size_t count, const char *request,
                                   const struct sluice_call_options *options, char **ret_result, sluice_error *err);

@@ -20,7 +20,7 @@ static const op_field fields[] = {
      0},
     OP_KEEP_APART_FIELD,
     OP_DRY_RUN_FIELD,
-    OP_DEFAULT_STRICT_FIELDS,
+    OP_STRICT_FIELDS,
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_NO_INDEX_FIELD,

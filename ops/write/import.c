@@ -53,8 +53,9 @@ typedef struct import_run {
     imp_job *job;
     co_load_result *result;
     import_kind kind;
-    bool samples; /* inference may read only the first rows */
-    bool is_done; /* a step has produced the result, so the others are skipped */
+    bool samples;    /* inference may read only the first rows */
+    bool is_refused; /* for a doubt that preceded all decisions */
+    bool is_done;    /* a step has produced the result, so the others are skipped */
 
     /* Of earlier attempts */
     sluice_error failure; /* the last */
@@ -196,9 +197,8 @@ static sluice_status report_tables(import_run *run, sluice_error *err)
 
     if (job->entries || plan == run->reported)
         return SLUICE_OK;
-    const bool is_refused_anyway = op_warnings_check(job->call, NULL) != SLUICE_OK;
     const bool is_doubtful = op_warnings_try(job->call, raise_doubts, run, NULL) != SLUICE_OK;
-    if (is_doubtful && !is_refused_anyway)
+    if (is_doubtful && !run->is_refused)
         PF_TRY(imp_need_all_rows(job, err));
     if (is_doubtful || !reports_after_rejects(job))
         imp_report(job);
@@ -373,6 +373,7 @@ static const struct restart *find_restart(const import_run *run)
 static sluice_status run_attempts(import_run *run, sluice_error *err)
 {
     run->warnings = op_warnings_mark(run->job->call);
+    run->is_refused = op_warnings_check(run->job->call, NULL) != SLUICE_OK;
     run->missing_nodes = UINT64_MAX;
     for (;;) {
         sluice_error failure = {0};
@@ -525,6 +526,8 @@ static sluice_status run_import(op_call *call, sluice_error *err)
     for (int i = 0; op_given(call, "plan") && i < op_field_index(call->op, "plan"); i++)
         if (call->values[i].given)
             return pf_fail(err, SLUICE_USAGE, "--%s and --plan cannot be combined", fields[i].name);
+    if (op_given(call, "plan-out")) /* it commits nothing, and editing the plan is a way to settle a doubt */
+        op_set_number(call, "no-strict", true);
     PF_TRY(op_load_options(call, &job.options, err));
     job.options.index = true;
     job.options.checks_repeats = !op_given(call, "mode");

@@ -26,7 +26,7 @@ static const op_field fields[] = {
     OP_KEEP_APART_FIELD,
     {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
     OP_DRY_RUN_FIELD,
-    OP_DEFAULT_STRICT_FIELDS,
+    OP_STRICT_FIELDS,
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_NO_INDEX_FIELD,

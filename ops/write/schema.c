@@ -17,7 +17,7 @@
     {"text", 0, OP_CONTENT, "TEXT", "the new schema itself, instead of a file", 0}, \
     {"merge-rule", 0, OP_LIST, "[LABEL.]P=RULE", \
      "instead of a file: store a rule as for merge --rule, or drop it with =none (repeatable)", 0}, \
-    OP_DEFAULT_STRICT_FIELDS, \
+    OP_STRICT_FIELDS, \
     OP_MEMORY_FIELD
 /* clang-format on */
 

@@ -73,13 +73,13 @@ def refuse_doubts(operation: Operation, warnings: list[CodedWarning]) -> None:
     allow = operation.request.get("allow") or ()
     allowed = [allow] if isinstance(allow, str) else allow
     refused = next((each for each in warnings if each.risk != "advice" and each.code not in allowed), None)
-    if refused is None or not operation.request.get("strict"):
+    if refused is None or operation.request.get("no_strict"):
         return
-    message = f"--strict refuses the warning {refused.code}"
+    message = f"Sluice refuses the warning {refused.code}"
     may_be_retry = operation.idempotent
     committed = None if may_be_retry else False
     raise SluiceError({"code": "CONSTRAINT_CHECK", "reason": "strict", "message": message,
-                       "text": f"strict=True refuses the warning {refused.code}: {refused.text}",
+                       "text": f"{message}: {refused.text}",
                        "hint": f"remove the cause; or, if the data is as you intend, add: allow='{refused.code}'",
                        "committed": committed, "acknowledged": committed, "details": {"warning": refused.code},
                        "operation_id": operation.request["op_id"] if may_be_retry else None})

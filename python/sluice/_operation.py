@@ -38,11 +38,6 @@ def names_field(names: str | Iterable[str] | None) -> str | list[str] | None:
 
 
 def strict_fields(strict: bool, allow: str | Iterable[str] | None) -> Document:
-    return {"strict": bool(strict) or None, "allow": names_field(allow)}
-
-
-def default_strict_fields(strict: bool, allow: str | Iterable[str] | None) -> Document:
-    """The same for an operation that is strict unless its request says otherwise."""
     return {"no_strict": not strict or None, "allow": names_field(allow)}
 
 

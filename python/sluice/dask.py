@@ -166,7 +166,7 @@ def load(
     emptied: list[str] | None = None,
     workers: int | None = None,
     memory: int | str | None = None,
-    strict: bool = False,
+    strict: bool = True,
     allow: str | Sequence[str] = (),
     identify_by: str | Sequence[str] = (),
     tables: bool = False,

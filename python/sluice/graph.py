@@ -17,7 +17,7 @@ from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
 from ._local import Local, call_library, has_one_writer, rows_in_files
-from ._operation import Operation, Progress, default_strict_fields, names_field, strict_fields
+from ._operation import Operation, Progress, names_field, strict_fields
 from ._retries import LostResult, receipt_without_rows
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction, has_uncommitted_writes
@@ -144,7 +144,7 @@ def _report_emptied(result: Document, emptied: list[str] | None) -> None:
 
 def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress | None = None,
                  rejects: list[Reject] | None = None, workers: int | None = None, operation: str | None = None,
-                 emptied: list[str] | None = None, strict: bool = False, allow: str | Iterable[str] = (),
+                 emptied: list[str] | None = None, strict: bool = True, allow: str | Iterable[str] = (),
                  **flags: Any) -> Document:
     """`sluice import`: infers the types of `data`, creates the graph at `path` if needed, and loads it.
 
@@ -509,7 +509,7 @@ class Graph:
              workers: int | None = None, memory: int | str | None = None, detach: bool = False,
              where: str | None = None, max_deleted: int | str | None = None, evolve: bool = False,
              schema_changes: list[str] | None = None, keep: str | Sequence[str] | None = None,
-             emptied: list[str] | None = None, strict: bool = False, allow: str | Iterable[str] = (),
+             emptied: list[str] | None = None, strict: bool = True, allow: str | Iterable[str] = (),
              identify_by: str | Iterable[str] = (), **flags: Any) -> Receipt:
         """Loads rows as one commit. Each type has a file, directory, glob, frame, Arrow stream, dicts, or a list.
 
@@ -521,8 +521,8 @@ class Graph:
         lacks stay. If it is JSON or dicts, or had them in an import, name them in `keep`, or allow "values-removed";
         each one that then loses values is appended to `emptied`, or else logged.
         evolve=True changes the schema as the rows need, and appends each step to `schema_changes`.
-        Warnings go to the logger `sluice.load`, and to the receipt's `coded_warnings`. With strict=True, a warning that
-        data may be misread, united or dropped fails the load, unless `allow` has its code.
+        Warnings go to the logger `sluice.load`, and to the receipt's `coded_warnings`. A warning that data may be misread,
+        united or dropped fails the load, unless `allow` has its code or strict=False.
         Other arguments are the flags of `sluice load`, such as trim=True and identify_by="email".
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
@@ -562,11 +562,11 @@ class Graph:
                      allow: str | Iterable[str] = ()) -> Receipt:
         """Changes the schema of a branch, as one commit. `workers` and `memory` apply if it must rewrite rows.
 
-        `strict` and `allow` are as for load(), but a change of the schema is strict by default.
+        `strict` and `allow` are as for load().
         """
         return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch, message=message,
                          allow_data_loss=bool(allow_data_loss), op_id=operation, if_head=if_head, workers=workers,
-                         memory=memory, **default_strict_fields(strict, allow)).receipt_with_warnings()
+                         memory=memory, **strict_fields(strict, allow)).receipt_with_warnings()
 
     def open_schema(self, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
                     if_head: str | None = None, points: bool = False) -> Receipt:
@@ -662,7 +662,7 @@ class Graph:
         return Feed(self, branch, since)
 
     def revert(self, to: Place, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
-               if_head: str | None = None, strict: bool = False, allow: str | Iterable[str] = ()) -> Receipt:
+               if_head: str | None = None, strict: bool = True, allow: str | Iterable[str] = ()) -> Receipt:
         """Publishes an older state as a new commit. `strict` and `allow` are as for load()."""
         done = self._run("revert", to=place(to), branch=branch, message=message, op_id=operation, if_head=if_head,
                          **strict_fields(strict, allow))
@@ -682,7 +682,7 @@ class Graph:
         return self._run_merge("undo", on_conflict, pair, rules, commit=place(commit), branch=branch,
                                dry_run=bool(dry_run), message=message, op_id=operation, if_head=if_head,
                                workers=workers, memory=memory, progress=progress, keep_apart=bool(keep_apart) or None,
-                               **default_strict_fields(strict, allow)).receipt_with_warnings()
+                               **strict_fields(strict, allow)).receipt_with_warnings()
 
     def branches(self) -> list[Branch]:
         """All branches."""
@@ -711,12 +711,12 @@ class Graph:
         keep_apart=True keeps both of two equal rows that the branches have added.
         `rules` settles properties that both sides changed, such as {"mentions": "sum", "Person.created": "min"}. The
         rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
-        `strict` and `allow` are as for load(), but a merge is strict by default.
+        `strict` and `allow` are as for load().
         """
         done = self._run_merge("merge", on_conflict, pair, rules, source=source, into=into, message=message,
                                op_id=operation, if_head=if_head, dry_run=bool(dry_run),
                                delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress,
-                               keep_apart=bool(keep_apart) or None, **default_strict_fields(strict, allow))
+                               keep_apart=bool(keep_apart) or None, **strict_fields(strict, allow))
         merged = MergeReceipt(done.document["outcome"], done.receipt_with_warnings(),
                               done.document.get("branch_deleted", False))
         merged.settled = done.document.get("settled", 0)

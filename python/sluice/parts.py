@@ -167,7 +167,7 @@ class DistributedLoad:
         parts: int | None = None,
         workers: int | None = None,
         memory: int | str | None = None,
-        strict: bool = False,
+        strict: bool = True,
         allow: str | Iterable[str] = (),
         identify_by: str | Iterable[str] = (),
         tables: bool = False,
@@ -243,7 +243,7 @@ def stage(
     mode: LoadMode = "insert",
     on_error: OnError = "fail",
     max_errors: int | None = None,
-    strict: bool = False,
+    strict: bool = True,
     allow: str | Iterable[str] = (),
     **flags: Any,
 ) -> str:

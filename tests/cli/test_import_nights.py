@@ -4,14 +4,14 @@
 Each seed makes a dump (support/dumps.py), changes it over several nights, and draws some ways for each night:
 
     harmless  those of dumps.SYNTAX and dumps.NAMING; "column", a new column; "titled", a new title; and "late", a
-              file that is imported without flags before the night. The sync must pass --strict, and give the
+              file that is imported without flags before the night. The sync must raise no doubt, and give the
               model's graph
     doubtful  "headless", a lost header row; "dangling", a reference without a node, under --omit-dangling;
               "late-order", a late file with its columns in another order; "untitled", a lost line of a title;
               "header", a new header row; "all-quoted", quotes around every field, also a null; and "null-word".
               The sync must give the model's graph, or fail and commit nothing
 
-SLUICE_WAYS=A,B draws only those ways, and SLUICE_WAYS=none only clean nights. SLUICE_LENIENT=1 omits --strict, to
+SLUICE_WAYS=A,B draws only those ways, and SLUICE_WAYS=none only clean nights. SLUICE_LENIENT=1 adds --no-strict, to
 try a release that lacks it.
 """
 
@@ -33,7 +33,7 @@ from support.seeds import has_fixed_seed, seeds_of
 DOUBTFUL = ("headless", "dangling", "late-order", "untitled", "header", "all-quoted", "null-word")
 ALL_WAYS = (*dumps.SYNTAX, *dumps.NAMING, "column", "late", "titled", *DOUBTFUL)
 WAYS = [way for way in os.environ.get("SLUICE_WAYS", ",".join(ALL_WAYS)).split(",") if way != "none"]
-STRICT = [] if os.environ.get("SLUICE_LENIENT") else ["--strict"]
+STRICT = ["--no-strict"] if os.environ.get("SLUICE_LENIENT") else []
 SEEDS = 300 if os.environ.get("SLUICE_LONG") else 16
 NIGHTS = 5  # after the first import
 KINDS = (dumps.Shops, dumps.Payments, dumps.EdgeList, dumps.Listing)

@@ -129,8 +129,8 @@ class Points(ProgramTest):
         self.done("query", "G", f"CREATE (:P {{id: 2, at: {POINT}}})")
         self.assertNotIn("$point", self.done("undo", "G", "head", "--dry-run").err)
         self.assertNotIn("$point", self.done("revert", "G", "--to", "head~1", "--dry-run").err)
-        for command, *words in ("undo", "head~1", "--no-strict"), ("revert", "--to", "head~3"):
-            self.assertEqual(self.done(command, "G", *words).err.count("become points"), 1)
+        for command, *words in ("undo", "head~1"), ("revert", "--to", "head~3"):
+            self.assertEqual(self.done(command, "G", *words, "--no-strict").err.count("become points"), 1)
         self.assertEqual(self.values(), [TAG])
 
     def test_python_keeps_a_dict_like_the_tag_in_a_list(self):
@@ -310,8 +310,8 @@ class Points(ProgramTest):
         self.done("query", "G", "CREATE (:P {id: 3})")
         for command in ("revert", "G", "--to", "both"), ("undo", "G", "one"):
             self.assertNotEqual(self.run_program(*command).code, 0)
-        self.assertIn("the same point", self.run_program("revert", "G", "--to", "both").err)
-        self.done("revert", "G", "--to", "one")
+        self.assertIn("the same point", self.run_program("revert", "G", "--to", "both", "--no-strict").err)
+        self.done("revert", "G", "--to", "one", "--allow", "map-as-point")
         self.assertEqual(self.values(), [TAG])
         self.clean()
 

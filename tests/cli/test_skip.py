@@ -154,14 +154,16 @@ class Skip(ProgramTest):
     def test_a_file_without_a_good_row_is_told(self):
         graph = self.graph()
         self.write("all.csv", "id,name,mail\nx,1,\ny,2,\n")
-        said = self.done("load", graph, "P=all.csv", *SKIP, "--rejects", "bad.jsonl", "--json")
+        self.assertIn("file-empty: no row of all.csv", self.refused(4, "load", graph, "P=all.csv", *SKIP).err)
+        allowed = *SKIP, "--allow", "file-empty"
+        said = self.done("load", graph, "P=all.csv", *allowed, "--rejects", "bad.jsonl", "--json")
         self.assertEqual((said.document["commit"], said.document["rejected"]), (None, 2))
         self.assertIn("warning: no row of all.csv was loaded: all 2 are bad; the first is all.csv:2: column id", said.err)
         self.assertEqual(len(self.rejects()), 2)
         # Also when other files have rows, and when the rows fall by a later rule.
         self.write("ends.csv", "from,to,w\na,b,1\n")
         self.write("ends2.csv", "from,to,w\n100,200,1\n")
-        said = self.done("load", graph, "P=p.csv", "K=ends.csv", "K=ends2.csv", *SKIP, "--json", env=SMALL)
+        said = self.done("load", graph, "P=p.csv", "K=ends.csv", "K=ends2.csv", *allowed, "--json", env=SMALL)
         self.assertIn("no row of ends.csv was loaded", said.err)
         self.assertIn("no row of ends2.csv was loaded: all 1 are bad; the first is ends2.csv:2: column from: there is no P", said.err)
         self.assertNotIn("no row of p.csv", said.err)

@@ -193,6 +193,7 @@ class SkipUpsert(ProgramTest):
     def check(self, files, base, env, *more):
         rows, words = self.put_files(files)
         model = Model(base, rows)
+        words += ["--allow", "file-empty"]
         result = self.done("load", "G", *words, *SKIP, "--rejects", "bad.jsonl", "--json", *more, env=env).document
         rejects = [json.loads(line) for line in self.read("bad.jsonl").splitlines()]
         self.assertEqual([(r["file"], r["line"], r["code"]) for r in rejects], model.rejects())

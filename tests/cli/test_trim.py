@@ -94,8 +94,8 @@ class Trim(ProgramTest):
         self.done("import", "G", self.write("t.csv", "'id','name'\n'a 1','old'\n"))
         self.write("t.csv", "id,name\n" + "".join(f"k{i},v\n" for i in range(12_000)) + "'a 1',new\n")
         night = "import", "G", "t.csv", "--as-before", "--mode", "upsert"
-        self.assertIn("refuses the warning reading-doubtful", self.run_program(*night, "--strict").err)
-        self.done(*night)
+        self.assertIn("refuses the warning reading-doubtful", self.run_program(*night).err)
+        self.done(*night, "--allow", "reading-doubtful")
         self.assertIn("new", self.done("get", "G", "t", "a 1").out)
         self.done(*night, "--strict", "--quote", "'")
 

@@ -21,7 +21,7 @@ from elements.modes import CODES_OF_OPEN_GRAPHS, NET_COUNT_ONLY, NOT_IN_PARTS, M
 
 COUNTS = ("inserted", "updated", "deleted", "skipped")
 OPTIONS_OF_STAGE = ("ignore_unknown", "decimal_comma")  # in a distributed load
-OPTIONS_OF_BOTH = ("mode", "on_error", "max_errors", "compress")  # of its stages and its commit
+OPTIONS_OF_BOTH = ("mode", "on_error", "max_errors", "compress", "strict")  # of its stages and its commit
 
 
 @dataclasses.dataclass
@@ -105,7 +105,7 @@ class Run:
 
     def load(self, step: Step, outcome: Outcome) -> sluice.Receipt:
         emptied, rejects = [], []
-        options = {**step.options, "emptied": emptied, "rejects": rejects}
+        options = {"strict": False, **step.options, "emptied": emptied, "rejects": rejects}  # a case lists its warnings
         if self.mode.route == "parts" and not NOT_IN_PARTS & options.keys():
             receipt = self.load_in_parts(step, options)
         else:

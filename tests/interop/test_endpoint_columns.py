@@ -65,7 +65,7 @@ class Imports(ProgramTest):
             ("e.csv", "src,dst,from,to\n1,2,3,4\n"),
             ("e.jsonl", '{"src":1,"dst":2,"from":3,"to":4}\n'),
         ):
-            for flags, warnings in ((), 1), (SYNC, 0):
+            for flags, warnings in (("--allow", "endpoints-doubtful"), 1), (SYNC, 0):
                 said = self.done(*self.command({**nodes, name: text}, *flags)).err
                 self.assertEqual(said.count("the columns from and to, not src and dst"), warnings, said)
                 self.assertEqual(self.values("e"), [{"from": 3, "to": 4, "src": 1, "dst": 2}])
@@ -172,7 +172,7 @@ class Imports(ProgramTest):
 
         for first, second in (night(), night(id=True)), (night(id=True), night()):
             for files, flags in (first, ()), (second, SYNC), (second, SYNC):
-                self.done(*self.command(files, *flags))
+                self.done(*self.command(files, *flags, "--allow", "values-removed"))
                 found = self.done("query", "G", "MATCH (a)-->(b) RETURN [a.n, b.n]", "--format", "jsonl")
                 self.assertIn("[1,2]", found.out)
 
@@ -189,7 +189,7 @@ class Imports(ProgramTest):
             self.assertEqual(self.imported("Node", {"g.json": document}, *SYNC), [{"id": 1, "n": 2, "x": 3}])
         node = {"id": 1, "data": {"n": 2}}
         self.done(*self.command({"g.json": {"nodes": [{**node, "x": 3}]}}))
-        self.assertEqual(self.imported("Node", {"g.json": {"nodes": [node]}}, *SYNC), [node])
+        self.assertEqual(self.imported("Node", {"g.json": {"nodes": [node]}}, *SYNC, "--allow", "values-removed"), [node])
 
     def test_members_keep_their_names(self) -> None:
         node = {"id:wd": "Q", "id": 1, "osm:id": 2, "road:type": "x", "name": "a", "name:short": "b"}
@@ -217,7 +217,9 @@ class Imports(ProgramTest):
         self.done("init", "G", "--open")
         self.done("import", "G", self.write("n.csv", "id\n1\n2001\n"), "--evolve")
         for words in ["E=e.csv", "--evolve"], [":F=e.csv"]:
-            self.assertEqual([self.done("load", "G", *words).err.count("not source and target") for _ in "12"], [1, 0])
+            self.assertIn("not source and target", self.refused(4, "load", "G", *words).err)
+            self.done("load", "G", *words, "--allow", "endpoints-doubtful")
+            self.assertNotIn("not source and target", self.done("load", "G", *words).err)
 
     def test_some_edges_have_a_weight(self) -> None:
         for text in "1 2\n2 3 0.5\n3 1\n", "# c\n2\t3\t0.5\n1\t2\n", "b c 0.5\na b\nc a\n":

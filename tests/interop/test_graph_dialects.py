@@ -40,7 +40,7 @@ class Dialects(ProgramTest):
     def read(self, text, name, into=None, **flags):
         """The rows of a type, without their nulls."""
         path = self.path(into or f"G{next(NAMES)}")
-        sluice.import_graph(path, self.path(self.write("input", text)), workers=0, **flags)
+        sluice.import_graph(path, self.path(self.write("input", text)), workers=0, allow="part-skipped", **flags)
         with sluice.Graph.open(path) as graph:
             return [{k: v for k, v in row.items() if v is not None} for row in graph.to_arrow(name).to_pylist()]
 

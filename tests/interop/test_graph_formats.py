@@ -29,7 +29,7 @@ class Formats(ProgramTest):
     def imported(self, *inputs, **flags):
         """The rows of each type, without their nulls."""
         path = self.path(f"G{next(NAMES)}")
-        sluice.import_graph(path, *map(self.path, inputs), workers=0, **flags)
+        sluice.import_graph(path, *map(self.path, inputs), workers=0, allow="part-skipped", **flags)
         with sluice.Graph.open(path) as graph:
             return {
                 name: [{k: v for k, v in row.items() if v is not None} for row in rows_of(graph.to_arrow(name))]

@@ -102,7 +102,7 @@ class Binding(ProgramTest):
         for graph, division in self.copies():
             self.done("load", graph, ":A=a.jsonl", ":R=r.jsonl", "--on-error", "skip", env=division)
             inputs = ":A:X=x.jsonl", ":A=b.jsonl"
-            self.done("load", graph, *inputs, "--mode", "upsert", "--on-error", "skip", env=division)
+            self.done("load", graph, *inputs, "--mode", "upsert", "--on-error", "skip", "--no-strict", env=division)
             self.assertEqual(self.nodes(graph), ["1,7,1", "2,2,1", "5,2,1", "9,,2"])
             self.assertEqual(self.edges(graph), ["1,2,1,", "5,1,,"])
 
@@ -110,7 +110,8 @@ class Binding(ProgramTest):
         self.write("a.csv", "k\n9\n")
         for rows in ("", "7,8\n"):
             self.write("r.csv", "from,to\n" + rows)
-            self.done("load", "G", ":R=r.csv", ":A=a.csv", "--mode", "upsert", "--on-error", "skip", env=TINY_TASKS)
+            self.done("load", "G", ":R=r.csv", ":A=a.csv", "--mode", "upsert", "--on-error", "skip",
+                      "--allow", "file-empty", env=TINY_TASKS)
         self.assertEqual((len(self.nodes()), self.edges()), (3, ["1,2,1,"]))
 
     def test_a_relationship_is_skipped_if_another_commit_takes_its_unique_value(self):
@@ -229,21 +230,35 @@ class Binding(ProgramTest):
         self.write("rows/id=1/p.csv", "x\n5\n6\n")
         self.assertIn('p.csv:3: column id: the key "1" ', self.refused(4, "load", "keyed", "P=rows").err)
 
-    def test_a_warning_names_only_directories_that_fill_nothing(self):
+    def test_a_directory_that_is_new_to_a_label_adds_its_property(self):
+        for directory in "csv/day=1", "csv/day=2", "json/day=2026-01-03":
+            os.makedirs(self.path(directory))
+        self.write("csv/day=1/e.csv", "n\n1\n")
+        self.write("csv/day=2/e.csv", "n\n2\n")
+        self.write("json/day=2026-01-03/f.jsonl", '{"n": 3}\n')
+        for graph, division in self.copies():
+            for _ in "new", "stored":
+                self.done("load", graph, ":E=csv", "F=json", env=division)
+            self.assertEqual(self.ask("MATCH (e:E) RETURN e.n, e.day + 1 AS next ORDER BY e.n", graph), ["1,2"] * 2 + ["2,3"] * 2)
+            self.assertEqual(self.ask("MATCH (f:F) RETURN f.n, f.day.month", graph), ["3,1"] * 2)
+
+    def test_directories_that_fill_nothing_are_refused(self):
         os.makedirs(self.path("rows/e=5/other=1"))
         self.write("rows/e=5/other=1/r.csv", "from,to\n2,1\n")
+        warnings = self.refused(4, "load", "G", "type:A_R_A=rows").err
+        self.assertIn('"other" fill no property', warnings)
+        self.assertNotIn('"e"', warnings)
         for name in ":R", "R", "[:R]":
-            warnings = self.done("load", "G", f"{name}=rows").err
-            self.assertEqual(warnings.count('"other" fill no property'), 1)
-            self.assertNotIn('"e"', warnings)
-        self.assertEqual(self.edges(), ["1,2,1,"] + ["2,1,5,"] * 3)
+            self.done("load", "G", f"{name}=rows")
+        self.assertEqual(self.ask("MATCH ()-[r {e: 5}]->() RETURN r.other"), ["1"] * 3)
 
         self.ask("CREATE CONSTRAINT FOR (b:B) REQUIRE b.k IS UNIQUE")
         self.ask("CREATE (:B {k: 3})")
         self.write("rows/e=5/other=1/r.csv", "from,to\n2,1\n3,1\n3,2\n")
         for graph, division in self.copies():
             for lacking in "a new type", "B_R_A":
-                warnings = self.done("load", graph, ":R=rows", env=division).err
+                self.refused(4, "load", graph, ":R=rows", env=division)
+                warnings = self.done("load", graph, ":R=rows", "--allow", "part-skipped", env=division).err
                 self.assertEqual(warnings.count(f'"e" fill no property in rows of {lacking}'), 1, warnings)
 
     def test_a_warning_names_an_edited_cell_that_keeps_the_quotes_of_a_scan(self):

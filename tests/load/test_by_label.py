@@ -267,7 +267,7 @@ class Imports(ProgramTest):
         self.take("id:ID,:LABEL\n1,A\n2,B\n", self.write("e.csv", header + edges))
         self.assertEqual(len(json.loads(self.done("schema", "show", "G").out)["edges"]), 1)
         query = "MATCH (:A)-[r]->(:B) RETURN count(r), count(DISTINCT type(r))"
-        self.take(header + "1,2,R7\n1,2,R7\n1,2,NEW\n", "--mode", "sync")
+        self.take(header + "1,2,R7\n1,2,R7\n1,2,NEW\n", "--mode", "sync", "--allow", "reading-changed")
         self.assertEqual(self.ask(query), [[262, 261]])
         self.take(header + "1,2,R7\n", "--mode", "overwrite")
         self.assertEqual(self.ask(query), [[261, 261]])

@@ -212,7 +212,7 @@ class NextNight(Nights):
         for number, (first, flags, second, query, rows) in enumerate(cases):
             with self.subTest(first=first, **flags):
                 self.at = f"G{number}"
-                self.run_import(first, **flags)
+                self.run_import(first, allow="endpoints-doubtful", **flags)  # which no later night needs
                 self.assertIsNone(self.night(first)["commit"])
                 self.night(second, max_deleted="100%")
                 self.assertEqual(self.query(query), rows)
@@ -230,7 +230,7 @@ class NextNight(Nights):
             link="Pet.owner=Person",
         )
         self.assertEqual((self.edges(), self.edges("Pet_owner"), self.warnings), ([(1, 3)], [(1, 1)], ""))
-        self.night({"crew.csv": "id,name\n9,Di\n"})
+        self.night({"crew.csv": "id,name\n9,Di\n"}, allow="file-unknown")
         self.assertRegex(self.warnings, "crew.csv: no earlier import has read a file of this name; .*=crew.csv")
         self.night({"Pet=staff.csv": "id,owner\n2,1\n"})
         with self.assertRaisesRegex(sluice.SluiceError, "imported as both"):

@@ -246,8 +246,8 @@ class Imports(Case):
         self.assertEqual((again["commit"], again["schema_changes"]), (None, []))
 
     def test_a_change_after_the_sample_is_found(self) -> None:
-        self.run_import("id\n1\n", "from,to,w\n1,1,0\n")
-        done = self.run_import(None, "from,to,w\n" + "1,1,0\n" * 10_001 + "1,1,\n", evolve=True)
+        self.run_import("id\n1\n2\n", "from,to,w\n1,2,0\n")
+        done = self.run_import(None, "from,to,w\n" + "2,1,0\n" * 10_001 + "2,1,\n", evolve=True)
         self.assertEqual([step["text"] for step in done["schema_changes"]], ["K.w may be null from now on"])
 
     def test_a_sync_keeps_the_nodes_that_it_makes_from_endpoints(self) -> None:

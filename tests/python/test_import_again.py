@@ -55,7 +55,7 @@ class Again(ProgramTest):
         self.assertEqual(self.columns("g", "e", "from", "to"), [("f3", "9c")])
         more = [nodes, self.file("f.csv", "from,to\n9c,f3\n")]
         self.assertNotRegex(self.refusal("g", more).hint, "upsert|overwrite")
-        self.assertNotIn("rows are added", self.imported("g", more, on_error="skip"))
+        self.assertNotIn("rows are added", self.imported("g", more, on_error="skip", allow="file-empty"))
         self.assertEqual(self.columns("g", "f", "from", "to"), [("9c", "f3")])
 
     def test_adding_to_keyless_rows_warns(self) -> None:

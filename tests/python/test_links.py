@@ -116,7 +116,8 @@ class Links(ProgramTest):
     def test_the_nights_after_a_link_to_another_column(self):
         link = "regions.country=countries"
         self.imported({"countries.csv": COUNTRIES})
-        self.assertEqual(self.again({"regions.csv": REGIONS}, link, mode="upsert"), "1 71, 2 72, 3 73")
+        self.assertEqual(self.again({"regions.csv": REGIONS}, link, mode="upsert", allow="file-unknown"),
+                         "1 71, 2 72, 3 73")
         self.assertEqual(self.again({"regions.csv": REGIONS.replace("NO", "IT")}, link, mode="sync"),
                          "1 72, 2 72, 3 73")
         swapped = COUNTRIES.replace("71,NO", "71,IT").replace("72,IT", "72,NO")
@@ -154,15 +155,16 @@ class Links(ProgramTest):
         rooms = {"t.csv": "id,floor\n2,1\n20,2\n30,3\n"}
         for column, values, edges in ("c", (1, 3), ""), ("c", (1, 2), "8 2"), ("floor", (1, 3), "7 2, 8 30"):
             self.assertEqual(self.imported({**rooms, "p.csv": "id,%s\n7,%d\n8,%d\n" % (column, *values)},
-                                           f"p.{column}=t", on_error="skip"), edges)
+                                           f"p.{column}=t", on_error="skip", strict=False), edges)
 
     def test_a_later_night_refers_to_the_same_column(self):
         self.imported({"t.csv": "id,floor\n10,1\n20,2\n", "p.csv": "id,c\n7,10\n"}, "p.c=t")
         late = {"p.csv": "id,c\n8,2\n"}
         self.assertRegex(self.refusal(self.again, late, "p.c=t"), "t.floor or to t.id")
-        self.assertEqual(self.again(late, "p.c=t", on_error="skip"), "7 10")
-        self.assertIn("the column floor fits better", self.said)
-        self.assertEqual(self.again({"p.csv": "id,c\n9,1\n"}, "p.c=t", create_nodes=True, evolve=True), "7 10, 9 1")
+        self.assertIn("the column floor fits better", self.refusal(self.again, late, "p.c=t", on_error="skip"))
+        self.assertEqual(self.again(late, "p.c=t", on_error="skip", strict=False), "7 10")
+        self.assertEqual(self.again({"p.csv": "id,c\n9,1\n"}, "p.c=t", create_nodes=True, evolve=True,
+                                    allow="link-doubtful"), "7 10, 9 1")
         self.imported({"t.csv": "id,floor\n2,1\n20,2\n", "p.csv": "id,c\n7,1\n"}, "p.c=t")
         self.assertEqual(self.again(late, "p.c=t"), "7 2, 8 20")
 

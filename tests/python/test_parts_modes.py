@@ -71,6 +71,7 @@ class Modes:
         for number in range(self.ROUNDS):
             mode = ("upsert", "delete", "insert", "upsert", "overwrite")[number % 5]
             flags = {"mode": mode, "on_error": ("skip", "fail")[number % 2], "detach": mode == "delete"}
+            flags["allow"] = "file-empty"  # a load judges each input, and parts only all inputs of a type
             flags["compress"] = mode != "delete" and r.random() < 0.3
             bad, size = (0.15, 6) if flags["on_error"] == "skip" else (0.02, 1)
             people = [[person(mode, bad) for _ in range(r.randint(1, size))] for _ in range(2)]

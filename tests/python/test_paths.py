@@ -26,6 +26,7 @@ import sluice.dask  # noqa: E402
 from sluice import _paths  # noqa: E402
 
 ROWS = {"properties": {"file": "string", "day": "int64?"}}  # without a key, so that a second reading shows
+OVERLAP = "--allow", "files-overlap"
 SCHEMA = {
     "nodes": {"P": ROWS, "Q": ROWS, "K": {"key": ["file", "day"], "properties": {"file": "string", "day": "int64"}}}
 }
@@ -66,12 +67,12 @@ class Paths(ApiTest):
 
     def overwrite(self, graph: sluice.Graph, paths: list[str], **flags: object) -> list[str]:
         self.logged.flush()
-        graph.load({"P": paths}, mode="overwrite", **flags)
+        graph.load({"P": paths}, mode="overwrite", strict=False, **flags)
         return self.take_warnings()
 
     def routes(self, *paths: str) -> Iterator[list[str]]:
         """Replaces the rows of P on each route in turn, and yields its warnings."""
-        for flags in (), ("--evolve",):
+        for flags in ("--no-strict",), ("--no-strict", "--evolve"):
             said = self.done("load", "./G", "--mode", "overwrite", *flags, *(f"P={path}" for path in paths)).err
             yield re.findall("warning: (.*)", said)
         for workers in 0, 2:
@@ -124,9 +125,22 @@ class Paths(ApiTest):
 
         for said in self.routes("d"):
             check(said)
-        check(re.findall("warning: (.*)", self.done("load", "./G", "--mode", "sync", "P=d/*.csv*").err))
-        sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync")
+        check(re.findall("warning: (.*)", self.done("load", "./G", "--mode", "sync", "P=d/*.csv*", *OVERLAP).err))
+        with self.assertRaisesRegex(sluice.SluiceError, "files-overlap"):
+            sluice.dask.load(self.graph, {"P": ["d/[ab]*"]}, client="sync")
+        self.take_warnings()
+        sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync", allow="files-overlap")
         check(self.take_warnings())
+
+    def test_one_name_in_two_formats_is_a_doubt_unless_both_files_are_named(self) -> None:
+        put("d/a.csv.gz", "d/a.jsonl", "d/b.1.csv", "d/b.2.jsonl")
+        with self.assertRaisesRegex(sluice.SluiceError, "files-overlap: d/a.jsonl"):
+            self.graph.load({"P": "d"})
+        self.graph.load({"P": ["d/a.csv.gz", "d/a.jsonl"]})
+        said = self.refused(4, "import", "H", "d/a.csv.gz", "d/a.jsonl", "--header", "each").err
+        self.assertIn("files-overlap: d/a.jsonl", said)
+        for warnings in self.routes("d"):
+            self.assertEqual(warnings, ["d/a.jsonl: read, although it may hold the same rows as d/a.csv.gz"])
 
     def test_an_upsert_orders_namesakes_by_name(self) -> None:
         ages = {"d/a.csv.gz": 1, "d/a.csv": 1, "d/b.csv.gz": 2, "d/b.csv": 1, "d/c.csv.zst": 3, "d/c.csv.gz": 2,
@@ -135,7 +149,7 @@ class Paths(ApiTest):
         for name, seconds in ages.items():
             os.utime(name, (seconds, seconds))
         self.assertEqual(_paths.expand([("P", "d")], [].append, upserts=True), {0: list(ages)})
-        self.graph.load({"P": "d"})  # other modes keep the order of the names
+        self.graph.load({"P": "d"}, allow="files-overlap")  # other modes keep the order of the names
         self.assertEqual([file for file, _ in self.stored()], sorted(ages))
 
         Path("e").mkdir()
@@ -143,9 +157,9 @@ class Paths(ApiTest):
         Path("e/k.csv.gz").write_bytes(gzip.compress(b"id,n\n1,packed\n"))
         for older in "e/k.csv", "e/k.csv.gz":
             os.utime("e/k.csv"), os.utime("e/k.csv.gz"), os.utime(older, (1, 1))
-            self.done("import", "H", "e", "--mode", "upsert")
+            self.done("import", "H", "e", "--mode", "upsert", *OVERLAP)
             self.assertIn("plain", self.done("scan", "H", "k").out)
-            self.done("load", "H", "k=e", "--mode", "upsert", "--op-id", "night")
+            self.done("load", "H", "k=e", "--mode", "upsert", "--op-id", "night", *OVERLAP)
 
     def test_a_receipt_with_namesakes_in_order_of_time_answers_its_retry(self) -> None:
         Path("d").mkdir()
@@ -156,10 +170,10 @@ class Paths(ApiTest):
         self.configure_api("G")
         self.serve()
         for graph in self.graph, self.enterContext(sluice.connect("G", socket=self.socket_path)):
-            again = graph.load({"K": "d"}, mode="upsert", operation="night")
+            again = graph.load({"K": "d"}, mode="upsert", operation="night", allow="files-overlap")
             self.assertEqual((again.commit, again.repeated), (first.commit, True))
         for place in "./G", self.url():
-            retry = self.start("load", place, "K=d", "--mode", "upsert", "--op-id", "night",
+            retry = self.start("load", place, "K=d", "--mode", "upsert", "--op-id", "night", *OVERLAP,
                                env={"SLUICE_TOKEN": "G-admin", "SLUICE_SOCKET": self.socket_path})
             done = self.finish(retry)
             self.assertIn("done before", done.out)
@@ -189,7 +203,7 @@ class Paths(ApiTest):
         read.append("d/almost_gz.csv.zst")
         in_python: list[str] = []
         _paths.expand([("P", "d")], in_python.append)
-        for said in in_python, re.findall("warning: (.*)", self.done("load", "G", "P=d").err):
+        for said in in_python, re.findall("warning: (.*)", self.done("load", "G", "P=d", *OVERLAP).err):
             self.assertCountEqual([line.split(":")[0] for line in said if "skipped, an older or" in line], skipped)
             self.assertCountEqual([line.split(":")[0] for line in said if "not a copy" in line], read)
 
@@ -202,7 +216,7 @@ class Paths(ApiTest):
         }
         for name, content in packed.items():
             Path(name).write_bytes(content[:-1])
-            self.assertRegex(self.refused(4, "load", "G", "P=e.csv*").err, f"{name}: truncated")
+            self.assertRegex(self.refused(4, "load", "G", "P=e.csv*", *OVERLAP).err, f"{name}: truncated")
             self.assertEqual(_paths.expand([("P", "e.csv*")], [].append), {0: ["e.csv", name]})
             os.unlink(name)
 
@@ -220,7 +234,7 @@ class Paths(ApiTest):
         os.mkfifo("d/e.csv")
         self.assertEqual(_paths.expand([("P", "d")], [].append), {0: ["d/e.csv", "d/e.csv.gz"]})
         threading.Thread(target=put, args=["d/e.csv"], daemon=True).start()
-        self.assertEqual(self.load("P=d")["rows"], {"P": 2})
+        self.assertEqual(self.load("P=d", *OVERLAP)["rows"], {"P": 2})
 
     def test_a_file_is_read_for_each_type_and_when_it_is_asked_for(self) -> None:
         put("d/P.csv", "d/Q.csv -> P.csv", "e/e.csv", "e/e.csv.gz = e/e.csv", "e/e.bak")

@@ -1,4 +1,4 @@
-"""Coded warnings and --strict, for each kind of write and each way to run it."""
+"""Doubts, --allow and --no-strict, for each kind of write and each way to run it."""
 
 import gzip
 import json
@@ -165,22 +165,24 @@ class Strict(ApiTest):
         before = graph.log(branch)
         for more in [{}, {"allow": "only-loops"}] + [{"dry_run": True}] * dry_run:
             with self.assertRaisesRegex(Refused, f"^{case.code}$"):
-                run(case.doubtful, branch, strict=True, **more)
+                run(case.doubtful, branch, **more)
         self.assertEqual(graph.log(branch), before)
 
-        commit, repeated, warnings = run(case.doubtful, branch, strict=True, allow=["only-loops", case.code],
+        commit, repeated, warnings = run(case.doubtful, branch, allow=["only-loops", case.code],
                                          operation=branch)
         self.assertEqual((commit, repeated), (graph.log(branch)[0].commit, False))
         self.assertEqual(len(graph.log(branch)), len(before) + 1)
         self.assertEqual({(each["code"], each["risk"]) for each in warnings if each["risk"] != "advice"},
                          {(case.code, RISKS.get(case.code, "misread"))})
         self.assertFalse(any(each["text"].startswith("warning") for each in warnings))
-        retries: list[Document] = [{}] if case.code == "files-overlap" and self.is_hosted else [{}, {"strict": True}]
+        retries: list[Document] = [{"allow": case.code}]
+        if case.code != "files-overlap" or not self.is_hosted:  # which the client refuses
+            retries.append({})
         for options in retries:
             self.assertEqual(run(case.doubtful, branch, operation=branch, **options)[:2], (commit, True))
 
         clean = case.clean._replace(subject=case.clean.subject.format(branch))
-        commit, _, warnings = run(clean, f"clean-{branch}", strict=True)
+        commit, _, warnings = run(clean, f"clean-{branch}")
         self.assertEqual(commit, graph.log(f"clean-{branch}")[0].commit)
         self.assertEqual([each for each in warnings if each["risk"] != "advice"], [])
 
@@ -224,9 +226,9 @@ class Strict(ApiTest):
             with sluice.DistributedLoad(graph, 1, branch=branch) as load:
                 results = [sluice.stage(load.location, load.ticket, 0, {name: self.path("narrow.csv")}, mode="sync")]
                 with self.assertRaises(sluice.SluiceError) as caught:
-                    load.commit(results, mode="sync", strict=True)
+                    load.commit(results, mode="sync")
                 self.assertEqual((caught.exception.reason, graph.log(branch)), ("strict", graph.log()))
-                receipt = load.commit(results, mode="sync", strict=True, allow="values-removed")
+                receipt = load.commit(results, mode="sync", allow="values-removed")
             self.assertEqual([each.code for each in receipt.coded_warnings], ["values-removed"])
 
         for name in "type:P", ":P":
@@ -238,34 +240,76 @@ class Strict(ApiTest):
             with sluice.DistributedLoad(graph, 1) as load:
                 data = {"type:P": self.path("rotated")}
                 with self.assertRaisesRegex(sluice.SluiceError, "files-overlap"):
-                    sluice.stage(load.location, load.ticket, 0, data, mode="upsert", strict=True)
-                staged = sluice.stage(load.location, load.ticket, 0, data, mode="upsert", strict=True,
+                    sluice.stage(load.location, load.ticket, 0, data, mode="upsert")
+                staged = sluice.stage(load.location, load.ticket, 0, data, mode="upsert",
                                       allow="files-overlap")
-                load.commit([staged], mode="upsert", strict=True)
+                load.commit([staged], mode="upsert")
             self.assertEqual(graph.count("type:P"), 3)
 
     def test_a_sync_of_triples_may_drop_some_values_of_a_property(self) -> None:
         triples = ['<e:a> <e:n> "1" .\n', '<e:a> <e:m> "2" .\n', '<e:b> <e:n> "3" .\n', '<e:b> <e:m> "4" .\n']
-        self.done("import", "R", self.write("t.nt", "".join(triples)), "--strict")
-        self.done("import", "R", self.write("t.nt", "".join(triples[:3])), "--mode", "sync", "--strict")
+        self.done("import", "R", self.write("t.nt", "".join(triples)))
+        self.done("import", "R", self.write("t.nt", "".join(triples[:3])), "--mode", "sync")
         self.write("t.nt", triples[0] + triples[2])
-        self.assertIn("[values-removed]", self.refused(4, "import", "R", "t.nt", "--mode", "sync", "--strict").err)
+        self.assertIn("[values-removed]", self.refused(4, "import", "R", "t.nt", "--mode", "sync").err)
+
+    def test_no_strict_accepts_every_doubt(self) -> None:
+        words = "load", "G", "P=rotated", "P=bad.csv", "--on-error", "skip", "--no-strict"
+        self.refused(4, *words, "--strict")
+        warnings = self.done(*words, "--json").document["coded_warnings"]
+        self.assertEqual([each["code"] for each in warnings], ["files-overlap", "file-empty"])
+        data = {"P": [self.path("rotated"), self.path("bad.csv")]}
+        for graph in self.local(), self.hosted():
+            receipt = graph.load(data, mode="upsert", on_error="skip", strict=False)
+            self.assertEqual({each.code for each in receipt.coded_warnings}, {"files-overlap", "file-empty"})
+
+    def test_a_new_label_is_doubtful_only_as_another_form_of_a_word(self) -> None:
+        self.local().query("CREATE (:Host)")
+        for name in "host", "Hosts":
+            self.assertIn(f"write :{name}", self.refused(4, "load", "G", f"{name}=more.csv").err)
+        self.done("load", "G", ":Hosts=more.csv")
+        warnings = self.done("load", "G", "Post=more.csv", "--json").document["coded_warnings"]
+        self.assertEqual([(each["code"], each["risk"]) for each in warnings], [("name-new", "advice")])
+
+    def test_a_remembered_file_that_a_directory_lacks_is_advice(self) -> None:
+        def codes(*inputs: str) -> list[str]:
+            done = self.done("import", "N", *inputs, "--mode", "sync", "--json")
+            return [each["code"] for each in done.document["coded_warnings"]]
+
+        os.mkdir(self.path("dump"))
+        self.write("dump/City.csv", "id,name\n1,Oslo\n")
+        self.write("dump/Shop.csv", "id,staff\n1,4\n")
+        self.done("import", "N", "dump")
+        self.assertEqual(codes("dump"), [])
+        os.remove(self.path("dump/City.csv"))
+        self.assertEqual((codes("dump"), codes("dump/Shop.csv")), (["file-missing"], []))
+        self.assertEqual(self.rows("City", "N"), [{"id": 1, "name": "Oslo"}])
+        self.done("imports", "forget", "N", "City")
+        self.assertEqual(codes("dump"), [])
+
+    def test_an_export_with_another_file_is_not_typed_again(self) -> None:
+        self.done("import", "N", "T=" + self.write("t.csv", "id,code:string\n1,42\n"))
+        self.done("export", "N", "out")
+        self.write("out/Other.csv", "id\n1\n")
+        self.assertIn("export-mismatch: ", self.refused(4, "import", "M", "out").err)
+        self.done("import", "M", "out/T.csv")
+        self.assertEqual(self.rows("T", "M"), [{"id": 1, "code": "42"}])
 
     def test_a_new_graph_is_not_created(self) -> None:
-        self.assertIn("--allow files-overlap", self.refused(4, "import", "N", "P=rotated", "--strict").err)
+        self.assertIn("--allow files-overlap", self.refused(4, "import", "N", "P=rotated").err)
         self.refused(8, "count", "N")
 
     def test_the_error_lists_each_refused_code(self) -> None:
-        words = "load", "G", "P=rotated", "P=bad.csv", "--on-error", "skip", "--strict"
+        words = "load", "G", "P=rotated", "P=bad.csv", "--on-error", "skip"
         self.assertIn("warning file-empty: no row", self.refused(4, *words, "--allow", "files-overlap").err)
         self.local().query("CREATE (:Tag)")
-        said = self.refused(4, "load", "G", "Tags=more.csv", ":P=bad.csv", "--on-error", "skip", "--strict").err
+        said = self.refused(4, "load", "G", "Tags=more.csv", ":P=bad.csv", "--on-error", "skip").err
         self.assertIn("warnings name-similar, file-empty: Tags is new", said)
         self.assertIn("add: --allow name-similar --allow file-empty\n", said)
 
     def test_allow_takes_only_codes(self) -> None:
         words = "load", "G", "P=more.csv", "--allow"
-        self.assertIn('did you mean "file-empty"?', self.refused(2, *words, "file-emtpy", "--strict").err)
+        self.assertIn('did you mean "file-empty"?', self.refused(2, *words, "file-emtpy").err)
         self.refused(2, *words, "all")
         self.done(*words, "file-empty")
 
@@ -274,7 +318,7 @@ class Strict(ApiTest):
         for number in range(120):
             self.write(f"many/{number}.png", "")
         self.write("many/rows.csv", "id\n9\n")
-        done = self.done("load", "G", "P=many", "P=many", "P=bad.csv", "--on-error", "skip", "--json")
+        done = self.done("load", "G", "P=many", "P=many", "P=bad.csv", "--on-error", "skip", "--no-strict", "--json")
         self.assertEqual(done.err.count("many/77.png"), 1)
         self.assertEqual([each["code"] for each in done.document["coded_warnings"]],
                          ["file-skipped"] * 100 + ["file-empty"])
