@@ -120,7 +120,9 @@ static sluice_status set_load_options(op_call *call, const sluice_load_options *
     op_set_number(call, "delimiter", (unsigned char)how->delimiter);
     op_set_number(call, "quote", (unsigned char)how->quote);
     op_set_number(call, "escape", (unsigned char)how->escape);
-    op_set_text(call, "null", how->null_token);
+    if (how->null_token)
+        *op_set(call, "null") =
+            (op_value){.given = true, .items = (const char **)(uintptr_t)&how->null_token, .number = 1};
     op_set_number(call, "no-header", how->no_header);
     op_set_text(call, "columns", how->columns);
     return SLUICE_OK;

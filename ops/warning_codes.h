@@ -29,7 +29,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(ENDPOINTS_DOUBTFUL, "endpoints-doubtful", MISREAD, "Other columns or types may be the endpoints of some edges.") \
     X(LINK_DOUBTFUL, "link-doubtful", MISREAD, "The values of a link fit another column or type better.") \
     X(EDGES_SUGGESTED, "edges-suggested", ADVICE, "A column or a table of nodes could become edges.") \
-    X(KEYS_PADDED, "keys-padded", MISREAD, "Keys begin or end with spaces.") \
+    X(KEYS_PADDED, "keys-padded", MISREAD, "A new key differs from another only in the spaces around it.") \
     X(ONLY_LOOPS, "only-loops", MISREAD, "Every edge of a file leads from a node to itself.") \
     X(UNCOUNTED, "uncounted", ADVICE, "A count of the result is missing.") \
     /* The record of earlier imports */ \
@@ -42,10 +42,11 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(LINK_STALE, "link-stale", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     /* Values */ \
     X(KEPT_AS_TEXT, "kept-as-text", ADVICE, "Values that could have another type are stored as text.") \
-    X(NUMBERS_AS_TEXT, "numbers-as-text", MISREAD, "A placeholder word makes text of numbers or times.") \
-    X(SPELLING_LOST, "spelling-lost", ADVICE, "A value is stored exactly, but not in the file's spelling.") \
+    X(NUMBERS_AS_TEXT, "numbers-as-text", ADVICE, "A placeholder word makes text of numbers or times.") \
+    X(SPELLING_LOST, "spelling-lost", UNITED, "Different texts, such as 1.1 and 1.10, may become one number.") \
+    X(VALUE_CONVERTED, "value-converted", ADVICE, "A value is stored exactly, but not in the spelling of its file.") \
     X(VALUE_ROUNDED, "value-rounded", MISREAD, "A value is rounded, or looks as if another program has rounded it.") \
-    X(WORD_AS_NULL, "word-as-null", ADVICE, "A word such as NULL or NA is read as null.") \
+    X(WORD_AS_NULL, "word-as-null", MISREAD, "A word such as NA is null in one column of a file, and text in another.") \
     X(POINT_AS_MAP, "point-as-map", MISREAD, "A point is stored as a map.") \
     X(VALUE_UNFIT, "value-unfit", MISREAD, "A value does not fit its declared type.") \
     /* Names and identities */ \
@@ -55,7 +56,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(NAME_RESOLVED, "name-resolved", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(PROPERTY_NEW, "property-new", ADVICE, "A column becomes a new property.") \
     X(IDENTITY_DOUBTFUL, "identity-doubtful", UNITED, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
-    X(KEYS_RESPELLED, "keys-respelled", MISREAD, "A new key differs only in spelling from a stored key that the input lacks, or only in its Unicode normalization from another key.") \
+    X(KEYS_RESPELLED, "keys-respelled", MISREAD, "Most new keys are stored keys in another spelling, or two keys differ only in their Unicode normalization.") \
     X(ROWS_MAY_REPEAT, "rows-may-repeat", MISREAD, "An import without --mode adds rows without a key, of which most are stored already.") \
     X(BLANK_NODES_SPLIT, "blank-nodes-split", MISREAD, "The triples of one blank node seem to lie in several numbered files.") \
     X(EDGES_UNITED, "edges-united", UNITED, "An upsert makes one edge of different rows, because only their endpoints identify them.") \

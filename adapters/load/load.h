@@ -163,10 +163,14 @@ static inline wk_dialect co_load_dialect(const co_load_options *options, const c
         dialect.encoding = input->encoding;
     dialect.has_text_marks |= input->has_text_marks;
     dialect.is_retry = options->dialect.is_retry;
+    if (input->defaults && !input->dialect)
+        dialect.stated_types = options->dialect.stated_types;
     return dialect;
 }
 
 #define CO_LOAD_RESPELLED_BYTES 1536u
+#define CO_LOAD_PADDED          'p' /* one of these two begins each of its lines */
+#define CO_LOAD_RESPELLED       'r'
 
 typedef enum co_load_doubt_kind {
     CO_LOAD_NO_DOUBT,

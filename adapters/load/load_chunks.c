@@ -337,6 +337,8 @@ static sluice_status describe_input(const load_input *input, pf_buffer *buffer, 
         st_json_named_truth(&json, "decimal_comma", dialect->spelling.decimal_comma ? SLUICE_TRUE : SLUICE_FALSE);
         st_json_named_text(&json, "date_format", dialect->spelling.date_format);
     }
+    if (dialect->stated_types)
+        st_json_named_text(&json, "types", dialect->stated_types);
     st_json_name(&json, "header");
     st_json_bool(&json, input->has_header);
     st_json_name(&json, "columns");

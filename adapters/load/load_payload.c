@@ -10,7 +10,7 @@
 #include "store/read/table_compression.h"
 #include "store/schema/grow.h"
 #include "store/schema/open_hint.h"
-#include "worker/ingest/widen.h"
+#include "worker/ingest/natural.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -54,20 +54,20 @@ sluice_status load_type(const load_spec *spec, const st_snapshot *base, const ch
 static sluice_status place_checks(load_job *job, const co_load_input *given, load_file *file, sluice_error *err)
 {
     const st_type_def *type = file->columns.type, *planned = given->planned;
-    const uint8_t *wanted = given->remap.inferred;
+    const wk_checks *wanted = given->remap.inferred;
     const uint32_t first = type->edge ? 2 : 0;
     bool any = wanted != NULL;
-    uint8_t *checks;
+    wk_checks *checks;
 
     PF_TRY(PF_ARENA_NEW(&job->payload.arena, checks, (size_t)first + type->property_count + 1, err));
     if (wanted && planned->edge)
-        memcpy(checks, wanted, first);
+        memcpy(checks, wanted, first * sizeof *checks);
     for (uint32_t i = 0; i < type->property_count; i++) {
         const st_property *property = &type->properties[i];
         const bool in_place = i < planned->property_count && strcmp(planned->properties[i].name, property->name) == 0;
         const int at = in_place ? (int)i : st_type_find_property(planned, property->name);
         if (at < 0 || planned->properties[at].type != property->type)
-            checks[first + i] = WK_NO_CODES | WK_EXACT;
+            checks[first + i] = WK_NO_CODES | WK_NO_ROUNDING;
         else if (wanted)
             checks[first + i] = wanted[at + (planned->edge ? 2 : 0)];
         any |= checks[first + i] != 0;

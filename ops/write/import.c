@@ -532,7 +532,8 @@ static sluice_status run_import(op_call *call, sluice_error *err)
     job.options.index = true;
     job.options.checks_repeats = !op_given(call, "mode");
     sluice_status status = imp_open(&job, true, err);
-    job.options.checks_spelling = !job.has_triples; /* ex:Person and ex:person are commonly two terms */
+    /* ex:Person and ex:person are commonly two terms, and the keys of an export were accepted before. */
+    job.options.checks_spelling = !job.has_triples && !job.exported;
     if (status == SLUICE_OK && job.has_triples)
         status = rdf_check_request(&job, err);
     if (status == SLUICE_OK)

@@ -5,6 +5,7 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/import/value_formats.h"
 #include "ops/outcome.h"
 #include "ops/write/import_steps.h"
 #include "ops/write/inputs.h"
@@ -154,6 +155,8 @@ sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error 
     imp_note_retry(job);
     st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
     sluice_status status = imp_recall_inputs(job, err);
+    if (status == SLUICE_OK)
+        status = imp_guard_load(job, err);
     if (status == SLUICE_OK)
         status = imp_load_by_name(job, load_as_given, result, err);
     st_bucket_set_fresh(st_graph_volume(job->graph), false);

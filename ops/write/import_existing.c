@@ -30,8 +30,10 @@ static bool may_trim_endpoints(const imp_job *job)
 {
     IMP_EACH (const imp_group, group, job->inference->groups) {
         const imp_table *table = group->source->table;
-        if (group->edge && group->type->has_padded_keys && table->format == WK_FORMAT_CSV && !table->dialect.trim)
-            return true;
+        for (int end = 0; group->edge && end < 2; end++)
+            if (group->fields[group->ends[end]].first_padded.shown && table->format == WK_FORMAT_CSV &&
+                !table->dialect.trim)
+                return true;
     }
     return false;
 }

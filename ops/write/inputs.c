@@ -1,5 +1,6 @@
 #include "ops/write/inputs.h"
 #include "worker/ingest/arrow_spool.h"
+#include "worker/ingest/column_types.h"
 #include <string.h>
 
 typedef struct spool_target {
@@ -22,17 +23,60 @@ sluice_status op_spool(const op_call *call, struct ArrowArrayStream *stream, pf_
     return wk_arrow_spool(stream, append_scratch, &(spool_target){call, *ret_scratch}, &rows, err);
 }
 
-/* `storage` holds the array, then the names of the types. */
+static size_t measure_items(const op_value *list)
+{
+    size_t bytes = 0;
+
+    for (uint64_t i = 0; i < list->number; i++)
+        bytes += strlen(list->items[i]) + 1;
+    return bytes;
+}
+
+/* Writes the items to *room, with line feeds between them, and advances it. NULL without items. */
+static const char *join_items(const op_value *list, char **room)
+{
+    const char *joined = list->number > 0 ? *room : NULL;
+
+    for (uint64_t i = 0; i < list->number; i++) {
+        *room = mempcpy(*room, list->items[i], strlen(list->items[i]));
+        *(*room)++ = i + 1 < list->number ? '\n' : '\0';
+    }
+    return joined;
+}
+
+static sluice_status check_items(const op_call *call, sluice_error *err)
+{
+    const op_value *nulls = op_arg(call, "null"), *types = op_arg(call, "type");
+
+    for (uint64_t i = 0; i < nulls->number; i++)
+        if (strchr(nulls->items[i], '\n'))
+            return pf_fail(err, SLUICE_USAGE, "the null token holds a delimiter or a line end");
+    for (uint64_t i = 0; i < types->number; i++) {
+        if (wk_is_type_item(types->items[i]))
+            continue;
+        pf_fail_private(err, SLUICE_USAGE, "--type is not TYPE.COLUMN=KIND", "--type %s: expected TYPE.COLUMN=KIND",
+                        types->items[i]);
+        pf_hint(
+            err,
+            "KIND is a type as in a header row, such as string, int64, float64, date or 'date{format:%%d/%%m/%%Y}'");
+        return SLUICE_USAGE;
+    }
+    return SLUICE_OK;
+}
+
+/* `storage` holds the array, then the items of --null and --type, and then the names of the types. */
 static sluice_status list_inputs(const op_call *call, bool untyped, co_load_options *options, pf_buffer *storage,
                                  sluice_error *err)
 {
     const op_value *words = op_arg(call, "inputs");
     size_t count = words->number + call->input_count, bytes = (count + 1) * sizeof(co_load_input);
-    for (uint64_t i = 0; i < words->number; i++)
-        bytes += strlen(words->items[i]);
+    PF_TRY(check_items(call, err));
+    bytes += measure_items(words) + measure_items(op_arg(call, "null")) + measure_items(op_arg(call, "type"));
     PF_TRY(pf_buffer_reserve(storage, bytes, err));
     co_load_input *input = (co_load_input *)(void *)storage->data;
     char *name = (char *)(input + count);
+    options->dialect.null_token = join_items(op_arg(call, "null"), &name);
+    options->dialect.stated_types = join_items(op_arg(call, "type"), &name);
     options->inputs = input;
     options->input_count = (uint32_t)count;
     for (uint64_t i = 0; i < words->number; i++) {
@@ -96,7 +140,6 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
         .may_repeat_header = op_field_index(call->op, "allow") >= 0 && op_allows(call, OP_WARN_HEADER_DOUBTFUL),
         .trim = op_given(call, "trim"),
         .spelling = {.date_format = op_text(call, "date-format"), .decimal_comma = op_given(call, "decimal-comma")},
-        .null_token = op_text(call, "null"),
         .quoted_nulls = op_given(call, "quoted-nulls"),
         .no_header = op_given(call, "no-header"),
         .header_first_only = op_number(call, "header") == 1,

@@ -18,7 +18,9 @@
     {"delimiter", 0, OP_BYTE, "C", "field separator (default: detected)", 0}, \
     {"quote", 0, OP_BYTE, "C", "quote character; empty for none (default: \")", 0}, \
     {"escape", 0, OP_BYTE, "C", "escape character for quotes inside quotes (default: none, a quote is doubled)", 0}, \
-    {"null", 0, OP_TEXT, "TOKEN", "also treat an unquoted field with this text as null", 0}, \
+    {"type", 0, OP_LIST, "TYPE.COLUMN=KIND", \
+     "the type of a column, such as Person.zip=string or Sale.day='date{format:%d/%m/%Y}' (repeatable)", OP_ONE_OR_MORE}, \
+    {"null", 0, OP_LIST, "TOKEN", "also treat an unquoted field with this text as null (repeatable)", OP_ONE_OR_MORE}, \
     {"quoted-nulls", 0, OP_FLAG, NULL, "in CSV, \"\" and a quoted --null token are null too", 0}, \
     {"encoding", 0, OP_LIST, "[INPUT=]NAME", \
      "the encoding of all text files, or of one type or file, such as windows-1252 (repeatable; default: UTF-8)", \

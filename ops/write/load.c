@@ -164,7 +164,8 @@ static void warn(op_call *call, const co_load_result *result)
         warn_of_emptied(call, line, result->receipt.committed);
     warn_of_rows(call, &result->doubt);
     for (const char *line = result->respelled; *line; line = strchr(line, '\n') + 1)
-        op_warn(call, OP_WARN_KEYS_RESPELLED, "warning: %.*s", (int)strcspn(line, "\n"), line);
+        op_warn(call, *line == CO_LOAD_PADDED ? OP_WARN_KEYS_PADDED : OP_WARN_KEYS_RESPELLED, "warning: %.*s",
+                (int)strcspn(line + 1, "\n"), line + 1);
     if (result->older && result->newer && st_schema_is_multiplied(result->newer) &&
         !st_schema_is_multiplied(result->older))
         op_warn_with(call, OP_WARN_TYPES_MULTIPLY, "option", "shared_types", "warning: " ST_MULTIPLIED_WARNING);
@@ -258,6 +259,7 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .workers = (unsigned)op_number(call, "workers"),
                           .memory = op_number(call, "memory"),
                           .index = op_given(call, "index"),
+                          .checks_spelling = true,
                           .points = op_given(call, "points"),
                           .dry_run = op_given(call, "dry-run"),
                           .skip_bad_rows = op_number(call, "on-error") == 1,

@@ -81,8 +81,9 @@ def _decoded(content: bytes, name: str) -> str:
 
 
 def _dialect(columns: str | Sequence[str] | None = None, **fields: Any) -> Document:
-    if isinstance(fields.get("encoding"), Mapping):
-        fields["encoding"] = _choices(fields["encoding"])
+    for name in ("encoding", "type"):
+        if isinstance(fields.get(name), Mapping):
+            fields[name] = _choices(fields[name])
     for name in ("delimiter", "quote", "escape"):
         character = fields.get(name)
         if character is not None and (len(character) != 1 or not character.isascii()):
@@ -504,7 +505,8 @@ class Graph:
              progress: Progress | None = None, on_error: OnError = "fail", max_errors: int | None = None,
              rejects: list[Reject] | None = None, create_branch: bool = False, start: str | None = None,
              ignore_unknown: bool = False, format: str | None = None, delimiter: str | None = None,
-             quote: str | None = None, escape: str | None = None, null: str | None = None, no_header: bool = False,
+             quote: str | None = None, escape: str | None = None, null: str | Sequence[str] | None = None,
+             no_header: bool = False,
              columns: str | Sequence[str] | None = None, index: bool = False, compress: bool = False,
              workers: int | None = None, memory: int | str | None = None, detach: bool = False,
              where: str | None = None, max_deleted: int | str | None = None, evolve: bool = False,
@@ -523,14 +525,14 @@ class Graph:
         evolve=True changes the schema as the rows need, and appends each step to `schema_changes`.
         Warnings go to the logger `sluice.load`, and to the receipt's `coded_warnings`. A warning that data may be misread,
         united or dropped fails the load, unless `allow` has its code or strict=False.
-        Other arguments are the flags of `sluice load`, such as trim=True and identify_by="email".
+        Other arguments are the flags of `sluice load`, such as trim=True and type={"Person.zip": "string"}.
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
         if max_errors is not None and max_errors < 1:
             raise ValueError("max_errors is at least 1")
         dialect = _dialect(columns, format=format, delimiter=delimiter, quote=quote, escape=escape, null=null,
                            no_header=bool(no_header), ignore_unknown=bool(ignore_unknown),
-                           encoding=flags.pop("encoding", None))
+                           encoding=flags.pop("encoding", None), type=flags.pop("type", None))
         choice(mode, get_args(LoadMode))
         done = self._run("load", mode=mode, detach=bool(detach), where=where, max_deleted=max_deleted, data=data,
                          branch=branch, message=message, actor=actor, op_id=operation, if_head=if_head,

@@ -157,12 +157,11 @@ class Import(ProgramTest):
         self.assertIn("staff.reportsTo=staff", said)
         self.assertIn("likes=FROM_TYPE:fan_id,TO_TYPE:idol_id", said)
 
-    def test_dates_that_stay_text_name_their_format(self):
+    def test_dates_get_their_format_in_csv_but_not_in_json(self):
         for text, want in ("10 Dec 1985", "%d %b %Y"), ("1985/12/10", "%Y/%m/%d"):
             self.write("t.csv", f"id,born\n1,{text}\n")
-            self.assertIn(f"--date-format '{want}'", self.done("import", "G", "t.csv", "--dry-run").err)
-            nodes = self.plan({}, "t.csv", "--date-format", want)["schema"]["nodes"]
-            self.assertEqual(nodes["t"]["properties"]["born"], "date")
+            for flags in (), ("--date-format", want):
+                self.assertEqual(self.plan({}, "t.csv", *flags)["schema"]["nodes"]["t"]["properties"]["born"], "date")
         self.assertIn('t.born is a string because of "10/12/1985"',
                       self.done("import", "G", self.write("t.jsonl", lines({"id": 1, "born": "10/12/1985"}))).err)
 

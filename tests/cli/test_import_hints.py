@@ -49,7 +49,7 @@ STATES_A_FAULT = ("pf_fail", "pf_fail_private", "wk_fault_set")
 FLAG = re.compile(r"(?<![\w-])--(?!ltr|rtl)[a-z][a-z-]+")  # those two are directions of text in RDF
 COMMAND = re.compile(r"`(?:sluice )?(import|load|schema apply|scan|export|count|describe)\b")
 VARIABLE = re.compile(r"\{([^{}=]*)=([^{}]*)\}")
-REPEATABLE = ("--key", "--link", "--endpoints", "--encoding")
+REPEATABLE = ("--type", "--null", "--key", "--link", "--endpoints", "--encoding")
 
 # The start of each text that has no case, and why.
 WITHOUT_CASE = {
@@ -58,6 +58,7 @@ WITHOUT_CASE = {
         "--where covers only", "without --on-error skip, the first", "%s: --ignore-unknown skips column",
         "--ignore-unknown skipped", "--where applies to every type",
         " of the part, and --max-errors"],
+    "it names the flag that it refuses, or is a part of other hints": ["--type: %s.%s has", "--type %s"],
     "its command only shows the graph, or repeats a result": [
         "warning: %s adds rows; a label's scan", "the load is committed; the same"],
     "it needs a memory limit or a cluster": [
@@ -230,18 +231,15 @@ class ImportHints(ProgramTest):
         night = ("import", "G", "t.csv", "--as-before", "--mode", "sync", "--strict")
         save("")
         self.done("import", "G", "t.csv")
-        save("NULL")
-        self.assertIn("t.csv:2502: column home: NULL is read as text", self.run_program(*night).err)
         save("", f"Total,,{sum(range(3000))}\n")
         self.assertIn("has the sum of column n", self.run_program(*night).err)
         save("NA", f"Total,,{sum(range(3001))}\n", last="")
         self.done(*night)
 
     def test_columns_that_share_a_note_have_one(self):
-        self.write("t.csv", "id,x,y,version,z,a,b\n1,0.50,1.250,1.10,2.00,NA,NA\n2,1,1,1,1,u,v\n")
-        zeros, words = re.findall(".*(?:zeros|keeps).*", self.done("import", "G", "t.csv").err)
-        self.assertRegex(zeros, r'"1.10" loses its trailing zeros, since t.version .*\(likewise t.y, t.x, t.z\)')
-        self.assertRegex(words, r"t.a keeps NULL.*\(likewise t.b\)")
+        self.write("t.csv", "id,x,y\n1,2026-01-31T10:00+02:00,2026-01-31T11:00+01:00\n")
+        [note] = re.findall(".*offset.*", self.done("import", "G", "t.csv").err)
+        self.assertRegex(note, r"loses its offset, since t.x .*\(likewise t.y\)")
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ LATE = [  # format, the usual value, one other value, the type of both, what is 
     ("csv", "7", "41.0", "float64", ""),
     ("csv", "0.5", "12E3", "string", "is a string because"),
     ("csv", "0.5", "1.10", "float64", "trailing zeros"),
-    ("csv", "0.5", "0.12345678901234567890", "float64", "is rounded"),
+    ("csv", "0.5", "0.12345678901234567890", "float64", "more digits than a float"),
     ("csv", "2026-01-31T10:00Z", "2026-01-31T10:00+02:00", "timestamp", "loses its offset"),
     ("jsonl", "10115", '"01067"', "string", "stored as text"),
     ("jsonl", "10115", '"1067"', "int64", "loses its quotes"),
@@ -39,7 +39,8 @@ class TextInputs(ProgramTest):
             values = [usual] * SAMPLE_ROWS + [other]
             line = "{},{}\n" if form == "csv" else '{{"id":{},"v":{}}}\n'
             text = ("id,v\n" if form == "csv" else "") + "".join(line.format(*row) for row in enumerate(values))
-            said = self.imported("P=" + self.write(f"p.{form}", text), graph=f"G{number}")
+            said = self.imported("P=" + self.write(f"p.{form}", text), "--allow", "spelling-lost",
+                                 "--allow", "value-rounded", graph=f"G{number}")
             schema = self.done("schema", "show", f"G{number}").document
             self.assertEqual(schema["nodes"]["P"]["properties"]["v"], wanted, other)
             self.assertIn(note, said.err, other)
@@ -48,7 +49,7 @@ class TextInputs(ProgramTest):
         rows = "".join(f"{i - 5},{i / 7!r},{i / 100:.2f},{i or 'NA'},True\n" for i in range(SAMPLE_ROWS + 50))
         said = self.imported("P=" + self.write("p.csv", "id,x,price,n,b\n" + rows + "1e+05,nan,1.50,NA,false\n"))
         self.assertNotIn("reading all rows", said.out + said.err)
-        self.assertEqual(re.findall(r"since (P\.\w+)", said.err), ["P.price"])
+        self.assertNotIn("P.price", said.err)
 
     def test_json_keeps_every_digit_and_reads_nan(self) -> None:
         big = 123456789012345678901234

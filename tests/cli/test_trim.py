@@ -45,7 +45,7 @@ class Trim(ProgramTest):
         self.assertEqual([row["a"] for row in self.nodes("G")], ["x,y", "z", "z"])
 
     def test_quoted_nulls_at_every_offset_of_a_long_row(self) -> None:
-        """Rows are rewritten in pieces of 32 KiB."""
+        """--trim rewrites rows in pieces of 32 KiB."""
         lengths = range(32745, 32765)
         rows = "".join(f'"{length}","{"x" * length}", "NA" ,"",""""\r\n' for length in lengths)
         self.done("import", "G", "P=" + self.write("p.csv", "id,a,b,c,d\r\n" + rows + '"99999","","y","z",""'),
@@ -67,21 +67,13 @@ class Trim(ProgramTest):
             self.assertNotEqual(result.code, 0)
             self.assertIn(said, result.err)
 
-    def test_a_strict_import_examines_the_rows_after_its_sample(self) -> None:
-        rows = "".join(f"k{i},v\n" for i in range(10_050))
-        self.done("import", "G", self.write("t.csv", "id,name\n" + rows), "--strict")
-        self.write("t.csv", f"id,name\n{rows}late ,v\n")
-        result = self.run_program("import", "G", "t.csv", "--as-before", "--mode", "sync", "--strict")
-        self.assertRegex(result.err, "refuses the warning keys-padded: t.csv:10052: ")
-        self.assertNotIn("reading all rows", result.err)
-
-    def test_any_import_warns_of_the_rows_after_its_sample(self) -> None:
+    def test_a_padded_key_is_found_after_the_sample(self) -> None:
         rows = "id,name\n" + "".join(f"k{i},v\n" for i in range(10_050))
-        self.assertNotIn("reading all rows", self.done("import", "G", self.write("t.csv", rows)).err)
-        self.write("t.csv", f"{rows}late\u00a0,v\n")
-        for words in ["G", "--as-before", "--mode", "sync"], ["H"]:
-            said = self.done("import", words[0], "t.csv", *words[1:]).err
-            self.assertRegex(said, "t.csv:10052: .*has spaces around it")
+        self.done("import", "G", self.write("t.csv", rows + "alone ,v\n"), "--strict")
+        self.write("t.csv", f"{rows}k10040\u00a0,v\n")
+        for words in ["G", "--mode", "sync"], ["H"]:
+            said = self.run_program("import", words[0], "t.csv", *words[1:], "--strict").err
+            self.assertRegex(said, r"refuses the warning keys-padded: .*k10040\\u00A0")
 
     def test_padding_beyond_ascii(self) -> None:
         # Rows of an odd length divide some character between two pieces of the input.

@@ -23,8 +23,9 @@ from compat import clients, freeze_copies, freeze_receipts, interfaces, services
 from compat.recording import RELEASES, pack, shape
 
 # Each has a script freeze_TOPIC.py.
-TOPICS = ("blocks borrowed converted derived dropped failover id_ranges imports increments intents joined ledger "
-          "links merge_rules notes parts pattern_ids points rdf readings replay tenants text_marks undo").split()
+TOPICS = ("blocks borrowed converted derived dropped failover formats id_ranges imports increments intents joined "
+          "ledger links merge_rules notes parts pattern_ids points rdf readings replay tenants text_marks "
+          "undo").split()
 VALUES = {
     "bool": True,
     "int32": -(2**31),

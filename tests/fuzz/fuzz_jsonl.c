@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     fuzz_demand(st_schema_parse(text_of_schema, sizeof text_of_schema - 1, "schema", &schema, NULL) == SLUICE_OK);
     wk_columns columns = {.schema = schema, .type = st_schema_find(schema, "E"), .ignore_unknown = size & 1};
-    static const uint8_t inferred[] = {0, 0, 0, WK_INFERRED, WK_INFERRED, 0, WK_INFERRED, WK_INFERRED};
+    static const wk_checks inferred[] = {0, 0, 0, WK_INFERRED, WK_INFERRED, 0, WK_INFERRED, WK_INFERRED};
     input.remap = (wk_remap){.sampled = size & 2, .inferred = inferred};
     input.format->prepare(&input);
     if (wk_source_skip_mark(&input.source, &input.mark, NULL) != SLUICE_OK)

@@ -81,8 +81,9 @@ static void integers_take_an_exponent_unless_digits_may_be_lost(void **state)
 
 static void a_decimal_comma_allows_points_between_thousands(void **state)
 {
-    static const char *const cases[][2] = {
-        {"1.234,5", "1234.5"}, {"-12.345.678,25", "-12345678.25"}, {"1.234", ""}, {"1.23,5", ""}, {"1,234.5", ""}};
+    static const char *const cases[][2] = {{"1.234,5", "1234.5"}, {"-12.345.678,25", "-12345678.25"},
+                                           {"1.234", "1234"},     {"1.23", ""},
+                                           {"1.23,5", ""},        {"1,234.5", ""}};
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++)
         assert_respelled((wk_spelling){.decimal_comma = true}, ST_FLOAT64, cases[i][0], cases[i][1]);
@@ -92,7 +93,7 @@ static void a_decimal_comma_allows_points_between_thousands(void **state)
     assert_non_null(strstr(wk_spelling_hint("1\xC2\xA0"
                                             "234,5",
                                             8, true),
-                           "thousands"));
+                           "--decimal-comma"));
     assert_null(wk_spelling_hint("12 Main St", 10, true));
 }
 
@@ -114,7 +115,8 @@ static void a_type_keeps_the_text_or_its_change_is_known(void **state)
         {WK_CELL_BARE, "1e+05", TEXT | NUMBERS, 0},
         {WK_CELL_BARE, "1.10", TEXT | FLOAT, BIT(WK_CHANGE_ZEROS)},
         {WK_CELL_BARE, "41.0", TEXT | FLOAT, 0},
-        {WK_CELL_BARE, "99999999999999.99", TEXT | FLOAT, BIT(WK_CHANGE_DIGITS)},
+        {WK_CELL_BARE, "99999999999999.99", TEXT | FLOAT, 0},
+        {WK_CELL_BARE, "12345678901234567.89", TEXT | FLOAT, BIT(WK_CHANGE_DIGITS)},
         {WK_CELL_BARE, "9007199254740993.0", TEXT | FLOAT, BIT(WK_CHANGE_DIGITS)},
         {WK_CELL_BARE, "1.5e-400", TEXT | FLOAT, BIT(WK_CHANGE_DIGITS)},
         {WK_CELL_BARE, "2026-01-31 10:00 +0100", TEXT | BIT(ST_TIMESTAMP), BIT(WK_CHANGE_OFFSET)},
@@ -146,7 +148,7 @@ static void a_printed_float_is_never_called_rounded(void **state)
         uint64_t finite = bits >> 52 == 0x7FF || bits >> 52 == 0xFFF ? bits >> 2 : bits;
         memcpy(&value, &finite, sizeof value);
         (void)snprintf(text, sizeof text, "%.*e", 14 + i % 3, value);
-        if (nature_of(WK_CELL_BARE, text).changes)
+        if (nature_of(WK_CELL_BARE, text).changes & ~BIT(WK_CHANGE_SHORTENED))
             fail_msg("%s", text);
     }
 }

@@ -54,7 +54,7 @@ static const row_case cases[] = {
      "2.1 CONSTRAINT_TYPE column l: \"12345678901234567890123\" is out of range for int64\n"
      "3.1 CONSTRAINT_TYPE column l: \"1.5\" is not an int64\n4.1 CONSTRAINT_TYPE column l: \"0x10\" is not an int64\n"
      "5.1 CONSTRAINT_TYPE column l: \"12 34\" is not an int64\n6.1 CONSTRAINT_TYPE column l: \"1e-3\" is not an int64\n"
-     "7.1 CONSTRAINT_TYPE column l: \"+1\" is not an int64\n8.1 CONSTRAINT_TYPE column l: \" 1\" is not an int64\n"},
+     "7.1 CONSTRAINT_TYPE column l: \"+1\" is not an int64\n[-][-][1][-][-][-][-][-][-]\n"},
     {"T", "i\n\"\"\n", "[-][-][-][-][-][-][-][-][-]\n"},
     {"T", "i\n\"12\"\n", "[-][12][-][-][-][-][-][-][-]\n"},
     {"T", "b\nyes\n", "2.1 CONSTRAINT_TYPE column b: \"yes\" is not a bool\n"},

@@ -49,7 +49,7 @@ class OwnTypes(ProgramTest):
 
     def test_upsert_and_delete_by_unique_value(self) -> None:
         self.put("P", "name,n\nb,9.99\nc,0\nc,3\n", "upsert")
-        self.assertEqual(self.nodes(), "P:a=1 P:c=3 PX:b=9.99 Q:a='text'")
+        self.assertEqual(self.nodes(), "P:a=1 P:c=3.0 PX:b=9.99 Q:a='text'")
         self.put(":P", '{"name":"a","n":2.0}\n{"name":"b","_x":1}\n{"name":"c","n":"3"}\n', "upsert")
         self.assertEqual(self.nodes(), "P:a=2.0 P:c='3' PX:b=9.99 Q:a='text'")
         self.put(":P", '{"name":"b","n":4}\n', "upsert")

@@ -187,10 +187,10 @@ class DeclaredFormats(ProgramTest):
         self.assertEqual(self.take_edges(graph), ["ab"])
 
     def test_a_key_with_a_point_is_not_guessed_among_decimal_commas(self) -> None:
-        graph = self.graph(FORMATS[-1]._replace(values=[1.234, 1234.0]), is_open=False)
+        graph = self.graph(FORMATS[-1]._replace(values=[1.23, 1234.0]), is_open=False)
         for name, heading in itertools.product(("E", ":E"), ("from", "from.k")):
             with self.subTest(name, heading=heading), self.assertRaisesRegex(sluice.SluiceError, "declared format"):
-                graph.load({name: self.csv([heading, "to"], ["1.234", "1234"])}, decimal_comma=True)
+                graph.load({name: self.csv([heading, "to"], ["1.23", "1234"])}, decimal_comma=True)
         graph.query("CREATE (:D {k: 2.0, name: '2.5'})")
         graph.load({":E": self.csv(["from", "to"], ["2.5", "1234"])}, decimal_comma=True)
         self.assertEqual(self.take_edges(graph), ["2.5b"])

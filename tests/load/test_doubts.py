@@ -61,24 +61,19 @@ class Doubts(ProgramTest):
         self.done(*words)
         self.assertIn("IDEMPOTENCY_CONFLICT", self.run_program(*words, "--identify-by", "id").err)
 
-    def test_numbers_and_dates_that_outnumber_stored_words(self) -> None:
-        self.warnings("id,age,born,zip,name\n1,unknown,-,01067,Ann\n")
-        header = "id,age,born,zip,name\n"
-        rows = [f"{header}{i},{i},2020-01-0{i},2009{i},{name}\n" for i, name in ((2, "7"), (3, "Cy"))]
-        self.assertEqual(self.warnings(rows[0], flags="--dry-run"), [])
-        age, born = self.warnings(*rows)
-        self.assertRegex(age, '2 values of :P.age stay text, .*"unknown".* age:int')
-        self.assertIn("born:date", born)
+    def test_a_property_with_only_text_stays_text(self) -> None:
+        self.warnings("id,age\n1,unknown\n")
+        self.assertEqual(self.warnings("id,age\n2,2\n", "id,age\n3,3\n"), [])
         self.assertEqual(self.ask("MATCH (p {id: 3}) RETURN p.age"), ["3"])
-        self.assertEqual(self.warnings("id,age:int,born:string\n" + "".join(f"{i},{i},{i}\n" for i in range(4, 9))), [])
+        self.assertEqual(self.warnings("id,age\n8,8\n", flags="--type P.age=int64"), [])
         self.assertEqual(self.ask("MATCH (p) WHERE p.age > 7 RETURN p.age"), [8])
 
     def test_a_rounded_number_among_integers(self) -> None:
         self.warnings("id,ean,mass\n1,4006381333931,0.5\n")
         rows = "id,ean,mass\n1,4.00638E+12,4.00638E+12\n"
         for name in ":P", "P":
-            [said] = self.warnings(rows, flags="--mode upsert --dry-run", name=name)
-            self.assertRegex(said, r'0.csv:2: "4.00638E\+12" is stored as a float .*P.ean')
+            [said] = self.warnings(rows, flags="--mode upsert --dry-run --allow value-rounded", name=name)
+            self.assertRegex(said, r'0.csv:2: "4.00638E\+12" looks like an integer .*P.ean')
         self.assertEqual(self.warnings(rows.replace("4.00638E+12", "3e+05"), flags="--mode upsert --dry-run"), [])
         self.assertEqual(self.warnings(rows.replace("ean", "ean:double"), flags="--mode upsert"), [])
 

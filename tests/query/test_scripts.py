@@ -421,7 +421,6 @@ class Restore(Case):
                                        ("b.graphml", xml.replace(' labels=":A"', ""), False)):
             result = self.done("import", "of-" + name, self.write(name, content), "--strict")
             self.assertEqual("apoc.export.cypher.all" in result.err, advised, name)
-            self.assertEqual("--quoted-nulls" in result.err, name.startswith("a.csv"), name)
         for script in DUMP, 'CREATE (:A {x: "a"}), (:B {x:1,"y"z});\n':
             self.assertIn("--restore FILE", self.run_program("import", "H", self.write("a.cypher", script)).err)
         self.assertNotIn("--restore", self.done("import", "I", self.write("a.cypher.csv", "id\n1\n")).err)

@@ -126,7 +126,7 @@ static sluice_status check_flags(const wk_dialect *dialect, sluice_error *err)
     if (!st_utf8_is_valid(dialect->null_token, strlen(dialect->null_token)))
         return pf_fail(err, SLUICE_USAGE, "the null token is not valid UTF-8");
     for (const char *at = dialect->null_token; *at; at++)
-        if (*at == dialect->delimiter || *at == '\n' || *at == '\r')
+        if (*at == dialect->delimiter || *at == '\r')
             return pf_fail(err, SLUICE_USAGE, "the null token holds a delimiter or a line end");
     if (dialect->null_token[0] == dialect->quote)
         return pf_fail(err, SLUICE_USAGE, "the null token begins with the quote");

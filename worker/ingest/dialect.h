@@ -27,6 +27,7 @@ typedef struct wk_dialect {
     bool may_repeat_header;
     wk_spelling spelling;
     bool null_words;          /* NULL and \N without quotes are null in text too, except in a key */
+    bool quoted_nulls;        /* quotes do not keep a field from being null */
     const char *stated_types; /* the items of --type, with line feeds between them; NULL: none */
     const char *column_types; /* likewise, as earlier imports have settled them */
     /* See tidy.h: */
@@ -35,7 +36,6 @@ typedef struct wk_dialect {
     char comment;
     bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows, skip_initial_space;
     bool trim;               /* spaces around a field are not part of it */
-    bool quoted_nulls;       /* quotes do not keep a field from being null */
     bool spare_delimiters;   /* the rows and the header row differ by empty fields at their ends */
     uint64_t stated_rows;    /* by the file itself; 0: not stated */
     uint32_t matrix_size[2]; /* of Matrix Market: rows and columns, at most UINT32_MAX; else 0 */

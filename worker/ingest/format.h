@@ -18,15 +18,24 @@ typedef struct wk_rows wk_rows;
 
 typedef struct wk_input wk_input;
 
+typedef uint64_t wk_checks; /* of the values of a column (natural.h) */
+
+typedef enum wk_codes { /* what becomes of 007 in a column of numbers */
+                        WK_CODES_CONVERTED,
+                        WK_CODES_NEED_TYPE, /* it is refused, unless the heading or --type states a type */
+                        WK_CODES_REFUSED
+} wk_codes;
+
 typedef struct wk_remap {    /* what a plan or its path changes about an input; zero: nothing */
     const wk_name *headings; /* replace its column names, by position */
     uint32_t count;
-    bool extracted;          /* see format_mapped.c */
-    bool sampled;            /* types were inferred from a sample: a value that would have changed them is a fault */
-    const uint8_t *inferred; /* with `sampled`, per column of the type: 0, or what natural.h checks */
+    bool extracted;            /* see format_mapped.c */
+    bool sampled;              /* types were inferred from a sample: a value that would have changed them is a fault */
+    const wk_checks *inferred; /* per column of the type; NULL: none has any */
+    uint32_t null_words;       /* that the sample has as null (spelling.h) */
+    wk_codes codes;
     const wk_partition *partitions;
-    bool refuses_padded_keys; /* the sample had none, so one fails the load, and all rows are surveyed */
-    bool is_sparse;           /* extracted rows may mark values as absent */
+    bool is_sparse; /* extracted rows may mark values as absent */
 } wk_remap;
 
 typedef enum wk_cell_kind {

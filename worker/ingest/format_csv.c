@@ -5,6 +5,7 @@
  * row, as where files were concatenated, and one in which two stray quotes enclose other rows. Exports are exempt.
  */
 #include "platform/files/decode.h"
+#include "worker/ingest/column_types.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/quick.h"
 #include "worker/ingest/rows_build.h"
@@ -18,6 +19,7 @@
 typedef struct csv_reader {
     const wk_columns *columns;
     wk_csv *csv;
+    const wk_dialect *dialect;
     char delimiter;
     bool doubts_quotes, doubts_header;
     pf_buffer header; /* that no record may repeat, in small letters and without framing; else empty */
@@ -40,8 +42,8 @@ static sluice_status read_header(const wk_input *owner, pf_buffer *storage, wk_n
                           err);
 }
 
-static sluice_status map(const wk_input *input, const wk_input *owner, wk_columns *columns, wk_fault *ret_fault,
-                         sluice_error *err)
+static sluice_status map_names(const wk_input *input, const wk_input *owner, wk_columns *columns, wk_fault *ret_fault,
+                               sluice_error *err)
 {
     bool given = input->dialect->no_header;
     pf_buffer storage = {0};
@@ -71,6 +73,13 @@ done:
     free(names);
     pf_buffer_free(&storage);
     return status;
+}
+
+static sluice_status map(const wk_input *input, const wk_input *owner, wk_columns *columns, wk_fault *ret_fault,
+                         sluice_error *err)
+{
+    PF_TRY(map_names(input, owner, columns, ret_fault, err));
+    return ret_fault->present ? SLUICE_OK : wk_apply_column_types(input, columns, ret_fault, err);
 }
 
 /* ---- doubtful records ---- */
@@ -213,6 +222,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     if (r == NULL)
         return pf_fail_memory(err);
     *r = (csv_reader){.columns = view->columns,
+                      .dialect = dialect,
                       .delimiter = dialect->delimiter,
                       .doubts_quotes = dialect->doubts_quotes && !is_export,
                       .doubts_header = has_own_header && !dialect->may_repeat_header && !is_export};
@@ -226,6 +236,17 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     return status;
 }
 
+/* Under quoted_nulls, a field loses its quotes if it may be null without them. */
+static void unquote_nulls(const wk_dialect *dialect, wk_record *record)
+{
+    for (wk_field *field = record->fields; field < record->fields + record->kept; field++) {
+        const char *text = (const char *)record->text + field->start;
+        if (field->length == 0 || wk_is_null_word(text, field->length, false) ||
+            wk_is_null_token(dialect->null_token, text, field->length))
+            field->flags &= ~(unsigned)WK_FIELD_QUOTED;
+    }
+}
+
 static sluice_status next(void *reader, wk_record **ret_record, sluice_error *err)
 {
     csv_reader *r = reader;
@@ -237,6 +258,8 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     record->mapping = &r->columns->mapping;
     if (record->number == 0 && r->doubts_header)
         return keep_header(r, record, err);
+    if (r->dialect->quoted_nulls)
+        unquote_nulls(r->dialect, record);
     if (repeats_header(r, record) && record->kept > 0)
         record->fields[0].flags |= WK_FIELD_HEADING;
     else if (record->open_quote >= record->offset && r->doubts_quotes)
@@ -258,9 +281,17 @@ static const char *text_of(const wk_input *input, wk_record *record, uint32_t i,
 
 static bool is_null_token(const wk_dialect *dialect, const wk_field *field, const char *text)
 {
-    const char *token = dialect->null_token;
-    return token && !(field->flags & WK_FIELD_QUOTED) && field->length == strlen(token) &&
-           memcmp(text, token, field->length) == 0;
+    return !(field->flags & WK_FIELD_QUOTED) && wk_is_null_token(dialect->null_token, text, field->length);
+}
+
+/* Is the cell NULL or \N in a property of text that reads those as null? A heading with a type keeps them. */
+static bool is_null_in_text(const wk_rows *rows, const wk_target *target, const wk_cell *cell)
+{
+    const bool reads_words = target->null_words || (rows->input->dialect->null_words && !target->is_typed);
+
+    return reads_words && cell->kind == WK_CELL_BARE && wk_is_sure_null(cell->text, cell->length) &&
+           target->kind == WK_TARGET_COLUMN && target->column >= rows->ends && !wk_rows_is_key(rows, target->column) &&
+           rows->specs[target->column].type == ST_STRING;
 }
 
 static void refuse_backslash(const wk_input *input, const wk_target *target, wk_fault *fault)
@@ -317,10 +348,10 @@ static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fau
             wk_hint(fault, "a quote encloses lines that look like rows; if quotes are plain text, add --quote ''");
 }
 
-/* Could --null make this cell of a number or a time null? That flag takes one word. */
+/* Could --null make this cell of a number or a time null? */
 static bool may_be_placeholder(const wk_rows *rows, const wk_target *target, const wk_cell *cell)
 {
-    if (target->kind != WK_TARGET_COLUMN || wk_rows_is_key(rows, target->column) || rows->input->dialect->null_token ||
+    if (target->kind != WK_TARGET_COLUMN || wk_rows_is_key(rows, target->column) ||
         wk_is_null_word(cell->text, cell->length, false))
         return false;
     const st_type type = rows->columns->type->properties[target->column - rows->ends].type;
@@ -332,6 +363,8 @@ static sluice_status add_text(wk_rows *rows, const wk_target *target, const wk_c
 {
     const bool quoted = cell->kind == WK_CELL_QUOTED;
 
+    if (is_null_in_text(rows, target, cell))
+        return wk_rows_nothing(rows, target, false, fault, err);
     PF_TRY(wk_rows_text(rows, target, cell->text, cell->length, fault, err));
     if (!fault->present || fault->code != SLUICE_CONSTRAINT_TYPE)
         return SLUICE_OK;

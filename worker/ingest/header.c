@@ -163,7 +163,10 @@ static bool take_synonym(resolver *r, uint32_t field, const wk_name *name)
 /* Takes the text before `stop` off *rest, without the spaces and quotes around it. */
 static wk_name take_until(wk_name *rest, char stop)
 {
-    const char *found = memchr(rest->text, stop, rest->length);
+    const bool is_quoted = rest->length > 1 && rest->text[0] == '\'';
+    const char *close = is_quoted ? memchr(rest->text + 1, '\'', rest->length - 1) : NULL;
+    const size_t skipped = close ? (size_t)(close - rest->text) : 0;
+    const char *found = memchr(rest->text + skipped, stop, rest->length - skipped);
     wk_name part = {rest->text, found ? (size_t)(found - rest->text) : rest->length};
 
     rest->text += part.length + (found != NULL);
@@ -186,10 +189,17 @@ static bool take_spelling(wk_target *target, const wk_name *key, const wk_name *
         if (text_is(key, "epoch") && text_is(value, units[i]))
             target->spelling.epoch = i + 1;
     target->spelling.decimal_comma = text_is(key, "decimal") && text_is(value, "comma");
+    target->spelling.thousands = text_is(key, "thousands") && text_is(value, "comma");
     if (!text_is(key, "format"))
         return true;
     target->spelling.date_format = target->format = strndup(value->text, value->length);
     return target->format && wk_date_format_is_valid(target->format);
+}
+
+/* Integers have no decimal mark, but the same spellings separate their thousands. */
+static bool spelling_fits(const wk_spelling *spelling, st_type type)
+{
+    return wk_spelling_applies(spelling, st_type_is_number(type) ? ST_FLOAT64 : type);
 }
 
 const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target)
@@ -199,6 +209,7 @@ const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target
     if (heading.array && !st_type_has_items(type))
         return "is an array, but its property is not a list or vector";
     target->style.separator = heading.array ? ';' : 0;
+    target->is_typed = wk_heading_type(&heading, &(st_type){0});
     while (heading.options.length > 0) {
         wk_name key = take_until(&heading.options, ':'), value = take_until(&heading.options, ',');
         if (text_is_caseless(&key, "timezone"))
@@ -207,11 +218,15 @@ const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target
             target->empty_is_null = true;
         else if (text_is(&key, "separator") && heading.array && value.length == 1 && value.text[0] > ' ')
             target->style.separator = value.text[0];
-        else if (text_is(&key, "format") || text_is(&key, "epoch") || text_is(&key, "decimal")) {
-            if (!take_spelling(target, &key, &value) || !wk_spelling_applies(&target->spelling, type))
+        else if (text_is(&key, "null") && text_is(&value, "words") && type == ST_STRING)
+            target->null_words = target->spelled = true;
+        else if (text_is(&key, "format") || text_is(&key, "epoch") || text_is(&key, "decimal") ||
+                 text_is(&key, "thousands")) {
+            if (!take_spelling(target, &key, &value) || !spelling_fits(&target->spelling, type))
                 return "has a format, epoch or decimal option that is invalid or does not fit its type";
         } else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
-            return "has an option other than timezone, format, epoch, decimal, separator, label, id-type and "
+            return "has an option other than timezone, format, epoch, decimal, thousands, null, separator, label, "
+                   "id-type and "
                    "empty:null";
     }
     if (target->style.zone && type != ST_TIMESTAMP && type != ST_LIST_OF(ST_TIMESTAMP))

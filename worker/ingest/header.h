@@ -40,6 +40,8 @@ typedef struct wk_target {
     wk_spelling spelling;
     bool spelled; /* it is not zero */
     bool empty_is_null;
+    bool is_typed;     /* its heading or --type states a type */
+    bool null_words;   /* as in wk_dialect */
     bool is_respelled; /* its name matches only by wk_is_loosely */
     bool unknown;      /* ignored because of WK_MAP_UNKNOWN */
     char *name;        /* as the header has it, for messages (owned) */

@@ -37,7 +37,8 @@ bool wk_hint_spelling(const wk_spelling *spelling, bool in_heading, st_type type
     else if (!wants_comma && !wk_spelling_applies(spelling, type))
         return false;
     else if (in_heading)
-        wk_hint(fault, "write it as the options in the column's heading declare, or correct those");
+        wk_hint(fault, "write it in the column's format, which its heading, --type or an earlier import has set; or "
+                       "state another with --type");
     else if (st_type_is_number(type))
         wk_hint(fault, "%s", WK_HINT_DECIMAL_COMMA);
     else if (spelling->date_format)

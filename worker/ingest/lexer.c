@@ -64,7 +64,7 @@ void wk_lexer_make(wk_lexer *lexer, const wk_dialect *dialect)
     /* An escape that is the quote itself says what is so anyway: a quote is doubled. */
     lexer->has_escape = dialect->escape != 0 && dialect->escape != dialect->quote;
     lexer->escape = lexer->has_escape ? (uint8_t)dialect->escape : (uint8_t)'\n';
-    lexer->dump = lexer->escape == '\\' && dialect->null_token && strcmp(dialect->null_token, "\\N") == 0;
+    lexer->dump = lexer->escape == '\\' && wk_is_null_token(dialect->null_token, "\\N", 2);
     lexer->class_of['\n'] = WK_CLASS_LF;
     lexer->class_of['\r'] = WK_CLASS_CR;
     if (lexer->has_escape)

@@ -5,9 +5,10 @@
 #include "store/arrow/list.h"
 #include "store/format/tokens.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/column_types.h"
 #include "worker/ingest/hints.h"
+#include "worker/ingest/padding.h"
 #include "worker/ingest/rows_build.h"
-#include "worker/ingest/widen.h"
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -88,15 +89,37 @@ static bool is_rounded(const number *n)
 /* numpy writes 19 digits, as in 1.000000000000000056e-01. They are those of a float64, so nothing is lost. */
 static bool is_printed_float(const char *text, size_t length, const number *n)
 {
-    char printed[48];
+    char printed[96];
     double value;
 
-    if (n->whole != 1 || n->mantissa == length || length >= sizeof printed ||
-        st_parse_f64(text, length, &value) != ST_PARSE_OK)
+    if (n->whole == 0 || length >= sizeof printed || st_parse_f64(text, length, &value) != ST_PARSE_OK)
         return false;
-    (void)snprintf(printed, sizeof printed, "%.*e", (int)n->fraction, value);
-    return memcmp(printed, text, n->sign + 1) == 0 &&
-           memcmp(printed + n->sign + 2, text + n->sign + 2, n->fraction) == 0;
+    const int size = n->mantissa == length ? snprintf(printed, sizeof printed, "%.*f", (int)n->fraction, value)
+                                           : snprintf(printed, sizeof printed, "%.*e", (int)n->fraction, value);
+    const size_t point = n->sign + n->whole; /* the locale may print another mark */
+    return n->point && (size_t)size >= n->mantissa && memcmp(printed, text, point) == 0 &&
+           memcmp(printed + point + 1, text + point + 1, n->fraction) == 0;
+}
+
+static bool is_fraction(const number *n)
+{
+    int64_t power = n->power;
+
+    for (uint64_t digits = n->digits; digits > 0 && digits % 10 == 0; digits /= 10)
+        power++;
+    return n->digits > 0 && power < 0;
+}
+
+/* A fraction of up to 17 digits is an ordinary float, as programs print them. */
+static bool loses_digits(const char *text, size_t length, const number *n)
+{
+    const bool is_ordinary = n->significant <= FLOAT_DIGITS && n->power >= -SAFE_POWER && is_fraction(n);
+    return !is_ordinary && is_rounded(n) && !is_printed_float(text, length, n);
+}
+
+static uint32_t decimals_bit(size_t decimals)
+{
+    return UINT32_C(1) << (decimals < 31 ? decimals : 31);
 }
 
 static unsigned integer_types(const char *text, size_t length)
@@ -121,6 +144,7 @@ static wk_nature of_number(const char *text, size_t length, const number *n, boo
 
     if (n->whole > 1 && text[n->sign] == '0') /* 007 is a code */
         return nature;
+    nature.decimals = !declared && n->digits > 0 && n->mantissa == length ? decimals_bit(n->fraction) : 0;
     if (!n->point && n->mantissa == length) {
         nature.natural = integer_types(text, length);
         return nature;
@@ -130,9 +154,12 @@ static wk_nature of_number(const char *text, size_t length, const number *n, boo
         (n->power > SAFE_POWER && st_parse_f64(text, length, &value) != ST_PARSE_OK))
         return nature;
     nature.natural = BIT(ST_FLOAT64);
-    bool padded = !declared && n->mantissa == length && n->fraction > 1 && text[length - 1] == '0';
+    nature.is_fraction = is_fraction(n);
+    bool padded = nature.decimals && n->fraction > 1 && text[length - 1] == '0';
     nature.changes = (padded ? BIT(WK_CHANGE_ZEROS) : 0) | (bare_exponent ? BIT(WK_CHANGE_EXPONENT) : 0) |
-                     (is_rounded(n) && !is_printed_float(text, length, n) ? BIT(WK_CHANGE_DIGITS) : 0);
+                     (loses_digits(text, length, n) ? BIT(WK_CHANGE_DIGITS) : 0);
+    if (!nature.is_fraction && n->mantissa < length && wk_is_rounded_integer(&(wk_spelling){0}, text, length))
+        nature.changes |= BIT(WK_CHANGE_SHORTENED);
     /* R writes the integer 100000 as 1e+05, since that is shorter. */
     size_t size = n->mantissa < length && text[n->mantissa] == 'e' && text[n->mantissa + 1] == '+'
                       ? wk_respell(&(wk_spelling){0}, ST_INT64, text, length, spelled)
@@ -184,18 +211,26 @@ static wk_nature of_text(const char *text, size_t length, bool declared)
 static wk_nature of_scalar(const wk_spelling *spelling, wk_cell_kind kind, const char *text, size_t length)
 {
     static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_FLOAT64};
-    size_t count = !spelling || length < 2 || kind > WK_CELL_STRING ? 0 : kind == WK_CELL_STRING ? 2 : 4;
-    wk_nature nature = of_text(text, length, kind == WK_CELL_NUMBER);
+    const bool is_padded = wk_is_padded(text, length);
     char spelled[WK_SPELLED_MAX];
 
-    if (count && spelling->decimal_comma && nature.natural & BIT(ST_FLOAT64) && memchr(text, '.', length))
-        nature = (wk_nature){.typed = true};
+    if (is_padded && kind <= WK_CELL_QUOTED) {
+        const wk_name bare = wk_strip_padding((wk_name){text, length});
+        return of_scalar(spelling, kind, bare.text, bare.length);
+    }
+    size_t count = !spelling || length < 2 || is_padded || kind > WK_CELL_STRING ? 0 : kind == WK_CELL_STRING ? 2 : 4;
+    wk_nature nature = of_text(text, length, kind == WK_CELL_NUMBER);
+    const bool has_other_mark =
+        count && spelling->decimal_comma && nature.natural & BIT(ST_FLOAT64) && memchr(text, '.', length);
+    if (has_other_mark)
+        nature = (wk_nature){0};
     for (size_t i = 0; i < count && !nature.typed; i++) {
         size_t size = wk_respell(spelling, types[i], text, length, spelled);
         wk_nature other = size ? of_text(spelled, size, false) : nature;
         if (other.natural & BIT(types[i]))
             nature = other;
     }
+    nature.typed |= has_other_mark;
     nature.natural |= kind <= WK_CELL_STRING ? BIT(ST_STRING) : 0;
     nature.possible = nature.natural;
     if (kind == WK_CELL_STRING) {
@@ -234,8 +269,11 @@ static bool of_common(const wk_spelling *spelling, const wk_cell *cell, wk_natur
         return false;
     const unsigned integers = plain.fraction ? 0 : plain.digits < 0 ? BIT(ST_INT64) : INTEGERS;
     const unsigned types = text | integers | BIT(ST_FLOAT64);
-    const bool padded = text && plain.fraction > 1 && cell->text[cell->length - 1] == '0';
-    *ret_nature = (wk_nature){types, types, padded ? BIT(WK_CHANGE_ZEROS) : 0, .typed = true};
+    const uint32_t decimals = text && plain.digits ? decimals_bit(plain.fraction) : 0;
+    const bool padded = decimals && plain.fraction > 1 && cell->text[cell->length - 1] == '0';
+    *ret_nature = (wk_nature){types, types, padded ? BIT(WK_CHANGE_ZEROS) : 0, .typed = true, .decimals = decimals};
+    for (size_t i = 1; i <= plain.fraction && !ret_nature->is_fraction; i++)
+        ret_nature->is_fraction = cell->text[cell->length - i] != '0';
     return true;
 }
 
@@ -261,6 +299,7 @@ wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell)
         all.natural &= one.natural;
         all.possible &= one.possible;
         all.changes |= one.changes;
+        all.is_fraction |= one.is_fraction;
     }
     return all;
 }
@@ -270,7 +309,8 @@ unsigned wk_changes_of(st_type type)
     if (st_type_has_items(type))
         type = st_type_item(type);
     if (type == ST_FLOAT64)
-        return BIT(WK_CHANGE_ZEROS) | BIT(WK_CHANGE_DIGITS) | BIT(WK_CHANGE_EXPONENT) | BIT(WK_CHANGE_QUOTES);
+        return BIT(WK_CHANGE_ZEROS) | BIT(WK_CHANGE_DIGITS) | BIT(WK_CHANGE_EXPONENT) | BIT(WK_CHANGE_QUOTES) |
+               BIT(WK_CHANGE_SHORTENED);
     if (type == ST_INT64 || type == ST_UINT64 || type == ST_BOOL)
         return BIT(WK_CHANGE_QUOTES);
     return type == ST_TIMESTAMP ? BIT(WK_CHANGE_OFFSET) : 0;
@@ -279,62 +319,99 @@ unsigned wk_changes_of(st_type type)
 /* ---- the rows after a sample ---- */
 
 /* A shortcut for most values that the loader has accepted as `type`: they are natural, and not changed. */
-static bool is_ordinary(st_type type, unsigned reported, const char *text, size_t length)
+static bool is_ordinary(st_type type, wk_checks checks, const char *text, size_t length)
 {
-    size_t sign = text[0] == '-';
-    bool point = false;
+    const uint32_t allowed = (uint32_t)(checks >> WK_DECIMALS_SHIFT);
+    size_t sign = text[0] == '-', point = 0;
 
-    if (type == ST_TIMESTAMP)
-        return reported & BIT(WK_CHANGE_OFFSET) || !has_offset(text, length);
+    if (type == ST_DATE || type == ST_TIMESTAMP)
+        return is_digit(text[0]) && (type == ST_DATE || checks & BIT(WK_CHANGE_OFFSET) || !has_offset(text, length));
     if (type == ST_BOOL)
-        return length > 1;
+        return length > 1 && ((text[0] | 32) == 't' || (text[0] | 32) == 'f');
     for (size_t at = sign; at < length; at++)
         if (!is_digit(text[at])) {
-            if (text[at] != '.' || type != ST_FLOAT64)
+            if (text[at] != '.' || type != ST_FLOAT64 || at == 0)
                 return false;
-            point = true;
+            point = at;
         }
     if (length == sign || (text[sign] == '0' && length > 1 && (length == sign + 1 || text[sign + 1] != '.')))
         return false;
-    return type != ST_FLOAT64 ||
-           (length <= EXACT_DIGITS && (!point || text[length - 1] != '0' || reported & BIT(WK_CHANGE_ZEROS)));
+    if (type != ST_FLOAT64)
+        return true;
+    return length <= EXACT_DIGITS && (!allowed || allowed & decimals_bit(point ? length - point - 1 : 0)) &&
+           (!point || text[length - 1] != '0' || checks & BIT(WK_CHANGE_ZEROS));
 }
 
-static bool is_like_sample(const wk_rows *rows, st_type type, unsigned reported, const wk_field *field,
+static bool is_like_sample(const wk_rows *rows, const wk_target *target, wk_checks checks, const wk_field *field,
                            const char *text)
 {
+    const st_type type = rows->specs[target->column].type;
     const wk_dialect *dialect = rows->input->dialect;
+    const uint32_t allowed = (uint32_t)(checks >> WK_DECIMALS_SHIFT);
     bool csv = rows->input->format->has_header, quoted = field->flags & WK_FIELD_QUOTED;
     bool list = st_type_has_items(type);
 
-    if (!list && (csv || !quoted || type == ST_TIMESTAMP) && is_ordinary(type, reported, text, field->length))
+    if (!list && (csv || !quoted || type == ST_TIMESTAMP || type == ST_DATE) &&
+        is_ordinary(type, checks, text, field->length))
         return true;
-    if (field->flags & WK_FIELD_NULL ||
-        (csv && (wk_is_null_word(text, field->length, quoted) ||
-                 (field->length == rows->null_length && memcmp(text, dialect->null_token, field->length) == 0))))
+    if (field->flags & WK_FIELD_NULL || (csv && !quoted && wk_is_null_token(dialect->null_token, text, field->length)))
         return true;
+    const uint32_t word = csv ? wk_find_null_word(text, field->length, quoted) : 0;
+    if (word)
+        return word & (WK_WORD_BLANK | WK_WORDS_SURE | rows->input->remap.null_words);
     wk_cell_kind kind = csv                            ? WK_CELL_BARE
                         : quoted                       ? WK_CELL_STRING
                         : field->flags & WK_FIELD_LIST ? WK_CELL_LIST
                                                        : WK_CELL_NUMBER;
-    wk_nature nature = wk_nature_of(&dialect->spelling, &(wk_cell){kind, text, field->length});
-    return list == (kind == WK_CELL_LIST) && !(nature.changes & wk_changes_of(type) & ~reported) &&
+    const wk_nature nature =
+        wk_nature_of(target->spelled ? &target->spelling : &dialect->spelling, &(wk_cell){kind, text, field->length});
+    return list == (kind == WK_CELL_LIST) && !(nature.changes & wk_changes_of(type) & ~checks) &&
+           (!allowed || !(nature.decimals & ~allowed)) &&
            (list ? nature.natural & BIT(st_type_item(type)) : nature.possible & BIT(type));
 }
 
-static void check_code(const wk_target *target, st_type type, const char *text, size_t length, wk_fault *fault)
+/* Is the text one that the file uses for null in other columns? */
+static bool is_doubtful_word(const wk_rows *rows, const wk_target *target, const wk_field *field, const char *text)
 {
-    const size_t sign = text[0] == '-' || text[0] == '+';
+    const uint32_t word = wk_find_null_word(text, field->length, field->flags & WK_FIELD_QUOTED);
+
+    if (!(word & rows->input->remap.null_words) || (word & WK_WORDS_SURE && !wk_rows_is_key(rows, target->column)))
+        return false;
+    return !wk_is_null_token(rows->input->dialect->null_token, text, field->length);
+}
+
+bool wk_has_leading_zero(const char *text, size_t length)
+{
+    if (length < 2 || (text[0] > '0' && text[0] <= '9'))
+        return false;
+    const wk_name bare = wk_strip_padding((wk_name){text, length});
+    const size_t sign = bare.length > 0 && (bare.text[0] == '-' || bare.text[0] == '+');
+    return bare.length >= sign + 2 && bare.text[sign] == '0' && is_digit(bare.text[sign + 1]);
+}
+
+static bool has_stated_type(const wk_rows *rows, const wk_target *target)
+{
+    const wk_column_type given = wk_find_column_type(rows->input->dialect, rows->columns->type->name, target->name);
+    return (target->is_typed && !target->spelled) || (given.item.text && !given.is_found);
+}
+
+void wk_check_code(const wk_rows *rows, const wk_target *target, st_type type, wk_name value, wk_fault *fault)
+{
+    const char *text = value.text;
+    const size_t length = value.length;
     char shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
 
-    if (length < sign + 2 || text[sign] != '0' || !is_digit(text[sign + 1]) || fault->present ||
-        !((type >= ST_INT32 && type <= ST_UINT64) || type == ST_FLOAT32 || type == ST_FLOAT64 ||
-          st_type_kind(type) == ST_DECIMAL))
+    if (!wk_has_leading_zero(text, length) || fault->present || !st_type_is_number(type) ||
+        (rows->input->remap.codes != WK_CODES_REFUSED && has_stated_type(rows, target)))
         return;
     (void)snprintf(message, sizeof message, "%s would lose its leading zeros as %s", wk_shown(text, length, shown),
                    st_type_name(type));
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
-    wk_hint(fault, "make the property a string with `schema apply`, or remove the zeros");
+    if (rows->input->remap.codes == WK_CODES_REFUSED || target->column < rows->ends)
+        wk_hint(fault, "remove the zeros, or make the property a string in the schema");
+    else
+        wk_hint(fault, WK_HINT_LEADING_ZEROS, rows->columns->type->name, rows->specs[target->column].name,
+                st_type_name(type));
     fault->reason = PF_REASON_UNFIT_PROPERTY;
 }
 
@@ -383,6 +460,24 @@ static bool is_rounded_integer(st_type type, const char *text, size_t length, bo
             islessgreater(printed, wide));
 }
 
+bool wk_float_rounds_integer(st_type type, const char *text, size_t length)
+{
+    if (type != ST_FLOAT64 && type != ST_FLOAT32)
+        return false;
+    return length > (type == ST_FLOAT64 ? EXACT_DIGITS : 7) && is_rounded_integer(type, text, length, false);
+}
+
+void wk_refuse_rounded(const wk_target *target, st_type type, const char *text, size_t length, wk_fault *fault)
+{
+    char shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
+
+    (void)snprintf(message, sizeof message, "%s does not convert exactly to %s", wk_shown(text, length, shown),
+                   st_type_name(type));
+    wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
+    wk_hint(fault, "make the property a decimal or a string, with `schema apply` or in a plan");
+    fault->reason = PF_REASON_UNFIT_PROPERTY;
+}
+
 /* In every spelling of a list, the items are separated by bytes that no number has. */
 static size_t item_length(const char *text, const char *end)
 {
@@ -397,7 +492,6 @@ static void check_integers(const wk_rows *rows, wk_record *record, uint32_t i, s
                            wk_fault *fault)
 {
     const wk_target *target = &record->mapping->targets[i];
-    char shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
     size_t length = 0;
     st_column column;
 
@@ -412,16 +506,12 @@ static void check_integers(const wk_rows *rows, wk_record *record, uint32_t i, s
         if (text + length == end)
             return;
     }
-    (void)snprintf(message, sizeof message, "%s does not convert exactly to %s", wk_shown(text, length, shown),
-                   st_type_name(type));
-    wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
-    wk_hint(fault, "make the property a decimal or a string, with `schema apply` or in a plan");
-    fault->reason = PF_REASON_UNFIT_PROPERTY;
+    wk_refuse_rounded(target, type, text, length, fault);
 }
 
 void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
 {
-    const uint8_t *inferred = rows->input->remap.inferred;
+    const wk_checks *inferred = rows->input->remap.inferred;
 
     if (rows->input->remap.sampled && record->mapping->loose)
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "a column is unlike those of the sample");
@@ -429,19 +519,22 @@ void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
         const wk_target *target = &record->mapping->targets[i];
         if (target->kind != WK_TARGET_COLUMN || !inferred[target->column])
             continue;
-        const unsigned checks = inferred[target->column];
+        const wk_checks checks = inferred[target->column];
         const st_type type = rows->specs[target->column].type;
         const st_type item = st_type_has_items(type) ? st_type_item(type) : type;
-        if ((item == ST_FLOAT64 || item == ST_FLOAT32) && checks & (WK_NO_CODES | WK_EXACT) &&
-            target->column >= rows->ends)
-            check_integers(rows, record, i, item, checks & WK_EXACT, fault);
+        const bool may_round = checks & WK_NO_ROUNDING || (checks & WK_NO_CODES && (item != type || !record->fields));
+        if ((item == ST_FLOAT64 || item == ST_FLOAT32) && may_round && target->column >= rows->ends)
+            check_integers(rows, record, i, item, checks & WK_NO_ROUNDING, fault);
         if (!record->fields || record->fields[i].length == 0)
             continue;
         const wk_field *field = &record->fields[i];
         const char *text = (const char *)record->text + field->start;
-        if ((checks & (WK_INFERRED | WK_NO_CODES)) == WK_NO_CODES)
-            check_code(target, type, text, field->length, fault);
-        else if (checks & WK_INFERRED && !is_like_sample(rows, type, checks, field, text))
+        if (checks & WK_NO_CODES)
+            wk_check_code(rows, target, type, (wk_name){text, field->length}, fault);
+        if (fault->present)
+            return;
+        if ((checks & WK_INFERRED && !is_like_sample(rows, target, checks, field, text)) ||
+            (checks & WK_NO_WORDS && is_doubtful_word(rows, target, field, text)))
             wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, "a value is unlike those of the sample");
     }
 }

@@ -13,15 +13,22 @@
 
 /* What a natural type still drops from a text. Inference reports each kind once per column. */
 typedef enum wk_change {
-    WK_CHANGE_ZEROS,    /* 1.10 as float64 */
-    WK_CHANGE_DIGITS,   /* 0.12345678901234567890 as float64 */
-    WK_CHANGE_EXPONENT, /* 12e3 as float64 */
-    WK_CHANGE_QUOTES,   /* the JSON string "12" as a number or bool */
-    WK_CHANGE_OFFSET,   /* 10:00+02:00 as timestamp */
+    WK_CHANGE_ZEROS,     /* 1.10 as float64 */
+    WK_CHANGE_DIGITS,    /* 0.12345678901234567890 as float64 */
+    WK_CHANGE_EXPONENT,  /* 12e3 as float64 */
+    WK_CHANGE_QUOTES,    /* the JSON string "12" as a number or bool */
+    WK_CHANGE_OFFSET,    /* 10:00+02:00 as timestamp */
+    WK_CHANGE_SHORTENED, /* 4.00638E+12, an integer that has lost digits already, as float64 */
     WK_CHANGES
 } wk_change;
 
-#define WK_INFERRED (1u << WK_CHANGES) /* in wk_remap.inferred, with the bits of the reported changes */
+/* The checks of a column in wk_remap.inferred. Its lowest bits are the changes that the sample has. */
+#define WK_INFERRED (1u << WK_CHANGES) /* no value may be unlike those of the sample */
+#define WK_NO_ROUNDING                                                                                                 \
+    (WK_INFERRED << 1) /* no integer that a float does not hold exactly, even if it is the shortest text of one */
+#define WK_NO_CODES       (WK_INFERRED << 2) /* no number with a leading zero, such as 007, unless its heading has a type */
+#define WK_NO_WORDS       (WK_INFERRED << 3) /* no text that is one of wk_remap.null_words */
+#define WK_DECIMALS_SHIFT 32u /* from this bit on, the only wk_nature.decimals that are allowed; 0: any */
 
 typedef struct wk_nature { /* of a list: of all its items */
     unsigned natural;      /* bits by st_type */
@@ -29,6 +36,8 @@ typedef struct wk_nature { /* of a list: of all its items */
     unsigned changes;      /* bits by wk_change */
     bool typed;            /* it reads as something other than text, though perhaps with loss */
     bool nested;           /* a list has lists or objects */
+    bool is_fraction;      /* a number that is no integer */
+    uint32_t decimals;     /* of a number in CSV, other than zero and without an exponent: bit n for n of them */
 } wk_nature;
 
 /* A *plain* number, such as -12 or 0.50, has at most 15 digits and no leading zero. Every type of numbers reads it alike. */
@@ -59,7 +68,15 @@ static inline bool wk_read_plain_number(const char *text, size_t length, wk_plai
 /* `cell` is text, or a JSON scalar or well-formed list. */
 wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell);
 unsigned wk_changes_of(st_type type); /* the bits of the changes that the type makes */
-/* Sets the fault if a record that was just added to `rows` contradicts the sample, or fails a check of widen.h. */
+#define WK_HINT_LEADING_ZEROS                                                                                          \
+    "make the property a string with `schema apply`; if it is a number, add --type '%s.%s=%s', or remove the zeros"
+bool wk_has_leading_zero(const char *text, size_t length); /* as 007 and -01.5 have */
+/* Sets the fault if such a text is read as a number, and no stated type permits that (wk_codes). */
+void wk_check_code(const wk_rows *rows, const wk_target *target, st_type type, wk_name value, wk_fault *fault);
+/* Is the text an integer whose digits this type of floats would change? */
+bool wk_float_rounds_integer(st_type type, const char *text, size_t length);
+void wk_refuse_rounded(const wk_target *target, st_type type, const char *text, size_t length, wk_fault *fault);
+/* Sets the fault if a record that was just added to `rows` fails a check of its input. */
 void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault);
 
 #endif

@@ -4,6 +4,8 @@
 #include "store/format/utf8.h"
 #include "store/read/snapshot.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/natural.h"
+#include <float.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,11 +38,28 @@ static wk_quick make_quick(const wk_rows *rows, const st_column_spec *spec, cons
     return (wk_quick){builder, spec, spec->type, flags_of(spec->type)};
 }
 
+static uint8_t length_bit(size_t length)
+{
+    return (uint8_t)(1u << length % 8);
+}
+
+/* `words` has line feeds between them, or is NULL. */
+static void add_null_words(wk_rows *rows, const char *words)
+{
+    for (const char *at = words; at; at = at[0] ? at + 1 : NULL) {
+        const size_t length = strcspn(at, "\n");
+        rows->null_lengths[(uint8_t)at[0]] |= length_bit(length);
+        at += length;
+    }
+}
+
 void wk_quick_set(wk_rows *rows)
 {
-    const char *token = rows->input->dialect->null_token;
+    const wk_dialect *dialect = rows->input->dialect;
 
-    rows->null_length = token ? strlen(token) : 0;
+    memset(rows->null_lengths, 0, sizeof rows->null_lengths);
+    add_null_words(rows, dialect->null_token);
+    add_null_words(rows, dialect->null_words ? "NULL\n\\N" : NULL);
     for (uint32_t i = 0; i < rows->count; i++)
         rows->quick[i] = make_quick(rows, &rows->specs[i], &rows->checks[i], rows->builders[i]);
     for (uint32_t end = 0; end < rows->ends; end++)
@@ -92,6 +111,12 @@ static inline bool read_i32(const char *text, size_t length, int32_t *ret_value)
     return true;
 }
 
+/* Could it be an integer with more digits than a float holds? */
+static inline bool may_round(const char *text, size_t length, size_t digits)
+{
+    return length > digits && !memchr(text, '.', length);
+}
+
 /* Digits, a point, digits: both parts together are a double, and so is the power of ten; a division of exact numbers is
  * rounded correctly. */
 static inline bool read_f64(const char *text, size_t length, double *ret_value)
@@ -106,7 +131,7 @@ static inline bool read_f64(const char *text, size_t length, double *ret_value)
     size_t behind = length > point + 1 ? length - point - 1 : 0;
     if (point == 0 || point > DIGITS || behind == 0 || behind > DIGITS || point + behind > DIGITS_MAX ||
         !read_digits(text, point, &whole) || !read_digits(text + point + 1, behind, &part))
-        return st_parse_f64(text, length, ret_value) == ST_PARSE_OK;
+        return !may_round(text, length, DIGITS_MAX) && st_parse_f64(text, length, ret_value) == ST_PARSE_OK;
     *ret_value = (double)(whole * whole_powers[behind] + part) / powers[behind];
     return true;
 }
@@ -150,8 +175,16 @@ static bool append_value(const wk_quick *quick, const wk_target *target, const c
         return st_parse_timestamp_in(text, length, target->style.zone, &i64) == ST_PARSE_OK &&
                st_append_i64(builder, i64, NULL) == SLUICE_OK;
     default:
+        if (quick->type == ST_FLOAT32 && may_round(text, length, FLT_DIG))
+            return false;
         return length <= WK_VALUE_MAX && st_value_parse(quick->spec, text, length, builder, NULL) == SLUICE_OK;
     }
+}
+
+static inline bool may_be_code(const wk_rows *rows, const wk_quick *quick, const char *text, size_t length)
+{
+    return text[0] <= '0' && rows->input->remap.codes != WK_CODES_CONVERTED && quick->flags & WK_FIELD_NUMBER &&
+           wk_has_leading_zero(text, length);
 }
 
 uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t first)
@@ -169,9 +202,10 @@ uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t fir
         else
             break;
         size_t length = fields[i].length;
+        const char *text = (const char *)record->text + fields[i].start;
         if (!quick->builder || targets[i].spelled || (fields[i].flags & ~quick->flags) || length == 0 ||
-            length == rows->null_length ||
-            !append_value(quick, &targets[i], (const char *)record->text + fields[i].start, length))
+            rows->null_lengths[(uint8_t)text[0]] & length_bit(length) || may_be_code(rows, quick, text, length) ||
+            !append_value(quick, &targets[i], text, length))
             break;
     }
     return i;

@@ -404,6 +404,14 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
                            "for a property of type bytes");
         return SLUICE_OK;
     }
+    if (wk_float_rounds_integer(slot.spec->type, text, length)) {
+        wk_refuse_rounded(target, slot.spec->type, text, length, fault);
+        return SLUICE_OK;
+    }
+    if (rows->input->remap.codes != WK_CODES_CONVERTED)
+        wk_check_code(rows, target, slot.spec->type, (wk_name){text, length}, fault);
+    if (fault->present)
+        return SLUICE_OK;
     if (slot.spec->type == ST_STRUCT) {
         if (st_value_parse(slot.spec, text, length, slot.builder, &error) == SLUICE_OK)
             return SLUICE_OK;

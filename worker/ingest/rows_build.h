@@ -34,7 +34,7 @@ struct wk_rows {
     st_datum_room room;
     st_column_builder *names[3]; /* load-local names of rows and ends, as texts; NULL: none */
     wk_quick *quick;             /* per column, then per member of from and to */
-    size_t null_length;          /* of the dialect's word for null */
+    uint8_t null_lengths[256];   /* by first byte: a bit for the length of each word for null, modulo 8 */
     pf_buffer absent;            /* of partial columns: per row, bits of the columns that no value came for */
     bool *has_rounded;           /* per column (rounding.h); NULL: none has */
 };

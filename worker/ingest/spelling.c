@@ -1,10 +1,11 @@
 #include "worker/ingest/spelling.h"
 
+#include "platform/check.h"
 #include "platform/date_format.h"
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/fault.h"
-#include "worker/ingest/remedies.h"
+#include "worker/ingest/padding.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -17,16 +18,9 @@ static bool has_fraction(st_type type)
 
 bool wk_spelling_applies(const wk_spelling *spelling, st_type type)
 {
-    return type == ST_DATE || type == ST_TIMESTAMP ? spelling->date_format || spelling->epoch
-                                                   : spelling->decimal_comma && has_fraction(type);
-}
-
-bool wk_is_null_word(const char *text, size_t length, bool quoted)
-{
-    if (quoted)
-        return length == 0;
-    return length == 4 ? memcmp(text, "NULL", 4) == 0
-                       : length == 2 && (memcmp(text, "\\N", 2) == 0 || memcmp(text, "NA", 2) == 0);
+    if (type == ST_DATE || type == ST_TIMESTAMP)
+        return spelling->date_format || spelling->epoch;
+    return (spelling->decimal_comma || spelling->thousands) && has_fraction(type);
 }
 
 /* It names a whole day, with the conversions of pf_date_read. */
@@ -133,60 +127,105 @@ bool wk_is_rounded_integer(const wk_spelling *spelling, const char *text, size_t
                        st_parse_u64(digits, length, &(uint64_t){0}) == ST_PARSE_OK);
 }
 
-/* Where the integer part of a number ends, if `mark` separates its thousands; NULL. */
-static const char *skip_groups(const char *text, char mark)
+/* The bytes of the thousands separator that begins the text; 0. */
+static size_t measure_separator(const char *text, char other_mark)
 {
-    size_t lead = strspn(text, DIGITS);
-    const char *at = text + lead;
+    static const char *const wide[] = {"\xC2\xA0", "\xE2\x80\xAF", "\xE2\x80\x99"}; /* no-break spaces, an apostrophe */
 
-    while (mark && *at == mark && strspn(at + 1, DIGITS) == 3)
-        at += 4;
-    return lead > 0 && lead <= 3 && *text != '0' && at > text + lead ? at : NULL;
+    if (*text == other_mark || *text == ' ' || *text == '\'')
+        return 1;
+    for (size_t i = 0; i < sizeof wide / sizeof *wide; i++)
+        if (strncmp(text, wide[i], strlen(wide[i])) == 0)
+            return strlen(wide[i]);
+    return 0;
 }
 
-/* 1,5 and 1.234,5. Without a comma, 1.234 may have been written with a decimal point. */
-static size_t by_comma(char *text, size_t sign)
+/* Drops the separators between the thousands of a number, and makes a point of its decimal mark. Returns 0 if the other mark
+ * stands anywhere else. */
+static size_t by_marks(char *text, bool decimal_comma)
 {
-    const char *end = skip_groups(text + sign, '.');
-    size_t length = 0;
+    const char mark = decimal_comma ? ',' : '.', other = decimal_comma ? '.' : ',';
+    char *first = text + (*text == '-'), separator[4] = "";
+    const size_t lead = strspn(first, DIGITS), width = measure_separator(first + lead, other);
+    char *from = first + lead, *to = from;
 
-    if (strchr(text, '.') && !(end && *end == ',' && !strpbrk(end, ".eE")))
+    memcpy(separator, from, width);
+    while (width > 0 && lead > 0 && lead <= 3 && *first != '0' && strncmp(from, separator, width) == 0 &&
+           strspn(from + width, DIGITS) == 3) {
+        memmove(to, from + width, 3);
+        to += 3;
+        from += width + 3;
+    }
+    if (strchr(from, other) || (from != to && strpbrk(from, "eE")))
         return 0;
-    for (const char *at = text; *at; at++)
-        if (*at != '.')
-            text[length++] = (char)(*at == ',' ? '.' : *at);
-    return length;
+    for (; *from; from++)
+        *to++ = (char)(*from == mark ? '.' : *from);
+    *to = '\0';
+    return (size_t)(to - text);
+}
+
+/* 41.0 and 3e+05. Unless the decimal mark is known, not 1.000, which may be a thousand. */
+static size_t by_integer(const wk_spelling *spelling, char *text, size_t length)
+{
+    const bool has_marks = spelling->decimal_comma || spelling->thousands;
+    bool rounded;
+
+    if (strpbrk(text, "eE")) {
+        length = by_exponent(spelling, text, length, &rounded);
+        return rounded ? 0 : length;
+    }
+    const size_t plain = has_marks ? by_marks(text, spelling->decimal_comma) : length;
+    const char *point = plain ? strchr(text, '.') : NULL;
+    if (!point)
+        return plain < length ? plain : 0;
+    const bool is_whole = point[1] && !point[1 + strspn(point + 1, "0")];
+    return is_whole && (has_marks || strlen(point) != 4) ? (size_t)(point - text) : 0;
+}
+
+/* In place. */
+static size_t translate(const wk_spelling *spelling, st_type type, char *text, size_t length)
+{
+    const size_t sign = text[0] == '-';
+
+    if (type == ST_DATE || type == ST_TIMESTAMP) {
+        if (spelling->epoch)
+            return by_epoch(spelling->epoch, type, text, length);
+        return spelling->date_format ? by_format(spelling->date_format, type, text) : join_zone(text, length);
+    }
+    if (type == ST_BOOL &&
+        (length == 1 ? strchr("tT1fF0", *text) != NULL : strcmp(text, "True") == 0 || strcmp(text, "False") == 0))
+        return put(text, strchr("tT1", *text) ? "true" : "false");
+    if (type >= ST_INT32 && type <= ST_UINT64)
+        return by_integer(spelling, text, length);
+    if (!has_fraction(type))
+        return 0;
+    if (st_ascii_is(text + sign, length - sign, "inf") || st_ascii_is(text, length, "nan"))
+        return sign + put(text + sign, (text[sign] | 32) == 'i' ? "Infinity" : "NaN");
+    return wk_spelling_applies(spelling, type) ? by_marks(text, spelling->decimal_comma) : 0;
+}
+
+static wk_name drop_padding(st_type type, const char *text, size_t length)
+{
+    const bool is_text = !st_type_is_number(type) && type != ST_BOOL && type != ST_DATE && type != ST_TIMESTAMP;
+
+    if (is_text || !wk_is_padded(text, length))
+        return (wk_name){text, length};
+    return wk_strip_padding((wk_name){text, length});
 }
 
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX])
 {
-    if (length == 0 || length >= WK_SPELLED_MAX || memchr(text, 0, length))
-        return 0;
-    memcpy(out, text, length);
-    out[length] = '\0';
-    char *point = strchr(out, spelling->decimal_comma ? ',' : '.');
-    size_t sign = out[0] == '-';
+    const wk_name bare = drop_padding(type, text, length);
 
-    if (type == ST_DATE || type == ST_TIMESTAMP)
-        return spelling->epoch         ? by_epoch(spelling->epoch, type, out, length)
-               : spelling->date_format ? by_format(spelling->date_format, type, out)
-                                       : join_zone(out, length);
-    if (type == ST_BOOL &&
-        (length == 1 ? strchr("tT1fF0", *out) != NULL : strcmp(out, "True") == 0 || strcmp(out, "False") == 0))
-        return put(out, strchr("tT1", *out) ? "true" : "false");
-    if (type >= ST_INT32 && type <= ST_UINT64 && strpbrk(out, "eE")) {
-        bool rounded;
-        length = by_exponent(spelling, out, length, &rounded);
-        return rounded ? 0 : length;
-    }
-    if (type >= ST_INT32 && type <= ST_UINT64) /* not 1.000, which may be a thousand */
-        return point && point[1] && strlen(point) != 4 && !point[1 + strspn(point + 1, "0")] ? (size_t)(point - out)
-                                                                                             : 0;
-    if (!has_fraction(type))
+    if (bare.length == 0 || bare.length >= WK_SPELLED_MAX || memchr(bare.text, 0, bare.length))
         return 0;
-    if (st_ascii_is(out + sign, length - sign, "inf") || st_ascii_is(out, length, "nan"))
-        return sign + put(out + sign, (out[sign] | 32) == 'i' ? "Infinity" : "NaN");
-    return spelling->decimal_comma ? by_comma(out, sign) : 0;
+    memcpy(out, bare.text, bare.length);
+    out[bare.length] = '\0';
+    const size_t size = translate(spelling, type, out, bare.length);
+    if (size > 0 || bare.length == length || (has_fraction(type) && wk_spelling_applies(spelling, type)))
+        return size;
+    memcpy(out, bare.text, bare.length);
+    return bare.length;
 }
 
 /* A declared spelling goes first. Beside it, a number has no other form, and a date still has its standard one. */
@@ -199,9 +238,9 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
 
     if (!declared && (status = st_datum_parse(type, style, text.bytes, text.length, room, ret_value, err)) == SLUICE_OK)
         return SLUICE_OK;
-    const size_t size = declared || untyped || integer || type == ST_TIMESTAMP
-                            ? wk_respell(spelling, type, text.bytes, text.length, spelled)
-                            : 0;
+    const bool has_other_forms = (integer || type == ST_TIMESTAMP) && !wk_is_padded(text.bytes, text.length);
+    const size_t size =
+        declared || untyped || has_other_forms ? wk_respell(spelling, type, text.bytes, text.length, spelled) : 0;
     if (size && st_datum_parse(type, style, spelled, size, room, ret_value, NULL) == SLUICE_OK)
         return SLUICE_OK;
     if (!declared)
@@ -214,7 +253,7 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
                            st_type_name(type));
 }
 
-/* ---- remedies ---- */
+/* ---- the usual formats of dates ---- */
 
 #define ADD_FORMAT(format) "if it is a date, add --date-format '" format "'"
 #define FORMAT(format)                                                                                                 \
@@ -228,32 +267,24 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
 #define ORDERS(mark, rest) EITHER("%d" mark "%m" mark rest, "%m" mark "%d" mark rest)
 #define TIMES(mark, year)  ORDERS(mark, year), ORDERS(mark, year " %H:%M"), ORDERS(mark, year " %H:%M:%S")
 
-/* Bit i of a set of remedies is formats[i]. */
-static const struct date_remedy {
+/* Bit i of a set is formats[i]. */
+static const struct date_format {
     const char *format, *hint;
-    const char *ambiguous; /* the hint if the next format fits too */
-} formats[] = {FORMAT("%Y/%m/%d"),
-               FORMAT("%Y.%m.%d"),
-               FORMAT("%Y/%m/%d %H:%M"),
-               FORMAT("%Y/%m/%d %H:%M:%S"),
-               FORMAT("%d %b %Y"),
-               FORMAT("%d-%b-%Y"),
-               FORMAT("%d-%b-%y"),
-               FORMAT("%b %d, %Y"),
-               FORMAT("%b %d %Y"),
-               TIMES("/", "%Y"),
-               TIMES("/", "%y"),
-               TIMES(".", "%Y"),
-               TIMES(".", "%y"),
-               TIMES("-", "%Y"),
-               TIMES("-", "%y"),
-               ORDERS("/", "%Y %I:%M %p"),
-               ORDERS("/", "%Y %I:%M:%S %p")};
+    const char *ambiguous;         /* the hint if the next format fits too */
+} formats[] = {FORMAT("%Y-%m-%d"), /* without leading zeros */
+               FORMAT("%Y/%m/%d"),         FORMAT("%Y.%m.%d"),
+               FORMAT("%Y/%m/%d %H:%M"),   FORMAT("%Y/%m/%d %H:%M:%S"),
+               FORMAT("%d %b %Y"),         FORMAT("%d-%b-%Y"),
+               FORMAT("%d-%b-%y"),         FORMAT("%b %d, %Y"),
+               FORMAT("%b %d %Y"),         FORMAT("%b %d, %Y %I:%M %p"),
+               FORMAT("%d %b %Y %H:%M"),   FORMAT("%d %b %Y %H:%M:%S"),
+               TIMES("/", "%Y"),           TIMES("/", "%y"),
+               TIMES(".", "%Y"),           TIMES(".", "%y"),
+               TIMES("-", "%Y"),           TIMES("-", "%y"),
+               ORDERS("/", "%Y %I:%M %p"), ORDERS("/", "%Y %I:%M:%S %p")};
 
-#define FORMAT_COUNT  (sizeof formats / sizeof *formats)
-#define DECIMAL_COMMA (UINT64_C(1) << 62)
-#define NO_THOUSANDS  (UINT64_C(1) << 63)
-_Static_assert(FORMAT_COUNT <= 62, "each remedy needs a bit");
+#define FORMAT_COUNT (sizeof formats / sizeof *formats)
+_Static_assert(FORMAT_COUNT <= 64, "each format needs a bit");
 
 /* Versions and codes such as 2.9.10 and 1-2-3 would pass for dates with a short year. */
 static bool is_written_like_date(const char *format, const char *text)
@@ -265,56 +296,108 @@ static bool is_written_like_date(const char *format, const char *text)
     return format[2] == '/' ? length > 3 && text[length - 3] == '/' : length == strlen("31.01.26");
 }
 
-/* 1,5 and numbers with thousands separators. 1,234 may be either. */
-static uint64_t number_remedies(const char *start)
+uint64_t wk_find_date_formats(const char *text, size_t length, uint64_t candidates, bool *differ)
 {
-    const char *first = start + strspn(start, DIGITS);
+    const wk_name bare = drop_padding(ST_DATE, text, length);
+    char copy[40], read[WK_SPELLED_MAX];
+    uint64_t found = 0;
+    int64_t first = 0, us;
 
-    if (first == start || !*first)
+    if (bare.length == 0 || bare.length >= sizeof copy || memchr(bare.text, 0, bare.length))
         return 0;
-    const char *groups = strchr(".,' ", *first) ? skip_groups(start, *first) : NULL, *mark = groups ? groups : first;
-    const bool fraction = (*mark == ',' || *mark == '.') && mark[1] && !mark[1 + strspn(mark + 1, DIGITS)];
-    if (!groups)
-        return fraction && *mark == ',' ? DECIMAL_COMMA : 0;
-    if (*first == '.' && fraction && *mark == ',')
-        return DECIMAL_COMMA;
-    if (*first == ',' && groups == first + 4 && !*groups)
-        return DECIMAL_COMMA | NO_THOUSANDS;
-    return (!*groups ? *first != '.' || groups > first + 4 : fraction && *mark != *first) ? NO_THOUSANDS : 0;
-}
-
-uint64_t wk_find_remedies(const char *text, size_t length, uint64_t candidates)
-{
-    char copy[32], read[WK_SPELLED_MAX];
-
-    if (length == 0 || length >= sizeof copy)
-        return 0;
-    (void)snprintf(copy, sizeof copy, "%.*s", (int)length, text);
-    for (char *at; (at = strstr(copy, "\xC2\xA0")) || (at = strstr(copy, "\xE2\x80\xAF"));) { /* no-break spaces */
-        const char *after = at + (*at == '\xC2' ? 2 : 3);
-        *at = ' ';
-        memmove(at + 1, after, strlen(after) + 1);
+    memcpy(copy, bare.text, bare.length);
+    copy[bare.length] = '\0';
+    for (size_t i = 0; i < FORMAT_COUNT && candidates >> i; i++) {
+        if (!(candidates >> i & 1) || !is_written_like_date(formats[i].format, copy))
+            continue;
+        const size_t size = by_format(formats[i].format, ST_TIMESTAMP, memcpy(read, copy, bare.length + 1));
+        if (size == 0 || st_parse_timestamp(read, size, &us) != ST_PARSE_OK)
+            continue;
+        *differ |= found && us != first;
+        first = us;
+        found |= UINT64_C(1) << i;
     }
-    uint64_t found = number_remedies(copy + (*copy == '-'));
-    for (size_t i = 0; i < FORMAT_COUNT && strpbrk(copy, DIGITS); i++)
-        if (candidates >> i & 1 && is_written_like_date(formats[i].format, copy) &&
-            by_format(formats[i].format, ST_TIMESTAMP, memcpy(read, copy, strlen(copy) + 1)))
-            found |= UINT64_C(1) << i;
-    return found & candidates;
+    return found;
 }
 
-const char *wk_remedy_hint(uint64_t remedies, bool csv)
+const char *wk_first_date_format(uint64_t set)
+{
+    PF_ASSERT(set != 0 && (size_t)__builtin_ctzll(set) < FORMAT_COUNT);
+    return formats[__builtin_ctzll(set)].format;
+}
+
+const char *wk_date_formats_hint(uint64_t set)
 {
     for (size_t i = 0; i < FORMAT_COUNT; i++)
-        if (remedies >> i & 1)
-            return formats[i].ambiguous && remedies >> (i + 1) & 1 ? formats[i].ambiguous : formats[i].hint;
-    if (remedies & DECIMAL_COMMA)
-        return csv ? "if the comma is a decimal mark, add --decimal-comma"
-                   : "a plan (import --plan-out) can declare a decimal comma";
-    return remedies & NO_THOUSANDS ? "if it is a number, remove its thousands separators" : NULL;
+        if (set >> i & 1)
+            return formats[i].ambiguous && set >> (i + 1) & 1 ? formats[i].ambiguous : formats[i].hint;
+    return NULL;
+}
+
+const char *wk_decimal_comma_hint(bool csv)
+{
+    return csv ? "if the comma is a decimal mark, add --decimal-comma"
+               : "a plan (import --plan-out) can declare a decimal comma";
+}
+
+/* Is the text a number in this spelling, but not in the standard one? */
+static bool needs_spelling(wk_spelling spelling, const char *text, size_t length)
+{
+    char plain[WK_SPELLED_MAX];
+    const size_t size = wk_respell(&spelling, ST_FLOAT64, text, length, plain);
+
+    return size > 0 && st_parse_f64(plain, size, &(double){0}) == ST_PARSE_OK &&
+           st_parse_f64(text, length, &(double){0}) != ST_PARSE_OK && !wk_is_padded(text, length);
 }
 
 const char *wk_spelling_hint(const char *text, size_t length, bool csv)
 {
-    return wk_remedy_hint(wk_find_remedies(text, length, UINT64_MAX), csv);
+    if (needs_spelling((wk_spelling){.decimal_comma = true}, text, length))
+        return wk_decimal_comma_hint(csv);
+    if (needs_spelling((wk_spelling){.thousands = true}, text, length))
+        return "if it is a number, remove its thousands separators";
+    return wk_date_formats_hint(wk_find_date_formats(text, length, UINT64_MAX, &(bool){false}));
+}
+
+/* ---- words for null ---- */
+
+#define NULL_WORD_MAX 7u /* bytes */
+
+/* Bit i of a set is null_words[i]. */
+static const char null_words[][NULL_WORD_MAX + 1] = {
+    "",     "NULL", "\\N", "NA", "N/A", "n/a",    "#N/A",    "<NA>",    "NaT",   "null",  "Null",  "nil",
+    "None", "-",    "--",  "?",  ".",   "#NULL!", "#DIV/0!", "#VALUE!", "#NUM!", "#REF!", "#NAME?"};
+
+uint32_t wk_find_null_word(const char *text, size_t length, bool quoted)
+{
+    wk_name bare = {text, length};
+
+    if (wk_is_padded(text, length))
+        bare = wk_strip_padding(bare);
+    if (bare.length == 0)
+        return length > 0 || quoted ? WK_WORD_BLANK : 0;
+    if (quoted || bare.length > NULL_WORD_MAX || (bare.text[0] >= '0' && bare.text[0] <= '9'))
+        return 0;
+    for (uint32_t i = 1; i < sizeof null_words / sizeof *null_words; i++)
+        if (null_words[i][0] == bare.text[0] && strlen(null_words[i]) == bare.length &&
+            memcmp(null_words[i], bare.text, bare.length) == 0)
+            return 1u << i;
+    return 0;
+}
+
+const char *wk_first_null_word(uint32_t words)
+{
+    PF_ASSERT(words != 0);
+    return null_words[__builtin_ctz(words)];
+}
+
+bool wk_is_null_token(const char *tokens, const char *text, size_t length)
+{
+    for (const char *at = tokens; at; at = at[0] ? at + 1 : NULL) {
+        const size_t size = strcspn(at, "\n");
+        if (size == length && memcmp(at, text, length) == 0)
+            return true;
+        at += size;
+    }
+    return false;
 }

@@ -6,18 +6,20 @@
 #define WORKER_INGEST_SPELLING_H
 
 #include "store/value/value.h"
+#include <string.h>
 
 #define WK_SPELLED_MAX 128
 
-typedef struct wk_spelling { /* what the user declared; zero: nothing */
+typedef struct wk_spelling { /* what the user declared, or inference has found; zero: nothing */
     const char *date_format;
-    uint8_t epoch; /* timestamps are counts of: 1 seconds, 2 milliseconds, 3 microseconds, 4 nanoseconds */
-    bool decimal_comma;
+    uint8_t epoch;      /* timestamps are counts of: 1 seconds, 2 milliseconds, 3 microseconds, 4 nanoseconds */
+    bool decimal_comma; /* 1,5 and 1.234,5 */
+    bool thousands;     /* 1,234.5. With either, spaces or apostrophes may separate the thousands instead */
 } wk_spelling;
 
 /* Does it replace the type's text form? */
 bool wk_spelling_applies(const wk_spelling *spelling, st_type type);
-/* Returns the length of the translation; 0 if there is none. */
+/* Returns the length of the translation; 0 if there is none. It drops the padding around a number, a time or a bool. */
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX]);
 /* Reads a value of a load or a mutation, as st_datum_parse does, but also in the spellings. `untyped`: the text is a cell of a format
  * such as CSV, which has no numbers and bools of its own. */
@@ -26,9 +28,40 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
 /* Is it an integer of 64 bits with an exponent, such as 4.00638E+12, that has no translation because it may have lost digits? */
 bool wk_is_rounded_integer(const wk_spelling *spelling, const char *text, size_t length);
 bool wk_date_format_is_valid(const char *format);
-/* In a column that is not text: \N, NULL or NA without quotes, or nothing within quotes. */
-bool wk_is_null_word(const char *text, size_t length, bool quoted);
 /* The remedy for a text of CSV or JSON that looks like a local date or number; NULL. */
 const char *wk_spelling_hint(const char *text, size_t length, bool csv);
+
+/* ---- the usual formats of dates. A set of them is a bit mask, so that a column can keep those that fit all its values. ---- */
+
+#define WK_DATE_FORMATS_OF_ISO UINT64_C(1) /* those that a date in the standard form has */
+
+/* The candidates that fit the text. Sets *differ if two of them read it as different times. */
+uint64_t wk_find_date_formats(const char *text, size_t length, uint64_t candidates, bool *differ);
+const char *wk_first_date_format(uint64_t formats); /* of a set that is not empty */
+const char *wk_date_formats_hint(uint64_t formats); /* NULL if the set is empty */
+const char *wk_decimal_comma_hint(bool csv);
+
+/* ---- words for null. A set of them is a bit mask too. ---- */
+
+#define WK_WORD_BLANK 1u /* only padding, or nothing within quotes */
+#define WK_WORDS_SURE 6u /* NULL and \N, which a text column may also read as null */
+
+/* The bit of the word that a cell of CSV is, if it is null among numbers, times and bools; else 0. */
+uint32_t wk_find_null_word(const char *text, size_t length, bool quoted);
+const char *wk_first_null_word(uint32_t words); /* of a set that is not empty */
+
+static inline bool wk_is_null_word(const char *text, size_t length, bool quoted)
+{
+    return wk_find_null_word(text, length, quoted) != 0;
+}
+
+/* One of WK_WORDS_SURE, without padding. */
+static inline bool wk_is_sure_null(const char *text, size_t length)
+{
+    return (length == 4 && memcmp(text, "NULL", 4) == 0) || (length == 2 && memcmp(text, "\\N", 2) == 0);
+}
+
+/* Is the text one of the words of wk_dialect.null_token, which may be NULL? */
+bool wk_is_null_token(const char *tokens, const char *text, size_t length);
 
 #endif

@@ -30,6 +30,7 @@ typedef struct wk_staged {
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
     char unknown[WK_UNKNOWN_BYTES]; /* the columns that --ignore-unknown skipped (wk_unknown_add) */
     char rounded[WK_ROUNDED_BYTES]; /* the columns of wk_rounding_list */
+    bool has_odd_keys;              /* worker/load/key_forms.h */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
     char

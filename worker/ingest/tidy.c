@@ -6,8 +6,7 @@
 #include "worker/ingest/padding.h"
 #include <string.h>
 
-#define PIECE      16384u /* also the longest row that can count as blank */
-#define NO_FIELD   SIZE_MAX
+#define PIECE      16384u     /* also the longest row that can count as blank */
 #define BLANKS_MAX (1u << 20) /* that trimming holds back */
 
 typedef struct tidier {
@@ -22,9 +21,8 @@ typedef struct tidier {
     wk_lex_state state;
     uint64_t lines, rows, delimiters, wanted; /* wanted: fields per row; 0 before the first */
     uint64_t spare,
-        usual;    /* delimiters that are held back, since only empty fields may follow; those of the second row */
-    size_t row;   /* where the current one starts in `out` */
-    size_t field; /* likewise; NO_FIELD: it is too long to be null, and its start was flushed */
+        usual;  /* delimiters that are held back, since only empty fields may follow; those of the second row */
+    size_t row; /* where the current one starts in `out` */
     bool has_text, started, filled, dropping, gap, after_cr;
     uint32_t braces; /* open in a value among spaces, which is being quoted */
 } tidier;
@@ -33,7 +31,7 @@ static bool rewrites_rows(wk_format format, const wk_dialect *d)
 {
     return format == WK_FORMAT_CSV &&
            (d->skip_lines || d->comment || d->cr_lines || d->whitespace || d->skip_blank_rows || d->short_rows ||
-            d->skip_initial_space || d->trim || d->quoted_nulls || d->spare_delimiters);
+            d->skip_initial_space || d->trim || d->spare_delimiters);
 }
 
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect)
@@ -44,56 +42,21 @@ bool wk_needs_tidying(wk_format format, const wk_dialect *dialect)
 static sluice_status flush(tidier *t, sluice_error *err)
 {
     size_t length = t->out.length;
-    t->out.length = t->row = t->field = 0;
+    t->out.length = t->row = 0;
     return length ? t->flow->give(t->flow->context, t->out.data, length, err) : SLUICE_OK;
-}
-
-/* In a long row. A short field stays in `out`, since it may yet lose its quotes. */
-static sluice_status flush_in_row(tidier *t, sluice_error *err)
-{
-    const bool is_short = t->field != NO_FIELD && t->field >= PIECE;
-    const size_t start = is_short ? t->field : t->out.length, kept = t->out.length - start;
-
-    t->out.length = start;
-    PF_TRY(flush(t, err));
-    memmove(t->out.data, t->out.data + start, kept);
-    t->out.length = kept;
-    t->field = is_short ? 0 : NO_FIELD;
-    return SLUICE_OK;
-}
-
-/* The current field is complete. It loses its quotes if it may be null without them. */
-static void unquote_null(tidier *t)
-{
-    const char *token = t->dialect->null_token;
-
-    if (t->state != WK_LEX_QUOTE || t->field == NO_FIELD)
-        return;
-    PF_ASSERT(t->out.length >= t->field + 2);
-    char *text = (char *)t->out.data + t->field + 1;
-    const size_t length = t->out.length - t->field - 2;
-    const bool is_token = token && strlen(token) == length && memcmp(text, token, length) == 0;
-    if (length > 0 && !is_token && !wk_is_null_word(text, length, false))
-        return;
-    memmove(text - 1, text, length);
-    t->out.length -= 2;
 }
 
 static sluice_status put(tidier *t, uint8_t byte, sluice_error *err)
 {
     unsigned step = t->lexer.step[t->state][t->lexer.class_of[byte]];
 
-    if (step & WK_LEX_FIELD && t->dialect->quoted_nulls)
-        unquote_null(t);
     t->state = step & WK_LEX_NEXT;
     t->delimiters += (step & WK_LEX_FIELD) != 0;
     t->out.data[t->out.length++] = byte;
-    if (step & WK_LEX_FIELD || t->state == WK_LEX_RECORD_START)
-        t->field = t->out.length;
     if (t->out.length < 2 * PIECE)
         return SLUICE_OK;
     t->filled = true;
-    return flush_in_row(t, err);
+    return flush(t, err);
 }
 
 static sluice_status release_delimiters(tidier *t, sluice_error *err)
@@ -123,7 +86,7 @@ static sluice_status end_row(tidier *t, sluice_error *err)
     t->braces = 0;
     t->rows += t->filled;
     if (!t->filled && t->dialect->skip_blank_rows) {
-        t->out.length = t->field = t->row;
+        t->out.length = t->row;
     } else if (t->started) {
         t->wanted = t->wanted ? t->wanted : t->delimiters + 1;
         while (t->dialect->short_rows && t->delimiters + 1 < t->wanted)

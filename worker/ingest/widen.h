@@ -13,10 +13,6 @@
 #include "store/schema/convert.h"
 #include "worker/ingest/spelling.h"
 
-/* In wk_remap.inferred, also without a sample, these make a value a fault (natural.h): */
-#define WK_NO_CODES 0x80u /* a number with a leading zero, such as 007, or an integer whose digits a float changes */
-#define WK_EXACT    0x40u /* any integer that a float does not hold exactly, even if it is the shortest text of one */
-
 bool wk_type_may_become(st_type from, st_type to); /* by this table, in one or more steps */
 /* Widens a property to hold `wanted` too, if it can, and may allow nulls. A key stays required, and stays an integer. */
 sluice_status wk_loosen(st_type_def *type, uint32_t index, st_type wanted, bool nullable, sluice_error *err);

@@ -357,7 +357,8 @@ static sluice_status read_column(wk_side *side, uint32_t fragment, uint32_t batc
 {
     const open_fragment *at = &side->open[fragment];
     st_fragment *readers = NULL;
-    const bool is_thin = !side->reader && wk_is_thin(&side->catalogue->items[side->items[fragment]]);
+    const bool is_thin = !side->reader && (wk_is_thin(&side->catalogue->items[side->items[fragment]]) ||
+                                           st_fragment_columns(at->fragment) <= column);
     int found = at->is_copy || is_thin ? st_layout_find(side->type, at->fragment, column) : -1;
 
     if (found >= 0)

@@ -2,10 +2,11 @@
 
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/schema/rules.h"
 #include "worker/ingest/hints.h"
-#include "worker/ingest/padding.h"
 #include "worker/ingest/rounding.h"
 #include "worker/ingest/text.h"
+#include "worker/load/key_forms.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,37 +32,29 @@ typedef struct staging {
     wk_fault fault;   /* of the record at hand */
 } staging;
 
-/* ---- signs that a sample lacked (wk_remap) ---- */
-
-static sluice_status refuse_unlike_sample(sluice_error *err)
-{
-    return pf_fail(err, SLUICE_INPUT_SYNTAX, "a row is unlike those of the sample");
-}
-
-static bool has_padded_text(const st_column *column, uint64_t rows)
-{
-    for (uint32_t i = 0; column->type == ST_STRUCT && i < column->child_count; i++)
-        if (has_padded_text(&column->children[i], rows))
-            return true;
-    for (uint64_t row = 0; column->type == ST_STRING && row < rows; row++) {
-        const st_datum text = st_column_datum(column, row);
-        if (wk_is_padded(text.bytes, text.length))
-            return true;
-    }
-    return false;
-}
-
-static bool has_padded_keys(const st_type_def *type, const st_column *columns, uint64_t rows)
-{
-    if (type->edge)
-        return has_padded_text(&columns[0], rows) || has_padded_text(&columns[1], rows);
-    for (uint32_t i = 0; i < type->key_count; i++)
-        if (has_padded_text(&columns[type->key[i]], rows))
-            return true;
-    return false;
-}
-
 /* ---- batches ---- */
+
+/* Does the property of a node type belong to its key, or to a unique constraint? */
+static bool identifies_nodes(const st_schema *schema, const st_type_def *type, uint32_t property)
+{
+    if (!st_has_generated_key(type))
+        return st_type_key_has(type, property);
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
+        for (uint32_t i = 0; st_rule_is_constraint(rule) && i < rule->count; i++)
+            if (strcmp(rule->properties[i], type->properties[property].name) == 0)
+                return true;
+    return false;
+}
+
+static sluice_status find_odd_keys(staging *s, const st_column *columns, uint64_t rows, sluice_error *err)
+{
+    const wk_columns *of = s->stage->inputs->view.columns;
+
+    for (uint32_t i = 0; !of->type->edge && i < of->type->property_count && !s->out->has_odd_keys; i++)
+        if (columns[i].type == ST_STRING && identifies_nodes(of->schema, of->type, i))
+            PF_TRY(wk_find_odd_key(&columns[i], rows, &s->out->has_odd_keys, err));
+    return SLUICE_OK;
+}
 
 static sluice_status write_names(staging *s, uint64_t rows, sluice_error *err)
 {
@@ -105,10 +98,8 @@ static sluice_status flush_batch(staging *s, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(write_names(s, rows, err));
     PF_TRY(resolve_ends(s, rows, err));
-    const wk_chunk_view *first = &s->stage->inputs->view;
     const st_column *columns = wk_rows_columns(s->rows, &count);
-    if (first->input->remap.refuses_padded_keys && has_padded_keys(first->columns->type, columns, rows))
-        return refuse_unlike_sample(err);
+    PF_TRY(find_odd_keys(s, columns, rows, err));
     PF_TRY(wk_sink_write(s->sink, columns, rows, err));
     if (s->absent_open)
         PF_TRY(wk_spool_append(&s->absent, wk_rows_absent(s->rows), rows * wk_rows_absent_stride(count), err));

@@ -61,6 +61,8 @@ static sluice_status describe_input(const load_job *job, uint32_t number, pf_buf
     PF_TRY(put_text(bytes, input->type, err));
     PF_TRY(put_text(bytes, dialect->null_token, err));
     PF_TRY(put_text(bytes, dialect->spelling.date_format, err));
+    if (dialect->stated_types)
+        PF_TRY(put_text(bytes, dialect->stated_types, err));
     for (const wk_partition *each = job->files[number].input.remap.partitions; each; each = each->next) {
         PF_TRY(put_text(bytes, each->name, err));
         PF_TRY(put_text(bytes, each->value, err));

@@ -83,13 +83,17 @@ typedef struct bind_field { /* a column of an input */
     bool literal;                  /* no JSON string is a date */
     bool loose;                    /* the property can have values of any type */
     bool by_cell;                  /* each CSV cell has its natural type instead of `type` */
+    bool has_stored_values;        /* set only for a loose field of CSV without a type in its heading */
+    bool is_stated;                /* --type gives its type */
+    bool is_respelled;             /* its heading has got a format that was found */
+    bool reads_null_words;         /* it is text, in which NULL and \N are null */
+    bool refuses_codes;            /* an import has made its property a number, which 007 is not */
+    bool needs_binder;             /* the loader alone would read it otherwise */
     bool identifies;               /* it belongs to a unique constraint or a key */
     bool uniform;                  /* all stored values are in columns of the scanned type */
     bool is_new;                   /* no stored relationship of the name has it; set only in a sync or overwrite */
     bool unread;                   /* the survey found its values irrelevant, by the schema at the start of the load */
     bool warned;                   /* in this task */
-    bool has_rounded;              /* likewise, warned of a number that may have lost digits */
-    bool has_padding;              /* likewise, warned of a padded key */
     bool is_omitted;               /* by the current row of a delete, which then matches any value */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */
@@ -368,6 +372,7 @@ typedef enum bind_fact {
     BIND_IN_SOURCE,       /* rows with some labels */
     BIND_GROUP_EXAMINED,  /* parallel relationships */
     BIND_TABLE_OF_VALUES, /* among those */
+    BIND_HAS_NULL_WORD,   /* a property in a source */
     BIND_COVERING_NAME    /* of rows with some labels */
 } bind_fact;
 
@@ -514,6 +519,7 @@ bool bind_kind_fits(const imp_table *table, uint32_t column, st_type type);
 void bind_read_value(const bind_state *binder, uint32_t column);
 /* All properties of the current row, or only those that identify it. */
 sluice_status bind_read_values(bind_state *binder, bool identifying, sluice_error *err);
+bool bind_is_same_kind(st_type a, st_type b); /* numbers are one, and so are times. `a` may be WK_UNTYPED */
 static inline bool bind_has_usual_kind(const bind_field *field) /* which needs no bind_check_kind */
 {
     const st_type type = field->value.type;
@@ -524,10 +530,15 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column,
 /* Reads a CSV field as a string if it was read as something else, and the reverse. False if it cannot be both. */
 bool bind_reread_value(const bind_state *binder, uint32_t column);
 
-/* ---- placeholders.c ---- */
+/* ---- column_formats.c. These take a column of the current input. ---- */
 
-/* The leader, once the inputs are open: warns of columns whose numbers stay text because of a few stored words. */
-sluice_status bind_check_placeholders(bind_state *binder, sluice_error *err);
+sluice_status bind_take_stated_type(bind_state *binder, uint32_t column, sluice_error *err);
+sluice_status bind_check_type_items(bind_state *binder, sluice_error *err); /* once all inputs are open */
+/* Does the column get the type of the stored values, since its own is of another kind? */
+bool bind_keeps_usual_type(const bind_field *field);
+sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err);
+sluice_status bind_choose_null_words(bind_state *binder, uint32_t column, sluice_error *err); /* once it has a type */
+void bind_doubt_values(const bind_state *binder);                                             /* of all columns */
 
 /* ---- stored_values.c ---- */
 

@@ -367,58 +367,6 @@ static bool is_final(const bind_state *binder, const bind_value *value)
     return value->datum.bytes && (value->decoded || value->type == ST_INT64 || !binder->input->is_spelled);
 }
 
-/* For a float that the property's column does not take as it is. Among stored floats, such a spelling is ordinary. */
-static void warn_of_rounding(bind_state *binder, uint32_t column, st_type of)
-{
-    const bind_input *input = binder->input;
-    bind_field *field = &input->fields.items[column];
-    const wk_cell *cell = &input->table->cells[column];
-    const st_type stored = field->scanned ? field->scanned->type : of;
-    char shown[WK_SHOWN_ROOM];
-
-    if (field->has_rounded || field->value.kept || field->parts.typed || cell->kind == WK_CELL_STORED ||
-        !wk_may_be_rounded(&input->table->dialect.spelling, stored, cell->text, cell->length))
-        return;
-    field->has_rounded = true;
-    BIND_WARN(binder, OP_WARN_VALUE_ROUNDED, bind_subject(input, "rounded", field->name),
-              "warning: %s:%" PRIu64
-              ": %s is stored as a float among the integers of %s.%s, but a spreadsheet or another "
-              "program may have rounded it; export it again with all its digits, or name the column %s:double",
-              input->table->given.path, input->table->line, wk_shown(cell->text, cell->length, shown), input->name,
-              field->name, field->name);
-}
-
-static bool is_constrained(const bind_input *input, const char *property)
-{
-    for (size_t r = 0; r < input->rules.count; r++)
-        for (uint32_t i = 0; i < input->rules.items[r]->count; i++)
-            if (strcmp(input->rules.items[r]->properties[i], property) == 0)
-                return true;
-    return false;
-}
-
-/* Only an import checks its result. */
-static void warn_of_padded_key(bind_state *binder, uint32_t column)
-{
-    const bind_input *input = binder->input;
-    const imp_table *table = input->table;
-    bind_field *field = &input->fields.items[column];
-    const wk_cell *cell = &table->cells[column];
-    char shown[WK_SHOWN_ROOM], escaped[WK_ESCAPED_ROOM];
-
-    if (field->has_padding || binder->job->schema_only || field->value.type != ST_STRING ||
-        !wk_is_padded(cell->text, cell->length) || !is_constrained(input, field->name))
-        return;
-    field->has_padding = true;
-    const bool may_trim = table->format == WK_FORMAT_CSV && !table->dialect.trim;
-    BIND_WARN(binder, OP_WARN_KEYS_PADDED, bind_subject(input, "padded", field->name),
-              "warning: %s:%" PRIu64 ": column %s: the key %s has spaces around it, so it names another node "
-              "than without them; %s",
-              table->given.path, table->line, table->columns[column].name,
-              wk_reveal_padding(wk_shown(cell->text, cell->length, shown), escaped),
-              may_trim ? IMP_TRIM_HINT : "remove them in the file");
-}
-
 static sluice_status put_property(bind_state *binder, segment *own, uint32_t column, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -430,8 +378,6 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
 
     if (!value->present)
         return put_cell(&own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL}, err);
-    if (field->identifies && !input->edge)
-        warn_of_padded_key(binder, column);
     if (value->type == ST_STRING || value->type == ST_JSON)
         PF_TRY(bind_check_near_point(binder, column, err));
     if (!bind_has_usual_kind(field))
@@ -452,8 +398,6 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     if (place->at < 0 && !binder->base->open && !input->policy.evolves)
         return BIND_REFUSE(binder, SLUICE_INPUT_SYNTAX, "--evolve adds such columns; or " ST_OPEN_HINT,
                            "column \"%s\": type %s has no such property", field->name, type->name);
-    if (value->type == ST_FLOAT64)
-        warn_of_rounding(binder, column, of);
     if (field->options && !value->datum.bytes && imp_is_null_word(cell))
         return put_tag(&own->pending, BIND_TAG_NULL, err);
     if (has_column || place->has_no_room)
@@ -587,7 +531,7 @@ static void warn_of_added_scan(bind_state *binder)
 
     if (binder->exists || input->warned || !binder->base->open || !bind_cell(input, BIND_ID))
         return;
-    BIND_WARN(binder, OP_WARN_SPELLING_LOST, bind_subject(input, "scan", NULL),
+    BIND_WARN(binder, OP_WARN_VALUE_CONVERTED, bind_subject(input, "scan", NULL),
               "warning: %s adds rows; a label's scan lacks time zones and some types, which `export` keeps",
               input->table->given.path);
     input->warned = true;

@@ -6,17 +6,18 @@
  * the first, so that no stored value decides what the input means. The exception is a property that holds only text, which stays
  * text.
  *
- * Where a property can have several kinds, nothing is inferred from a CSV cell's neighbours: one row in two files must name
- * one node. The output of `scan` is read as the label's scan types it.
+ * A column of CSV has one type in all inputs of a name, as in an import (column_formats.c). Only a property that already has
+ * several kinds is read cell by cell, so that a file still matches it. The output of `scan` is read as the label's scan types it.
  *
  *   | a field is | if                                                     | so                                          |
  *   | loose      | its property may have values of any type               | a value that does not fit goes to `_extra`  |
  *   | exact      | neither a declared nor a stored column gives its type  | the JSON 3 stays an integer, and "3" text   |
  *   | literal    | it is loose, and its input is no scan and no export    | the JSON "2020-01-01" is no date either     |
- *   | by_cell    | it is loose and in CSV, under a label or as a key      | 12 is a number and 007 text, cell by cell   |
+ *   | by_cell    | it is loose and in CSV, and the stored kinds differ    | 12 is a number and 007 text, cell by cell   |
  */
 #include "ops/input/bind/binder.h"
 #include "ops/input/bind/points.h"
+#include "ops/input/import/value_formats.h"
 #include "ops/write/inputs.h"
 #include "store/format/mix.h"
 #include "store/labels/first_value.h"
@@ -241,22 +242,12 @@ static bool is_inferable(st_type type)
            type == ST_BOOL;
 }
 
-static bool reads_by_cell(const bind_input *input, const bind_field *field)
-{
-    return input->table->format == WK_FORMAT_CSV && field->loose && !input->only && !input->as_stored;
-}
-
 static void report_column(const bind_state *binder, const bind_field *field)
 {
-    const char *name = binder->input->name;
-    imp_property property = {.name = field->name, .values = field->values, .type = field->type};
+    const imp_property property = {.name = field->name, .values = field->values, .type = field->type};
 
-    if (field->by_cell && field->type != ST_STRING && field->values.null_words > field->values.empty)
-        op_warn(binder->job->call, OP_WARN_WORD_AS_NULL,
-                "%s.%s reads NULL, NA or \\N as null; to keep the text, name the column %s:string", name, field->name,
-                field->name);
-    if (!field->by_cell || field->type != ST_STRING || field->values.typed == 0) /* else bind_check_kind reports */
-        imp_report_values(binder->job, &(imp_type){.name = name}, &property);
+    if (!field->by_cell)
+        imp_report_values(binder->job, &(imp_type){.name = binder->input->name}, &property);
 }
 
 static bool is_key_member(const bind_state *binder, const char *name)
@@ -307,6 +298,7 @@ static sluice_status find_usual_type(bind_state *binder, bind_field *field, slui
     if (!field->loose || input->table->format != WK_FORMAT_CSV || wk_heading_type(&field->parts, &(st_type){0}))
         return SLUICE_OK;
     PF_TRY(bind_find_any_value(binder, field->name, &first, err));
+    field->has_stored_values = first.found;
     if (!first.found)
         return SLUICE_OK;
     PF_TRY(bind_find_scanned(input, field, field->name, err));
@@ -367,10 +359,24 @@ static sluice_status infer_type(bind_state *binder, uint32_t column, bind_field 
     if (field->type == WK_UNTYPED || (field->type == ST_JSON && typed == WK_UNTYPED &&
                                       (field->literal || mixed || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;
-    field->by_cell = reads_by_cell(input, field) || (mixed && field->loose && is_csv);
+    if (bind_keeps_usual_type(field))
+        field->type = field->usual_type;
+    const bool has_several_kinds = field->has_stored_values && field->usual_type == WK_UNTYPED;
+    field->by_cell = (has_several_kinds && !input->only && !input->as_stored) || (mixed && field->loose && is_csv);
     if (!input->as_stored && !mixed && !input->only && is_csv && binder->mode != CO_LOAD_DELETE)
         report_column(binder, field);
     return SLUICE_OK;
+}
+
+static sluice_status choose_type(bind_state *binder, uint32_t column, bind_field *field, sluice_error *err)
+{
+    PF_TRY(bind_take_stated_type(binder, column, err));
+    field->refuses_codes = !field->loose && !field->parts.typed && field->type != WK_UNTYPED &&
+                           st_type_is_number(field->type) && imp_was_inferred(binder->job, binder->input->declared);
+    PF_TRY(bind_find_spelling(binder, column, err));
+    if (field->type == WK_UNTYPED && !wk_heading_type(&field->parts, &field->type))
+        PF_TRY(infer_type(binder, column, field, err));
+    return bind_choose_null_words(binder, column, err);
 }
 
 static sluice_status open_property(bind_state *binder, uint32_t column, bind_field *field, sluice_error *err)
@@ -401,9 +407,7 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     if (field->role == BIND_PROPERTY && bind_has_point_heading(field))
         return bind_open_points(binder, field, err);
     field->heading = imp_format(binder->job, "%s%s", field->name, field->heading + field->parts.name.length);
-    if (field->type != WK_UNTYPED || wk_heading_type(&field->parts, &field->type))
-        return SLUICE_OK;
-    return infer_type(binder, column, field, err);
+    return field->role == BIND_PROPERTY ? choose_type(binder, column, field, err) : SLUICE_OK;
 }
 
 bool bind_options_fit(const bind_field *field, st_type type)
@@ -498,6 +502,7 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
         input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));
     }
     imp_end_value_report(binder->job);
+    bind_doubt_values(binder);
     IMP_EACH (const wk_partition, partition, bind_directories_of(input))
         input->columns_hash += st_mix(pf_xxh64_of(partition->name, strlen(partition->name)));
     PF_TRY(open_members(binder, err));

@@ -162,7 +162,7 @@ static sluice_status open_binding(bind_state *binder, const st_view *base, sluic
         PF_TRY(bind_files_remove(&runner->spool, last, err));
     PF_TRY(PF_NEW(binder->leader, 1, err));
     PF_TRY(PF_NEW(binder->leader->remaining, binder->input_count, err));
-    PF_TRY(bind_check_placeholders(binder, err));
+    PF_TRY(bind_check_type_items(binder, err));
     return take_own_notes(binder, err);
 }
 

@@ -36,7 +36,7 @@ static bool has_special_values(const bind_state *binder, const bind_input *input
 {
     const bool may_keep_stored = bind_keeps_stored(binder, input) && field->scanned && !field->uniform;
 
-    if (bind_has_point_heading(field) || may_keep_stored)
+    if (bind_has_point_heading(field) || may_keep_stored || field->needs_binder)
         return true;
     if (bind_has_point_maps(binder, input, field)) /* an import has its own warning */
         return !binder->request->binder.declines;

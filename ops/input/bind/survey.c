@@ -418,10 +418,11 @@ const co_task_phase bind_survey_phase = {"survey",  run_survey,      collect_sur
 
 static uint64_t hash_column(const bind_input *input, const bind_field *field)
 {
-    return st_mix(pf_xxh64_of(input->name, strlen(input->name))) + pf_xxh64_of(field->heading, strlen(field->heading));
+    return st_mix(pf_xxh64_of(input->name, strlen(input->name)) + input->table->format) +
+           pf_xxh64_of(field->heading, strlen(field->heading));
 }
 
-/* How an input was divided into parts must not decide how a value is read. So each part gets the values of all with its name. */
+/* How rows were divided among files must not decide how a value is read. So each input gets the values of all with its name. */
 static sluice_status join_parts(bind_state *binder, sluice_error *err)
 {
     PF_ARRAY(imp_values) sums = {0};
@@ -485,8 +486,6 @@ sluice_status bind_read_survey(bind_state *binder, sluice_error *err)
             input->fields.items[i].unread =
                 input->table->columns[i].stored == WK_UNTYPED && is_unread(&expected, input->table, i);
     }
-    if (!binder->job->options.inputs_are_parts)
-        return SLUICE_OK;
     PF_TRY(join_parts(binder, err));
-    return join_members(binder, err);
+    return binder->job->options.inputs_are_parts ? join_members(binder, err) : SLUICE_OK;
 }

@@ -64,7 +64,7 @@ static sluice_status begin_task(bind_state *binder, const co_task_phase *phase, 
         input->warned = false;
         for (size_t i = 0; i < input->fields.count; i++) {
             bind_field *field = &input->fields.items[i];
-            field->warned = field->has_rounded = field->has_padding = false;
+            field->warned = false;
         }
     }
     return binder->limits_shares ? PF_NEW(task->remaining, binder->input_count, err) : SLUICE_OK;

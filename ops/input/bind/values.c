@@ -4,6 +4,7 @@
 #include "ops/input/bind/binder.h"
 #include "ops/input/bind/float_lists.h"
 #include "ops/input/bind/points.h"
+#include "ops/input/import/value_formats.h"
 #include "store/value/point.h"
 #include <inttypes.h>
 
@@ -78,7 +79,8 @@ static bool keeps_codes(const bind_state *binder, const bind_field *field)
         for (size_t i = 0; i < input->rules.count && input->rules.items[0]->kind != ST_RULE_KEY; i++)
             for (uint32_t k = 0; k < input->rules.items[i]->count; k++)
                 keeps |= strcmp(input->rules.items[i]->properties[k], field->name) == 0;
-    return imp_evolves(binder->job) || (keeps && field->loose && !wk_heading_type(&field->parts, &(st_type){0}));
+    return imp_evolves(binder->job) || field->refuses_codes ||
+           (keeps && field->loose && !wk_heading_type(&field->parts, &(st_type){0}));
 }
 
 /* Would the field's type make another value of it? */
@@ -89,6 +91,8 @@ static bool is_changed(const bind_state *binder, uint32_t column)
     const wk_cell *cell = &table->cells[column];
     const st_type item = st_type_has_items(field->type) ? st_type_item(field->type) : field->type;
 
+    if (cell->kind != WK_CELL_STORED && wk_float_rounds_integer(field->type, cell->text, cell->length))
+        return true;
     if (field->exact && cell->kind == WK_CELL_LIST && item == ST_STRING && !field->parts.typed)
         return natural_type(table, column) != field->type;
     if (!is_number_or_bool(item) &&
@@ -161,6 +165,18 @@ static void read_with_options(bind_field *field, const wk_cell *cell)
         field->value.datum = (st_datum){0};
 }
 
+/* A cell of another type gets no datum, so the loader refuses it. */
+static void read_as_stated(const bind_input *input, uint32_t column)
+{
+    bind_field *field = &input->fields.items[column];
+    const wk_cell *cell = &input->table->cells[column];
+
+    if (parse_as(input, column, field->type))
+        field->value.decoded = cell->kind >= WK_CELL_STORED;
+    else if (imp_is_null_word(cell))
+        field->value.present = false;
+}
+
 void bind_read_value(const bind_state *binder, uint32_t column)
 {
     const bind_input *input = binder->input;
@@ -170,6 +186,8 @@ void bind_read_value(const bind_state *binder, uint32_t column)
     const wk_floats *floats = given->floats;
 
     field->value = (bind_value){field->type, .present = cell->kind > WK_CELL_NULL};
+    if (field->reads_null_words && cell->kind == WK_CELL_BARE && wk_is_sure_null(cell->text, cell->length))
+        field->value.present = false;
     if (!field->value.present)
         return;
     if (cell->kind == WK_CELL_QUOTED && given->is_marked && parse_as(input, column, given->marked_type))
@@ -192,6 +210,10 @@ void bind_read_value(const bind_state *binder, uint32_t column)
         read_with_options(field, cell);
         return;
     }
+    if (field->is_stated) {
+        read_as_stated(input, column);
+        return;
+    }
     if (read_plain_number(input, field, cell) || (input->from_scan && read_json(binder, column)))
         return;
     if (field->by_cell && (field->type == ST_STRING || field->stored_type == ST_STRING) &&
@@ -212,8 +234,7 @@ void bind_read_value(const bind_state *binder, uint32_t column)
                            : natural_type(input->table, column)); /* or it is refused where it is stored */
 }
 
-/* Numbers are one kind, and so are dates and times. The first may be WK_UNTYPED. */
-static bool is_same_kind(st_type a, st_type b)
+bool bind_is_same_kind(st_type a, st_type b)
 {
     if (a == WK_UNTYPED)
         return false;
@@ -227,7 +248,7 @@ static bool is_odd(const bind_field *field)
     const st_type type = field->value.type, stored = field->usual_type;
 
     if (stored != WK_UNTYPED)
-        return stored != ST_JSON && !st_type_has_items(stored) && !is_same_kind(stored, type);
+        return stored != ST_JSON && !st_type_has_items(stored) && !bind_is_same_kind(stored, type);
     if (!field->by_cell || field->type != ST_STRING)
         return false;
     return (type == ST_STRING) == (2 * values->typed > values->count - values->null_words && values->untyped.shown);
@@ -265,29 +286,34 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
     const st_type type = field->value.type;
     char shown[WK_SHOWN_ROOM];
 
+    if (field->refuses_codes && wk_has_leading_zero(cell->text, cell->length))
+        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE,
+                           imp_format(binder->job, WK_HINT_LEADING_ZEROS, input->declared->name, field->name,
+                                      st_type_name(field->type)),
+                           "column %s: %s would lose its leading zeros as %s", field->name,
+                           wk_shown(cell->text, cell->length, shown), st_type_name(field->type));
     if (type == ST_STRING && !field->warned && is_quoted_like_scan(field))
         warn_of_quotes(binder, field);
     if (!field->loose || field->value.kept || table->format != WK_FORMAT_CSV || field->parts.typed ||
         (input->from_scan && field->scanned && field->scanned->type == ST_JSON))
         return SLUICE_OK;
     const bool among_text = field->by_cell && field->type == ST_STRING && type != ST_STRING &&
-                            !is_same_kind(field->stored_type, type) && !is_same_kind(field->usual_type, type);
+                            !bind_is_same_kind(field->stored_type, type) && !bind_is_same_kind(field->usual_type, type);
     if (among_text && wk_nature_of(&table->dialect.spelling, cell).changes & wk_changes_of(type))
         return BIND_REFUSE(
             binder, SLUICE_CONSTRAINT_TYPE,
-            "give its type in the header row, as in code:string or price:double; --null WORD reads a word as null",
+            imp_format(binder->job, "to keep the text, add %s",
+                       imp_type_flag(binder->job, input->name, field->name, "string")),
             "column %s is ambiguous: it has values of several kinds, and %s would lose its spelling as %s", field->name,
             wk_shown(cell->text, cell->length, shown), st_type_name(type));
     if (field->warned || !is_odd(field))
         return SLUICE_OK;
     field->warned = true;
     BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "kind", field->name),
-              "warning: %s:%" PRIu64 ": %s is read as %s, unlike other values of %s.%s; %s %s:string",
-              table->given.path, table->line, wk_shown(cell->text, cell->length, shown), st_type_name(type),
-              input->name, field->name,
-              type == ST_STRING ? "correct it, or to keep all as text, name the column"
-                                : "to keep all as text, name the column",
-              field->name);
+              "warning: %s:%" PRIu64 ": %s is read as %s, unlike other values of %s.%s; %s, add %s", table->given.path,
+              table->line, wk_shown(cell->text, cell->length, shown), st_type_name(type), input->name, field->name,
+              type == ST_STRING ? "correct it, or to read the column as text" : "to read the column as text",
+              imp_type_flag(binder->job, input->name, field->name, "string"));
     return SLUICE_OK;
 }
 

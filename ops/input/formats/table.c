@@ -195,8 +195,12 @@ void imp_table_close(imp_table *table)
 
 wk_dialect imp_extracted_dialect(const imp_table *table)
 {
-    return (wk_dialect){
-        .delimiter = ',', .quote = '"', .no_header = true, .format = "csv", .spelling = table->dialect.spelling};
+    return (wk_dialect){.delimiter = ',',
+                        .quote = '"',
+                        .no_header = true,
+                        .format = "csv",
+                        .spelling = table->dialect.spelling,
+                        .null_words = table->dialect.null_words && table->format == WK_FORMAT_CSV};
 }
 
 /* ---- rows ---- */

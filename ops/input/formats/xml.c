@@ -260,7 +260,7 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
         return SLUICE_OK;
     const char *nulls = type[0] == 'l' ? "null" : type[0] == 'f' ? NULL_WORDS : NULL_WORDS " nan";
     if (!exact && !k->graphics && imp_is_one_of(value.text, value.length, nulls)) {
-        imp_sink_note(r->sink, OP_WARN_WORD_AS_NULL, f->element.line,
+        imp_sink_note(r->sink, OP_WARN_VALUE_CONVERTED, f->element.line,
                       "NaN, NA, None and null are read as null if their type lacks them");
         return SLUICE_OK;
     }

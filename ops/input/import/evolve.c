@@ -5,7 +5,7 @@
  * hold the plan's: it adds nullable properties, allows nulls and widens (worker/ingest/widen.h), and never does the
  * reverse. An inferred column without a value takes any type. So every stored row stays valid.
  */
-#include "ops/input/import/survey.h"
+#include "ops/input/import/value_formats.h"
 #include "store/labels/first_value.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
@@ -63,7 +63,7 @@ sluice_status imp_check_blocked_retype(imp_inference *in, const st_type_def *typ
     PF_TRY(st_column_is_empty(seen, type->table, (uint32_t)at, &is_empty, err));
     if (!is_empty)
         return SLUICE_OK;
-    return imp_add_finding(in, OP_WARN_NUMBERS_AS_TEXT,
+    return imp_add_finding(in, OP_WARN_VALUE_UNFIT,
                            imp_format(job,
                                       "the values of %s.%s are stored as text, since its string column cannot change "
                                       "its type while other writers' values lie outside it; convert those with SET and "
@@ -120,12 +120,7 @@ static sluice_status add_property(st_schema *schema, const st_type_def *type, co
 typedef struct target { /* a type of the graph that a group's rows may go to */
     struct target *next;
     st_type_def *type;
-    int *properties;   /* per column; -1: none */
-    bool *has_rounded; /* per property: a warning has quoted such a value */
-    struct fractions {
-        imp_example grouped; /* the first value such as 1.200, which may be an integer with a thousands separator */
-        bool has_other;      /* a value that no integer type holds, and that is not like that */
-    } * fractions;           /* per column that fills a stored integer property */
+    int *properties; /* per column; -1: none */
     st_converter *scratch;
 } target;
 
@@ -140,122 +135,26 @@ static bool needs_null(const imp_job *job, const imp_table *table, const st_prop
     return property->type != ST_STRING && imp_is_null_word(cell);
 }
 
-/* A spreadsheet shows a long code as 4.00638E+12, and saves it so. */
-static sluice_status note_rounded(imp_inference *in, const imp_table *table, const target *to, uint32_t column,
-                                  sluice_error *err)
-{
-    imp_job *job = in->job;
-    const st_type_def *stored = &job->base->types[to->type - job->grown->types];
-    const uint32_t at = (uint32_t)to->properties[column];
-    const wk_cell *cell = &table->cells[column];
-    bool *is_noted = &to->has_rounded[at];
-
-    if (at >= stored->property_count) /* an earlier input of this import has added it */
-        return SLUICE_OK;
-    const st_property *property = &stored->properties[at];
-    if (*is_noted || to->type->properties[at].type == property->type ||
-        !wk_may_be_rounded(&table->dialect.spelling, property->type, cell->text, cell->length))
-        return SLUICE_OK;
-    PF_TRY(imp_require_caller(job, err));
-    *is_noted = true;
-    return imp_add_finding(
-        in, OP_WARN_VALUE_ROUNDED,
-        imp_format(job,
-                   "%s:%llu: %s looks like an integer that a spreadsheet has rounded, and makes floats "
-                   "of %s.%s; if so, export the column as text or with all its digits",
-                   table->given.path, (unsigned long long)table->line, imp_example_of(job, table, cell).shown,
-                   stored->name, property->name),
-        err);
-}
-
-/* The stored property that a column fills, if it has an integer type; NULL. */
-static const st_property *find_stored_integer(const imp_job *job, const target *to, uint32_t column)
-{
-    const st_type_def *stored = &job->base->types[to->type - job->grown->types];
-    const int at = to->properties[column];
-
-    if (at < 0 || (uint32_t)at >= stored->property_count)
-        return NULL;
-    const st_property *property = &stored->properties[at];
-    return property->type >= ST_INT32 && property->type <= ST_UINT64 ? property : NULL;
-}
-
-/* Up to three digits without a leading zero, the mark, and three more. */
-static bool may_be_grouped(const wk_cell *cell, const char *mark)
-{
-    const char *first = cell->text + (cell->text[0] == '-'), *end = cell->text + cell->length;
-
-    for (const char *at = first; at < end; at++)
-        if (at != mark && (*at < '0' || *at > '9'))
-            return false;
-    return mark > first && mark - first <= 3 && *first != '0' && end - mark == 4;
-}
-
-/* One country's decimal mark is another's thousands separator. */
-static sluice_status note_fraction(imp_inference *in, const imp_group *group, const target *to, uint32_t column,
-                                   sluice_error *err)
-{
-    const imp_table *table = group->source->table;
-    const wk_cell *cell = &table->cells[column];
-    struct fractions *found = &to->fractions[column];
-
-    if (found->has_other || to->type->properties[to->properties[column]].type != ST_FLOAT64 ||
-        table->format != WK_FORMAT_CSV || !find_stored_integer(in->job, to, column))
-        return SLUICE_OK;
-    const char *mark = memchr(cell->text, table->dialect.spelling.decimal_comma ? ',' : '.', cell->length);
-    if (!mark || wk_widened_type(&table->dialect.spelling, ST_INT64, cell->text, cell->length, to->scratch) == ST_INT64)
-        return SLUICE_OK;
-    const bool is_grouped = may_be_grouped(cell, mark);
-    if (is_grouped && found->grouped.shown)
-        return SLUICE_OK;
-    PF_TRY(imp_require_caller(in->job, err));
-    if (is_grouped)
-        found->grouped = imp_example_of(in->job, table, cell);
-    else
-        found->has_other = true;
-    return SLUICE_OK;
-}
-
-/* Any other fraction shows that the mark is a decimal one, and a type in the header row says so. */
-static sluice_status warn_of_grouped(imp_inference *in, const imp_group *group, const target *to, sluice_error *err)
-{
-    const imp_table *table = group->source->table;
-
-    for (uint32_t i = 0; i < table->count; i++) {
-        const imp_example *first = &to->fractions[i].grouped;
-        if (!first->shown || to->fractions[i].has_other || group->fields[i].property->declared)
-            continue;
-        const char *name = group->fields[i].property->name;
-        const char *text = imp_format(
-            in->job,
-            "%s:%llu: %s is read as a fraction, and makes floats of %s.%s, but it may be an integer with a thousands "
-            "separator; if so, export the column without separators, and otherwise name it %s:float64",
-            table->given.path, (unsigned long long)first->line, first->shown, to->type->name, name, name);
-        PF_TRY(imp_add_finding(in, OP_WARN_READING_CHANGED, text, err));
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status fit_cell(imp_inference *in, const imp_group *group, const target *to, uint32_t column,
                               sluice_error *err)
 {
     const imp_table *table = group->source->table;
     const st_property *property = &to->type->properties[to->properties[column]];
     const wk_cell *cell = &table->cells[column];
-    const bool is_plain = cell->kind > WK_CELL_NULL && !group->fields[column].suffix[0];
+    const imp_field *field = &group->fields[column];
+    const wk_spelling *spelling = field->spelling ? field->spelling : &table->dialect.spelling;
+    const bool is_plain = cell->kind > WK_CELL_NULL && (field->spelling || !strpbrk(field->suffix, "[{"));
     const st_type wanted =
-        is_plain ? wk_widened_type(&table->dialect.spelling, property->type, cell->text, cell->length, to->scratch)
-                 : property->type;
-    const bool allows_null = !property->nullable && needs_null(in->job, table, property, cell);
+        is_plain ? wk_widened_type(spelling, property->type, cell->text, cell->length, to->scratch) : property->type;
+    const bool allows_null =
+        !property->nullable &&
+        (needs_null(in->job, table, property, cell) ||
+         (field->reads_null_words && cell->kind == WK_CELL_BARE && wk_is_sure_null(cell->text, cell->length)));
 
-    if (wanted != property->type || allows_null) {
-        PF_TRY(imp_require_caller(in->job, err));
-        PF_TRY(wk_loosen(to->type, (uint32_t)to->properties[column], wanted, allows_null, err));
-    }
-    if (!is_plain)
+    if (wanted == property->type && !allows_null)
         return SLUICE_OK;
-    PF_TRY(note_fraction(in, group, to, column, err));
-    return note_rounded(in, table, to, column, err);
+    PF_TRY(imp_require_caller(in->job, err));
+    return wk_loosen(to->type, (uint32_t)to->properties[column], wanted, allows_null, err);
 }
 
 static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *err)
@@ -283,8 +182,6 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
     *to = (target){group->work, type, .scratch = scratch};
     group->work = to;
     IMP_NEW(in->job, to->properties, table->count + 1);
-    IMP_NEW(in->job, to->has_rounded, known + 1);
-    IMP_NEW(in->job, to->fractions, table->count + 1);
     for (uint32_t i = 0; i < table->count; i++) {
         const imp_property *property = group->fields[i].property;
         const bool stored = property && property->end < 0 && !property->dropped;
@@ -351,11 +248,7 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
     for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)
         if (has_changed(&job->base->types[i], &job->grown->types[i]))
             status = imp_need_all_rows(job, err); /* later rows may need more */
-    PF_TRY(status);
-    IMP_EACH (const imp_group, group, in->groups)
-        IMP_EACH (const target, to, group->work)
-            PF_TRY(warn_of_grouped(in, group, to, err));
-    return SLUICE_OK;
+    return status;
 }
 
 void imp_put_growth(imp_job *job, st_json *json, bool edges)
@@ -411,7 +304,7 @@ sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error
 
 /* Inference does not choose float64 for text that it would round, but it does for typed columns of integers and of floats.
  * A typed column of lists counts as declared. */
-static void mark_typed_floats(const imp_job *job, const st_type_def *type, uint8_t *checks)
+static void mark_typed_floats(const imp_job *job, const st_type_def *type, wk_checks *checks)
 {
     IMP_EACH (const imp_type, inferred, job->inference ? job->inference->types : NULL) {
         if (strcmp(inferred->name, type->edge && !type->shared ? st_type_label(type, 0) : type->name) != 0)
@@ -421,7 +314,7 @@ static void mark_typed_floats(const imp_job *job, const st_type_def *type, uint8
                                property->values.kinds & 1u << WK_CELL_STORED;
             const int at = typed ? st_type_find_property(type, property->name) : -1;
             if (at >= 0)
-                checks[at] |= WK_EXACT;
+                checks[at] |= WK_NO_ROUNDING;
         }
     }
 }
@@ -432,24 +325,25 @@ static sluice_status guard_input(imp_job *job, const st_schema *schema, co_load_
 {
     const st_type_def *type = input->planned = st_schema_find(schema, input->type);
     const st_type_def *known = job->base ? st_schema_find(job->base, input->type) : NULL;
-    uint8_t *checks;
+    wk_checks *checks;
 
     if (job->as_loaded) /* an earlier attempt had the same inputs */
         input->remap.inferred = NULL;
+    input->remap.codes = imp_choose_codes(job, known);
     const bool keeps_declared = known && !imp_evolves(job); /* only its inferred columns are guarded */
     if (!type || (keeps_declared && (!job->base->open || job->exported)))
         return SLUICE_OK;
     const uint32_t first = type->edge ? 2 : 0, count = first + type->property_count;
     IMP_NEW(job, checks, count + 1);
+    if (input->remap.inferred)
+        memcpy(checks, input->remap.inferred, count * sizeof *checks);
     for (uint32_t i = 0; keeps_declared && i < known->property_count; i++)
-        checks[first + i] = st_property_is_inferred(&known->properties[i]) ? WK_NO_CODES : 0;
-    if (known && !keeps_declared)
-        memset(checks, WK_NO_CODES, count);
-    else if (!known && input->remap.inferred)
-        memcpy(checks, input->remap.inferred, count);
+        checks[first + i] |= st_property_is_inferred(&known->properties[i]) ? WK_NO_CODES : 0;
+    for (uint32_t i = 0; known && !keeps_declared && i < count; i++)
+        checks[i] |= WK_NO_CODES;
     for (uint32_t i = 0; known && i < known->property_count; i++) /* new properties follow these */
         if (known->properties[i].type != type->properties[i].type)
-            checks[first + i] |= WK_EXACT;
+            checks[first + i] |= WK_NO_ROUNDING;
     mark_typed_floats(job, type, checks + first);
     for (uint32_t i = 0; i < count; i++)
         if (checks[i])

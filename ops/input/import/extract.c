@@ -393,6 +393,9 @@ bool imp_selects(const imp_job *job, const imp_table *table, const imp_mapping *
         if (mapping->type->edge && !mapping->form && c->column == mapping->keys[1] &&
             key_type(&job->schema->types[mapping->type->to]) != ST_STRING)
             valued &= !imp_is_null_word(cell);
+        if (c->value->kind != ST_NODE_STRING &&
+            (mapping->form || (mapping->type->edge && c->column == mapping->keys[1])))
+            valued &= !imp_is_null_in_text(job, table, cell);
         if (valued == (c->value->kind == ST_NODE_NULL) ||
             (c->value->kind == ST_NODE_STRING &&
              (cell->length != c->value->length || memcmp(cell->text, c->value->text, cell->length) != 0)))

@@ -269,5 +269,7 @@ sluice_status imp_each_target(imp_job *job, const imp_table *table, const imp_ma
         items.type = node->properties[node->key[0]].type;
         items.member = node->properties[node->key[0]].name;
     }
+    if (imp_is_null_in_text(job, table, &table->cells[column]))
+        return SLUICE_OK;
     return imp_each_item(&items, &table->cells[column], NULL, err);
 }

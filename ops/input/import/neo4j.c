@@ -93,14 +93,6 @@ void imp_warn_of_script(imp_job *job)
         }
 }
 
-/* APOC's CSV has "" both for an absent property and for an empty string. */
-static const char *advise_on_absent_properties(const imp_table *table)
-{
-    if (table->format != WK_FORMAT_CSV || table->graphml || table->dialect.quoted_nulls)
-        return "";
-    return "; in this CSV, absent properties become empty strings, unless --quoted-nulls omits every empty string";
-}
-
 sluice_status imp_warn_of_apoc_export(imp_job *job, sluice_error *err)
 {
     bool is_export = false;
@@ -110,9 +102,9 @@ sluice_status imp_warn_of_apoc_export(imp_job *job, sluice_error *err)
         if (is_export)
             op_warn(job->call, OP_WARN_FILE_CONVERTED,
                     "warning: %s: this looks like APOC's export from Neo4j, which lacks constraints, indexes and the "
-                    "types of some values, and whose ids become required keys%s; for an exact copy, export with "
+                    "types of some values, and whose ids become required keys; for an exact copy, export with "
                     "apoc.export.cypher.all, and use " RESTORE,
-                    job->tables[i].given.path, advise_on_absent_properties(&job->tables[i]));
+                    job->tables[i].given.path);
     }
     return SLUICE_OK;
 }

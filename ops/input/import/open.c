@@ -3,6 +3,7 @@
  */
 #include "ops/input/import/recall.h"
 #include "ops/input/import/signs.h"
+#include "ops/input/import/value_formats.h"
 #include "ops/input/passes/pass.h"
 #include "platform/files/path.h"
 
@@ -42,6 +43,14 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
     return imp_recall_choices(job, err);
 }
 
+/* Once the header rows are known. */
+static sluice_status examine_rows(imp_job *job, sluice_error *err)
+{
+    for (uint32_t i = 0; i < job->table_count; i++)
+        imp_find_quoted_nulls(job, &job->tables[i]);
+    return imp_check_odd_rows(job, err);
+}
+
 sluice_status imp_open_tables(imp_job *job, sluice_error *err)
 {
     const co_load_input *inputs = job->options.inputs;
@@ -69,10 +78,10 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
     if (job->exported)
         return SLUICE_OK;
     if (job->as_loaded && !imp_option(job, "evolve")->given && !job->options.dialect.header_first_only)
-        return imp_check_odd_rows(job, err);
+        return examine_rows(job, err);
     if (!job->entries) {
         PF_TRY(imp_find_headers(job, err));
-        PF_TRY(imp_check_odd_rows(job, err));
+        PF_TRY(examine_rows(job, err));
     }
     for (imp_table *table = job->tables; !job->schema_only && table < job->tables + count; table++)
         if (table->format == WK_FORMAT_CSV && !table->dialect.trim)

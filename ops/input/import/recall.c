@@ -221,7 +221,8 @@ static void forget_syntax(imp_reading *reading, const char *format)
 {
     const wk_dialect old = reading->dialect;
 
-    reading->dialect = (wk_dialect){.spelling = old.spelling};
+    reading->dialect =
+        (wk_dialect){.spelling = old.spelling, .null_words = old.null_words, .column_types = old.column_types};
     if (!imp_is_one_of(format, strlen(format), "csv tsv") ||
         !imp_is_one_of(reading->format, strlen(reading->format), "csv tsv") || old.format) {
         reading->header = IMP_HEADER_UNKNOWN;

@@ -205,6 +205,7 @@ static sluice_status read_decisions(const imp_record *record, const st_node *roo
     reading->omits_dangling = op_member_bool(root, "omit_dangling");
     reading->drops_duplicates = op_member_bool(root, "drop_duplicates");
     reading->was_planned = op_member_bool(root, "planned");
+    reading->has_declared_types = op_member_bool(root, "declared");
     PF_TRY(read_types(record, root, "implied", &reading->implied, 0, err));
     PF_TRY(read_types(record, root, "keyed", &reading->keyed, 0, err));
     PF_TRY(read_types(record, root, "positions_0", &reading->numbered, 0, err));
@@ -449,6 +450,7 @@ static void put_decisions(st_json *json, const imp_record *record, const void *v
     put_flag(json, "guessed_key", reading->has_guessed_key);
     put_names(json, "identify_by", &reading->identifying);
     put_names(json, "keep", &reading->kept);
+    put_flag(json, "declared", reading->has_declared_types);
     /* A flag that is stated for a doubtful line decides what that line is. */
     put_flag(json, "skipped_row", reading->signs.is_row_skipped);
     if (reading->signs.is_row_skipped)
@@ -653,6 +655,16 @@ static const char *add_flag(const imp_record *record, const char *flags, const c
                              : "''");
 }
 
+static const char *add_null_flags(const imp_record *record, const char *flags, const char *words)
+{
+    for (const char *at = words; at; at = at[0] ? at + 1 : NULL) {
+        const int length = (int)strcspn(at, "\n");
+        flags = add_flag(record, flags, "null", format(record, "%.*s", length, at));
+        at += length;
+    }
+    return flags;
+}
+
 static const char *add_dialect_flags(const imp_record *record, const char *flags, const wk_dialect *d)
 {
     const struct {
@@ -677,7 +689,31 @@ static const char *add_dialect_flags(const imp_record *record, const char *flags
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        flags = rows[i].is_set ? add_flag(record, flags, rows[i].name, rows[i].value) : flags;
+        if (rows[i].is_set && strcmp(rows[i].name, "null") == 0)
+            flags = add_null_flags(record, flags, rows[i].value);
+        else if (rows[i].is_set)
+            flags = add_flag(record, flags, rows[i].name, rows[i].value);
+    return flags;
+}
+
+/* A format that was found is shown as the --type that states it. */
+static const char *add_type_flags(const imp_record *record, const char *flags, const char *name, const wk_dialect *d)
+{
+    for (const char *at = d->column_types; at; at = at[0] ? at + 1 : NULL) {
+        const int length = (int)strcspn(at, "\n");
+        const char *item = format(record, "%s%.*s", at[0] == '.' && name ? name : "", length, at);
+        const char *options = strstr(item, "={");
+        at += length;
+        if (options && (strstr(options, "{null:") || strstr(options, "{}")))
+            continue;
+        if (options)
+            item = format(record, "%.*s=%s%s", (int)(options - item), item,
+                          !strstr(options, "format:") ? "float64"
+                          : strstr(options, "%M")     ? "timestamp"
+                                                      : "date",
+                          options + 1);
+        flags = add_flag(record, flags, "type", item);
+    }
     return flags;
 }
 
@@ -689,6 +725,7 @@ const char *imp_reading_flags(const imp_record *record, const imp_reading *readi
     if (type && (!type->edge || type->identity == ST_EDGE_KEYED)) /* it is the schema's, but users look for it here */
         flags = add_flag(record, flags, type->edge ? "edge-key" : "key", imp_key_choice(record, type));
     flags = add_dialect_flags(record, flags, &reading->dialect);
+    flags = add_type_flags(record, flags, name, &reading->dialect);
     if (reading->header != IMP_HEADER_UNKNOWN)
         flags = add_flag(record, flags, "header", reading->header == IMP_HEADER_FIRST ? "first" : "each");
     if (reading->label)

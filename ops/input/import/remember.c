@@ -15,6 +15,7 @@
 #include "ops/input/import/record.h"
 #include "ops/input/import/signs.h"
 #include "ops/input/import/supplied.h"
+#include "ops/input/import/value_formats.h"
 #include "ops/input/rdf/triples.h"
 #include "platform/files/path.h"
 
@@ -420,6 +421,37 @@ static wk_dialect limit_to_format(imp_job *job, const imp_table *table, wk_diale
                         .spelling.date_format = table->json ? stated.spelling.date_format : NULL};
 }
 
+/* What inference has settled about the columns of all parts, and then what --type states. */
+static void observe_columns(const recording *r, const imp_table *first, imp_reading *reading)
+{
+    const op_value *stated = imp_option(r->job, "type");
+    wk_dialect *kept = &reading->dialect;
+
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part)) {
+        kept->null_words |= part->dialect.null_words;
+        kept->quoted_nulls |= part->dialect.quoted_nulls;
+        for (const char *at = part->dialect.column_types; at; at = at[0] ? at + 1 : NULL) {
+            const int length = (int)strcspn(at, "\n");
+            kept->column_types = imp_put_type_item(r->job, kept->column_types, imp_format(r->job, "%.*s", length, at));
+            at += length;
+        }
+    }
+    for (uint64_t i = 0; i < stated->number; i++) {
+        const char *item = reading->name ? wk_drop_item_type(stated->items[i], reading->name) : stated->items[i];
+        if (item)
+            kept->column_types = imp_put_type_item(r->job, kept->column_types, item);
+    }
+}
+
+/* Does the reading fill a type that the graph had, and that no import has made? */
+static bool fills_declared_type(const recording *r, const imp_reading *reading)
+{
+    const st_type_def *filled = reading->filled.count > 0 ? reading->filled.items[0].type : reading->type;
+    const st_type_def *stored = filled && r->job->base ? st_schema_find(r->job->base, filled->name) : NULL;
+
+    return r->job->exported || (stored && !imp_was_inferred(r->job, stored));
+}
+
 /* A syntax that had to be detected again is an exception, and is not recorded. */
 static sluice_status observe_dialect(const recording *r, const imp_table *table, imp_reading *reading,
                                      sluice_error *err)
@@ -434,6 +466,7 @@ static sluice_status observe_dialect(const recording *r, const imp_table *table,
     if (!is_exception)
         imp_dialect_overlay(&reading->dialect, &used);
     imp_reading_override(reading, job, &stated, is_delimited);
+    observe_columns(r, table, reading);
     if (is_delimited)
         observe_signs(r, table, reading);
     if (is_delimited && !job->entries && !is_exception)
@@ -558,6 +591,7 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
     if (!earlier && !r->changes_graph && !states_a_choice(r->job, table))
         return SLUICE_OK;
     PF_TRY(observe(r, table, earlier, &reading, err));
+    reading.has_declared_types = earlier ? earlier->has_declared_types : fills_declared_type(r, &reading);
     if (earlier)
         PF_TRY(imp_readings_agree(&r->record, earlier, &reading, &agrees, err));
     if (earlier && imp_have_names_moved(&earlier->signs, &reading.signs)) /* a flag has settled what that means */

@@ -487,7 +487,7 @@ static sluice_status find_nulls(void *context, imp_table *table, sluice_error *e
         search->has_bare_null |= is_bare_null(cell);
         if (cell->kind != WK_CELL_QUOTED || !search->wanted[i] || search->quoted[i].shown)
             continue;
-        if (cell->length == 0 || (token && imp_equals((wk_name){cell->text, cell->length}, token)))
+        if (cell->length == 0 || wk_is_null_token(token, cell->text, cell->length))
             search->quoted[i] = imp_example_of(search->job, table, cell);
     }
     return SLUICE_OK;
@@ -631,7 +631,6 @@ sluice_status imp_check_signs(imp_job *job, sluice_error *err)
         if (!table->dialect.quoted_nulls)
             PF_TRY(scan_first_rows(job, table, examine_quotes, &signs->is_quoted, err));
     }
-    PF_TRY(imp_check_null_words(job, err));
     return check_quoted_nulls(job, job->looks->signs, err);
 }
 

@@ -10,7 +10,7 @@
  *   | names above rows  | the last skipped line has them in another order    | edges are reversed     |
  *   | text lacks quotes | all text has quotes, also where it would be null   | null becomes text      |
  *
- * A title often has a date, so a title is recognized only by its first word. null_words.c compares a file with the graph instead.
+ * A title often has a date, so a title is recognized only by its first word.
  *
  * Invariants:
  *   1. A sign changes no row.
@@ -26,8 +26,6 @@
 sluice_status imp_keep_skipped_lines(imp_job *job,
                                      sluice_error *err);        /* before the tables are opened: copies streams */
 sluice_status imp_check_signs(imp_job *job, sluice_error *err); /* once the tables have their columns */
-
-sluice_status imp_check_null_words(imp_job *job, sluice_error *err); /* a part of imp_check_signs */
 
 /* Do both have the same names above their rows, but in different orders? */
 bool imp_have_names_moved(const imp_signs *a, const imp_signs *b);

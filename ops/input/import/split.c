@@ -31,22 +31,6 @@ static bool is_understood(const imp_mapping *mapping, const char *own, const cha
            (strncmp(own, wanted, strlen(wanted)) == 0 && own[strlen(wanted)] == '.');
 }
 
-static bool has_finding(const imp_inference *in, op_warning code)
-{
-    for (size_t i = 0; i < in->findings.count; i++)
-        if (in->findings.items[i].code == code)
-            return true;
-    return false;
-}
-
-/* The loader reads the rows after a sample anyway, so it looks for the signs of infer/checks.c. */
-static void watch_for_signs(const imp_job *job, wk_remap *remap)
-{
-    if (!job->sampled || !job->inference || job->schema_only)
-        return;
-    remap->refuses_padded_keys = !has_finding(job->inference, OP_WARN_KEYS_PADDED);
-}
-
 /* Sets input->dialect if the loader can read the table itself. */
 static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapping *mapping, co_load_input *input,
                                   sluice_error *err)
@@ -85,8 +69,7 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
     input->dialect = table->input.dialect;
     input->format = NULL;
     input->remap = (wk_remap){understood ? NULL : headings, understood ? 0 : table->count, .sampled = job->sampled};
-    watch_for_signs(job, &input->remap);
-    return job->sampled ? imp_list_inferred(job, table, mapping->type, &input->remap.inferred, err) : SLUICE_OK;
+    return job->sampled ? imp_list_inferred(job, table, mapping->type, &input->remap, err) : SLUICE_OK;
 }
 
 /* ---- inputs ---- */

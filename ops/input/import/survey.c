@@ -3,6 +3,7 @@
  */
 #include "ops/input/import/survey.h"
 #include "ops/input/import/recall.h"
+#include "ops/input/import/value_formats.h"
 #include "store/schema/scope.h"
 #include "worker/ingest/arrow_input.h"
 
@@ -376,12 +377,26 @@ static void note_point_text(imp_job *job, const char *type, const char *name, co
             type);
 }
 
+/* The column's heading, with the type that --type states for it. That overrides the type of a typed file too. */
+static wk_heading find_heading(imp_job *job, const imp_group *group, uint32_t column)
+{
+    const imp_table *table = group->source->table;
+    const wk_heading own = imp_heading_of(table, column);
+    const imp_property *property = group->fields[column].property;
+    const wk_column_type given = imp_find_column_type(job, table, column, group->type->name, property->name);
+
+    if (!given.item.text || given.is_found || (!given.is_stated && wk_heading_type(&own, &(st_type){0})))
+        return own;
+    const char *text = imp_format(job, "%s", given.heading);
+    return wk_heading_split(text, strlen(text));
+}
+
 static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
 {
     const imp_source *source = group->source;
     imp_field *field = &group->fields[column];
     imp_property *property = field->property;
-    wk_heading heading = imp_heading_of(source->table, column);
+    wk_heading heading = find_heading(job, group, column);
     st_type stored = source->table->columns[column].stored, type = stored;
     bool declared = declared_type(heading, &type);
     bool widened = !declared && field->values.outlier && (stored == ST_INT64 || st_vector_length(stored));
@@ -402,9 +417,17 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
     if (imp_has_word(&heading, "point") && !property->declared && !imp_is_label_name(group->type->name))
         note_point_text(job, group->type->name, property->name, &heading);
     property->declared |= declared;
-    property->is_id |= imp_has_word(&heading, "ID") || column == source->layout.id;
+    const wk_heading own = imp_heading_of(source->table, column);
+    const bool is_stated = heading.word.text != own.word.text, is_csv = source->table->format == WK_FORMAT_CSV;
+    property->is_id |= imp_has_word(&own, "ID") || column == source->layout.id;
+    source->table->as_text |= is_stated && !is_csv && !st_type_is_nested(type);
     field->suffix = "";
-    if (declared && (heading.array || heading.options.length) && !imp_has_word(&heading, "ID point"))
+    field->spelling = NULL;
+    field->reads_null_words = false;
+    const bool converts_codes =
+        is_csv && group->type->known && wk_heading_type(&heading, &stored) && st_type_is_number(stored);
+    if (declared && (heading.array || heading.options.length || ((converts_codes || is_stated) && property->end < 0)) &&
+        !imp_has_word(&heading, "ID point"))
         field->suffix = wk_heading_type(&heading, &stored) && !heading.malformed
                             ? heading.word.text - 1
                             : imp_format(job, ":%s[]", st_type_name(st_type_item(type)));
@@ -486,6 +509,26 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     return SLUICE_OK;
 }
 
+static bool is_named_as_key(const imp_job *job, const imp_type *type, const imp_property *property)
+{
+    const char *chosen = imp_choice(job, "key", type->name);
+
+    return property->end >= 0 || property->is_id || imp_ends_in_id(property->name) ||
+           imp_is_one_of(property->name, strlen(property->name), "id key") ||
+           (chosen && strstr(chosen, property->name));
+}
+
+/* The type of the values in the spelling that fits them all, which imp_settle_formats then applies. */
+static st_type find_own_type(imp_job *job, const imp_type *type, const imp_property *property)
+{
+    imp_values values = property->values;
+
+    if (job->schema_only || !values.has_other_spelling || !values.untyped.shown || is_named_as_key(job, type, property))
+        return imp_values_type(&values);
+    const imp_spelling found = imp_find_spelling(job, values.untyped.table, &values);
+    return imp_respell_values(&values, &found.spelling);
+}
+
 static sluice_status choose_type(imp_inference *in, const imp_type *type, imp_property *property, sluice_error *err)
 {
     int known = type->known ? st_type_find_property(type->known, property->name) : -1;
@@ -502,7 +545,7 @@ static sluice_status choose_type(imp_inference *in, const imp_type *type, imp_pr
         return SLUICE_OK;
     if (!property->values.impossible)
         PF_TRY(imp_need_all_rows(in->job, err));
-    property->type = imp_values_type(&property->values);
+    property->type = find_own_type(in->job, type, property);
     property->dropped = (property->type == WK_UNTYPED || property->type == ST_JSON) && property->end < 0 &&
                         in->job->schema_only && in->job->options.ignore_unknown;
     if (property->type != WK_UNTYPED)

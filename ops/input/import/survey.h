@@ -21,6 +21,18 @@ typedef struct imp_example { /* a value, for messages */
     uint64_t line, row;
 } imp_example;
 
+typedef struct imp_digits { /* what the numbers of a column would lose as floats */
+    unsigned changes;       /* bits by wk_change */
+    uint32_t decimals;      /* as in wk_nature */
+    bool has_fraction;
+} imp_digits;
+
+typedef enum imp_marks {
+    IMP_DECIMAL_COMMA,
+    IMP_THOUSANDS_COMMA,
+    IMP_MARKS
+} imp_marks; /* other ways to write numbers */
+
 typedef struct imp_values {         /* what the values of a column rule out; zero: no value yet */
     unsigned unnatural, impossible; /* bits by st_type; of lists, for their items */
     unsigned kinds;                 /* bits by wk_cell_kind */
@@ -31,8 +43,21 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     imp_example untyped; /* the first plain text */
     imp_example misfit;  /* the first value that left no type possible */
     uint64_t word;       /* the hash of `untyped`, which is odd; IMP_MANY_WORDS once another plain text has occurred */
-    uint64_t useless;    /* the remedies (worker/ingest/remedies.h) that some plain text with digits rules out */
-    uint64_t useless_first;          /* and that `untyped` does */
+    uint32_t words;      /* for null, that occur (worker/ingest/spelling.h) */
+    uint64_t sure_nulls; /* the cells that are NULL or \N */
+    imp_digits digits;
+
+    /* The other spellings of numbers and dates (value_formats.h) */
+    struct {
+        unsigned unnatural;
+        imp_digits digits;
+    } marked[IMP_MARKS];
+    uint64_t unfit_dates;    /* the formats that some value rules out */
+    bool dates_differ;       /* two formats read some value differently */
+    bool has_marks;          /* some number has a point or a comma */
+    bool has_other_spelling; /* some text has a digit, but is no number or date in the standard form */
+    bool has_word;           /* some text has no digit */
+
     const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */
 } imp_values;
 
@@ -42,9 +67,11 @@ typedef struct imp_property {
     imp_values values;
     st_type type;
     bool declared, is_id, dropped;
-    bool is_missing_elsewhere;         /* from a row of another type to which its type's rules apply */
-    struct imp_link *link, *suggested; /* of --link; if it only looks like a foreign key */
-    int end;                           /* 0: from; 1: to; -1: neither */
+    bool is_guessed;                     /* no user has declared its type, not even for an earlier import */
+    const struct imp_spelling *spelling; /* of its values; NULL before imp_settle_formats */
+    bool is_missing_elsewhere;           /* from a row of another type to which its type's rules apply */
+    struct imp_link *link, *suggested;   /* of --link; if it only looks like a foreign key */
+    int end;                             /* 0: from; 1: to; -1: neither */
 } imp_property;
 
 typedef struct imp_type {
@@ -60,7 +87,6 @@ typedef struct imp_type {
     bool shared;            /* edges of many labels */
     bool shares_nodes;      /* of many labels */
     bool has_several_pairs; /* of node types */
-    bool has_padded_keys;   /* which has been reported */
     bool has_row_labels;    /* its mappings fill _labels */
     uint64_t rows;
     imp_property *properties, *key[ST_KEY_MEMBERS_MAX]; /* the key may be _row_id, which is not stored */
@@ -113,6 +139,7 @@ typedef struct imp_source { /* a table under inference */
     bool other_labels; /* than `type` */
     bool label_lists;  /* some row has several labels */
     bool is_surveyed;
+    uint32_t null_words; /* that some column reads as null */
 } imp_source;
 
 typedef struct imp_pair {
@@ -126,7 +153,9 @@ typedef struct imp_field { /* a column within a group */
     uint64_t nulls;           /* explicit ones */
     imp_example first_padded; /* with a space at either end */
     imp_property *property;
-    const char *suffix; /* of its heading in the plan; NULL: it is not loaded */
+    const char *suffix;          /* of its heading in the plan; NULL: it is not loaded */
+    const wk_spelling *spelling; /* that was found, and is part of the suffix; NULL */
+    bool reads_null_words;       /* it is text, in which NULL and \N are null */
 } imp_field;
 
 typedef struct imp_text {
@@ -202,6 +231,7 @@ void imp_warn_of_new_header(imp_job *job, const char *path); /* in a file that i
 
 /* values.c */
 bool imp_is_null_word(const wk_cell *cell);
+bool imp_is_null_in_text(const imp_job *job, const imp_table *table, const wk_cell *cell); /* NULL or \N */
 imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell);
 bool imp_example_precedes(const imp_example *one, const imp_example *other); /* any precedes none */
 imp_merge_fn imp_merge_example;                                              /* keeps the one in the first row */
@@ -217,9 +247,9 @@ st_type imp_values_type(const imp_values *values);                             /
 /* Notes that many columns share are held back for imp_end_value_report, which prints each once. */
 void imp_report_values(imp_job *job, const imp_type *type, const imp_property *property);
 void imp_end_value_report(imp_job *job);
-/* For wk_remap.inferred, of a table that is loaded as `type`. */
-sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type,
-                                const uint8_t **ret_inferred, sluice_error *err);
+/* Sets the checks of the rows after a sample, for a table that is loaded as `type`. */
+sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type, wk_remap *remap,
+                                sluice_error *err);
 
 /* groups.c */
 sluice_status imp_survey(imp_inference *in, sluice_error *err);

@@ -3,10 +3,9 @@
  * else the first possible one. Whatever that type drops from a value's text is reported.
  */
 #include "ops/input/import/links.h"
-#include "ops/input/import/survey.h"
+#include "ops/input/import/value_formats.h"
 #include "store/value/point.h"
 #include "store/value/scalar.h"
-#include "worker/ingest/remedies.h"
 #include <inttypes.h>
 
 #define BIT(n)       (1u << (n))
@@ -20,6 +19,13 @@ bool imp_is_null_word(const wk_cell *cell)
 {
     return (cell->kind == WK_CELL_BARE || cell->kind == WK_CELL_QUOTED) &&
            wk_is_null_word(cell->text, cell->length, cell->kind == WK_CELL_QUOTED);
+}
+
+/* The first import of a graph decides that only after it has examined its links. */
+bool imp_is_null_in_text(const imp_job *job, const imp_table *table, const wk_cell *cell)
+{
+    const bool reads_words = table->dialect.null_words || (!job->base && job->inference);
+    return reads_words && cell->kind == WK_CELL_BARE && wk_is_sure_null(cell->text, cell->length);
 }
 
 imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell)
@@ -65,32 +71,74 @@ static uint64_t join_words(uint64_t one, uint64_t other)
     return one == other ? one : IMP_MANY_WORDS;
 }
 
+static void add_digits(imp_job *job, imp_values *values, imp_digits *digits, const imp_table *table,
+                       const wk_cell *cell, const wk_nature *nature)
+{
+    for (unsigned i = 0; nature->changes >> i; i++)
+        if (nature->changes & BIT(i) && !values->changed[i])
+            values->changed[i] = imp_format(job, "%s:%" PRIu64 ": %s", table->given.path, table->line,
+                                            imp_example_of(job, table, cell).shown);
+    digits->changes |= nature->changes;
+    digits->decimals |= nature->decimals;
+    digits->has_fraction |= nature->is_fraction;
+}
+
+static void merge_digits(imp_digits *digits, const imp_digits *more)
+{
+    digits->changes |= more->changes;
+    digits->decimals |= more->decimals;
+    digits->has_fraction |= more->has_fraction;
+}
+
+/* Rules out the other spellings of numbers and dates that do not fit the cell. A word rules out none, so that a note can name
+ * the one that fits the rest. */
+static void add_spellings(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell,
+                          const wk_nature *nature)
+{
+    const bool is_standard = nature->natural & ~BIT(ST_STRING), has_point = nature->decimals > 1;
+
+    if (!is_standard && !has_digit(cell)) {
+        values->has_word = true;
+        return;
+    }
+    values->has_other_spelling |= !is_standard;
+    for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
+        if (!imp_marks_fit(values, marks))
+            continue;
+        wk_nature other = *nature;
+        if (!is_standard || (marks == IMP_DECIMAL_COMMA && !(nature->natural & INTEGERS)))
+            other = wk_nature_of(&imp_spellings_of_marks[marks], &(wk_cell){WK_CELL_BARE, cell->text, cell->length});
+        values->marked[marks].unnatural |= ~other.natural;
+        values->has_marks |= has_point || (!is_standard && other.decimals > 1);
+        add_digits(job, values, &values->marked[marks].digits, table, cell, &other);
+    }
+    if (is_standard)
+        values->unfit_dates |= nature->natural & BIT(ST_DATE) ? ~WK_DATE_FORMATS_OF_ISO : UINT64_MAX;
+    else if (~values->unfit_dates)
+        values->unfit_dates =
+            ~wk_find_date_formats(cell->text, cell->length, ~values->unfit_dates, &values->dates_differ);
+}
+
 static void add_nature(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
 {
-    wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
+    const wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
 
     values->unnatural |= ~nature.natural;
     values->impossible |= ~nature.possible;
     values->kinds |= nature.nested ? BIT(WK_CELL_OBJECT) : 0;
-    for (unsigned i = 0; nature.changes >> i; i++)
-        if (nature.changes & BIT(i) && !values->changed[i])
-            values->changed[i] = imp_format(job, "%s:%" PRIu64 ": %s", table->given.path, table->line,
-                                            imp_example_of(job, table, cell).shown);
+    add_digits(job, values, &values->digits, table, cell, &nature);
     if (cell->kind == WK_CELL_LIST)
         return;
+    if (cell->kind <= WK_CELL_STRING)
+        add_spellings(job, values, table, cell, &nature);
     if (nature.natural & ~BIT(ST_STRING)) {
         values->typed++;
         return;
     }
     if (values->word != IMP_MANY_WORDS)
         values->word = join_words(values->word, pf_xxh64_of(cell->text, cell->length) | 1);
-    /* A later word such as "unknown" rules out nothing: the note after the remedy names it. */
-    if (~values->useless && has_digit(cell))
-        values->useless = ~wk_find_remedies(cell->text, cell->length, ~values->useless);
-    if (values->untyped.shown)
-        return;
-    values->useless_first = ~wk_find_remedies(cell->text, cell->length, UINT64_MAX);
-    values->untyped = imp_example_of(job, table, cell);
+    if (!values->untyped.shown)
+        values->untyped = imp_example_of(job, table, cell);
 }
 
 void imp_values_detect_tags(imp_values *values, const wk_cell *cell)
@@ -118,9 +166,12 @@ void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, co
                                                                                    &(int64_t){0}) != ST_PARSE_OK;
     if (cell->kind == WK_CELL_STORED || cell->kind == WK_CELL_OBJECT)
         return;
-    if (imp_is_null_word(cell))
-        values->null_words++;
-    else
+    const uint32_t word =
+        cell->kind < WK_CELL_STORED ? wk_find_null_word(cell->text, cell->length, cell->kind == WK_CELL_QUOTED) : 0;
+    values->words |= word;
+    values->null_words += word != 0;
+    values->sure_nulls += word && wk_is_sure_null(cell->text, cell->length);
+    if (!word)
         add_nature(job, values, table, cell);
     if (values->impossible == ~0u && !values->misfit.shown)
         values->misfit = imp_example_of(job, table, cell);
@@ -139,7 +190,18 @@ static void add_counts(imp_values *values, const imp_values *more)
     values->kinds |= more->kinds;
     values->has_tag |= more->has_tag;
     values->has_point |= more->has_point;
-    values->useless |= more->useless;
+    values->has_word |= more->has_word;
+    values->has_other_spelling |= more->has_other_spelling;
+    values->has_marks |= more->has_marks;
+    values->dates_differ |= more->dates_differ;
+    values->unfit_dates |= more->unfit_dates;
+    merge_digits(&values->digits, &more->digits);
+    for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
+        values->marked[marks].unnatural |= more->marked[marks].unnatural;
+        merge_digits(&values->marked[marks].digits, &more->marked[marks].digits);
+    }
+    values->words |= more->words;
+    values->sure_nulls += more->sure_nulls;
     values->word = join_words(values->word, more->word);
     values->count += more->count;
     values->empty += more->empty;
@@ -150,7 +212,6 @@ static void add_counts(imp_values *values, const imp_values *more)
 void imp_values_merge(imp_values *values, const imp_values *more)
 {
     add_counts(values, more);
-    values->useless |= more->useless_first;
     for (unsigned i = 0; i < WK_CHANGES; i++)
         values->changed[i] = values->changed[i] ? values->changed[i] : more->changed[i];
     if (!values->untyped.shown)
@@ -171,10 +232,8 @@ void imp_values_append(imp_job *job, imp_values *values, const imp_values *later
     for (unsigned i = 0; i < WK_CHANGES; i++)
         if (!values->changed[i])
             values->changed[i] = imp_take_text(job, later->changed[i]);
-    if (!values->untyped.shown) {
+    if (!values->untyped.shown)
         values->untyped = take_example(job, later->untyped);
-        values->useless_first = later->useless_first;
-    }
     if (!values->misfit.shown)
         values->misfit = take_example(job, later->misfit);
 }
@@ -194,10 +253,7 @@ st_type imp_values_type(const imp_values *values)
 
 static unsigned changes_of(const imp_property *property)
 {
-    unsigned changes = 0;
-    for (unsigned i = 0; i < WK_CHANGES; i++)
-        changes |= property->values.changed[i] ? BIT(i) : 0;
-    return changes & wk_changes_of(property->type);
+    return property->values.digits.changes & wk_changes_of(property->type);
 }
 
 /* Is one unquoted word all that keeps the values from having another type? */
@@ -217,6 +273,18 @@ static const char *suggest_null(imp_job *job, const imp_example *word)
     return imp_format(job, "if that means no value, add --null %s", pf_word(quoted, text));
 }
 
+/* For values that stay text, although one spelling fits all that have a digit; NULL. */
+static const char *suggest_spelling(const imp_values *values, bool csv)
+{
+    if (!values->has_other_spelling)
+        return NULL;
+    if (imp_marks_fit(values, IMP_DECIMAL_COMMA))
+        return wk_decimal_comma_hint(csv);
+    if (imp_marks_fit(values, IMP_THOUSANDS_COMMA))
+        return "if it is a number, remove its thousands separators";
+    return wk_date_formats_hint(~values->unfit_dates);
+}
+
 static void report_string(imp_job *job, const imp_type *type, const imp_property *p)
 {
     const imp_values *values = &p->values;
@@ -227,7 +295,7 @@ static void report_string(imp_job *job, const imp_type *type, const imp_property
     if (first->shown && first->shown[0]) {
         size_t length = strlen(first->shown) - 2;
         bool csv = first->table->format == WK_FORMAT_CSV;
-        hint = wk_remedy_hint(~values->useless, csv);
+        hint = suggest_spelling(values, csv);
         if (csv && length > 2 && first->shown[1] == '\'' && first->shown[length] == '\'')
             hint = "if single quotes enclose the values, add --quote \"'\"";
     }
@@ -267,32 +335,18 @@ typedef struct shared_note {
 } shared_note;
 
 struct imp_value_notes {
-    shared_note changes[WK_CHANGES], null_words;
+    shared_note changes[WK_CHANGES];
 };
-
-/* Zeros mean more in a version or a code than in a measurement, so the note shows such a column. */
-static bool is_named_like_code(const imp_property *p)
-{
-    return strcasestr(p->name, "version") || strcasestr(p->name, "code") || strcasestr(p->name, "release") ||
-           strcasestr(p->name, "section") || imp_ends_in_id(p->name);
-}
 
 static void add_column(imp_job *job, shared_note *note, const char *type, const imp_property *p)
 {
-    const char *name = p->name;
-
-    if (!note->type || (is_named_like_code(p) && !is_named_like_code(&note->property))) {
-        const char *former = note->type;
-        name = note->property.name;
-        note->type = type;
-        note->property = *p;
-        type = former;
-    }
-    if (type && note->others && strlen(note->others) > OTHERS_SHOWN)
+    if (!note->type)
+        *note = (shared_note){type, .property = *p};
+    else if (note->others && strlen(note->others) > OTHERS_SHOWN)
         note->unlisted++;
-    else if (type)
+    else
         note->others =
-            imp_format(job, "%s%s%s.%s", note->others ? note->others : "", note->others ? ", " : "", type, name);
+            imp_format(job, "%s%s%s.%s", note->others ? note->others : "", note->others ? ", " : "", type, p->name);
 }
 
 static const char *list_others(imp_job *job, const shared_note *note)
@@ -302,21 +356,19 @@ static const char *list_others(imp_job *job, const shared_note *note)
                                       note->unlisted ? imp_format(job, " and %u more", note->unlisted) : "");
 }
 
+/* The other changes may make different values equal, so they are doubts (imp_doubt_digits). */
+static const char *const effects[WK_CHANGES] = {[WK_CHANGE_EXPONENT] = "is read as a number with an exponent",
+                                                [WK_CHANGE_QUOTES] = "loses its quotes",
+                                                [WK_CHANGE_OFFSET] = "is converted to UTC and loses its offset"};
+
 static void report_change(imp_job *job, wk_change change, const shared_note *note)
 {
-    static const char *const effects[WK_CHANGES] = {[WK_CHANGE_ZEROS] = "loses its trailing zeros",
-                                                    [WK_CHANGE_DIGITS] = "is rounded",
-                                                    [WK_CHANGE_EXPONENT] = "is read as a number with an exponent",
-                                                    [WK_CHANGE_QUOTES] = "loses its quotes",
-                                                    [WK_CHANGE_OFFSET] = "is converted to UTC and loses its offset"};
     const imp_property *p = &note->property;
 
-    op_warn(job->call, change == WK_CHANGE_DIGITS ? OP_WARN_VALUE_ROUNDED : OP_WARN_SPELLING_LOST,
-            "%s %s, since %s.%s is of type %s%s; to keep the text, %s", p->values.changed[change], effects[change],
-            note->type, p->name, st_type_name(p->type), list_others(job, note),
-            p->values.kinds < BIT(WK_CELL_STORED) ? imp_format(job, "name the column %s:string", p->name)
-            : st_type_has_items(p->type)          ? "make it json in a plan (import --plan-out)"
-                                         : "make it a string in a plan (import --plan-out), with \"as_text\": true");
+    op_warn(job->call, OP_WARN_VALUE_CONVERTED, "%s %s, since %s.%s is of type %s%s; to keep the text, add %s",
+            p->values.changed[change], effects[change], note->type, p->name, st_type_name(p->type),
+            list_others(job, note),
+            imp_type_flag(job, note->type, p->name, st_type_has_items(p->type) ? "json" : "string"));
 }
 
 void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property)
@@ -341,10 +393,8 @@ void imp_report_values(imp_job *job, const imp_type *type, const imp_property *p
     }
     if (p->type == ST_STRING && !(p->link && p->link->form > IMP_FORM_ONE))
         report_string(job, type, p);
-    if (p->type == ST_STRING && !job->schema_only && p->values.null_words > p->values.empty)
-        add_column(job, &job->value_notes->null_words, type->name, p);
     for (unsigned i = 0; i < WK_CHANGES; i++)
-        if (changes_of(p) & BIT(i))
+        if (changes_of(p) & BIT(i) && effects[i])
             add_column(job, &job->value_notes->changes[i], type->name, p);
 }
 
@@ -355,32 +405,42 @@ void imp_end_value_report(imp_job *job)
     for (unsigned i = 0; notes && i < WK_CHANGES; i++)
         if (notes->changes[i].type)
             report_change(job, (wk_change)i, &notes->changes[i]);
-    if (notes && notes->null_words.type)
-        op_warn(job->call, OP_WARN_KEPT_AS_TEXT, "%s.%s keeps NULL, NA or \\N as text%s; --null WORD reads it as null",
-                notes->null_words.type, notes->null_words.property.name, list_others(job, &notes->null_words));
     job->value_notes = NULL;
 }
 
-sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type,
-                                const uint8_t **ret_inferred, sluice_error *err)
+/* What the rows after the sample must have in common with it, so that all rows would give the same type and the same doubts. */
+static wk_checks choose_checks(const imp_type *type, const imp_property *p, uint32_t null_words)
+{
+    const imp_digits *digits = &p->values.digits;
+    const bool has_even_zeros = changes_of(p) & BIT(WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) == 1;
+
+    if (!p->is_guessed || p->type == ST_JSON || (type->known && p->type != ST_FLOAT64))
+        return 0;
+    if (p->type == ST_STRING)
+        return null_words && !(p->values.words & null_words & ~WK_WORDS_SURE) ? WK_NO_WORDS : 0;
+    return WK_INFERRED | changes_of(p) | (has_even_zeros ? (wk_checks)digits->decimals << WK_DECIMALS_SHIFT : 0);
+}
+
+sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type, wk_remap *remap,
+                                sluice_error *err)
 {
     const imp_source *source = &job->inference->sources[table->number];
     uint32_t ends = type->edge ? 2 : 0;
-    uint8_t *inferred;
+    wk_checks *inferred;
 
     IMP_NEW(job, inferred, ends + type->property_count + 1);
-    *ret_inferred = inferred;
+    remap->inferred = inferred;
+    remap->null_words = source->null_words;
     for (uint32_t end = 0; end < ends; end++) {
         const st_type_def *node = &job->schema->types[end ? type->to : type->from];
         if (node->key_count == 1 && wk_changes_of(node->properties[node->key[0]].type))
-            inferred[end] = UINT8_MAX; /* endpoints get no notes */
+            inferred[end] = WK_INFERRED | (WK_INFERRED - 1); /* endpoints get no notes */
     }
     for (uint32_t g = 0; g < source->group_count; g++)
-        IMP_EACH (const imp_property, p, source->groups[g]->type->known ? NULL : source->groups[g]->type->properties) {
-            int at = st_type_find_property(type, p->name);
-            /* Any value that the loader accepts as a string, a date or json is natural for that type. */
-            if (at >= 0 && !p->declared && (wk_changes_of(p->type) || st_type_has_items(p->type)))
-                inferred[ends + (uint32_t)at] = (uint8_t)(WK_INFERRED | changes_of(p));
+        IMP_EACH (const imp_property, p, source->groups[g]->type->properties) {
+            const int at = st_type_find_property(type, p->name);
+            if (at >= 0)
+                inferred[ends + (uint32_t)at] = choose_checks(source->groups[g]->type, p, source->null_words);
         }
     return SLUICE_OK;
 }

@@ -4,57 +4,8 @@
  */
 #include "ops/input/import/links.h"
 #include "ops/input/infer/questions.h"
-#include "worker/ingest/padding.h"
-#include <inttypes.h>
 
 #define LOOPS_AT_LEAST 2u
-
-/* ---- keys with spaces around them ---- */
-
-static bool is_text_key(const imp_type *node)
-{
-    return node->key_count > 1 || (node->key_count == 1 && node->key[0]->type == ST_STRING);
-}
-
-/* Does the column hold text by which nodes are identified or found? */
-static bool holds_text_keys(const imp_group *group, const imp_property *property)
-{
-    const imp_link *link = property->link;
-
-    if (property->end >= 0)
-        return group->pairs && is_text_key(group->pairs->ends[property->end]);
-    if (link && link->form <= IMP_FORM_ONE && link->target->implied)
-        return is_text_key(link->target);
-    for (uint32_t i = 0; !group->edge && i < group->type->key_count; i++)
-        if (group->type->key[i] == property)
-            return property->type == ST_STRING;
-    return false;
-}
-
-/* One warning for each type. */
-static sluice_status check_padding(imp_inference *in, const imp_group *group, sluice_error *err)
-{
-    const imp_table *table = group->source->table;
-    char escaped[WK_ESCAPED_ROOM];
-
-    for (uint32_t i = 0; i < table->count && !group->type->has_padded_keys; i++) {
-        const imp_field *field = &group->fields[i];
-        if (!field->first_padded.shown || !field->property || !holds_text_keys(group, field->property))
-            continue;
-        group->type->has_padded_keys = true;
-        const bool may_trim = table->format == WK_FORMAT_CSV && !table->dialect.trim;
-        PF_TRY(imp_add_finding(in, OP_WARN_KEYS_PADDED,
-                               imp_format(in->job,
-                                          "%s:%" PRIu64
-                                          ": column %s: the key %s has spaces around it, so it names another node "
-                                          "than without them; %s",
-                                          table->given.path, field->first_padded.line, table->columns[i].name,
-                                          wk_reveal_padding(field->first_padded.shown, escaped),
-                                          may_trim ? IMP_TRIM_HINT : "remove them in the file"),
-                               err));
-    }
-    return SLUICE_OK;
-}
 
 /* ---- edges that are all loops ---- */
 
@@ -128,8 +79,6 @@ sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
 
     if (job->schema_only)
         return SLUICE_OK;
-    IMP_EACH (const imp_group, group, in->groups)
-        PF_TRY(check_padding(in, group, err));
     IMP_EACH (const imp_type, type, in->types)
         if (type->edge && type->first)
             PF_TRY(check_loops(in, type, err));

@@ -4,6 +4,7 @@
 #include "ops/input/infer/infer.h"
 #include "ops/input/import/again.h"
 #include "ops/input/import/links.h"
+#include "ops/input/import/value_formats.h"
 #include "ops/input/infer/type_list.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
@@ -519,6 +520,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     job->inference = in;
     job->sampled = false;
     imp_keys_clear(job);
+    imp_forget_formats(job);
     PF_TRY(imp_survey(in, err));
     PF_TRY(imp_assign_types(in, false, err));
     PF_TRY(imp_find_nodes(in, err));
@@ -542,6 +544,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(imp_name_links(in, err));
     IMP_EACH (imp_type, type, in->types)
         PF_TRY(imp_find_labels(in, type, NULL, err));
+    PF_TRY(imp_settle_formats(in, err));
     imp_find_missing_elsewhere(in);
     PF_TRY(imp_imply_replaced(in, err));
     PF_TRY(imp_find_edge_keys(in, err));

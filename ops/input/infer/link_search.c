@@ -203,7 +203,7 @@ static sluice_status try_row(imp_inference *in, imp_group *group, sluice_error *
             continue;
         const uint32_t column = imp_column_of(group, trial->property);
         is_open = true;
-        if (imp_has_value(table, column))
+        if (imp_has_value(table, column) && !imp_is_null_in_text(run->job, table, &table->cells[column]))
             PF_TRY(try_cell(run, trial, &table->cells[column], err));
     }
     table->stop = !is_open;

@@ -1,0 +1,206 @@
+/*
+ * How a load by label reads a column, beyond what its heading says (import/value_formats.h). A stated type or a format that is
+ * found becomes part of the field's heading.
+ *
+ * A load remembers nothing. So in a text property that nobody has declared, NULL and \N are null unless it holds such a text.
+ */
+#include "ops/input/bind/binder.h"
+#include "ops/input/import/value_formats.h"
+
+/* `kind` begins with a colon. */
+static void retype_heading(const bind_state *binder, bind_field *field, const char *kind)
+{
+    const char *text = imp_format(binder->job, "%s%s", field->name, kind);
+    const size_t length = strlen(text) > strlen(kind) ? strlen(field->name) : 0;
+
+    field->heading = text;
+    field->parts = wk_heading_split(text + length, strlen(text + length));
+    field->parts.name = (wk_name){text, length};
+}
+
+static wk_column_type find_column_type(const bind_state *binder, uint32_t column)
+{
+    const bind_input *input = binder->input;
+    return imp_find_column_type(binder->job, input->table, column, input->name, input->fields.items[column].name);
+}
+
+sluice_status bind_take_stated_type(bind_state *binder, uint32_t column, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    bind_field *field = &input->fields.items[column];
+    const wk_column_type given = find_column_type(binder, column);
+    const wk_heading kind = wk_heading_split(given.heading, strlen(given.heading));
+    st_type stated;
+
+    if (!wk_heading_type(&kind, &stated) || (field->parts.typed && !given.is_stated))
+        return SLUICE_OK;
+    if (!field->loose && field->type != WK_UNTYPED && !wk_stated_type_fits(stated, field->type))
+        return given.is_stated ? imp_refuse_stated_type(input->table, input->name, field->name, field->type, err)
+                               : SLUICE_OK;
+    retype_heading(binder, field, given.heading);
+    field->is_stated = true;
+    field->needs_binder = field->loose || input->table->format != WK_FORMAT_CSV;
+    field->usual_type = WK_UNTYPED;
+    if (field->loose)
+        field->type = stated;
+    return SLUICE_OK;
+}
+
+sluice_status bind_check_type_items(bind_state *binder, sluice_error *err)
+{
+    imp_job *job = binder->job;
+    bool *used;
+
+    if (!job->options.dialect.stated_types)
+        return SLUICE_OK;
+    PF_TRY(imp_new_type_marks(job, &used, err));
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        for (uint32_t i = 0; i < input->fields.count; i++) {
+            const bind_field *field = &input->fields.items[i];
+            if (field->role != BIND_PROPERTY)
+                continue;
+            const wk_column_type given = imp_find_column_type(job, input->table, i, input->name, field->name);
+            imp_mark_type_item(job, &given, used);
+        }
+    return imp_check_type_items(job, used, err);
+}
+
+/* ---- numbers and dates ---- */
+
+bool bind_keeps_usual_type(const bind_field *field)
+{
+    const st_type usual = field->usual_type;
+
+    if (!field->literal || usual == WK_UNTYPED || usual == ST_JSON || st_type_has_items(usual) || usual >= ST_KINDS)
+        return false;
+    return !bind_is_same_kind(usual, imp_values_type(&field->values));
+}
+
+static bool is_unique_or_key(const bind_state *binder, const char *name)
+{
+    for (const st_rule *rule = binder->base->rules; rule < binder->base->rules + binder->base->rule_count; rule++)
+        for (uint32_t i = 0; st_rule_is_constraint(rule) && i < rule->count; i++)
+            if (strcmp(rule->properties[i], name) == 0 && st_scopes_shared(&rule->scope, &binder->input->source->scope))
+                return true;
+    return false;
+}
+
+/* Has a user written the file, rather than a scan or an export? */
+static bool is_foreign_csv(const bind_input *input)
+{
+    return input->table->format == WK_FORMAT_CSV && !input->from_scan && !input->as_stored &&
+           !input->table->given.is_exported;
+}
+
+sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    bind_field *field = &input->fields.items[column];
+    const wk_column_type given = find_column_type(binder, column);
+    const st_type stored = field->type != WK_UNTYPED ? field->type : field->usual_type;
+
+    if (!is_foreign_csv(input) || field->parts.typed || stored == ST_STRING || binder->mode == CO_LOAD_DELETE ||
+        is_unique_or_key(binder, field->name) || (field->unread && !given.is_found))
+        return SLUICE_OK;
+    const imp_spelling found = given.is_found ? imp_recall_spelling(binder->job, &given)
+                                              : imp_find_spelling(binder->job, input->table, &field->values);
+    if (found.is_doubtful) {
+        const char *hint,
+            *text = imp_ask_of_spelling(binder->job, input->name, field->name, &field->values, &found, &hint);
+        return imp_fail(input->table, field->values.untyped.line, SLUICE_INPUT_SYNTAX, hint, err, "%s", text);
+    }
+    if (!imp_spelling_converts(&found, stored) &&
+        (stored != WK_UNTYPED ||
+         (!imp_spelling_converts(&found, ST_DATE) && !imp_spelling_converts(&found, ST_FLOAT64))))
+        return SLUICE_OK;
+    const st_type own = imp_respell_values(&field->values, &found.spelling);
+    if (field->type == WK_UNTYPED)
+        field->type = own;
+    retype_heading(binder, field, imp_format(binder->job, ":%s%s", st_type_name(field->type), found.options));
+    field->is_respelled = true;
+    field->needs_binder |= field->loose || !given.is_found;
+    return SLUICE_OK;
+}
+
+/* ---- words for null ---- */
+
+static sluice_status find_word(void *context, st_element row, st_datum value, sluice_error *err)
+{
+    bool *is_found = context;
+    const st_datum text = st_canonical_content(value);
+
+    (void)row, (void)err;
+    *is_found = st_canonical_is_string(st_canonical_kind(value)) && wk_is_sure_null(text.bytes, text.length);
+    return *is_found ? SLUICE_CANCELLED : SLUICE_OK; /* which ends the scan */
+}
+
+static sluice_status find_stored_word(bind_state *binder, const char *name, bool *ret_found, sluice_error *err)
+{
+    const st_source *source = binder->input->source;
+    const st_rule rule = {.kind = ST_RULE_UNIQUE, .scope = source->scope, .properties = &name, .count = 1};
+    const uint64_t question = bind_question(BIND_HAS_NULL_WORD, (uintptr_t)source, pf_xxh64_of(name, strlen(name)));
+    const size_t known = pf_number_map_find(&binder->facts, question);
+
+    *ret_found = known == 1;
+    if (known != PF_NO_POSITION)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < source->part_count && !*ret_found; i++) {
+        st_table_reader *reader = NULL;
+        PF_TRY(imp_check_in(binder->job, err));
+        PF_TRY(st_table_reader_get(binder->snapshot, source->parts[i].type->table, &reader, err));
+        const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, find_word, ret_found, err);
+        if (!*ret_found)
+            PF_TRY(status);
+    }
+    return pf_number_map_add(&binder->facts, question, *ret_found, err);
+}
+
+sluice_status bind_choose_null_words(bind_state *binder, uint32_t column, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    bind_field *field = &input->fields.items[column];
+    bool has_word = false;
+
+    if (!is_foreign_csv(input) || field->type != ST_STRING || field->parts.typed ||
+        is_unique_or_key(binder, field->name))
+        return SLUICE_OK;
+    field->reads_null_words =
+        input->table->dialect.null_words || strstr(find_column_type(binder, column).heading, "{null:words}");
+    if (field->reads_null_words || !field->loose || field->values.sure_nulls == 0)
+        return SLUICE_OK;
+    PF_TRY(find_stored_word(binder, field->name, &has_word, err));
+    field->reads_null_words = !has_word;
+    field->needs_binder |= !has_word;
+    return SLUICE_OK;
+}
+
+/* ---- doubts ---- */
+
+static void warn(const bind_state *binder, imp_finding_note doubt)
+{
+    if (doubt.text)
+        op_warn(binder->job->call, doubt.code, "warning: %s", doubt.text);
+}
+
+void bind_doubt_values(const bind_state *binder)
+{
+    const bind_input *input = binder->input;
+    const bind_field *end = input->fields.items + input->fields.count;
+    uint32_t words = 0;
+
+    if (input->from_scan || input->as_stored || input->table->given.is_exported || input->only ||
+        binder->mode == CO_LOAD_DELETE)
+        return;
+    for (const bind_field *field = input->fields.items; field < end; field++)
+        if (field->role == BIND_PROPERTY && field->type != ST_STRING)
+            words |= field->values.words & ~(WK_WORD_BLANK | WK_WORDS_SURE);
+    for (const bind_field *field = input->fields.items; field < end; field++) {
+        if (field->role != BIND_PROPERTY || !field->loose || (field->parts.typed && !field->is_respelled))
+            continue;
+        if (field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64))
+            warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, field->stored_type));
+        else if (field->type == ST_STRING && !field->has_stored_values)
+            warn(binder,
+                 imp_doubt_words(binder->job, input->table, input->name, field->name, field->values.words & words));
+    }
+}

@@ -1,0 +1,342 @@
+/* See value_formats.h. */
+#include "ops/input/import/value_formats.h"
+
+#include "ops/input/import/recall.h"
+#include "ops/input/import/record.h"
+#include "store/labels/declared.h"
+#include "store/labels/source.h"
+
+#define BIT(n)        (1u << (n))
+#define EXAMINED_ROWS 10000u /* that must have quotes around every field */
+
+/* ---- --type ---- */
+
+wk_column_type imp_find_column_type(imp_job *job, const imp_table *table, uint32_t column, const char *type,
+                                    const char *property)
+{
+    const wk_dialect *dialect = &table->dialect;
+
+    if (!dialect->stated_types && !dialect->column_types)
+        return (wk_column_type){0};
+    const wk_name name = imp_heading_of(table, column).name;
+    const wk_column_type of_column =
+        wk_find_column_type(dialect, type, imp_format(job, "%.*s", (int)name.length, name.text));
+    const wk_column_type of_property = wk_find_column_type(dialect, type, property);
+    return of_column.is_stated || !of_property.item.text ? of_column : of_property;
+}
+
+const char *imp_type_flag(imp_job *job, const char *type, const char *column, const char *kind)
+{
+    char word[PF_WORD_BYTES];
+    const int length = (int)strlen(type) - (type[0] == '[');
+    const int start = (int)strspn(type, "[:");
+
+    return imp_format(job, "--type %s",
+                      pf_word(word, imp_format(job, "%.*s.%s=%s", length - start, type + start, column, kind)));
+}
+
+sluice_status imp_refuse_stated_type(const imp_table *table, const char *type, const char *property, st_type stored,
+                                     sluice_error *err)
+{
+    return imp_fail(table, 0, SLUICE_CONSTRAINT_TYPE, "change the property's type first", err,
+                    "--type: %s.%s has the type %s", type, property, st_type_name(stored));
+}
+
+sluice_status imp_new_type_marks(imp_job *job, bool **ret_used, sluice_error *err)
+{
+    IMP_NEW(job, *ret_used, imp_option(job, "type")->number + 1);
+    return SLUICE_OK;
+}
+
+void imp_mark_type_item(const imp_job *job, const wk_column_type *given, bool *used)
+{
+    const op_value *items = imp_option(job, "type");
+
+    for (uint64_t i = 0; given->is_stated && i < items->number; i++)
+        used[i] |= imp_equals(given->item, items->items[i]);
+}
+
+sluice_status imp_check_type_items(const imp_job *job, const bool *used, sluice_error *err)
+{
+    const op_value *items = imp_option(job, "type");
+
+    for (uint64_t i = 0; i < items->number; i++)
+        if (!used[i])
+            return pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
+                                   "--type %s: no input has this type and column", items->items[i]);
+    return SLUICE_OK;
+}
+
+const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
+{
+    const size_t name = (size_t)(strrchr(item, '=') - item) + 1;
+    const char *all = item;
+
+    for (const char *at = items; at; at = at[0] ? at + 1 : NULL) {
+        const wk_name own = {at, strcspn(at, "\n")};
+        if (imp_equals(own, item))
+            return items;
+        if (strncmp(at, item, name) != 0)
+            all = imp_format(job, "%s\n%.*s", all, (int)own.length, own.text);
+        at += own.length;
+    }
+    return all;
+}
+
+/* ---- types that nobody has declared ---- */
+
+bool imp_was_inferred(const imp_job *job, const st_type_def *type)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    for (size_t i = 0; type && record && i < record->readings.count; i++) {
+        const imp_reading *reading = &record->readings.items[i];
+        const bool has_filled = (reading->type && strcmp(reading->type->name, type->name) == 0) ||
+                                imp_stored_types_have(&reading->filled, type->name) ||
+                                imp_stored_types_have(&reading->implied, type->name);
+        if (has_filled && !reading->has_declared_types)
+            return true;
+    }
+    return false;
+}
+
+/* An export writes no leading zeros, so somebody has edited such a value. */
+wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type)
+{
+    if (job->exported)
+        return WK_CODES_REFUSED;
+    return imp_was_inferred(job, type) ? WK_CODES_NEED_TYPE : WK_CODES_CONVERTED;
+}
+
+sluice_status imp_guard_load(imp_job *job, sluice_error *err)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+    bool *used;
+
+    if (!job->base)
+        return SLUICE_OK;
+    PF_TRY(imp_new_type_marks(job, &used, err));
+    for (co_load_input *input = inputs; input < inputs + job->options.input_count; input++) {
+        const char *name = imp_without_type_prefix(input->type);
+        const st_type_def *type = st_schema_find(job->base, name + (name[0] == ':'));
+        input->remap.codes = input->is_exported ? WK_CODES_REFUSED : imp_choose_codes(job, type);
+        for (uint32_t i = 0; type && i < type->property_count; i++) {
+            const wk_column_type given = wk_find_column_type(&job->options.dialect, name, type->properties[i].name);
+            imp_mark_type_item(job, &given, used);
+        }
+    }
+    return job->base->open ? SLUICE_OK : imp_check_type_items(job, used, err); /* otherwise the binder checks them */
+}
+
+/* ---- spellings ---- */
+
+const wk_spelling imp_spellings_of_marks[IMP_MARKS] = {
+    [IMP_DECIMAL_COMMA] = {.decimal_comma = true}, [IMP_THOUSANDS_COMMA] = {.thousands = true}};
+
+/* A year of two digits does not tell its century, or even which part it is. */
+static imp_spelling find_date_format(imp_job *job, const imp_values *values)
+{
+    const uint64_t formats = ~values->unfit_dates;
+    const char *format = wk_first_date_format(formats);
+    const bool is_alone = __builtin_popcountll(formats) == 1;
+
+    if (strstr(format, "%y"))
+        return (imp_spelling){0};
+    return (imp_spelling){imp_format(job, strchr(format, ',') ? "{format:'%s'}" : "{format:%s}", format),
+                          {.date_format = format},
+                          .is_doubtful = !is_alone && values->dates_differ,
+                          .is_settled = is_alone};
+}
+
+/* Between commas, a comma is never a decimal mark. Only between semicolons may a point be something else. */
+static imp_spelling find_marks(const imp_table *table, const imp_values *values)
+{
+    const bool has_comma = imp_marks_fit(values, IMP_DECIMAL_COMMA) && table->dialect.delimiter != ',';
+    const bool has_point = imp_marks_fit(values, IMP_THOUSANDS_COMMA);
+    const bool is_doubtful = has_comma && has_point && values->has_marks;
+
+    if (!values->has_other_spelling && table->dialect.delimiter == ';' && has_point && values->has_marks)
+        return (imp_spelling){"{}", .is_doubtful = is_doubtful, .is_settled = !is_doubtful};
+    if (!values->has_other_spelling || (!has_comma && !has_point))
+        return (imp_spelling){0};
+    return (imp_spelling){has_comma ? "{decimal:comma}" : "{thousands:comma}",
+                          imp_spellings_of_marks[has_comma ? IMP_DECIMAL_COMMA : IMP_THOUSANDS_COMMA], is_doubtful,
+                          .is_settled = has_comma != has_point};
+}
+
+imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values)
+{
+    const wk_spelling *stated = &table->dialect.spelling;
+
+    if (table->format != WK_FORMAT_CSV || values->kinds >= BIT(WK_CELL_STORED) || values->has_word)
+        return (imp_spelling){0};
+    if (values->has_other_spelling && ~values->unfit_dates)
+        return stated->date_format ? (imp_spelling){0} : find_date_format(job, values);
+    return stated->decimal_comma ? (imp_spelling){0} : find_marks(table, values);
+}
+
+imp_spelling imp_recall_spelling(imp_job *job, const wk_column_type *found)
+{
+    const wk_heading kind = wk_heading_split(found->heading, strlen(found->heading));
+    imp_spelling recalled = {imp_format(job, "%s", found->heading + 1), .is_settled = true};
+    wk_target target = {0};
+
+    if (!wk_heading_style(kind, strstr(found->heading, "{format:") ? ST_DATE : ST_FLOAT64, &target))
+        recalled.spelling = target.spelling;
+    if (recalled.spelling.date_format)
+        recalled.spelling.date_format = imp_format(job, "%s", target.format);
+    free(target.format);
+    return recalled;
+}
+
+bool imp_spelling_converts(const imp_spelling *found, st_type type)
+{
+    return wk_spelling_applies(&found->spelling, st_type_is_number(type) ? ST_FLOAT64 : type);
+}
+
+st_type imp_respell_values(imp_values *values, const wk_spelling *spelling)
+{
+    const imp_marks marks = spelling->decimal_comma ? IMP_DECIMAL_COMMA : IMP_THOUSANDS_COMMA;
+
+    if (spelling->date_format) {
+        const bool has_time =
+            strstr(spelling->date_format, "%M") || values->unnatural == ~(BIT(ST_TIMESTAMP) | BIT(ST_STRING));
+        values->unnatural = ~(BIT(ST_TIMESTAMP) | (has_time ? 0 : BIT(ST_DATE)));
+    } else if (!spelling->decimal_comma && !spelling->thousands) {
+        return imp_values_type(values);
+    } else if (imp_marks_fit(values, marks)) {
+        values->unnatural = values->marked[marks].unnatural;
+        values->digits = values->marked[marks].digits;
+    } else {
+        return ST_FLOAT64;
+    }
+    values->impossible = values->unnatural;
+    values->typed = values->count - values->null_words;
+    values->untyped = (imp_example){0};
+    return values->unnatural ? imp_values_type(values) : ST_FLOAT64;
+}
+
+const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *column, const imp_values *values,
+                                const imp_spelling *found, const char **ret_hint)
+{
+    const char *as_text = imp_type_flag(job, type, column, "string");
+
+    if (found->spelling.date_format) {
+        *ret_hint = imp_format(job, "%s; %s keeps the text", wk_date_formats_hint(~values->unfit_dates), as_text);
+        return imp_format(job, "column %s: all dates, such as %s, may begin with the day or with the month", column,
+                          values->untyped.shown);
+    }
+    if (values->has_other_spelling) {
+        *ret_hint = imp_format(job, "for a decimal comma, add --decimal-comma; for thousands, add %s",
+                               imp_type_flag(job, type, column, "float64{thousands:comma}"));
+        return imp_format(job, "column %s: the comma in %s may be decimal, or separate thousands", column,
+                          values->untyped.shown);
+    }
+    *ret_hint = imp_format(job, "for thousands, add --decimal-comma; for a decimal point, add %s",
+                           imp_type_flag(job, type, column, "float64"));
+    return imp_format(job, "column %s: three digits follow each point, so it may be decimal, or separate thousands",
+                      column);
+}
+
+/* ---- doubts ---- */
+
+imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
+                                  st_type stored)
+{
+    const imp_digits *digits = &values->digits;
+    const bool is_list = values->kinds & BIT(WK_CELL_LIST);
+    op_warning code = OP_WARN_VALUE_ROUNDED;
+    const char *cause;
+    wk_change change;
+
+    if (digits->changes & BIT(change = WK_CHANGE_DIGITS)) {
+        cause = "has more digits than a float holds";
+    } else if (digits->changes & BIT(change = WK_CHANGE_SHORTENED) && !digits->has_fraction && stored != ST_FLOAT64) {
+        cause = "looks like an integer that a spreadsheet has rounded";
+    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) > 1) {
+        cause = "loses its trailing zeros as a float, although other values have more or fewer decimals";
+        code = OP_WARN_SPELLING_LOST;
+    } else {
+        return (imp_finding_note){0};
+    }
+    const char *as_text = imp_type_flag(job, type, column, is_list ? "json" : "string");
+    const char *as_floats = imp_type_flag(job, type, column, is_list ? "list<float64>" : "float64");
+    return (imp_finding_note){
+        code, imp_format(job, "%s %s; if %s.%s holds floats, add %s%s", values->changed[change], cause, type, column,
+                         as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
+}
+
+imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                 uint32_t words)
+{
+    char quoted[PF_WORD_BYTES];
+
+    if (!words)
+        return (imp_finding_note){0};
+    const char *word = wk_first_null_word(words), *flags = "";
+    for (const char *at = table->dialect.null_token; at; at = at[0] ? at + 1 : NULL) { /* the flag replaces them */
+        const int length = (int)strcspn(at, "\n");
+        flags = imp_format(job, "%s --null %s", flags, pf_word(quoted, imp_format(job, "%.*s", length, at)));
+        at += length;
+    }
+    return (imp_finding_note){OP_WARN_WORD_AS_NULL,
+                              imp_format(job,
+                                         "%s: column %s: %s is read as text, but as null in other columns; if it is "
+                                         "null, add%s --null %s, and otherwise %s",
+                                         table->given.path, column, word, flags, pf_word(quoted, word),
+                                         imp_type_flag(job, type, column, "string"))};
+}
+
+/* ---- files that quote every field ---- */
+
+static sluice_status find_bare_field(void *context, imp_table *table, sluice_error *err)
+{
+    bool *has_bare = context;
+
+    (void)err;
+    for (uint32_t i = 0; i < table->count && !table->fault; i++)
+        *has_bare |= table->cells[i].kind != WK_CELL_QUOTED;
+    table->stop = *has_bare;
+    return SLUICE_OK;
+}
+
+/* An error in these rows recurs when they are loaded, in its proper order among the others. */
+static bool quotes_every_field(imp_job *job, imp_table *table)
+{
+    const bool is_from_apoc =
+        imp_column_find(table, "_id", 0) != IMP_NONE && imp_column_find(table, "_labels", 0) != IMP_NONE;
+    bool has_bare = false;
+    char first = 0;
+
+    if (table->dialect.no_quote || table->input.source.size <= table->input.mark ||
+        wk_source_read(&table->input.source, table->input.mark, &first, 1, NULL) != SLUICE_OK ||
+        first != table->dialect.quote)
+        return false;
+    const imp_scan scan = {job, table, EXAMINED_ROWS, find_bare_field, &has_bare, .with_malformed = true};
+    return is_from_apoc || (imp_scan_run(&scan, NULL) == SLUICE_OK && !has_bare && table->row > 0);
+}
+
+/* Does the table fill types that are new, or a label whose properties nobody has declared? */
+static bool has_undeclared_target(const imp_job *job, const imp_table *table)
+{
+    const char *name = table->given.type[0] ? table->given.type : table->stem;
+    const st_type_def *type = job->base ? st_schema_find(job->base, imp_without_type_prefix(name)) : NULL;
+    imp_layout layout = {.labels = {IMP_NONE, IMP_NONE}, .kind = IMP_NONE};
+
+    if (!job->base)
+        return !job->schema_only;
+    if (imp_recalled_reading(job, table) || imp_option(job, "tables")->given || (type && st_type_is_declared(type)))
+        return false;
+    if (job->schema_only)
+        return job->base->open && (type || imp_is_label_name(name) || !imp_evolves(job));
+    imp_find_layout(job, table, &layout);
+    return table->given.type[0] || (layout.labels[0] == IMP_NONE && layout.labels[1] == IMP_NONE);
+}
+
+void imp_find_quoted_nulls(imp_job *job, imp_table *table)
+{
+    if (table->format != WK_FORMAT_CSV || table->dialect.quoted_nulls || job->entries || job->exported)
+        return;
+    if (table->dialect.null_words || has_undeclared_target(job, table))
+        table->dialect.quoted_nulls = quotes_every_field(job, table);
+}

@@ -1,0 +1,86 @@
+/*
+ * How the cells of a column are read, beyond what its heading says. An import and a load by label decide that alike, from the
+ * facts that the survey has collected about all its values (imp_values).
+ *
+ *   | the values                                        | the column                                  |
+ *   | all fit one spelling of numbers or dates          | is read in it                               |
+ *   | fit several, and those give different values      | raises a question                           |
+ *   | become floats that may unite different texts      | raises a doubt                              |
+ *   | are text, with a word that is null in other ones  | raises a doubt                              |
+ *
+ * None of this applies to a column whose type is stated. The callers never convert a key, or a property that holds text.
+ */
+#ifndef OPS_INPUT_IMPORT_VALUE_FORMATS_H
+#define OPS_INPUT_IMPORT_VALUE_FORMATS_H
+
+#include "ops/input/import/survey.h"
+#include "worker/ingest/column_types.h"
+
+/* ---- --type ---- */
+
+/* For a column that fills this property. It may go by either name. */
+wk_column_type imp_find_column_type(imp_job *job, const imp_table *table, uint32_t column, const char *type,
+                                    const char *property);
+const char *imp_type_flag(imp_job *job, const char *type, const char *column, const char *kind); /* for a shell */
+sluice_status imp_refuse_stated_type(const imp_table *table, const char *type, const char *property, st_type stored,
+                                     sluice_error *err);
+/* `used` has a flag for each item of --type. */
+sluice_status imp_new_type_marks(imp_job *job, bool **ret_used, sluice_error *err);
+void imp_mark_type_item(const imp_job *job, const wk_column_type *given, bool *used);
+sluice_status imp_check_type_items(const imp_job *job, const bool *used, sluice_error *err);
+/* The items, which may be NULL, with one more in front, in place of any for the same column. */
+const char *imp_put_type_item(imp_job *job, const char *items, const char *item);
+
+/* ---- types that nobody has declared ---- */
+
+/* Has an import chosen the types of its properties? The record shows that. `type` may be NULL. */
+bool imp_was_inferred(const imp_job *job, const st_type_def *type);
+wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
+/* For a load, before its tables are opened: sets that for each input, and refuses an item of --type that fits none. */
+sluice_status imp_guard_load(imp_job *job, sluice_error *err);
+
+/* ---- spellings ---- */
+
+extern const wk_spelling imp_spellings_of_marks[IMP_MARKS];
+
+static inline bool imp_marks_fit(const imp_values *values, imp_marks marks)
+{
+    return ~values->marked[marks].unnatural & (1u << ST_INT64 | 1u << ST_UINT64 | 1u << ST_FLOAT64);
+}
+
+typedef struct imp_spelling {
+    const char *options; /* of a heading, in braces; NULL: none was found */
+    wk_spelling spelling;
+    bool is_doubtful; /* another fits too, and gives other values */
+    bool is_settled;  /* no other fits, so later files can rely on it */
+} imp_spelling;
+
+imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values);
+imp_spelling imp_recall_spelling(imp_job *job, const wk_column_type *found); /* which has only options */
+bool imp_spelling_converts(const imp_spelling *found, st_type type);
+/* Returns their type in that spelling. They become the values as it reads them, unless some do not fit. */
+st_type imp_respell_values(imp_values *values, const wk_spelling *spelling);
+/* The text and the hint of the question that a doubtful spelling raises. */
+const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *column, const imp_values *values,
+                                const imp_spelling *found, const char **ret_hint);
+
+/* ---- doubts. Their text is NULL if there is none. ---- */
+
+/* Of values that become floats. `stored`: the type of the property, or WK_UNTYPED if it is new. */
+imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
+                                  st_type stored);
+/* Of a column of text that has some of the `words` that are null elsewhere in its file. */
+imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                 uint32_t words);
+
+/* ---- files that quote every field ---- */
+
+/* Such a file cannot write a bare null, so this sets quoted_nulls, unless the graph has read such files otherwise. */
+void imp_find_quoted_nulls(imp_job *job, imp_table *table);
+
+/* ---- infer/column_formats.c ---- */
+
+void imp_forget_formats(imp_job *job); /* that an earlier round of inference has found */
+sluice_status imp_settle_formats(imp_inference *in, sluice_error *err);
+
+#endif

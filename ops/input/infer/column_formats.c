@@ -1,0 +1,258 @@
+/*
+ * The step of inference that settles how each column is read (import/value_formats.h). It follows the choice of keys and links,
+ * whose text is never converted.
+ *
+ * Its results are the options of the plan's headings, and the dialect of each table, which the record keeps. Every round starts
+ * from the dialect that the table was opened with, so the guess of a sample is never taken for a remembered format.
+ */
+#include "ops/input/import/value_formats.h"
+#include "ops/input/infer/questions.h"
+#include "store/schema/grow.h"
+
+/* ---- properties ---- */
+
+static const st_property *find_stored(const imp_job *job, const imp_type *type, const imp_property *property,
+                                      const st_type_def **ret_type)
+{
+    *ret_type = type->edge && !type->known ? imp_stored_edges(job, type->name) : type->known;
+    const int at = *ret_type ? st_type_find_property(*ret_type, property->name) : -1;
+    return at < 0 ? NULL : &(*ret_type)->properties[at];
+}
+
+static bool is_key(const imp_job *job, const imp_type *type, const imp_property *property)
+{
+    const st_type_def *home;
+    const st_property *stored = find_stored(job, type, property, &home);
+
+    for (uint32_t i = 0; i < type->key_count; i++)
+        if (type->key[i] == property)
+            return true;
+    return property->end >= 0 || (stored && st_type_key_has(home, (uint32_t)(stored - home->properties)));
+}
+
+static bool is_linked(const imp_inference *in, const imp_type *type, const imp_property *property)
+{
+    IMP_EACH (const imp_link, link, in->links)
+        if (link->target == type && link->column && strcmp(link->column, property->name) == 0)
+            return true;
+    return property->link != NULL;
+}
+
+/* Later rows may dispel a doubt, so only all of them can make an import fail. */
+static sluice_status add_doubt(imp_inference *in, imp_finding_note doubt, sluice_error *err)
+{
+    if (!doubt.text)
+        return SLUICE_OK;
+    if (op_refuses(in->job->call, doubt.code))
+        PF_TRY(imp_need_all_rows(in->job, err));
+    return imp_add_finding(in, doubt.code, doubt.text, err);
+}
+
+static sluice_status check_digits(imp_inference *in, const imp_type *type, const imp_property *property,
+                                  const st_property *stored, sluice_error *err)
+{
+    const st_type of = st_type_has_items(property->type) ? st_type_item(property->type) : property->type;
+    const bool may_widen = stored && imp_evolves(in->job) && stored->type >= ST_INT32 && stored->type <= ST_UINT64 &&
+                           imp_values_type(&property->values) == ST_FLOAT64;
+
+    if (property->declared || !(may_widen || (of == ST_FLOAT64 && property->is_guessed)))
+        return SLUICE_OK;
+    return add_doubt(
+        in,
+        imp_doubt_digits(in->job, type->name, property->name, &property->values, stored ? stored->type : WK_UNTYPED),
+        err);
+}
+
+/* ---- columns ---- */
+
+static void remember(imp_job *job, imp_table *table, const imp_property *property, const char *options)
+{
+    table->dialect.column_types =
+        imp_put_type_item(job, table->dialect.column_types, imp_format(job, ".%s=%s", property->name, options));
+}
+
+static st_type find_stated_type(const wk_column_type *given)
+{
+    const wk_heading kind = wk_heading_split(given->heading, strlen(given->heading));
+    st_type type = WK_UNTYPED;
+
+    (void)wk_heading_type(&kind, &type);
+    return type;
+}
+
+/* Decides by the first column that fills the property. */
+static sluice_status settle_property(imp_inference *in, const imp_group *group, uint32_t column, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const imp_table *table = group->source->table;
+    const imp_type *type = group->type;
+    imp_property *property = group->fields[column].property;
+    const st_type_def *home;
+    const st_property *stored = find_stored(job, type, property, &home);
+    const wk_column_type given = imp_find_column_type(job, table, column, type->name, property->name);
+    imp_spelling *found;
+
+    IMP_NEW(job, found, 1);
+    property->spelling = found;
+    property->is_guessed =
+        !property->declared && (!stored || st_property_is_inferred(stored) || imp_was_inferred(job, home));
+    if (given.is_stated && stored && !wk_stated_type_fits(find_stated_type(&given), stored->type))
+        return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
+    if (property->declared || job->schema_only || !imp_is_stored(property))
+        return check_digits(in, type, property, stored, err);
+    *found =
+        stored && given.is_found ? imp_recall_spelling(job, &given) : imp_find_spelling(job, table, &property->values);
+    const bool is_stored_text = stored && stored->type == ST_STRING && !type->known;
+    if (is_key(job, type, property) || is_linked(in, type, property) || is_stored_text || property->type == ST_STRING) {
+        if ((!stored || is_stored_text) && found->options && property->values.has_other_spelling)
+            property->type = ST_STRING;
+        *found = (imp_spelling){0};
+    }
+    if (found->options && !found->is_settled) /* later rows may tell the formats apart */
+        PF_TRY(imp_need_all_rows(job, err));
+    if (found->is_doubtful) {
+        const char *hint, *text = imp_ask_of_spelling(job, type->name, property->name, &property->values, found, &hint);
+        return imp_ask(job, table, property->values.untyped.line, SLUICE_INPUT_SYNTAX, hint, err, "%s", text);
+    }
+    if (imp_spelling_converts(found, property->type))
+        (void)imp_respell_values(&property->values, &found->spelling);
+    return check_digits(in, type, property, stored, err);
+}
+
+static void apply_spelling(imp_job *job, imp_table *table, imp_field *field)
+{
+    const imp_property *property = field->property;
+    const imp_spelling *found = property->spelling;
+
+    if (!found->options || table->format != WK_FORMAT_CSV || field->suffix[0] || property->type == ST_STRING)
+        return;
+    if (found->is_settled)
+        remember(job, table, property, found->options);
+    if (!imp_spelling_converts(found, property->type))
+        return;
+    field->spelling = &found->spelling;
+    field->suffix = imp_format(job, ":%s%s", st_type_name(property->type), found->options);
+}
+
+/* ---- words for null ---- */
+
+static bool has_only_new_types(const imp_job *job, const imp_source *source)
+{
+    for (uint32_t i = 0; i < source->group_count; i++) {
+        const imp_type *type = source->groups[i]->type;
+        if (type->known || (type->edge && imp_stored_edges(job, type->name)))
+            return false;
+    }
+    return true;
+}
+
+/* Of a column of text that is no key. A property that is added to an older type needs an option of its own. */
+static void apply_null_words(imp_job *job, const imp_group *group, uint32_t column)
+{
+    static const char option[] = "{null:words}";
+    imp_table *table = group->source->table;
+    imp_field *field = &group->fields[column];
+    imp_property *property = field->property;
+    const st_type_def *home;
+
+    if (property->declared) {
+        if (table->dialect.null_words && !field->suffix[0])
+            field->suffix = ":string"; /* it keeps those words */
+        return;
+    }
+    const wk_column_type given = imp_find_column_type(job, table, column, group->type->name, property->name);
+    const bool has_option = !table->dialect.null_words &&
+                            (strstr(given.heading, option) || !find_stored(job, group->type, property, &home));
+    if (has_option) {
+        field->suffix = imp_format(job, ":string%s", option);
+        remember(job, table, property, option);
+    }
+    field->reads_null_words = has_option || table->dialect.null_words;
+    if (!field->reads_null_words)
+        return;
+    property->values.count -= field->values.sure_nulls;
+    property->values.null_words -= field->values.sure_nulls;
+}
+
+static uint32_t list_null_words(const imp_source *source)
+{
+    uint32_t words = 0;
+
+    for (uint32_t g = 0; g < source->group_count; g++)
+        for (uint32_t i = 0; i < source->table->count; i++) {
+            const imp_field *field = &source->groups[g]->fields[i];
+            if (field->property && field->property->type != ST_STRING)
+                words |= field->values.words;
+            else if (field->reads_null_words)
+                words |= field->values.words & WK_WORDS_SURE;
+        }
+    return words & ~WK_WORD_BLANK;
+}
+
+static sluice_status check_null_words(imp_inference *in, const imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        const imp_field *field = &group->fields[i];
+        const imp_property *property = field->property;
+        if (!property || property->declared || property->type != ST_STRING ||
+            !(field->reads_null_words || table->dialect.null_words))
+            continue;
+        const uint32_t words =
+            field->values.words & group->source->null_words & ~(field->reads_null_words ? WK_WORDS_SURE : 0);
+        const char *name = property->end >= 0 ? table->columns[i].name : property->name;
+        PF_TRY(add_doubt(in, imp_doubt_words(in->job, table, group->type->name, name, words), err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- the step ---- */
+
+static sluice_status settle_group(imp_inference *in, const imp_group *group, bool *used, sluice_error *err)
+{
+    imp_job *job = in->job;
+    imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        imp_field *field = &group->fields[i];
+        if (!field->property)
+            continue;
+        const wk_column_type given = imp_find_column_type(job, table, i, group->type->name, field->property->name);
+        imp_mark_type_item(job, &given, used);
+        if (!field->property->spelling)
+            PF_TRY(settle_property(in, group, i, err));
+        apply_spelling(job, table, field);
+        if (table->format == WK_FORMAT_CSV && !job->schema_only && field->property->type == ST_STRING &&
+            imp_is_stored(field->property) && !is_key(job, group->type, field->property))
+            apply_null_words(job, group, i);
+    }
+    return SLUICE_OK;
+}
+
+void imp_forget_formats(imp_job *job)
+{
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const wk_dialect opened = co_load_dialect(&job->options, &table->given);
+        table->dialect.null_words = opened.null_words;
+        table->dialect.column_types = opened.column_types;
+    }
+}
+
+sluice_status imp_settle_formats(imp_inference *in, sluice_error *err)
+{
+    imp_job *job = in->job;
+    bool *used;
+
+    PF_TRY(imp_new_type_marks(job, &used, err));
+    for (imp_source *source = in->sources; source < in->sources + job->table_count; source++) {
+        source->table->dialect.null_words |=
+            source->table->format == WK_FORMAT_CSV && !job->schema_only && has_only_new_types(job, source);
+        for (uint32_t g = 0; g < source->group_count; g++)
+            PF_TRY(settle_group(in, source->groups[g], used, err));
+        source->null_words = list_null_words(source);
+        for (uint32_t g = 0; g < source->group_count; g++)
+            PF_TRY(check_null_words(in, source->groups[g], err));
+    }
+    return imp_check_type_items(job, used, err);
+}

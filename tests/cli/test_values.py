@@ -1,0 +1,208 @@
+#!/usr/bin/env python3
+"""A column has one type, and no conversion that nobody has stated makes different values equal."""
+
+import datetime
+import json
+from typing import Any
+
+import pandas
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+
+import sluice  # noqa: E402
+
+LAST, FIRST = datetime.date(2026, 1, 31), datetime.date(2026, 2, 1)
+READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, and their values
+    (";", ["10,5", "9"], [10.5, 9.0]),
+    (";", ["1.234,5", "12"], [1234.5, 12.0]),
+    (";", ["1.012.000", "1.250"], [1012000, 1250]),
+    (";", ["1 234", "12"], [1234, 12]),
+    (";", ["1.251", "0.5"], [1.251, 0.5]),
+    (",", ["1.251", "980"], [1.251, 980.0]),
+    (",", ['"1,234"', "12"], [1234, 12]),
+    (",", ['"1,2"', '"3,4"'], ["1,2", "3,4"]),
+    (",", ["31/01/2026", "01/02/2026"], [LAST, FIRST]),
+    (",", ["1/31/2026", "2/1/2026"], [LAST, FIRST]),
+    (",", ["31 Jan 2026", "1 Feb 2026"], [LAST, FIRST]),
+    (",", ["31/01/26", "01/02/26"], ["31/01/26", "01/02/26"]),
+    (",", ["40 ", " 9"], [40, 9]),
+    (",", ["a ", "b"], ["a ", "b"]),
+    (",", ["40", "#N/A", "-", "None", "#DIV/0!"], [40, None, None, None, None]),
+    (",", ["NULL", "\\N", '"NULL"', "NA", "x"], [None, None, "NULL", "NA", "x"]),
+    (",", ["Up", "42"], ["Up", "42"]),
+    (",", ["02134", "10115"], ["02134", "10115"]),
+    (",", ["47.30", "1.25"], [47.3, 1.25]),
+]
+REFUSED = [  # the delimiter, the cells, and the cause
+    (",", ["1.1", "1.10"], "trailing zeros"),
+    (",", ["12345678901234567.89"], "more digits"),
+    (",", ["4.00638E+12", "4006381333931"], "a spreadsheet has rounded"),
+    (",", ["01/02/2026", "03/04/2026"], "day or with the month"),
+    (";", ["1.251", "980"], "separate thousands"),
+    (";", ["1,251", "980"], "separate thousands"),
+]
+
+
+class Values(ProgramTest):  # type: ignore[misc]
+    graphs = 0
+
+    def save(self, cells: list[str], delimiter: str = ",", name: str = "P.csv") -> None:
+        rows = [("id", "v"), *enumerate(cells, 1)]
+        self.write(name, "".join(f"{key}{delimiter}{cell}\n" for key, cell in rows))
+
+    def values(self, graph: str = "G") -> list[Any]:
+        with sluice.Graph.open(self.path(graph)) as opened:
+            return [value for value, in opened.query("MATCH (p:P) RETURN p.v ORDER BY p.id")]
+
+    def first_writes(self) -> list[list[str]]:
+        """The ways to store P.csv without a schema, each with a new graph as its second word."""
+        self.graphs += 1
+        self.done("init", f"L{self.graphs}", "--open")
+        return [["import", f"I{self.graphs}", "P.csv", "--strict"], ["load", f"L{self.graphs}", ":P=P.csv", "--strict"]]
+
+    def test_an_import_and_a_load_by_label_read_a_column_alike(self) -> None:
+        for delimiter, cells, wanted in READ:
+            self.save(cells, delimiter)
+            for words in self.first_writes():
+                with self.subTest(words[0], cells=cells):
+                    self.done(*words)
+                    found = self.values(words[1])
+                    self.assertEqual((found, list(map(str, found))), (wanted, list(map(str, wanted))))
+
+    def test_a_doubtful_column_is_refused_until_its_type_is_stated(self) -> None:
+        for delimiter, cells, cause in REFUSED:
+            self.save(cells, delimiter)
+            for words in self.first_writes():
+                with self.subTest(words[0], cells=cells):
+                    result = self.run_program(*words)
+                    self.assertNotEqual(result.code, 0)
+                    self.assertIn(cause, result.err)
+                    self.done(*words, "--type", "P.v=string")
+                    self.assertEqual(self.values(words[1]), cells)
+
+    def test_a_format_that_was_found_settles_later_files(self) -> None:
+        self.save(["31/01/2026"])
+        self.done("import", "G", "P.csv")
+        for words in ["import", "G", "P.csv"], ["load", "G", "P=P.csv"]:
+            self.save(["02/02/2026", "31/01/2026"])
+            self.done(*words, "--mode", "sync")
+            self.save(["01/02/2026"])
+            self.done(*words, "--mode", "upsert")
+            self.assertEqual(self.values(), [FIRST, LAST])
+            self.save(["01/22/2026"])
+            self.refused(4, *words, "--mode", "upsert")
+
+    def test_a_remembered_decimal_comma_does_not_apply_between_commas(self) -> None:
+        self.save(["10,5"], ";")
+        self.done("import", "G", "P.csv")
+        self.save(["1.250"])
+        self.done("import", "G", "P.csv", "--mode", "sync")
+        self.assertEqual(self.values(), [1.25])
+
+    def test_the_rows_after_the_sample_decide_too(self) -> None:
+        self.save(["01/01/2026"] * 10_000 + ["01/31/2026"])
+        self.done("import", "G", "P.csv")
+        self.assertEqual(self.values()[-1], LAST)
+        self.save(["1.5"] * 10_000 + ["1.50"])
+        self.assertIn("spelling-lost", self.run_program("import", "H", "P.csv", "--strict").err)
+
+    def test_a_later_version_is_refused_among_inferred_floats(self) -> None:
+        self.save(["1.1"])
+        self.done("import", "G", "P.csv")
+        self.save(["1.1", "1.10"])
+        self.assertIn("spelling-lost", self.run_program("import", "G", "P.csv", "--mode", "sync", "--strict").err)
+        self.assertEqual(self.values(), [1.1])
+
+    def test_a_leading_zero_is_refused_unless_somebody_has_declared_the_number(self) -> None:
+        self.save(["10115"])
+        self.done("import", "G", "P.csv")
+        self.done("import", "O", "P.csv", "--open")
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "int64"}}}}, "D")
+        self.done("import", "D", "P.csv")
+        self.save(["02134"], name="other.csv")
+        self.write("other.jsonl", json.dumps({"id": 1, "v": "02134"}) + "\n")
+        self.write("key.csv", "id,v\n001,5\n")
+        for graph, command in ("G", "import"), ("G", "load"), ("O", "import"), ("O", "load"):
+            for name in "other.csv", "other.jsonl", "key.csv":
+                with self.subTest(command, graph=graph, name=name):
+                    said = self.refused(4, command, graph, f"P={name}", "--mode", "upsert").err
+                    self.assertIn("leading zeros", said)
+                    self.assertEqual(self.values(graph), [10115])
+        self.done("load", "G", "P=other.csv", "--mode", "upsert", "--type", "P.v=int64")
+        self.done("import", "D", "P=other.csv", "--mode", "upsert")
+        self.assertEqual(self.values() + self.values("D"), [2134, 2134])
+
+    def test_an_edited_export_keeps_its_leading_zero_or_is_refused(self) -> None:
+        self.save(["10115"])
+        self.done("import", "G", "P.csv")
+        self.done("export", "G", "out", "--format", "csv")
+        self.write("out/P.csv", self.read("out/P.csv").replace("10115", "01234"))
+        self.assertIn("leading zeros", self.run_program("import", "H", "out").err)
+
+    def test_a_stated_type_is_remembered(self) -> None:
+        self.save(["10115"])
+        self.done("import", "G", "P.csv", "--type", "P.v=string")
+        self.assertIn("--type 'P.v=string'", self.done("imports", "show", "G").out)
+        self.save(["NULL", "02134"])
+        self.done("import", "G", "P.csv", "--mode", "sync")
+        self.assertEqual(self.values(), ["NULL", "02134"])
+
+    def test_a_stated_type_must_fit(self) -> None:
+        self.save(["1"])
+        self.done("import", "G", "P.csv")
+        self.done("init", "O", "--open")
+        for words in ["import", "G", "P.csv"], ["load", "G", "P=P.csv"], ["load", "O", ":P=P.csv"]:
+            for item in "P.w=string", "Q.v=string", "P.v=text?", "v=string":
+                self.refused(2, *words, "--type", item)
+        for words in ["import", "G", "P.csv"], ["load", "G", "P=P.csv"]:
+            self.refused(4, *words, "--mode", "upsert", "--type", "P.v=string")
+
+    def test_a_type_can_be_stated_for_json_and_frames(self) -> None:
+        self.write("P.jsonl", '{"id": 1, "v": 10115}\n')
+        sources: list[Any] = [self.path("P.jsonl"), pandas.DataFrame({"id": [1], "v": [10115]})]
+        for number, source in enumerate(sources):
+            sluice.import_graph(self.path(f"I{number}"), {"P": source}, type={"P.v": "string"})
+            self.done("init", f"L{number}", "--open")
+            with sluice.Graph.open(self.path(f"L{number}")) as graph:
+                graph.load({":P": source}, type="P.v=string")
+            self.assertEqual(self.values(f"I{number}") + self.values(f"L{number}"), ["10115", "10115"])
+
+    def test_the_files_of_a_label_share_the_type_of_a_column(self) -> None:
+        self.done("init", "G", "--open")
+        self.write("a.csv", "id,v\n1,42\n")
+        self.write("b.csv", "id,v\n2,Up\n")
+        self.done("load", "G", ":P=a.csv", ":P=b.csv")
+        self.assertEqual(self.values(), ["42", "Up"])
+
+    def test_several_words_can_be_null(self) -> None:
+        self.save(["1", "Indef.", "tbd"])
+        self.done("import", "G", "P.csv", "--null", "Indef.", "--null", "tbd")
+        self.done("import", "G", "P.csv", "--mode", "sync")
+        self.assertEqual(self.values(), [1, None, None])
+
+    def test_a_file_that_quotes_every_field_has_quoted_nulls(self) -> None:
+        for text, wanted in ('"id","v"\n"1",""\n"2","x"\n', [None, "x"]), ('"id","v"\n"1",""\n"2",\n', ["", None]):
+            self.write("P.csv", text)
+            for words in self.first_writes():
+                self.done(*words)
+                self.assertEqual(self.values(words[1]), wanted)
+
+    def test_a_word_for_null_is_no_node_and_no_reference(self) -> None:
+        self.write("goals.csv", "from,to,minute\nSalas,Chile,44\nNA,Fiji,NA\n")
+        self.assertIn("word-as-null", self.run_program("import", "G", "goals.csv", "--strict").err)
+        self.write("P.csv", "id,v\na,NULL\nb,a\n")
+        self.done("import", "G", "P.csv", "--link", "P.v=P", "--strict")
+        self.done("import", "G", "P.csv", "--mode", "upsert", "--strict")
+        self.assertEqual(self.values(), [None, "a"])
+        self.assertEqual(len(self.rows("P_v")), 1)
+
+    def test_a_declared_text_property_keeps_words_for_null(self) -> None:
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}}})
+        self.save(["NULL", "10,5"], ";")
+        self.done("import", "G", "P.csv")
+        self.assertEqual(self.values(), ["NULL", "10,5"])
+
+
+if __name__ == "__main__":
+    main()
