@@ -133,3 +133,17 @@ sluice_status qy_refuse_mistakes(qy_mismatches **kept, const qy_ast *ast, qy_gra
     }
     return SLUICE_OK;
 }
+
+sluice_status qy_refuse_unknown_property(const qy_ast *ast, qy_graph *graph, qy_ref element, qy_name *name,
+                                         sluice_error *err)
+{
+    if (!graph->run_writes || graph->schema->open || graph->repeats_commit)
+        return SLUICE_OK;
+    const bool is_own_text = !ast->text && graph->supplied_depth == 0; /* the body of a procedure */
+    const qy_table *table = qy_table_of(graph, element);
+    if (is_own_text || qy_table_column(table, name) >= 0 || qy_table_spills(table) ||
+        qy_graph_knows(graph, QY_NAME_PROPERTY, name))
+        return SLUICE_OK;
+    return refuse_mistake(
+        pf_arena_format(&graph->scratch, "the graph has no property `%.*s`", (int)name->length, name->text), err);
+}

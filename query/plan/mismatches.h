@@ -41,6 +41,10 @@ void qy_warn_of_mismatches(qy_mismatches **kept, const qy_ast *ast, qy_graph *gr
 /* Fails with a SemanticError if the statement has a mistake. Call it before the run, with the arguments of the above. */
 sluice_status qy_refuse_mistakes(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph, const qy_value *parameters,
                                  pf_arena *arena, sluice_error *err);
+/* During the run, for a property of an element that is null. It fails likewise if no type has the property, since the study
+ * cannot tell which variables and parameters hold elements. */
+sluice_status qy_refuse_unknown_property(const qy_ast *ast, qy_graph *graph, qy_ref element, qy_name *name,
+                                         sluice_error *err);
 void qy_mismatches_free(qy_mismatches *mismatches); /* NULL allowed */
 
 #endif

@@ -4,6 +4,7 @@
 #include "query/run/run.h"
 
 #include "platform/check.h"
+#include "query/plan/mismatches.h"
 #include "query/run/labels.h"
 #include "query/run/route.h"
 
@@ -45,9 +46,12 @@ static sluice_status eval_property(qy_run *run, qy_expr *e, qy_value *ret)
 {
     qy_value subject;
     PF_TRY(qy_eval(run, e->args.items[0], &subject));
-    if (qy_has_kind(subject, QY_ENTITIES))
-        return qy_graph_property(run->graph, qy_ref_of(subject), &e->name, run->cx.arena, ret, run->cx.err);
-    return qy_apply(&run->cx, QY_INDEX, subject, qy_string(e->name.text, e->name.length), ret);
+    if (!qy_has_kind(subject, QY_ENTITIES))
+        return qy_apply(&run->cx, QY_INDEX, subject, qy_string(e->name.text, e->name.length), ret);
+    PF_TRY(qy_graph_property(run->graph, qy_ref_of(subject), &e->name, run->cx.arena, ret, run->cx.err));
+    if (ret->kind != QY_NULL)
+        return SLUICE_OK;
+    return qy_refuse_unknown_property(run->ast, run->graph, qy_ref_of(subject), &e->name, run->cx.err);
 }
 
 static sluice_status eval_binary(qy_run *run, const qy_expr *e, qy_value *ret)
