@@ -189,6 +189,12 @@ static sluice_status eval_assignment(qy_run *run, const qy_update *update, assig
     return qy_eval(run, update->value, &ret->value);
 }
 
+/* A value that is no number accumulates only by additions, as a list or a date does. A call of toLower can be repeated. */
+static bool may_accumulate(const qy_update *update, qy_value value)
+{
+    return qy_has_kind(value, QY_NUMBERS) || (update->follows_addition && value.kind != QY_NULL);
+}
+
 static sluice_status store_assignment(qy_run *run, const qy_update *update, const assignment *a)
 {
     const qy_ref element = qy_ref_of(a->element);
@@ -196,9 +202,7 @@ static sluice_status store_assignment(qy_run *run, const qy_update *update, cons
     if (is_number && (update->is_increment || (update->is_first_increment && qy_is_new(element))))
         return qy_graph_increment(run->graph, element, a->name, a->value, run->cx.err);
     PF_TRY(qy_graph_set(run->graph, element, a->name, a->value, run->cx.err));
-    /* Other values accumulate only by + and -, as a list or a date does. A function such as toLower can be repeated. */
-    const bool may_accumulate = is_number || (update->is_sum && a->value.kind != QY_NULL);
-    if (!may_accumulate || (!update->is_increment && update->sources.count == 0))
+    if (!may_accumulate(update, a->value) || (!update->is_increment && update->sources.count == 0))
         return SLUICE_OK;
     return qy_note_derived(run->graph, element, a->name, a->value, run->cx.err);
 }
@@ -219,23 +223,24 @@ static sluice_status assign(qy_run *run, const qy_update *updates, size_t count)
     return SLUICE_OK;
 }
 
-static sluice_status note_entry(qy_run *run, qy_ref element, qy_value key, qy_value value)
+static sluice_status note_entry(qy_run *run, const qy_update *update, qy_ref element, qy_value key, qy_value value)
 {
-    if (!qy_has_kind(value, QY_NUMBERS))
+    if (!may_accumulate(update, value))
         return SLUICE_OK;
     return qy_note_derived(run->graph, element, &(qy_name){.text = key.text, .length = key.length}, value, run->cx.err);
 }
 
 /* Notes the entries of an assigned map that this read may have supplied with their former values. */
-static sluice_status note_derived_entries(qy_run *run, qy_ref element, qy_value map, const qy_expr *read)
+static sluice_status note_derived_entries(qy_run *run, const qy_update *update, qy_ref element, qy_value map,
+                                          const qy_expr *read)
 {
     if (read->kind == QY_X_PROPERTY) {
         const qy_value key = qy_string(read->name.text, read->name.length);
         const qy_value *value = qy_map_find(map, key);
-        return value ? note_entry(run, element, key, *value) : SLUICE_OK;
+        return value ? note_entry(run, update, element, key, *value) : SLUICE_OK;
     }
     for (uint32_t i = 0; qy_may_read_any_property(read) && i < map.length; i++)
-        PF_TRY(note_entry(run, element, map.entries[i].key, map.entries[i].value));
+        PF_TRY(note_entry(run, update, element, map.entries[i].key, map.entries[i].value));
     return SLUICE_OK;
 }
 
@@ -252,7 +257,7 @@ static sluice_status set_properties(qy_run *run, const qy_update *update)
         return qy_fail_kind(run, "a map of properties", map);
     PF_TRY(qy_graph_set_all(run->graph, qy_ref_of(element), map, update->kind == QY_U_REPLACE, run->cx.err));
     QY_EACH (read, update->sources)
-        PF_TRY(note_derived_entries(run, qy_ref_of(element), map, *read));
+        PF_TRY(note_derived_entries(run, update, qy_ref_of(element), map, *read));
     return SLUICE_OK;
 }
 

@@ -131,8 +131,8 @@ typedef struct qy_update {
     bool continues; /* it and the previous item of its SET assign properties of the same expression */
     /* Bound (bind_increment.c): it adds an amount to the property; it does so if the element is new. */
     bool is_increment, is_first_increment;
-    bool is_sum;      /* bound: the value is the result of + or - */
-    qy_exprs sources; /* bound: the reads by which the value may depend on a property that it replaces */
+    bool follows_addition; /* bound: the statement has +, - or || up to here */
+    qy_exprs sources;      /* bound: the reads by which the value may depend on a property that it replaces */
     qy_pattern *pattern;
     qy_expr *target, *value;
     qy_names names;

@@ -208,6 +208,7 @@ static sluice_status bind_binary(qy_binder *b, qy_expr *e)
         PF_TRY(note_column(b, left, e->args.items[1]));
     if (e->variant == QY_INDEX)
         return qy_note_read(b, e);
+    b->has_addition |= e->variant == QY_ADD || e->variant == QY_SUBTRACT || e->variant == QY_CONCATENATE;
     e->kinds = qy_apply_kinds(e->variant, left->kinds, right->kinds);
     if (e->kinds)
         return SLUICE_OK;

@@ -187,7 +187,7 @@ sluice_status qy_find_sources(qy_binder *b, qy_update *update)
 {
     const bool sets_one = update->kind == QY_U_SET_PROPERTY;
     const qy_expr *element = sets_one ? update->target->args.items[0] : update->target;
-    update->is_sum = is_sum(update->value);
+    update->follows_addition = b->has_addition;
     if (update->is_increment || is_copy(b, update) || is_input_alone(b, element, update->value, NULL))
         return SLUICE_OK;
     if (b->reads.count > WATCHED_ITEMS)

@@ -72,6 +72,8 @@ DERIVED = [
     "CALL apoc.periodic.iterate('MATCH (p:P) RETURN p, p.m - 30 AS v', 'SET p.m = v', {}) YIELD total RETURN 1",
     "SET p.m = p.m - 30, p += {" + ", ".join(f"wide{i}: 1" for i in range(1100)) + "}",
     "SET p.paid = coalesce(p.paid, []) + [30]",
+    "SET p.paid = CASE WHEN p.paid IS NULL THEN [30] ELSE p.paid + [30] END",
+    "WITH p, coalesce(p.paid, []) || [30] AS paid SET p += {paid: paid}",
     "SET p.due = coalesce(p.due, date('2026-01-01')) + duration('P30D')",
 ]
 STATED = [
