@@ -5,6 +5,7 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/import/signs.h"
 #include "ops/input/import/value_formats.h"
 #include "ops/outcome.h"
 #include "ops/write/import_steps.h"
@@ -106,6 +107,7 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
 {
     bind_need need;
 
+    imp_warn_of_linked_edges(job);
     if (imp_may_bind_edges(job)) {
         PF_TRY(imp_open_for_loader(job, err));
         PF_TRY(imp_find_generated_ends(job, err));
@@ -139,6 +141,19 @@ static sluice_status open_base(imp_job *job, sluice_error *err)
     return imp_read_base(job, err);
 }
 
+/* Without a header row, only the signs of a file show that the remembered flags no longer fit it. */
+static sluice_status recall_for_load(imp_job *job, sluice_error *err)
+{
+    PF_TRY(imp_recall_inputs(job, err));
+    if (!imp_recalls_positions(job))
+        return SLUICE_OK;
+    PF_TRY(imp_keep_skipped_lines(job, err));
+    PF_TRY(imp_open_tables(job, err));
+    PF_TRY(imp_check_signs(job, err)); /* it reads the skipped lines, which the copies lack */
+    imp_use_copies(job);
+    return SLUICE_OK;
+}
+
 sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
 {
     sluice_error opening = {0};
@@ -154,7 +169,7 @@ sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error 
         return load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
     imp_note_retry(job);
     st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
-    sluice_status status = imp_recall_inputs(job, err);
+    sluice_status status = recall_for_load(job, err);
     if (status == SLUICE_OK)
         status = imp_guard_load(job, err);
     if (status == SLUICE_OK)

@@ -158,7 +158,41 @@ class Loads(Links):
         self.give("import", files, "--link Shop.a=City:IN --link Shop.b=City:IN")
         for command in "import", "load":
             said = self.refusal("CONSTRAINT_CHECK", command, {"Shop=Shop.csv": "id,a\n1,1\n"}, "--mode sync --keep b")
-            self.assertIn("several linked columns fill the edges IN", said)
+            self.assertIn("the linked column b is missing", said)
+
+    def test_a_sync_keeps_no_value_without_its_edge(self) -> None:
+        self.begin()
+        parts = {"Shop=a.csv": "id,name,city\n1,Ann,2\n", "Shop=b.csv": "id,name\n2,Bo\n"}
+        records = {"Shop=a.jsonl": '{"id":1,"name":"Ann","city":2}\n{"id":2,"name":"Bo"}'}
+        for command in "import", "load":
+            for files, place in (parts, "b.csv"), (records, "a.jsonl:2"):
+                said = self.refusal("CONSTRAINT_CHECK", command, files, "--mode sync --keep city")
+                self.assertIn(f"{place}: the linked column city is missing", said)
+
+    def test_options_that_cannot_follow_a_link_name_it(self) -> None:
+        self.begin()
+        for words in "--mode sync --where id=1", "--mode upsert --on-error skip":
+            self.assertIn("the link of Shop.city", self.refusal("USAGE", "load", {"Shop=a.csv": SHOPS}, words))
+
+    def test_a_second_load_of_the_same_edges_is_doubtful(self) -> None:
+        self.begin()
+        said = self.refusal("CONSTRAINT_CHECK", "load", {"Shop_city=e.csv": "from,to\n1,1\n"})
+        self.assertIn("rows-may-repeat", said)
+
+    def test_a_remembered_title_that_has_become_a_row_is_refused(self) -> None:
+        self.give("import", {"P.csv": "title\nk1,a\nk2,b\n"}, "--no-header --columns id,v --skip-lines 1")
+        for words in "--mode sync", "--mode sync --evolve":
+            said = self.refusal("CONSTRAINT_CHECK", "load", {"P=P.csv": "k1,a\nk2,b\nk3,c\n"}, words)
+            self.assertIn("reading-doubtful", said)
+        self.assertEqual(self.give("load", {"P=P.csv": "title\nk1,a\nk2,b\nk3,c\n"}, "--mode sync")["inserted"], 1)
+
+    def test_a_file_of_targets_may_lack_the_referenced_column_only_if_that_is_kept(self) -> None:
+        self.give("import", {"City.csv": CITIES, "Shop.csv": "id,city\n1,ROM\n"}, "--link Shop.city=City.code")
+        cities = {"City=City.csv": "id\n1\n2\n3\n"}
+        said = self.refusal("CONSTRAINT_ENDPOINT", "load", cities, "--mode overwrite --evolve")
+        self.assertIn("code is missing", said)
+        self.give("load", {**cities, "Shop=Shop.csv": "id,city\n1,BER\n"}, "--mode sync --evolve --keep City.code")
+        self.assertEqual(self.edges(), [(1, 3)])
 
 
 class LaterNights(Links):
@@ -212,6 +246,11 @@ class LaterNights(Links):
                 self.assertEqual(self.query("MATCH (s:Shop {id: 1}) RETURN s.name"), [(None,)])
                 self.give("import", {"N.csv": "id,x,y\n7,1,2\n"}, "--mode upsert")
                 self.assertEqual(self.done("imports", "show", self.at).out.count("N.x,y="), 1)
+                self.assertEqual(self.done("import", "G", form, "--mode", "sync", "--json").document["inserted"], 0)
+        schema = Path("csv/.schema.csv.json")
+        schema.write_text(schema.read_text().replace('"members":2', '"members":2,"items":"|"'))
+        self.at = "damaged"
+        self.assertIn("malformed", self.refusal("INPUT_SYNTAX", "import", {}, "csv"))
 
 
 class Identities(Links):
@@ -251,7 +290,7 @@ class Identities(Links):
         def targets() -> list[tuple[Any, ...]]:
             return self.query("MATCH (n:N)-->(m) RETURN n.id, m.a, m.b")
 
-        files = {"M.csv": "a,b,u\n1,x,p\n1,7,q\n", "N.csv": "id,r\n1,q\n2,p\n"}
+        files = {"M.csv": "a,b,u\n1,x,p\n1,7,q\n2,y,r\n2,z,s\n", "N.csv": "id,r\n1,q\n2,p\n"}
         self.give("import", files, "--key M=a,b --link N.r=M.u")
         self.assertEqual(targets(), [(1, 1, "7"), (2, 1, "x")])
         self.assertIsNone(self.give("import", files, "--mode sync")["commit"])
@@ -306,6 +345,20 @@ class UniqueValues(Links):
         self.assertEqual(self.query("MATCH (:Pet)-[r:IN]->() RETURN count(r)"), [(1,)])
         self.give("load", {"Shop=new.jsonl": '{"id": 4, "name": "Di", "city": 2}'})
         self.assertEqual(self.edges(), [(1, 4), (3, 1), (4, 2)])
+
+    def test_a_link_is_remembered_or_refused(self) -> None:
+        empty = {"Shop.csv": "id,name,city,next\n1,Ann,1,\n2,Bo,1,\n"}
+        self.assertIn("remembered", self.refusal("USAGE", "import", empty, "--mode sync --link Shop.next=Shop"))
+        self.give("import", {"Shop.csv": SHOPS.replace("city", "City")}, "--mode sync --link Shop.City=City:IN")
+        self.give("import", {"Shop.csv": "id,name,City\n1,Ann,2\n2,Bo,1\n"}, "--mode sync")
+        self.assertEqual(self.edges(), [(1, 2), (2, 1)])
+
+    def test_a_referenced_value_does_not_change_alone(self) -> None:
+        self.query("CREATE CONSTRAINT FOR (c:City) REQUIRE c.code IS UNIQUE")
+        shops = {"Shop.csv": "id,name,city,near\n1,Ann,1,ROM\n2,Bo,1,\n"}
+        self.give("import", shops, "--mode sync --link Shop.near=City.code")
+        said = self.refusal("USAGE", "load", {"City=a.csv": "id,code\n2,OLD\n"}, "--mode upsert --identify-by id")
+        self.assertIn("could change", said)
 
     def test_what_it_cannot_follow_is_refused(self) -> None:
         self.give("import", self.FILES, f"--mode sync {self.FLAGS}")

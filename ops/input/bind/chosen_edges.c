@@ -217,6 +217,7 @@ typedef struct edge_writer {
     const imp_table *table;
     imp_key_columns from;
     uint32_t to;
+    bool needs_reference; /* as in imp_mapping */
     imp_stream *stream;
     uint64_t line; /* the last one written */
 } edge_writer;
@@ -287,6 +288,8 @@ static sluice_status write_row(void *context, imp_table *table, sluice_error *er
     imp_items items = {writer->link->form, ST_STRING, writer->link->to_column ? writer->link->to_column : "id",
                        write_edge, writer};
 
+    if (writer->needs_reference && cell->kind == WK_CELL_ABSENT)
+        return imp_refuse_kept_reference(table, table->line, writer->link->column, err);
     if (!items.form)
         items.form = cell->kind == WK_CELL_LIST ? IMP_FORM_LIST : IMP_FORM_ONE;
     return imp_each_item(&items, cell, NULL, err);
@@ -317,11 +320,14 @@ static sluice_status add_table(imp_job *job, const edge_writer *writer, const ch
     return SLUICE_OK;
 }
 
-/* Would a file without the link's column empty its values, or lose its edges to another link of that name? */
+/* Would a file without the link's column empty its values, or lose its edges to another file or link that has some? */
 static bool would_strand_edges(const imp_job *job, const imp_bound_link *link)
 {
     if (job->options.mode != CO_LOAD_SYNC)
         return job->options.mode == CO_LOAD_OVERWRITE;
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (has_rows_of(job, table, link->ends[0]) && imp_match_column(table, link->column) != IMP_NONE)
+            return true;
     return op_allows(job->call, OP_WARN_VALUES_REMOVED) ||
            (link->edges && imp_count_recalled_links(job, link->edges->name) > 1);
 }
@@ -356,6 +362,8 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
                            err);
     if (job->options.mode != CO_LOAD_INSERT && !has_all_sources(job, table, link))
         return refuse_link(table, link, "the input covers only some of them", "give all rows of their label", err);
+    if (job->options.mode == CO_LOAD_SYNC)
+        PF_TRY(imp_keeps_absent(job, table, link->ends[0], link->column, &writer.needs_reference, err));
     PF_TRY(name_edges(job, table, link, &name, err));
     PF_TRY(imp_scratch_open(job, err));
     PF_TRY(imp_stream_new(job, &writer.stream, err));
@@ -366,6 +374,35 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
 }
 
 /* ---- the decision ---- */
+
+/* Could the table find a target of the link by something else than the referenced value, and so change that? */
+static bool has_other_identity(const imp_job *job, const imp_table *table, const imp_bound_link *link)
+{
+    for (const st_rule *rule = job->base->rules; rule < job->base->rules + job->base->rule_count; rule++)
+        if (constrains(rule, link->ends[1]) && strcmp(rule->properties[0], link->to_column) != 0 &&
+            imp_match_column(table, rule->properties[0]) != IMP_NONE)
+            return true;
+    return false;
+}
+
+/* The binder does not tell which values change, so such a write must replace all edges of the link. */
+static sluice_status check_referenced_values(imp_job *job, const imp_bound_link *link, sluice_error *err)
+{
+    if (!link->to_column || !link->ends[0] || !link->ends[1] || !st_has_generated_key(link->ends[1]) ||
+        job->options.mode == CO_LOAD_INSERT)
+        return SLUICE_OK;
+    if (imp_replaces_types(job) && imp_has_input_for(job, link->ends[0]))
+        return SLUICE_OK;
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        if (!has_rows_of(job, table, link->ends[1]))
+            continue;
+        PF_TRY(imp_list_members(job, table, err));
+        if (imp_match_column(table, link->to_column) != IMP_NONE && has_other_identity(job, table, link))
+            return refuse_link(table, link, "this file could change those that its edges refer to",
+                               "sync it together with the rows that refer to it, or omit that column", err);
+    }
+    return SLUICE_OK;
+}
 
 /* A load by label would ignore them. */
 static sluice_status refuse_other_choices(const imp_job *job, sluice_error *err)
@@ -391,7 +428,8 @@ bool imp_may_bind_edges(const imp_job *job)
     for (const imp_stored_link *link = record->links.items; link < record->links.items + record->links.count; link++) {
         const bool has_generated_key =
             st_has_generated_key(link->node) || st_has_generated_key(&record->schema->types[link->edges->to]);
-        if (has_generated_key && imp_has_input_for(job, link->node))
+        const bool has_targets = link->target && imp_has_input_for(job, &record->schema->types[link->edges->to]);
+        if (has_generated_key && (has_targets || imp_has_input_for(job, link->node)))
             return true;
     }
     return false;
@@ -403,8 +441,10 @@ sluice_status imp_find_generated_ends(imp_job *job, sluice_error *err)
     size_t count;
 
     PF_TRY(list_links(job, &links, &count, err));
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         job->binds_edges |= link_needs_binder(job, &links[i]);
+        PF_TRY(check_referenced_values(job, &links[i], err));
+    }
     for (uint32_t t = 0; t < job->table_count; t++)
         PF_TRY(endpoints_need_binder(job, &job->tables[t], &job->binds_edges, err));
     return SLUICE_OK;

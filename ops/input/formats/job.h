@@ -146,6 +146,7 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     imp_key_columns members[2]; /* the same, also if a key has several */
     bool is_link;               /* the plan says so; see imp_list_linked */
     bool is_recorded;           /* the record has added this link */
+    bool needs_reference;       /* a sync would keep the value of a record without it, and delete its edges */
     bool from_row;              /* the edges start at the node of the same row, which has no key */
     bool by_position[2];        /* the endpoint is the number of a node's row */
     uint32_t first_position[2];

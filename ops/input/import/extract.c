@@ -463,6 +463,16 @@ static bool mentions_keys(const splitter *s, const imp_mapping *mapping)
     return is_distinct(mapping) || mapping->skipped_sources || s->all->key_sets[imp_type_number(s->job, mapping->type)];
 }
 
+static sluice_status require_reference(const imp_table *table, const imp_mapping *link, sluice_error *err)
+{
+    const imp_key_columns *to = &link->members[1];
+
+    for (uint32_t i = 0; i < to->count; i++)
+        if (table->cells[to->columns[i]].kind == WK_CELL_ABSENT && imp_has_link_source(table, link))
+            return imp_refuse_kept_reference(table, table->line, table->columns[to->columns[i]].name, err);
+    return SLUICE_OK;
+}
+
 static sluice_status split_row(void *context, imp_table *table, sluice_error *err)
 {
     splitter *s = context;
@@ -482,6 +492,8 @@ static sluice_status split_row(void *context, imp_table *table, sluice_error *er
             PF_TRY(has_repeated_source(s, table, m, &is_repeated, err));
         }
         s->is_skipped = m->skipped_sources && is_repeated;
+        if (m->needs_reference)
+            PF_TRY(require_reference(table, m, err));
         if (lacks_source(s, m) || !imp_selects(s->job, table, m))
             continue;
         selected = true;

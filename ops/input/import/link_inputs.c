@@ -492,3 +492,80 @@ sluice_status imp_add_link_mappings(imp_job *job, sluice_error *err)
             PF_TRY(apply_to_tables(job, &record->links.items[i], err));
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
+
+/* ---- rows without the column ---- */
+
+sluice_status imp_keeps_absent(const imp_job *job, const imp_table *table, const st_type_def *type,
+                               const char *property, bool *ret_keeps, sluice_error *err)
+{
+    const st_schema *schema = imp_recalled_record(job)->schema;
+    const st_type_def *stored = st_schema_find(schema, type->name);
+    const co_load_input source = {.supplied = table->given.supplied, .is_sparse = table->json};
+
+    *ret_keeps = false;
+    if (!stored || st_type_find_property(stored, property) < 0)
+        return SLUICE_OK;
+    return co_load_keeps(&job->options, &source, schema, stored, property, ret_keeps, err);
+}
+
+sluice_status imp_refuse_kept_reference(const imp_table *table, uint64_t line, const char *column, sluice_error *err)
+{
+    return imp_fail(table, line, SLUICE_CONSTRAINT_CHECK, "add the column, even where it has no value", err,
+                    "the linked column %s is missing, so the sync would keep its value but delete its edges", column);
+}
+
+static bool replaces_edges_of(imp_job *job, const imp_stored_link *link)
+{
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+            if (strcmp(m->type->name, link->edges->name) == 0 && imp_linked_property(job, table, m))
+                return true;
+    return false;
+}
+
+static sluice_status require_column(imp_job *job, imp_table *table, const imp_mapping *nodes,
+                                    const imp_stored_link *link, sluice_error *err)
+{
+    const uint32_t column = imp_source_of(nodes, link->column->name);
+    bool is_kept;
+
+    PF_TRY(imp_keeps_absent(job, table, link->node, link->column->name, &is_kept, err));
+    if (is_kept && column == IMP_NONE)
+        return imp_refuse_kept_reference(table, 0, link->column->name, err);
+    for (imp_mapping *m = table->mappings; is_kept && m < table->mappings + table->mapping_count; m++)
+        m->needs_reference |=
+            strcmp(m->type->name, link->edges->name) == 0 && m->members[1].columns[link->member] == column;
+    return SLUICE_OK;
+}
+
+sluice_status imp_require_linked_columns(imp_job *job, sluice_error *err)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    for (size_t i = 0; record && job->options.mode == CO_LOAD_SYNC && i < record->links.count; i++) {
+        const imp_stored_link *link = &record->links.items[i];
+        if (!replaces_edges_of(job, link))
+            continue;
+        for (imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+            for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+                if (!m->if_missing && m->headings && strcmp(m->type->name, link->node->name) == 0)
+                    PF_TRY(require_column(job, table, m, link, err));
+    }
+    return SLUICE_OK;
+}
+
+void imp_warn_of_linked_edges(imp_job *job)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    for (size_t i = 0; record && job->as_loaded && job->options.mode == CO_LOAD_INSERT && i < record->links.count;
+         i++) {
+        const imp_stored_link *link = &record->links.items[i];
+        if (link->member == 0 && imp_has_input_for(job, link->edges) && !imp_has_input_for(job, link->node))
+            op_warn(
+                job->call, OP_WARN_ROWS_MAY_REPEAT,
+                "warning: every load of %s already makes the edges %s, so these may double them; omit them, or load "
+                "them together with their nodes",
+                imp_link_name(record, link), link->edges->name);
+    }
+}

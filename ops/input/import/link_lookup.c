@@ -144,7 +144,7 @@ static sluice_status read_filling_rows(void *context, imp_piece *piece, sluice_e
 
 static sluice_status fill(imp_job *job, imp_lookup *lookup, const st_type_def *node, sluice_error *err)
 {
-    bool has_input = false;
+    bool has_input = false, keeps_values = false;
 
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
@@ -152,12 +152,17 @@ static sluice_status fill(imp_job *job, imp_lookup *lookup, const st_type_def *n
                 return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, NULL, err,
                                 "edges refer to %s.%s, so its mapping needs \"columns\"", node->name, lookup->column);
             has_input |= m->type == node;
+            if (m->type == node && !m->if_missing && job->options.mode == CO_LOAD_SYNC && job->base &&
+                source_of(m, lookup) == IMP_NONE && !keeps_values)
+                PF_TRY(imp_keeps_absent(job, table, node, lookup->column, &keeps_values, err));
         }
     PF_TRY(imp_pass_run(job,
                         &(imp_pass){&(filling){job, lookup}, count_filling_rows, read_filling_rows,
                                     .combiner.combine = imp_lookup_combine},
                         err));
-    return has_input && imp_replaces_types(job) && !node->shared ? SLUICE_OK : imp_lookup_add_stored(job, lookup, err);
+    return has_input && imp_replaces_types(job) && !node->shared && !keeps_values
+               ? SLUICE_OK
+               : imp_lookup_add_stored(job, lookup, err);
 }
 
 static sluice_status open_lookup(imp_job *job, imp_mapping *mapping, sluice_error *err)

@@ -151,6 +151,27 @@ static bool may_strand_edges(const target_check *check)
     return has_values && !(has_edges && imp_replaces_types(job));
 }
 
+/* A sync or an overwrite may also empty the referenced column, because its input lacks that. */
+static sluice_status check_emptied(const target_check *check, sluice_error *err)
+{
+    imp_job *job = check->job;
+    const char *name = check->link->target->name;
+
+    if (job->options.mode == CO_LOAD_UPSERT || imp_has_input_for(job, check->link->edges))
+        return SLUICE_OK;
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+            bool is_kept = true;
+            if (m->type == check->target && m->headings && imp_source_of(m, name) == IMP_NONE)
+                PF_TRY(imp_keeps_absent(job, table, check->target, name, &is_kept, err));
+            if (!is_kept)
+                return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT, "add the column", err,
+                                "column %s is missing, but the link from %s.%s refers to its values", name,
+                                check->node->name, check->link->column->name);
+        }
+    return SLUICE_OK;
+}
+
 static sluice_status check_link(imp_job *job, const imp_stored_link *link, sluice_error *err)
 {
     target_check check = {job, link, .edges = st_schema_find(job->schema, link->edges->name)};
@@ -159,6 +180,7 @@ static sluice_status check_link(imp_job *job, const imp_stored_link *link, sluic
         return SLUICE_OK;
     check.node = &job->schema->types[check.edges->from];
     check.target = &job->schema->types[check.edges->to];
+    PF_TRY(check_emptied(&check, err));
     if (!may_strand_edges(&check))
         return SLUICE_OK;
     check.given = ++job->sets;

@@ -445,20 +445,18 @@ static sluice_status check_type(imp_job *job, const st_type_def *type, co_load_m
     return status;
 }
 
-/* A sync replaces all edges of a type, but keeps the values of a column that it lacks. So it needs every link of those edges. */
-static sluice_status check_shared_edges(imp_job *job, const imp_table *table, sluice_error *err)
+/* The loader takes the edges of a link like any others, so it would fail with a message about a type that the user did not name. */
+static sluice_status check_options(imp_job *job, const imp_table *table, const imp_mapping *link, sluice_error *err)
 {
-    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-        uint32_t links = 0;
-        for (const imp_mapping *other = table->mappings; other < table->mappings + table->mapping_count; other++)
-            links += other->type == m->type;
-        if (links < imp_count_recalled_links(job, m->type->name) && imp_linked_property(job, table, m))
-            return imp_fail(
-                table, 0, SLUICE_CONSTRAINT_CHECK, "add the missing column, even if it has no values", err,
-                "several linked columns fill the edges %s, and the file lacks one, whose edges a sync would "
-                "delete",
-                m->type->name);
-    }
+    const char *name =
+        imp_format(job, "%s.%s", job->schema->types[link->type->from].name, imp_linked_property(job, table, link));
+
+    if (job->options.where && has_only_endpoints(link))
+        return imp_fail(table, 0, SLUICE_USAGE, "sync all rows; or upsert these, and delete the others", err,
+                        "a sync of some rows cannot follow the link of %s", name);
+    if (job->options.mode == CO_LOAD_UPSERT && job->options.skip_bad_rows && link->type->identity != ST_EDGE_KEYED)
+        return imp_fail(table, 0, SLUICE_USAGE, "remove the bad rows first, or omit the column", err,
+                        "an upsert that skips rows cannot follow the link of %s", name);
     return SLUICE_OK;
 }
 
@@ -466,8 +464,10 @@ sluice_status imp_check_links(imp_job *job, sluice_error *err)
 {
     co_load_moved *moved;
 
-    for (uint32_t i = 0; job->options.mode == CO_LOAD_SYNC && i < job->table_count; i++)
-        PF_TRY(check_shared_edges(job, &job->tables[i], err));
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+            if (imp_linked_property(job, table, m))
+                PF_TRY(check_options(job, table, m, err));
     PF_TRY(imp_check_link_targets(job, err));
     if (job->options.mode != CO_LOAD_UPSERT)
         return SLUICE_OK;

@@ -46,6 +46,14 @@ sluice_status imp_map_as_given(imp_job *job, sluice_error *err);
 /* Adds a mapping for each recorded link that the tables have, unless some mapping already fills its edges. */
 sluice_status imp_add_link_mappings(imp_job *job, sluice_error *err);
 
+/* Would the load keep the stored values of a property that the table, or a record of it, lacks? */
+sluice_status imp_keeps_absent(const imp_job *job, const imp_table *table, const st_type_def *type,
+                               const char *property, bool *ret_keeps, sluice_error *err);
+/* A sync replaces all edges of a link, so each row whose value it keeps must have the column. Sets needs_reference. */
+sluice_status imp_require_linked_columns(imp_job *job, sluice_error *err);
+sluice_status imp_refuse_kept_reference(const imp_table *table, uint64_t line, const char *column, sluice_error *err);
+void imp_warn_of_linked_edges(imp_job *job); /* if a load inserts those that the load of their nodes has made */
+
 /* ---- for ops/input/bind/chosen_edges.c ---- */
 
 typedef struct imp_bound_link {     /* between nodes that are found by their unique values */

@@ -482,7 +482,7 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
 
     if (!recall || job->has_triples) /* RDF has no choices, and refuses those of tables */
         return SLUICE_OK;
-    if (job->call->op != &op_import_def || job->entries || job->exported) /* their links come from link_inputs.c */
+    if (job->call->op != &op_import_def || job->entries || job->exported_text) /* their links come from link_inputs.c */
         return SLUICE_OK;
     for (size_t i = 0; i < recall->record.links.count; i++)
         if (recall->record.links.items[i].member == 0)
@@ -629,6 +629,14 @@ bool imp_updates_id_space(const imp_job *job, const imp_table *table, const char
         if (!record->readings.items[i].name) /* labels may have put some of those nodes into other types */
             return false;
     return true;
+}
+
+bool imp_recalls_positions(const imp_job *job)
+{
+    for (uint32_t i = 0; job->recall && i < job->recall->input_count; i++)
+        if (job->recall->inputs[i].stored && job->recall->inputs[i].reading.dialect.no_header)
+            return true;
+    return false;
 }
 
 bool imp_recalls_inference(const imp_job *job)

@@ -40,6 +40,7 @@ uint32_t imp_count_recalled_links(const imp_job *job, const char *edges); /* tha
 const char *imp_describe_remembered_spelling(imp_job *job);
 /* Is the table a new file with rows for the stored type that has all nodes of this id space? */
 bool imp_updates_id_space(const imp_job *job, const imp_table *table, const char *space);
+bool imp_recalls_positions(const imp_job *job); /* some input is read without a header row, as before */
 bool imp_recalls_inference(const imp_job *job); /* a choice that only inference can follow */
 const char *imp_requested_type(const imp_job *job, const imp_table *table); /* of TYPE=FILE; else "" */
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const struct imp_reading *reading); /* of any state */

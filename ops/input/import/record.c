@@ -3,6 +3,7 @@
  * types and properties by id. Whatever refers to a dropped one is skipped.
  */
 #include "ops/input/import/record.h"
+#include "ops/input/import/links.h"
 #include <inttypes.h>
 
 #define READING_KEY "input-"
@@ -143,9 +144,12 @@ static sluice_status read_link(void *context, const st_node *root, sluice_error 
 
     if (!link.node || !note->property)
         return SLUICE_OK;
-    if (members > ST_KEY_MEMBERS_MAX || (member > 0 && member >= members))
+    const bool has_one_column = members == 0 && member == 0;
+    const bool has_several = members > 1 && members <= ST_KEY_MEMBERS_MAX && member < members && !link.form &&
+                             !op_member(root, "target") && !op_member(root, "target_name");
+    if (!(has_one_column || has_several) || (link.form && !imp_form_parse((wk_name){link.form, strlen(link.form)})))
         return pf_fail(err, record->has_names ? SLUICE_INPUT_SYNTAX : SLUICE_CORRUPT,
-                       "the record of a link has too many columns");
+                       "the record of a link is malformed");
     link.member = (uint32_t)member;
     link.members = (uint32_t)members;
     link.column = &link.node->properties[st_type_find_property_id(link.node, note->property)];
@@ -288,7 +292,7 @@ uint32_t imp_list_link_members(const imp_record *record, const imp_stored_link *
     if (link->members == 0)
         return 1;
     for (const imp_stored_link *other = record->links.items; other < record->links.items + record->links.count; other++)
-        if (other->node == link->node && strcmp(other->key, link->key) == 0) {
+        if (other->node == link->node && other->members == link->members && strcmp(other->key, link->key) == 0) {
             ret_members[other->member] = other;
             found |= 1u << other->member;
         }

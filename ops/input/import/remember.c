@@ -680,10 +680,14 @@ static sluice_status record_link(recording *r, const imp_table *table, const imp
 static const st_property *find_property(const st_type_def *type, const char *name)
 {
     const int at = st_type_find_property(type, name);
+
+    for (uint32_t i = 0; at < 0 && i < type->property_count; i++)
+        if (wk_is_loosely(&(wk_name){name, strlen(name)}, type->properties[i].name))
+            return &type->properties[i];
     return at < 0 ? NULL : &type->properties[at];
 }
 
-/* Its note names the type of the edges, so it is recorded by the first import that has made one. */
+/* Its note names the type of the edges, so it cannot be recorded before the first edge. */
 static sluice_status record_bound_link(recording *r, const imp_bound_link *bound, sluice_error *err)
 {
     const st_schema *schema = r->record.schema;
@@ -693,8 +697,16 @@ static sluice_status record_bound_link(recording *r, const imp_bound_link *bound
         if (type->edge && &schema->types[type->from] == link.node && st_type_has_label(type, bound->label) &&
             st_type_may_have_label(&schema->types[type->to], bound->labels[1]))
             link.edges = type;
-    if (!link.edges || !(link.column = find_property(link.node, bound->column)))
+    link.column = link.edges ? find_property(link.node, bound->column) : NULL;
+    if (!link.column && !bound->is_stated)
         return SLUICE_OK;
+    if (!link.column) {
+        (void)pf_fail_private(err, SLUICE_USAGE, "a link cannot be remembered",
+                              "the link %s cannot be remembered, since it has no edge or its property has no column",
+                              bound->option);
+        pf_hint(err, "state it in an import whose file has a value for it");
+        return SLUICE_USAGE;
+    }
     if (bound->to_column)
         link.target = find_property(&schema->types[link.edges->to], bound->to_column);
     if (bound->form)

@@ -597,6 +597,8 @@ static sluice_status check_quoted_nulls(imp_job *job, imp_signs *signs, sluice_e
 
 static bool has_record_of_syntax(const imp_job *job)
 {
+    if (job->as_loaded)
+        return imp_recalls_positions(job);
     return job->call->op == &op_import_def && !job->entries && !job->exported;
 }
 
@@ -624,13 +626,15 @@ sluice_status imp_check_signs(imp_job *job, sluice_error *err)
     job->looks->count = job->table_count;
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         imp_signs *signs = &job->looks->signs[table->number];
-        if (table->format != WK_FORMAT_CSV)
+        if (table->format != WK_FORMAT_CSV || (job->as_loaded && !imp_recalled_reading(job, table)))
             continue;
         PF_TRY(check_top(job, table, signs, err));
         PF_TRY(check_names(job, table, signs, err));
-        if (!table->dialect.quoted_nulls)
+        if (!table->dialect.quoted_nulls && !job->as_loaded)
             PF_TRY(scan_first_rows(job, table, examine_quotes, &signs->is_quoted, err));
     }
+    if (job->as_loaded)
+        return SLUICE_OK;
     return check_quoted_nulls(job, job->looks->signs, err);
 }
 

@@ -21,7 +21,7 @@
 
 #include "ops/input/import/record.h"
 
-/* ---- steps of imp_open, which do nothing in other operations than import ---- */
+/* ---- steps of imp_open, and of a load that takes positions from the record ---- */
 
 sluice_status imp_keep_skipped_lines(imp_job *job,
                                      sluice_error *err);        /* before the tables are opened: copies streams */

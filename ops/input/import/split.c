@@ -326,6 +326,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
     }
     PF_TRY(add_emptied_links(job, err));
     PF_TRY(add_vanished_types(job, err));
+    PF_TRY(imp_require_linked_columns(job, err));
     PF_TRY(imp_lookups_open(job, err));
     PF_TRY(imp_extract(&s, err));
     imp_note_unmapped(job);
