@@ -13,7 +13,9 @@ static const char schema[] =
     "{\"w\": \"int64?\"}, \"key\": []}, \"M\": {\"from\": \"P\", \"to\": \"Q\", \"properties\": {}, \"cardinality\": "
     "{\"out\": \"0..1\"}}, \"A\": {\"from\": \"N\", \"to\": \"P\", \"properties\": {}}}}";
 
-static const co_load_options overwrite = {.mode = CO_LOAD_OVERWRITE, .max_errors = UINT64_MAX};
+static const co_load_options overwrite = {.mode = CO_LOAD_OVERWRITE,
+                                          .max_errors = UINT64_MAX,
+                                          .max_deleted = {"100%", .is_share = true, .value = CO_LOAD_ALL}};
 
 static int make(void **state)
 {

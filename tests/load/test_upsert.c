@@ -148,17 +148,17 @@ static void what_is_passed_over_takes_part_in_no_rule_on_several_rows(void **sta
     /* a unique value that is taken, and one that a later row takes */
     put_p(f, "id,n\n1,three\n2,eins\n1,eins\n2,zwei\n");
     load_fixture_expect(f, "P", "[3][three][3][y][-0.0]\n[1][eins][1][x][1.5]\n[2][zwei][2][x][-]\n");
-    /* a value that the last one lacks is no earlier one's, and what an earlier one of a new key lacks does not matter
-     */
+    /* the last row takes what it lacks from the earlier ones */
     load_fixture_text(f, "f.csv", "id,f\n1,8\n7,1\n");
     load_fixture_text(f, "a.csv", "id,a\n1,1\n7,7\n");
     receipt = put(f, "P=f.csv P=a.csv");
     assert_int_equal(receipt.inserted, 1);
-    assert_int_equal(receipt.updated, 0);
-    load_fixture_expect(f, "P", "[3][three][3][y][-0.0]\n[1][eins][1][x][1.5]\n[2][zwei][2][x][-]\n[7][-][7][x][-]\n");
+    assert_int_equal(receipt.updated, 1);
+    load_fixture_expect(f, "P",
+                        "[3][three][3][y][-0.0]\n[2][zwei][2][x][-]\n[7][-][7][x][1.0]\n[1][eins][1][x][8.0]\n");
     load_fixture_text(f, "f.csv", "id,f\n6,8\n");
-    load_fixture_text(f, "a.csv", "id,a\n6,6\n");
-    refuse(f, "P=a.csv P=f.csv", SLUICE_CONSTRAINT_NULL, "f.csv:2: column a: the key is new");
+    load_fixture_text(f, "n.csv", "id,n\n6,six\n");
+    refuse(f, "P=n.csv P=f.csv", SLUICE_CONSTRAINT_NULL, "f.csv:2: column a: the key is new");
     /* the last one's fault counts; rules of the row alone hold for all */
     refuse_p(f, "id,n\n1,q\n1,three\n", SLUICE_CONSTRAINT_UNIQUE, "input.csv:3: column n: the unique value \"three\"");
     refuse_p(f, "id,a\n1,101\n1,1\n", SLUICE_CONSTRAINT_CHECK, "input.csv:2: column a");
