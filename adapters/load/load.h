@@ -52,6 +52,7 @@ typedef struct co_load_input {
     bool is_sparse;       /* each record names its own properties, although the loader gets them in another format */
     bool has_guessed_key; /* nobody has stated that the endpoints alone identify its edges */
     bool may_be_empty;    /* it stands for rows that a file no longer has (load_limit.h) */
+    bool only_adds;       /* a sync covers no stored row of its type */
     bool is_derived;      /* its rows follow a column, whose loss is reported instead of theirs */
 } co_load_input;
 

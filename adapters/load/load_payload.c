@@ -30,7 +30,7 @@ bool load_is_sparse(const load_job *job, uint32_t input)
 
     if (load_commits_parts(job))
         return own->was_sparse;
-    return job->spec->options->inputs[input].is_sparse || own->format == WK_FORMAT_JSONL || own->dialect.annotated;
+    return job->spec->options->inputs[input].is_sparse || own->format == WK_FORMAT_JSONL;
 }
 
 sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,

@@ -101,6 +101,17 @@ static void restore_names(const imp_job *job, co_load_result *result)
             if (strcmp(result->types[t].name, input->type) == 0)
                 result->types[t].name = input->given_name;
     }
+    uint32_t kept = 0; /* two spellings of a label may now have one name */
+    for (uint32_t t = 0; t < result->type_count; t++) {
+        uint32_t same = 0;
+        while (same < kept && strcmp(result->types[same].name, result->types[t].name) != 0)
+            same++;
+        if (same < kept)
+            result->types[same].rows += result->types[t].rows;
+        else
+            result->types[kept++] = result->types[t];
+    }
+    result->type_count = kept;
 }
 
 sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)

@@ -17,13 +17,13 @@ class Base(ProgramTest):
         return sorted(self.done("query", "G", statement, "--format", "csv").out.splitlines()[1:])
 
     def imports(self, *words: str) -> Result:
-        return self.done("import", "G", *words, "--strict")
+        return self.done("import", "G", *words)
 
     def sync(self, *words: str) -> Result:
         return self.imports(*words, "--mode", "sync")
 
     def refusal(self, command: str, *words: str) -> str:
-        return self.refused(4, command, "G", *words, "--strict").err
+        return self.refused(4, command, "G", *words).err
 
     def commits(self) -> str:
         return self.done("log", "G", "--json").out
@@ -43,7 +43,7 @@ class Syncs(Base):
             self.put("Shop.csv", "id,city", "1,Oslo", f"2,Rome{number}")
             self.sync(name)
             self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", f"Rome{number},5"])
-        self.load(":Shop=" + self.put("other.csv", "id", "1", "2"), "--mode", "sync", "--strict")
+        self.load(":Shop=" + self.put("other.csv", "id", "1", "2"), "--mode", "sync")
         self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", "Rome2,5"])
 
     def test_a_vanished_column_is_refused_until_it_is_kept(self) -> None:
@@ -82,7 +82,7 @@ class Syncs(Base):
         self.import_shops("Shop.csv", "id,city", "1,Oslo")
         words = ["Shop=" + self.put("other.jsonl", {"id": 1, "city": "Rome"}), "--mode", "sync"]
         self.assertIn("Shop.rating", self.refusal("load", *words))
-        self.load(*words, "--keep", "rating", "--strict")
+        self.load(*words, "--keep", "rating")
         self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Rome,5"])
 
     def test_a_column_of_labels_replaces_only_its_own(self) -> None:
@@ -130,8 +130,19 @@ class Syncs(Base):
         self.ask("MATCH (n) SET n.rank = 7")
         self.sync(self.put("PLAYED.csv", "from,to,rank", "Peru,Fiji,1", "Fiji,Chad,2", "Chad,Mali,3"))
         self.assertEqual(self.ask("MATCH (n) RETURN n.id, n.rank"), ["Chad,7", "Fiji,7", "Mali,", "Peru,7"])
-        self.sync(self.put("PLAYED.csv", "from,to,rank", "Fiji,Chad,2", "Chad,Mali,3"))
-        self.assertEqual(self.ask("MATCH (n) RETURN n.id, n.rank"), ["Chad,7", "Fiji,7", "Mali,"])
+        self.ask("CREATE (:Node {id: 'Togo', rank: 1})")
+        self.sync(self.put("PLAYED.csv", "from,to,rank", "Fiji,Chad,2", "Chad,Oman,3"))
+        expected = ["Chad,7", "Fiji,7", "Mali,", "Oman,", "Peru,7", "Togo,1"]
+        self.assertEqual(self.ask("MATCH (n) RETURN n.id, n.rank"), expected)
+        self.assertEqual(self.ask("MATCH (a)-->(b) RETURN a.id, b.id"), ["Chad,Oman", "Fiji,Chad"])
+        self.clean()
+
+    def test_a_file_of_a_new_name_follows_the_dump_and_no_other_file(self) -> None:
+        self.imports(self.put("Shop.csv", "id,city,staff", "1,Oslo,3", "2,,"))
+        self.imports("Shop=" + self.put("ratings.csv", "id,rating", "1,5"), "--mode", "upsert", "--evolve")
+        refusal = self.refusal("import", "Shop=" + self.put("late.csv", "id,city", "1,Rome", "2,"), "--mode", "sync")
+        self.assertIn("Shop.staff", refusal)
+        self.assertNotIn("Shop.rating", refusal)
 
     def test_a_changed_edge_without_a_key_keeps_its_properties(self) -> None:
         self.imports(self.put("PAID.csv", "from,to,amount", "a,b,10", "b,a,20", "b,a,30"), "--open")
@@ -216,7 +227,7 @@ class Upserts(Base):
             for flags, env in (((), {}), (("--on-error", "skip"), {}), (("--workers", "2"), SMALL_STEPS)):
                 with self.subTest(name=name, flags=flags):
                     inputs = [f"{name}={file}" for file in ("ages.csv", "cities.csv", "more.jsonl")]
-                    self.done("load", "G", *inputs, "--mode", "upsert", "--strict", *flags, env=env)
+                    self.done("load", "G", *inputs, "--mode", "upsert", *flags, env=env)
                     self.assertEqual(self.people(), expected)
                     self.ask("MATCH (p:P) DELETE p")
         self.clean()
@@ -225,8 +236,15 @@ class Upserts(Base):
         self.done("init", "G", "--open")
         self.ask("CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
         self.put("p.jsonl", {"id": 1, "a": 1, "b": 2}, {"id": 2, "a": "x"}, {"id": 1, "a": [1]}, {"id": 1, "c": 3})
-        self.load(":P=p.jsonl", "--mode", "upsert", "--strict")
+        self.load(":P=p.jsonl", "--mode", "upsert")
         self.assertEqual(self.ask("MATCH (p:P {id: 1}) RETURN p.a, p.b, p.c"), ["[1],2,3"])
+
+    def test_one_label_in_two_spellings(self) -> None:
+        self.imports(self.put("P.csv", "id,a", "1,1", "2,2"), "--open")
+        self.ask("MATCH (p:P) SET p.x = CASE p.id WHEN 1 THEN 7 ELSE 's' END")
+        inputs = ["P=" + self.put("x.csv", "id,x", "1,5"), ":P=" + self.put("a.csv", "id,a", "1,6")]
+        self.done("load", "G", *inputs, "--mode", "upsert")
+        self.assertEqual(self.ask("MATCH (p:P {id: 1}) RETURN p.a, p.x"), ["6,5"])
 
     def test_a_mapping_leaves_absent_members_alone(self) -> None:
         self.init(self.SCHEMA)

@@ -254,7 +254,7 @@ class Local(Labels, ProgramTest):
         self.assertEqual(self.equals_one_load(parts, {"compress": True})[0], 4)
         self.assertEqual(*(str(self.graph.to_arrow("V", branch=each).to_pylist()) for each in ("main", "parts")))
         empty = [{"E": self.file("e.csv", b"from.a,from.b,to.a,to.b\n")}, parts[1]]
-        self.assertEqual(self.equals_one_load(empty, mode="overwrite")[:3], (1, 0, 2))
+        self.assertEqual(self.equals_one_load(empty, mode="overwrite", max_deleted="100%")[:3], (1, 0, 2))
         row_id = self.graph.to_arrow("Note", columns=["_row_id"])["_row_id"][0].as_py()
         self.assertEqual(self.commit([{"Note": [{"_row_id": row_id}]}, parts[1]], mode="delete").deleted, 2)
 

@@ -388,11 +388,11 @@ static sluice_status add_empty(wk_rows *rows, const wk_target *target, bool is_a
                                sluice_error *err)
 {
     if (!wk_rows_may_be_null(rows, target))
-        return wk_rows_nothing(rows, target, is_absent || !target->empty_is_null, fault, err);
+        return wk_rows_nothing(rows, target, !target->empty_is_null, fault, err);
     const st_property *property = &rows->columns->type->properties[target->column - rows->ends];
     if (is_absent && !property->default_value.present)
         return st_append_null(rows->builders[target->column], err);
-    return wk_rows_nothing(rows, target, is_absent || (!property->nullable && !target->empty_is_null), fault, err);
+    return wk_rows_nothing(rows, target, !target->empty_is_null && (is_absent || !property->nullable), fault, err);
 }
 
 sluice_status wk_rows_cell(wk_rows *rows, const wk_target *target, uint32_t field, const wk_cell *cell, wk_fault *fault,

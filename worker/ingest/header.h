@@ -9,7 +9,7 @@
  * --ignore-unknown.
  *
  * Every other part of a column name is followed or refused, never ignored: `[]` (list items joined by ";"), id spaces, and the
- * options {timezone:+02:00}, {separator:|} and {empty:null} (an empty field never takes a default, as older exports need).
+ * options {timezone:+02:00}, {separator:|} and {empty:null} (a missing value never takes a default).
  */
 #ifndef WORKER_INGEST_HEADER_H
 #define WORKER_INGEST_HEADER_H

@@ -84,6 +84,7 @@ static sluice_status begin_stream(unstaging *u, uint32_t input, sluice_error *er
     if (out->input->size > 0) /* its chunks are not consecutive */
         return load_parts_blame_result(SLUICE_CORRUPT, err);
     out->input->given.dialect = &annotated_arrow;
+    out->input->given.is_sparse = u->job->spec->inputs[input].was_sparse;
     out->input->offset = pf_scratch_bytes(out->file);
     PF_TRY(choose_columns(out, u->job, u->job->files[input].columns.type, err));
     const uint32_t count = out->count + WK_ANNOTATIONS;

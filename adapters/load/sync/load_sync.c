@@ -13,6 +13,7 @@
  * hold in the base, and can only lose an endpoint, which `orphans` finds.
  */
 #include "adapters/load/sync/load_sync.h"
+#include "adapters/load/load_carried.h"
 #include "adapters/load/load_redo.h"
 #include "store/labels/row_filter.h"
 #include "store/read/semi_join.h"
@@ -53,6 +54,14 @@ static sluice_status list_tallied(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+static bool only_gains_rows(const load_job *job, const st_type_def *type)
+{
+    for (uint32_t i = 0; i < job->spec->input_count && !load_commits_parts(job); i++)
+        if (job->files[i].columns.type == type && job->spec->options->inputs[i].only_adds)
+            return true;
+    return false;
+}
+
 static sluice_status open_types(load_job *job, sluice_error *err)
 {
     load_sync_state *state = job->plan.state;
@@ -79,6 +88,10 @@ static sluice_status open_types(load_job *job, sluice_error *err)
                                .plan = job->plan.number,
                                .seed = pf_xxh64_of(&job->plan.commit, sizeof job->plan.commit),
                                .slice_rows = load_slice_rows()};
+        if (only_gains_rows(job, type)) {
+            PF_TRY(st_row_set_new(&sync->nothing, err));
+            sync->diff.covered = sync->nothing;
+        }
         PF_TRY(st_table_reader_get(job->plan.base, type->table, &sync->diff.reader, err));
         PF_TRY(wk_diff_open(&sync->diff, err));
         state->slices += sync->diff.slice_count;
@@ -482,6 +495,7 @@ static void drop(load_job *job)
         st_filter_free(state->types[i].filter);
         pf_buffer_free(&state->types[i].premises);
         st_row_set_free(state->types[i].vanished);
+        st_row_set_free(state->types[i].nothing);
         st_row_set_free(state->types[i].removed);
     }
     free(state->types);

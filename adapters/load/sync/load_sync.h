@@ -18,6 +18,7 @@ typedef struct load_sync_type {
     uint64_t paired;  /* vanished edges that rows update instead (load_sync_keyless.c) */
     uint64_t covered; /* stored rows that meet the filter */
     /* Places in the base: */
+    st_row_set *nothing;  /* diff.covered, if the input only adds rows */
     st_row_set *vanished; /* of the rows that the input lacks */
     st_row_set *removed;  /* of those, and of the edges of vanished nodes */
 } load_sync_type;

@@ -163,8 +163,7 @@ static bool is_null_by_absence(const load_job *job, const st_type_def *type, con
     for (uint32_t i = 0; i < spec->input_count; i++) {
         if (job->files[i].columns.type != type)
             continue;
-        /* Annotated rows may come from files with different headers. */
-        if (!is_member && (!load_is_sparse(job, i) || spec->inputs[i].dialect.annotated))
+        if (!is_member && !load_is_sparse(job, i))
             return false;
         path = spec->inputs[i].path;
     }

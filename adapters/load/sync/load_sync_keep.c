@@ -21,7 +21,7 @@ static sluice_status add_supplied(const co_load_supplied *supplied, pf_arena *ar
     return SLUICE_OK;
 }
 
-/* The commit of a distributed load knows no earlier versions. Rows that it reads back may have had a header. */
+/* The commit of a distributed load knows no earlier versions. */
 sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_type_def *type,
                                   pf_arena *arena, wk_keep *ret_keep, sluice_error *err)
 {
@@ -36,7 +36,7 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
         if (strcmp(spec->inputs[i].type, type->name) != 0)
             continue;
         ret_keep->is_sparse |= load_is_sparse(job, i);
-        ret_keep->knows_supplied &= supplied->is_known || !load_is_sparse(job, i) || spec->inputs[i].dialect.annotated;
+        ret_keep->knows_supplied &= supplied->is_known || !load_is_sparse(job, i);
         if (supplied->names != previous) /* the parts of one file have one list */
             PF_TRY(add_supplied(supplied, arena, &names, err));
         previous = supplied->names;

@@ -47,14 +47,6 @@ static sluice_status copy_item(co_result *bytes, pf_arena *arena, co_result *ret
     return SLUICE_OK;
 }
 
-/* Rows that a distributed load reads back count as having given nothing before. */
-static void describe_records(const imp_table *table, co_load_input *input)
-{
-    input->is_sparse = table->json || table->dialect.annotated;
-    input->supplied = table->given.supplied;
-    input->supplied.is_known |= table->dialect.annotated;
-}
-
 static bool has_guessed_key(const bind_input *input, const st_type_def *type)
 {
     if (!st_has_generated_key(type))
@@ -87,7 +79,8 @@ static sluice_status list_inputs(const bind_request *request, bind_state *binder
                                  extents};
         inputs[i] = (co_load_input){type->name, owner->tables[own->file].given.path, .dialect = &dialects[own->file],
                                     .given_name = state->names[own->input], .route = &routes[i].route};
-        describe_records(&owner->tables[own->file], &inputs[i]);
+        inputs[i].is_sparse = owner->tables[own->file].json || owner->tables[own->file].given.is_sparse;
+        inputs[i].supplied = owner->tables[own->file].given.supplied;
         inputs[i].has_guessed_key = binder && has_guessed_key(&binder->inputs[own->input], type);
         if (binder)
             PF_TRY(bind_list_headings(binder, own, state->schema, type, &state->arena, &inputs[i].remap, err));

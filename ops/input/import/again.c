@@ -1,7 +1,6 @@
 /* See again.h. */
 #include "ops/input/import/again.h"
 #include "ops/input/import/recall.h"
-#include "ops/input/import/supplied.h"
 
 #define NAMES_SHOWN 64 /* bytes of type names after which a message lists no more */
 
@@ -23,12 +22,9 @@ static bool is_imported_edge(const imp_inference *in, const char *name)
 static bool is_made_from_endpoints(const imp_inference *in, const imp_type *node)
 {
     const st_schema *base = in->job->base;
+    bool made = !node->edge && node->known && !node->first && node->referenced && node->key_count == 1 &&
+                node->known->property_count == 1 && node->known->key_count == 1;
 
-    if (node->edge || !node->known || node->first || !node->referenced || node->key_count != 1)
-        return false;
-    /* A sync keeps the properties that programs have added to such nodes. */
-    bool made = (node->known->property_count == 1 && node->known->key_count == 1) ||
-                (in->job->options.mode == CO_LOAD_SYNC && imp_is_made_from_endpoints(in->job, node->name));
     for (const st_type_def *edge = base->types; made && edge < base->types + base->type_count; edge++)
         if (edge->edge && (&base->types[edge->from] == node->known || &base->types[edge->to] == node->known))
             made = is_imported_edge(in, edge->name);

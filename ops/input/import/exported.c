@@ -374,7 +374,10 @@ static void put_graphml_mapping(imp_job *job, st_json *json, const st_type_def *
     }
     for (uint32_t i = 0; i < type->property_count; i++) {
         const st_property *p = &type->properties[i];
-        op_put_text(json, p->name, imp_format(job, "data.%s", p->name));
+        const char *heading = p->name;
+        if (p->nullable && p->default_value.present) /* GraphML omits a null */
+            heading = imp_format(job, "%s:%s{empty:null}", p->name, st_type_name(p->type));
+        op_put_text(json, heading, imp_format(job, "data.%s", p->name));
     }
     st_json_object_end(json);
 }

@@ -74,6 +74,18 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
 
 /* ---- inputs ---- */
 
+/* Nodes with properties have another source than the endpoints. If no input lists them, a sync only adds the missing ones. */
+static bool only_gains_nodes(const imp_job *job, const st_type_def *node)
+{
+    if (job->options.mode != CO_LOAD_SYNC || node->property_count == node->key_count)
+        return false;
+    for (uint32_t t = 0; t < job->table_count; t++)
+        for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
+            if (job->tables[t].mappings[i].type == node && !job->tables[t].mappings[i].if_missing)
+                return false;
+    return true;
+}
+
 static sluice_status need_keys(imp_extraction *s, uint32_t number, imp_reliance reliance, sluice_error *err)
 {
     imp_job *job = s->job;
@@ -84,7 +96,8 @@ static sluice_status need_keys(imp_extraction *s, uint32_t number, imp_reliance 
     else if (reliance <= s->reliances[number])
         return SLUICE_OK;
     s->reliances[number] = reliance;
-    for (uint32_t t = 0; imp_replaces_types(job) && !type->shared && t < job->table_count; t++)
+    const bool is_replaced = imp_replaces_types(job) && !type->shared && !only_gains_nodes(job, type);
+    for (uint32_t t = 0; is_replaced && t < job->table_count; t++)
         for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
             if (job->tables[t].mappings[i].type == type)
                 return SLUICE_OK;
@@ -98,39 +111,14 @@ static bool may_extract_sampled(imp_job *job, const imp_table *table, const imp_
     return job->base && st_schema_find(job->base, mapping->type->name) && imp_linked_property(job, table, mapping);
 }
 
-/* Has the type a property that may come from a file of its own, and that --keep does not name? */
-static sluice_status has_unkept_property(imp_job *job, const st_type_def *node, bool *ret_has, sluice_error *err)
-{
-    const co_load_input of_unknown_origin = {.is_sparse = true};
-
-    *ret_has = false;
-    for (uint32_t i = 0; i < node->property_count && !*ret_has; i++) {
-        bool is_kept = true;
-        if (!st_type_key_has(node, i))
-            PF_TRY(co_load_keeps(&job->options, &of_unknown_origin, job->schema, node, node->properties[i].name,
-                                 &is_kept, err));
-        *ret_has = !is_kept;
-    }
-    return SLUICE_OK;
-}
-
-/* A sync makes the nodes equal to the endpoints, which belong to no part of the type. So those must be their only source. */
 static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table, const st_type_def *node,
                                             sluice_error *err)
 {
-    bool has_other_source = false;
-
-    if (!imp_is_made_from_endpoints(job, node->name))
-        PF_TRY(has_unkept_property(job, node, &has_other_source, err));
-    bool listed = !has_other_source;
-    for (uint32_t t = 0; t < job->table_count; t++)
-        for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
-            listed |= job->tables[t].mappings[i].type == node && !job->tables[t].mappings[i].if_missing;
-    if (listed && !job->options.where)
+    if (!job->options.where)
         return SLUICE_OK;
     return imp_fail(table, 0, SLUICE_USAGE, "add the file of all its nodes, or create them first with --mode upsert",
-                    err, "--mode sync cannot make nodes of %s from endpoints: %s", node->name,
-                    listed ? "--where covers only some of them" : "it would delete those that have no edge");
+                    err, "--mode sync cannot make nodes of %s from endpoints: --where covers only some of them",
+                    node->name);
 }
 
 /* Nodes from endpoints and the edges of links have no properties, whatever their file gives to other types. */
@@ -139,7 +127,8 @@ static void describe_source(imp_job *job, const imp_table *table, const imp_mapp
     const bool has_properties = !mapping->if_missing && !imp_linked_property(job, table, mapping);
 
     input->supplied = has_properties ? table->given.supplied : (co_load_supplied){.is_known = true};
-    input->is_sparse = has_properties && table->json;
+    input->only_adds = mapping->if_missing && only_gains_nodes(job, mapping->type);
+    input->is_sparse = has_properties && (table->json || table->given.is_sparse);
     input->remap.is_sparse = input->is_sparse && input->remap.extracted;
     input->has_guessed_key = has_properties && imp_has_guessed_key(job, mapping->type);
 }

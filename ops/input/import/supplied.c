@@ -3,7 +3,6 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/survey.h"
-#include "store/schema/grow.h"
 #include "store/schema/labels.h"
 
 #define SUPPLIED_BYTES_MAX 65536u /* of all names in one note; the properties of a wider file count as unknown */
@@ -205,9 +204,24 @@ static sluice_status add_keep(imp_job *job, const char *argument, sluice_error *
     return SLUICE_OK;
 }
 
+/* A file of a new name is taken for a version of the widest one with its target, since other files only add some columns. */
+static const imp_reading *find_widest(const imp_job *job, const imp_reading *latest)
+{
+    const imp_record *record = imp_recalled_record(job);
+    const imp_reading *widest = latest;
+
+    for (const imp_reading *other = record->readings.items; other < record->readings.items + record->readings.count;
+         other++)
+        if (imp_have_same_target(other, latest) && other->supplied.count > widest->supplied.count)
+            widest = other;
+    return widest;
+}
+
 sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err)
 {
-    input->supplied = (co_load_supplied){reading->knows_supplied, reading->supplied.items, reading->supplied.count};
+    const imp_reading *dump = reading->file == imp_file_hash(job, input->path) ? reading : find_widest(job, reading);
+
+    input->supplied = (co_load_supplied){dump->knows_supplied, dump->supplied.items, dump->supplied.count};
     if (reading->type)
         input->has_guessed_key = imp_remembers_guessed_key(imp_recalled_record(job), reading->type->name);
     for (size_t i = 0; job->options.mode == CO_LOAD_SYNC && i < reading->kept.count; i++)
@@ -238,32 +252,4 @@ bool imp_remembers_guessed_key(const imp_record *record, const char *edges)
             latest = reading;
     }
     return latest && latest->has_guessed_key;
-}
-
-static bool has_declared_property(const st_type_def *type)
-{
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        const st_property *property = &type->properties[i];
-        if (!st_type_key_has(type, i) && !st_property_is_hidden(property) && !st_property_is_inferred(property))
-            return true;
-    }
-    return false;
-}
-
-bool imp_is_made_from_endpoints(const imp_job *job, const char *node)
-{
-    const imp_record *record = imp_recalled_record(job);
-    const st_type_def *type = record ? st_schema_find(record->schema, node) : NULL;
-    bool is_implied = false;
-
-    if (!type || type->key_count != 1 || st_has_generated_key(type))
-        return false;
-    for (size_t i = 0; i < record->readings.count; i++) {
-        const imp_reading *reading = &record->readings.items[i];
-        if (reading->type == type || imp_stored_types_have(&reading->filled, node))
-            return false;
-        if (imp_stored_types_have(&reading->implied, node)) /* --create-nodes may also have added to another's type */
-            is_implied |= !reading->creates_nodes || !has_declared_property(type);
-    }
-    return is_implied;
 }

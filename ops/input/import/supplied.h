@@ -25,7 +25,5 @@ sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_l
 /* Has an import chosen the key of these edges itself, now or earlier? */
 bool imp_has_guessed_key(imp_job *job, const st_type_def *edges);
 bool imp_remembers_guessed_key(const imp_record *record, const char *edges);
-/* Did imports make this node type from endpoints, and never from a file of its own? */
-bool imp_is_made_from_endpoints(const imp_job *job, const char *node);
 
 #endif
