@@ -247,7 +247,7 @@ class Rdf(ProgramTest):
         kept = ['e:a e:age "1"', 'e:a e:at "10:00:01"^^xsd:time', "e:a e:p e:b"]
         lost = ['e:b e:age "2"', 'e:b e:at "10:00:02"^^xsd:time', 'e:b e:name "B"', "e:b rdf:type e:C"]
         self.imported(*kept, *lost)
-        said = self.imported(*kept, flags=["--mode", "sync"]).err
+        said = self.imported(*kept, flags=["--mode", "sync", "--allow", "values-removed"]).err
         self.assertEqual(re.findall("the input lacks (.*?),", said), ["Resource.name", "Resource._labels"])
         self.assertEqual(self.nodes()["b"], {})
 
@@ -325,7 +325,7 @@ class Rdf(ProgramTest):
             "no triples", self.refused(4, "import", "G", "in.nt", self.write("no.nt", ""), "--mode", "sync").err
         )
         for mode, other in [("sync", "c"), ("overwrite", "d")]:
-            self.imported(f"e:a e:{other} e:{other}", f'e:a e:n "{other}"', flags=["--mode", mode])
+            self.imported(f"e:a e:{other} e:{other}", f'e:a e:n "{other}"', flags=["--mode", mode, "--allow=values-removed"])
             self.assertEqual((self.nodes(), self.edges()), ({"a": {"n": other}, other: {}}, [f"a {other} {other}"]))
         self.clean()
 
@@ -369,7 +369,7 @@ class Rdf(ProgramTest):
         self.imported(*second, flags=["--mode", "upsert"])
         wanted = {":": ["schema_Person"], "schema_name": "s", "title_de": "T"}
         self.assertEqual(self.nodes()["a"], {**wanted, ":": ["Person", "schema_Person"], "name": "f", "title": "t"})
-        self.imported(*second, flags=["--mode", "sync"])
+        self.imported(*second, flags=["--mode", "sync", "--allow", "values-removed"])
         self.assertEqual((self.nodes()["a"], self.edges()), (wanted, ["a schema_knows a"]))
 
     def test_as_before_keeps_the_format_and_the_encoding(self):

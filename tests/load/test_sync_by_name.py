@@ -46,7 +46,7 @@ class Labels:
 
     def load(self, data: Any, **options: Any) -> tuple[int, list[str]]:
         emptied: list[str] = []
-        receipt = self.graph.load(data, mode="sync", emptied=emptied, **options)
+        receipt = self.graph.load(data, mode="sync", emptied=emptied, allow="values-removed", **options)
         return receipt.inserted + receipt.updated + receipt.deleted, sorted(emptied)
 
     def sync(self, a: Row | None = None, b: Row | None = None, **options: Any) -> tuple[int, list[str]]:
@@ -144,7 +144,7 @@ class Types(ProgramTest):
     def sync(self, *extras: Row, **options: Any) -> tuple[int, list[str]]:
         emptied: list[str] = []
         rows = [{"id": i, "_extra": extra} for i, extra in enumerate(extras, 1)]
-        receipt = self.graph.load({"T": rows}, mode="sync", emptied=emptied, **options)
+        receipt = self.graph.load({"T": rows}, mode="sync", emptied=emptied, allow="values-removed", **options)
         return receipt.inserted + receipt.updated, emptied
 
     def test_with_and_without_a_key(self) -> None:
@@ -167,7 +167,7 @@ class Types(ProgramTest):
         parts = [{"id": 1}], [{"id": 2, "_extra": {"rank": 3}}]
         with sluice.DistributedLoad(self.graph, 2) as load:
             staged = [sluice.stage(self.graph.path, load.ticket, i, {"T": parts[i]}, mode="sync") for i in (0, 1)]
-            load.commit(staged, mode="sync", keep="rank", emptied=emptied)
+            load.commit(staged, mode="sync", keep="rank", emptied=emptied, allow="values-removed")
         self.assertEqual(self.members(), [{"rank": rank, "vec_source": "hash"} for rank in (2, 3)])
         self.assertEqual(emptied, ["T.a"])
 

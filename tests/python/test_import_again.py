@@ -41,7 +41,7 @@ class Again(ProgramTest):
             self.assertIn("3 nodes, 2 edges", self.imported("g", source, mode="overwrite", **flags))
             self.assertEqual(self.columns("g", "Edge", "from", "to"), [("ash", "elm"), ("elm", "oak")])
         hint = self.refusal("g", source).hint
-        self.assertIn("overwrite", hint)
+        self.assertIn("sync", hint)
         self.assertNotRegex(hint, "upsert|skip")
 
     def test_the_check_guards_existing_types(self) -> None:
@@ -58,10 +58,10 @@ class Again(ProgramTest):
         self.assertNotIn("rows are added", self.imported("g", more, on_error="skip", allow="file-empty"))
         self.assertEqual(self.columns("g", "f", "from", "to"), [("9c", "f3")])
 
-    def test_adding_to_keyless_rows_warns(self) -> None:
+    def test_keyless_rows_are_not_added_again(self) -> None:
         source = self.file("e.txt", "1 2\n2 3\n")
         self.assertNotIn("warning", self.imported("g", source))
-        self.assertRegex(self.imported("g", source), "warning: rows are added to those of e,.*overwrite")
+        self.assertIn("most rows of e are stored already", self.refusal("g", source).text)
         self.assertNotIn("warning", self.imported("g", source, mode="overwrite"))
         self.assertEqual(self.columns("g", "e", "from", "to"), [(1, 2), (2, 3)])
 

@@ -20,7 +20,7 @@ SCHEMA = {
 def outcome(load, *arguments, **options):
     emptied = []
     try:
-        receipt = load(*arguments, mode="sync", emptied=emptied, **options)
+        receipt = load(*arguments, mode="sync", emptied=emptied, allow="values-removed", **options)
     except sluice.SluiceError as error:
         return error.code
     return receipt.inserted, receipt.updated, receipt.deleted, emptied

@@ -29,7 +29,7 @@ class Keep(Case):
 
     def sync(self, graph: sluice.Graph, data: Any, **options: Any) -> list[str]:
         emptied: list[str] = []
-        graph.load({"D": data}, mode="sync", emptied=emptied, **options)
+        graph.load({"D": data}, mode="sync", emptied=emptied, allow="values-removed", **options)
         return emptied
 
     def test_only_changed_texts_are_embedded_again(self) -> None:
@@ -56,7 +56,7 @@ class Keep(Case):
                 said = self.run_program(verb, f"G{keyed}", "D=" + rows, "--mode", "sync", "--dry-run").err
                 self.assertIn("lacks D.rank, so the sync would remove", said)
             with self.assertLogs("sluice.sync") as logged:
-                graph.load({"D": rows}, mode="sync", dry_run=True)
+                graph.load({"D": rows}, mode="sync", dry_run=True, allow="values-removed")
             self.assertIn("D.rank", logged.output[0])
             self.assertEqual(self.sync(graph, rows), ["D.rank"] if keyed else ["D.v", "D.v_source", "D.rank"])
             self.assertEqual((self.sync(graph, rows), self.column(graph, "rank")), ([], [None, None]))

@@ -15,7 +15,7 @@ Document = dict[str, Any]
 SCHEMA = {"open": True, "nodes": {
     "P": {"key": "id", "properties": {"id": "int64", "v": "string?", "_extra": "json?"}},
     "Q": {"labels": ["P", "Q"], "key": "id", "properties": {"id": "int64", "v": "string?"}}}}
-FILES = {"narrow.csv": "id\n1\n", "full.csv": "id,v\n1,new\n", "bad.csv": "id,v\nx,y\n", "more.csv": "id\n7\n",
+FILES = {"narrow.jsonl": '{"id": 1}\n', "full.csv": "id,v\n1,new\n", "bad.csv": "id,v\nx,y\n", "more.csv": "id\n7\n",
          "some.csv": "id\n8\nx\n", "both.csv": "id,v\n1,b\n5,q\n", "rotated/rows.csv": "id\n10\n",
          "rotated/rows.csv.gz": gzip.compress(b"id\n11\n")}
 RISKS = {"values-removed": "dropped", "file-empty": "dropped"}
@@ -52,8 +52,8 @@ def delete_map_then_add_points(graph: sluice.Graph, branch: str) -> None:
 
 SYNC = {"mode": "sync"}
 CASES = [
-    Case("values-removed", Write("load", "type:P=narrow.csv", SYNC), Write("load", "type:P=full.csv", SYNC)),
-    Case("values-removed", Write("import", "type:P=narrow.csv", SYNC), Write("import", "type:P=full.csv", SYNC)),
+    Case("values-removed", Write("load", "type:P=narrow.jsonl", SYNC), Write("load", "type:P=full.csv", SYNC)),
+    Case("values-removed", Write("import", "type:P=narrow.jsonl", SYNC), Write("import", "type:P=full.csv", SYNC)),
     Case("rows-similar", Write("merge", "similar-{}"), Write("merge", "other-{}"), add_similar_rows),
     Case("map-as-point", Write("undo", "deleted-{}"), Write("undo", "head"), delete_map_then_add_points),
     Case("map-as-point", Write("revert", "map-{}"), Write("revert", "head~1"), delete_map_then_add_points),
@@ -61,7 +61,7 @@ CASES = [
 LOADS = [  # whose warnings arise elsewhere in the job
     Case("file-empty", Write("load", "P=bad.csv", {"on_error": "skip", "inputs": ["P=more.csv"]}),
          Write("load", "P=some.csv", {"on_error": "skip"})),
-    Case("values-removed", Write("load", ":P=narrow.csv", SYNC), Write("load", ":P=both.csv", SYNC)),
+    Case("values-removed", Write("load", ":P=narrow.jsonl", SYNC), Write("load", ":P=both.csv", SYNC)),
     Case("name-similar", Write("load", "Tags=more.csv"), Write("load", ":Other=more.csv"),
          lambda graph, branch: graph.query("CREATE (:Tag)", branch=branch)),
     Case("files-overlap", Write("load", "P=rotated"), Write("load", "P=some.csv", {"on_error": "skip"})),
@@ -224,7 +224,7 @@ class Strict(ApiTest):
             self.branches += 1
             graph.create_branch(branch := f"b{self.branches}")
             with sluice.DistributedLoad(graph, 1, branch=branch) as load:
-                results = [sluice.stage(load.location, load.ticket, 0, {name: self.path("narrow.csv")}, mode="sync")]
+                results = [sluice.stage(load.location, load.ticket, 0, {name: self.path("narrow.jsonl")}, mode="sync")]
                 with self.assertRaises(sluice.SluiceError) as caught:
                     load.commit(results, mode="sync")
                 self.assertEqual((caught.exception.reason, graph.log(branch)), ("strict", graph.log()))
