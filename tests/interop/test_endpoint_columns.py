@@ -189,7 +189,8 @@ class Imports(ProgramTest):
             self.assertEqual(self.imported("Node", {"g.json": document}, *SYNC), [{"id": 1, "n": 2, "x": 3}])
         node = {"id": 1, "data": {"n": 2}}
         self.done(*self.command({"g.json": {"nodes": [{**node, "x": 3}]}}))
-        self.assertEqual(self.imported("Node", {"g.json": {"nodes": [node]}}, *SYNC, "--allow", "values-removed"), [node])
+        night = {"g.json": {"nodes": [node]}}
+        self.assertEqual(self.imported("Node", night, *SYNC, "--allow", "values-removed"), [node])
 
     def test_members_keep_their_names(self) -> None:
         node = {"id:wd": "Q", "id": 1, "osm:id": 2, "road:type": "x", "name": "a", "name:short": "b"}

@@ -239,7 +239,8 @@ class Binding(ProgramTest):
         for graph, division in self.copies():
             for _ in "new", "stored":
                 self.done("load", graph, ":E=csv", "F=json", env=division)
-            self.assertEqual(self.ask("MATCH (e:E) RETURN e.n, e.day + 1 AS next ORDER BY e.n", graph), ["1,2"] * 2 + ["2,3"] * 2)
+            days = self.ask("MATCH (e:E) RETURN e.n, e.day + 1 AS next ORDER BY e.n", graph)
+            self.assertEqual(days, ["1,2", "1,2", "2,3", "2,3"])
             self.assertEqual(self.ask("MATCH (f:F) RETURN f.n, f.day.month", graph), ["3,1"] * 2)
 
     def test_directories_that_fill_nothing_are_refused(self):

@@ -129,7 +129,8 @@ class Paths(ApiTest):
         with self.assertRaisesRegex(sluice.SluiceError, "files-overlap"):
             sluice.dask.load(self.graph, {"P": ["d/[ab]*"]}, client="sync")
         self.take_warnings()
-        sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync", allow="files-overlap")
+        sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync",
+                         allow="files-overlap")
         check(self.take_warnings())
 
     def test_one_name_in_two_formats_is_a_doubt_unless_both_files_are_named(self) -> None:

@@ -164,7 +164,7 @@ class EditedExports(ProgramTest):
     def test_an_import_that_infers_types_keeps_a_value_that_was_spilled(self) -> None:
         self.create("price: 5", "price: 9.99")
         self.done("export", "G", "out")
-        self.done("import", "I", "out", "--key", "P=k")
+        self.done("import", "I", "out", "--key", "P=k", "--allow", "export-mismatch")
         with sluice.Graph.open(self.path("I")) as graph:
             self.assertEqual([row[0] for row in graph.query("MATCH (p) RETURN p.price ORDER BY p.k")], [5, 9.99])
 
