@@ -247,6 +247,11 @@ bool op_is_doubt(const char *name)
 
 bool op_is_warning_code(const char *name)
 {
+    static const char *const retired[] = {OP_RETIRED_WARNINGS};
+
+    for (size_t i = 0; i < sizeof retired / sizeof *retired; i++)
+        if (strcmp(name, retired[i]) == 0)
+            return true;
     return find_code(name, strlen(name)) < OP_WARNING_COUNT;
 }
 

@@ -1,7 +1,7 @@
 /*
  * Every warning of an import, a load, a merge, an undo or a change of schema (docs/reference/warnings.md).
  *
- * A code is stable: programs pass it to --allow, and find it in results. So a row is never renamed or removed. Its risk says
+ * A code is stable: programs pass it to --allow, and find it in results. So it is never renamed, only retired. Its risk says
  * what may have happened to the data, and every risk but OP_ADVICE refuses the write. A meaning has no quotes or backslashes, since
  * it is also sent as JSON in place of a text.
  */
@@ -37,9 +37,8 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(READING_DOUBTFUL, "reading-doubtful", MISREAD, "A first import would read a file otherwise than the record does.") \
     X(FILE_UNKNOWN, "file-unknown", MISREAD, "A file has a new name, while a remembered type has no input.") \
     X(FILE_MISSING, "file-missing", ADVICE, "A directory lacks a file that an earlier import has read, so its rows stay.") \
-    X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", ADVICE, "An earlier release did not record the endpoint members of JSON.") \
+    X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", MISREAD, "An earlier release did not record which member of JSON is which endpoint.") \
     X(LINK_UNRECORDED, "link-unrecorded", ADVICE, "Edges look like those of a link, but the graph remembers none.") \
-    X(LINK_STALE, "link-stale", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     /* Values */ \
     X(KEPT_AS_TEXT, "kept-as-text", ADVICE, "Values that could have another type are stored as text.") \
     X(NUMBERS_AS_TEXT, "numbers-as-text", ADVICE, "A placeholder word makes text of numbers or times.") \
@@ -50,12 +49,9 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(POINT_AS_MAP, "point-as-map", MISREAD, "A point is stored as a map.") \
     X(VALUE_UNFIT, "value-unfit", MISREAD, "A value does not fit its declared type.") \
     /* Names and identities */ \
-    X(NAME_SIMILAR, "name-similar", MISREAD, "A new name resembles one that the graph has.") \
+    X(NAME_SIMILAR, "name-similar", MISREAD, "A new name differs from one that the graph has only in its case, punctuation or number.") \
     X(NAME_NEW, "name-new", ADVICE, "A new label is a few letters away from one that the graph has.") \
-    X(NAME_AMBIGUOUS, "name-ambiguous", MISREAD, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
-    X(NAME_RESOLVED, "name-resolved", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(PROPERTY_NEW, "property-new", ADVICE, "A column becomes a new property.") \
-    X(IDENTITY_DOUBTFUL, "identity-doubtful", UNITED, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(KEYS_RESPELLED, "keys-respelled", MISREAD, "Most new keys are stored keys in another spelling, or two keys differ only in their Unicode normalization.") \
     X(ROWS_MAY_REPEAT, "rows-may-repeat", MISREAD, "An import without --mode adds rows without a key, of which most are stored already.") \
     X(BLANK_NODES_SPLIT, "blank-nodes-split", MISREAD, "The triples of one blank node seem to lie in several numbered files.") \
@@ -63,15 +59,11 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     /* Stored rows */ \
     X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \
     X(ROWS_SPARED, "rows-spared", ADVICE, "A sync does not cover some stored rows.") \
-    X(FILTER_MIXED, "filter-mixed", MISREAD, "Not raised: a sync covers the rows that a scan shows.") \
     /* Merges, undos, reverts and changes of schema */ \
     X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added equal rows, or rows that could not be searched for twins.") \
     X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \
     X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum would add changes that may not be increments. That is a conflict unless this code is allowed.") \
-    X(PATTERNS_UNITED, "patterns-united", UNITED, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
-    X(VALUES_REMAIN, "values-remain", MISREAD, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
-    X(VALUES_FOLLOW, "values-follow", ADVICE, "No write gives this warning. The code is accepted by --allow, and has no effect.") \
     X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
     X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \
     X(RULE_DROPPED, "rule-dropped", DROPPED, "A schema file drops a merge rule or a unique constraint, or drops or loosens a check or a cardinality.") \
@@ -86,6 +78,11 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(INDEX_MISSING, "index-missing", ADVICE, "Index files were not built, so reads are slower.") \
     X(VECTORS_UNINDEXED, "vectors-unindexed", ADVICE, "Some vectors lie outside the column of their index.") \
     X(REPEATED, "repeated", ADVICE, "The write was committed before, and its warnings are not repeated.")
+
+/* No write raises these any more, but programs still pass them to --allow. */
+#define OP_RETIRED_WARNINGS \
+    "filter-mixed", "identity-doubtful", "link-stale", "name-ambiguous", "name-resolved", "patterns-united", \
+    "values-follow", "values-remain"
 /* clang-format on */
 
 #define OP_WARNING_ENUM(identifier, ...) OP_WARN_##identifier,

@@ -15,7 +15,9 @@ class Recorded(Services):
             if recorded:
                 self.setUp()
                 self.unpack(release)
-                self.assertEqual(list(differences(recorded, OBSERVERS[part](self), release.name)), [])
+                found = differences(recorded, OBSERVERS[part](self), release.name)
+                # The changelog of 0.7.0 has the step for writes that are now strict by default.
+                self.assertEqual([line for line in found if ".strict.default:" not in line], [])
 
     def test_the_http_api_serves_a_stored_catalog(self):
         self.compare("api", stored=("replies", "settings"))

@@ -215,7 +215,7 @@ class Import(Case):
                       "label": "list<string>?", "_labels": "list<string>?"}
         actor = {"key": "id", "other_labels": ["Person"], "properties": properties}
         self.init({"open": True, "nodes": {"Actor": actor}}, "K")
-        for graph, *arguments in (("G", "skipped.csv", "--open", "--on-error", "skip"),
+        for graph, *arguments in (("G", "skipped.csv", "--open", "--on-error", "skip", "--allow", "file-empty"),
                                   ("H", "replaced.csv", "--open", "--mode", "upsert"), ("K", "some.csv")):
             self.done("import", graph, "Person.csv", *arguments)
             person = self.done("schema", "show", graph, "--json").document["nodes"]["Person"]
