@@ -180,7 +180,7 @@ class Sync(ProgramTest):
         self.graph.apply_schema(schema(i="int64", x="float64", d="decimal(9,1)", n={"type": "int32?", "default": 7}))
         self.assertEqual(self.sync(dict.fromkeys("NL", dump)), (0, 0, 0))
         rows = [{"id": 1, "i": -1, "x": 0.5, "d": "1.5"}, {"id": 2, "i": 0, "x": 0.1, "d": "2.5", "n": None}]
-        self.assertEqual(self.sync(dict.fromkeys("NL", rows)), (2, 2, 2))
+        self.assertEqual(self.sync(dict.fromkeys("NL", rows), allow="values-removed"), (2, 2, 2))
         for name in "NL":
             self.assertCountEqual(self.stored(name), [{**rows[0], "d": Decimal("1.5"), "note": None, "n": 7},
                                                       {**rows[1], "d": Decimal("2.5"), "note": None}])

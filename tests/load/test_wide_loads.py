@@ -78,7 +78,7 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         rows: list[dict[str, object]] = [{"from.k": k, "to.k": 1, "_id": k} for k in range(1, 5)]  # a table each
         self.load(self.source("S", rows[:1]), self.source("T", rows[2:]))
         notes = self.done("load", "G", self.source("S", rows[:2]), self.source("T", rows[:1:-1]),
-                          "--on-error", "skip").err
+                          "--on-error", "skip", "--allow", "file-empty").err
         self.assertEqual(notes.count("no row of"), 1, notes)
         self.assertIn("all 2 are bad; the first is T.jsonl:1", notes)
 
@@ -90,7 +90,8 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
                                         ("G", "insert", [edges], WIDE),
                                         ("G", "upsert", [nodes, edges, good], WIDE), ("G", "upsert", [nodes], STAGED),
                                         ("G", "overwrite", [nodes], STAGED), ("H", "insert", [edges], STAGED)):
-            ended = self.done("load", graph, *words, "--mode", mode, "--on-error", "skip", "--rejects", "bad", env=env)
+            ended = self.done("load", graph, *words, "--mode", mode, "--on-error", "skip", "--rejects", "bad",
+                              "--allow", "file-empty", env=env)
             bad = len(set(words) - {good})
             self.assertEqual((ended.err.count("no row of"), len(self.read("bad").splitlines())), (bad, bad), words)
         self.assertEqual((len(self.facts("G")), self.edges()), (NODES, 1))
@@ -189,7 +190,7 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         for mode, statement, fails, total in (("upsert", update, False, 1), ("overwrite", update, True, 2),
                                               ("sync", create, False, 0)):
             writer = self.start("load", "G", self.source("S", [{"from.k": 0, "to.k": 0, "w": mode}]), "--mode", mode,
-                                env={**WIDE, "SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+                                "--allow", "values-removed", env={**WIDE, "SLUICE_FAILPOINT": "prepare.after_plan=stop"})
             self.stopped_process(writer)
             self.assertEqual(self.finish(self.start("query", "G", statement)).code, 0)
             self.assertEqual(self.resume(writer).code != 0, fails, mode)

@@ -31,7 +31,7 @@ DECLARED = {
 def outcome(load, *arguments, **options):
     rejects, emptied = [], []
     try:
-        receipt = load(*arguments, rejects=rejects, emptied=emptied, **{"allow": "values-removed", **options})
+        receipt = load(*arguments, rejects=rejects, emptied=emptied, **{"strict": False, **options})
     except sluice.SluiceError as error:
         return error.code
     skipped = sorted((each.code, re.sub(r"^part \d+: ", "", each.input), each.line) for each in rejects)
