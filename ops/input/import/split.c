@@ -290,6 +290,18 @@ static sluice_status add_vanished_types(imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Could the inputs repeat stored rows unnoticed? The edges of a link cannot, since the key of their node would be refused. */
+static bool may_repeat_rows(imp_job *job)
+{
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+            const bool has_key = m->type->edge ? m->type->identity == ST_EDGE_KEYED : m->type->key_count > 0;
+            if ((!has_key || st_has_generated_key(m->type)) && !imp_linked_property(job, table, m))
+                return true;
+        }
+    return false;
+}
+
 sluice_status imp_split(imp_job *job, sluice_error *err)
 {
     imp_extraction s = {.job = job, .rows = 1};
@@ -319,6 +331,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
     PF_TRY(imp_lookups_open(job, err));
     PF_TRY(imp_extract(&s, err));
     imp_note_unmapped(job);
+    job->options.checks_repeats &= may_repeat_rows(job);
     imp_keys_clear(job);
     job->options.inputs = (const void *)job->inputs.data;
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof *job->options.inputs);
