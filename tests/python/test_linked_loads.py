@@ -368,8 +368,9 @@ class UniqueValues(Links):
         self.assertIn("only some", self.refusal("USAGE", "import", {"Shop.csv": SHOPS}, "--mode sync --where id=1"))
         self.assertIn("lacks", self.refusal("USAGE", "load", {"Shop=a.csv": "id,name\n1,Al\n"}, "--mode overwrite"))
         self.give("load", {"Shop=names.csv": "id,name\n1,Al\n"}, "--mode upsert")
-        said = self.refusal("INPUT_SYNTAX", "import", {"road.csv": "y,x,km\n2,1,5\n"}, "--mode sync")
-        self.assertIn("--endpoints", said)
+        for header in "y,x", "from,to":
+            said = self.refusal("INPUT_SYNTAX", "import", {"road.csv": f"{header},km\n2,1,5\n"}, "--mode sync")
+            self.assertIn("--endpoints", said)
         dangling = {"Shop.csv": "id,name,city\n1,Al,\n2,Bo,9\n"}
         said = self.refusal("CONSTRAINT_ENDPOINT", "import", dangling, "--mode sync")
         self.assertIn("city of Shop.csv:3", said)

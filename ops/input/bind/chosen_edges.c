@@ -89,7 +89,7 @@ static sluice_status endpoints_need_binder(imp_job *job, const imp_table *table,
 static sluice_status mark_endpoints(imp_job *job, imp_table *table, const char *choice, sluice_error *err)
 {
     const char *names[2];
-    uint32_t columns[2];
+    uint32_t columns[2] = {IMP_NONE, IMP_NONE};
     imp_stored_endpoints *ends;
     char word[PF_WORD_BYTES];
 
@@ -97,7 +97,7 @@ static sluice_status mark_endpoints(imp_job *job, imp_table *table, const char *
     imp_chosen_columns(job, choice, names);
     if (names[0] && names[1])
         imp_match_endpoints(table, names, columns);
-    else
+    else if (!imp_had_stated_endpoints(table, bind_name_of(job, table->number)))
         (void)bind_find_ends(table, columns);
     const char *labels[2] = {endpoint_label(job, choice, 0), endpoint_label(job, choice, 1)};
     if (columns[0] == IMP_NONE || columns[1] == IMP_NONE) {
