@@ -36,7 +36,7 @@
     {"header", 0, OP_CHOICE, "each|first", \
      "every file has a header row, or only a type's first file (default: each for load; import and init detect it)", 0}
 #define OP_POINTS_FIELD \
-    {"points", 0, OP_FLAG, NULL, "read $point in JSON as a point, even if the open graph has no points yet", 0}
+    {"points", 0, OP_FLAG, NULL, "read $point in a scan or an export as a point, even if the open graph has no points yet", 0}
 #define OP_NAMING_FIELDS \
     {"identify-by", 0, OP_LIST, "PROPERTY", \
      "in a load by label: only these unique properties identify a row's element (repeatable)", OP_ONE_OR_MORE}, \

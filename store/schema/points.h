@@ -6,7 +6,8 @@
  * records that among its retired ids, which every later schema inherits, also through a merge, a revert or an undo.
  *
  * The same rule holds for the tag in an input, unless the request declares its points in a way that those releases refused:
- * NAME:point for a parameter or a column, "points": true in a mutation's record, or --points for a load.
+ * NAME:point for a parameter or a column, "points": true in a mutation's record, or --points for a load. A load by label needs
+ * that only for the output of a scan.
  */
 #ifndef STORE_SCHEMA_POINTS_H
 #define STORE_SCHEMA_POINTS_H

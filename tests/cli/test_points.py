@@ -42,12 +42,14 @@ class Points(ProgramTest):
             ("query", "CREATE (:P {id: $id, at: $at})", "--params", json.dumps({"id": 1, "at:point": TAG})),
             ("mutate", "change.jsonl"),
             ("load", ":P=p.jsonl", "--points"),
+            ("load", ":P=p.jsonl"),
+            ("import", ":P=p.jsonl"),
             ("load", ":P=p.csv", "--mode", "upsert"),
             ("load", "P=p.csv"),
             ("import", ":P=p.csv"),
-            ("load", "P=p.jsonl", "--points"),
-            ("load", "P=p.jsonl", "--evolve", "--points"),
-            ("import", "P=p.jsonl", "--points"),
+            ("load", "P=p.jsonl"),
+            ("load", "P=p.jsonl", "--evolve"),
+            ("import", "P=p.jsonl"),
             ("import", "P=p.csv"),
             ("import", "P=p.csv", "--mode", "upsert"),
             ("import", "P=p.csv", "--mode", "upsert", "--evolve"),
@@ -65,13 +67,12 @@ class Points(ProgramTest):
         self.write("p.jsonl", json.dumps(row))
         for file, name in ("label.jsonl", ":P"), ("type.jsonl", "P"):
             self.write(file, json.dumps({"op": "insert", "node": name, "set": row}))
-        spilling = ("mutate", "label.jsonl"), ("mutate", "type.jsonl"), ("load", ":P=p.jsonl"), ("import", ":P=p.jsonl")
-        spilling += ("load", "P=p.jsonl"), ("load", "P=p.jsonl", "--evolve"), ("import", "P=p.jsonl")
-        by_type = (("load", "P=p.jsonl", "--tables"),)
+        spilling = ("mutate", "label.jsonl"), ("mutate", "type.jsonl")
+        by_type = (("load", "P=p.jsonl", "--tables", "--allow", "point-as-map"),)
         for number, (command, *words) in enumerate(spilling + by_type):
             with self.subTest(command, words=words):
                 self.create(graph := f"map{number}")
-                self.assertIn("--points", self.done(command, graph, *words).err)
+                self.assertIn("$point", self.done(command, graph, *words).err)
                 self.done("query", graph, "MATCH (p:P) SET p.wait = duration('P2D')")
                 self.assertEqual((self.values(graph), self.has_points(graph)), ([{"$map": TAG}], False))
                 self.assertIn(TAG, [each["at"] for each in self.done("scan", graph, ":P", "--json").lines])
@@ -133,12 +134,9 @@ class Points(ProgramTest):
             self.assertEqual(self.done(command, "G", *words, "--no-strict").err.count("become points"), 1)
         self.assertEqual(self.values(), [TAG])
 
-    def test_python_keeps_a_dict_like_the_tag_in_a_list(self):
+    def test_python_loads_a_tag_in_a_list_as_a_point(self):
         with sluice.Graph.create(self.path("G")) as graph:
-            with self.assertLogs("sluice.load"):
-                graph.load({":P": [{"id": 1, "at": [TAG], "day": datetime.date(2020, 1, 1)}]})
-            self.assertEqual([row[0] for row in graph.query(READ)], [[TAG]])
-            graph.open_schema(points=True)
+            graph.load({":P": [{"id": 1, "at": [TAG], "day": datetime.date(2020, 1, 1)}]})
             self.assertEqual([row[0] for row in graph.query(READ)], [[sluice.Point.parse(TEXT)]])
 
     def test_spooled_and_spilled_writes_keep_points(self):
@@ -179,7 +177,7 @@ class Points(ProgramTest):
         self.assertEqual((self.values(), self.has_points()), ([{"$map": TAG}], False))
         self.assertIn("P.at holds a map", self.refused(4, "query", "G", f"CREATE (:Q {{at: {POINT}}})").err)
         same = ":P=" + self.write("same.jsonl", json.dumps({"id": 1, "at": TAG}))
-        self.assertIn("P.at holds a map", self.refused(4, "load", "G", same, "--mode", "upsert", "--points").err)
+        self.assertIn("P.at holds a map", self.refused(4, "load", "G", same, "--mode", "upsert").err)
         self.assertFalse(self.has_points())
         schema = {**json.loads(self.done("schema", "show", "G").out), "points": True}
         self.done("schema", "apply", "G", self.write("points.json", schema))
@@ -268,15 +266,14 @@ class Points(ProgramTest):
 
     def test_a_constraint_compares_maps_by_their_text(self):
         """As in release 0.4.0, whose graphs can have both."""
+        self.create()
+        self.assertEqual(self.store_two_spellings("G", "mutate", "change.jsonl").code, 0)
+        self.clean("G")
+        for number, spelled in enumerate((TAG, RESPELLED), 1):
+            self.assertEqual(self.done("get", "G", ":P", json.dumps({"at": spelled}), "--json").document["id"], number)
         for writer in ("load", ":P=p.jsonl"), ("mutate", "change.jsonl"):
             with self.subTest(writer):
                 self.create(graph := writer[0])
-                self.assertEqual(self.store_two_spellings(graph, *writer).code, 0)
-                self.clean(graph)
-                for number, spelled in enumerate((TAG, RESPELLED), 1):
-                    found = self.done("get", graph, ":P", json.dumps({"at": spelled}), "--json")
-                    self.assertEqual(found.document["id"], number)
-                self.create(graph := writer[0] + "-points")
                 self.done("schema", "open", graph, "--points")
                 self.assertEqual(self.store_two_spellings(graph, *writer).error["code"], "CONSTRAINT_UNIQUE")
 
@@ -285,7 +282,7 @@ class Points(ProgramTest):
         self.done("schema", "open", "G", "--points")
         self.write("first.jsonl", json.dumps({"id": 9, "at": {"a": 1}}))
         self.done("load", "G", ":P=first.jsonl")
-        self.assertEqual(self.store_two_spellings("G", "load", "P=p.jsonl", "--tables").code, 0)
+        self.assertEqual(self.store_two_spellings("G", "load", "P=p.jsonl", "--tables", "--no-strict").code, 0)
         self.assertEqual(self.done("get", "G", ":P", json.dumps({"at": RESPELLED}), "--json").document["id"], 2)
         self.mutate({"op": "assert", "node": ":P", "key": 2, "equals": {"at": RESPELLED}})
         self.clean("G")
@@ -370,7 +367,8 @@ class Points(ProgramTest):
             for x, (mode, as_frame) in enumerate(itertools.product(("upsert", "sync", "overwrite"), (False, True))):
                 point = sluice.Point(x, 1)
                 row = {"id": 0, "at": point, "text": point, "via": [point]}
-                graph.load({"P": {name: [value] for name, value in row.items()} if as_frame else [row]}, mode=mode)
+                graph.load({"P": {name: [value] for name, value in row.items()} if as_frame else [row]}, mode=mode,
+                           allow="values-removed")
                 found = [tuple(each) for each in graph.query("MATCH (p:P) RETURN p.at, p.text, p.via")]
                 self.assertEqual(found, [(point, point, [point])], (mode, as_frame))
             self.assertEqual(graph.to_pandas(":P")["at"].map(sluice.Point.parse).tolist(), [point])
@@ -414,7 +412,8 @@ class Points(ProgramTest):
             (("import", "P", "--open"), ("import", "P"), ("load", "P"), ("load", ":P"))
         ):
             self.write("p.jsonl", json.dumps({"id": number, "at": TAG}))
-            self.assertEqual(self.done(command, "G", f"{name}=p.jsonl", *flags).err.count("stored as a map"), 1, number)
+            said = self.done(command, "G", f"{name}=p.jsonl", *flags, "--allow", "point-as-map").err
+            self.assertEqual(said.count("stored as a map"), 1, number)
         self.assertEqual(self.values(), [{"$map": TAG}] * 4)
 
     def test_the_advice_of_an_import_leads_to_points(self):
@@ -433,7 +432,7 @@ class Points(ProgramTest):
 
     def test_a_load_warns_of_values_that_only_resemble_points(self):
         def upsert(name, text):
-            return self.done("load", "G", ":P=" + self.write(name, text), "--mode", "upsert").err
+            return self.done("load", "G", ":P=" + self.write(name, text), "--mode", "upsert", "--no-strict").err
 
         self.create()
         self.done("query", "G", f"MATCH (p:P) SET p.at = {POINT}")

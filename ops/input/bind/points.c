@@ -12,6 +12,11 @@ static bool import_refuses_text(const bind_state *binder, const st_type_def *typ
            imp_column_find(binder->input->table, ST_PROPERTY_ID, 0) == IMP_NONE;
 }
 
+static bool has_points(const bind_state *binder)
+{
+    return binder->job->options.points || st_schema_has_points(binder->base);
+}
+
 bool bind_takes_points(const bind_state *binder, const bind_field *field)
 {
     const bind_input *input = binder->input;
@@ -23,12 +28,15 @@ bool bind_takes_points(const bind_state *binder, const bind_field *field)
         return true;
     const int at = st_type_find_property(type, field->name);
     return st_fit_keeps_kinds(&input->policy, binder->base, type, at) &&
-           (bind_reads_point_tags(binder) || import_refuses_text(binder, type, at >= 0));
+           (has_points(binder) || import_refuses_text(binder, type, at >= 0));
 }
 
+/* A scan or an export of a graph without points has that tag only in maps. */
 bool bind_reads_point_tags(const bind_state *binder)
 {
-    return binder->job->options.points || st_schema_has_points(binder->base);
+    const bind_input *input = binder->input;
+
+    return has_points(binder) || (binder->base->open && input && !input->as_stored && !input->from_scan);
 }
 
 bool bind_keeps_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field)

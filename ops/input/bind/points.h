@@ -15,7 +15,7 @@ static inline bool bind_has_point_heading(const bind_field *field)
 
 /* Does that heading mean points in the current input? If not, an import keeps the text of the column. */
 bool bind_takes_points(const bind_state *binder, const bind_field *field);
-/* Is $point a tag in the inputs of this load? */
+/* Is $point a tag in the current input? */
 bool bind_reads_point_tags(const bind_state *binder);
 /* Is the tag of a point an ordinary map in this field? A type's json column must load what its scan has written. */
 bool bind_keeps_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field);
