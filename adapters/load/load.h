@@ -48,6 +48,7 @@ typedef struct co_load_input {
     const struct load_route *route; /* instead of a file (load_bound.h) */
     bool is_exported;               /* CSV that the schema file of an export lists */
     bool has_text_marks;            /* whatever the dialect says */
+    bool reads_null_words;          /* likewise */
     co_load_supplied supplied;
     bool is_sparse;       /* each record names its own properties, although the loader gets them in another format */
     bool has_guessed_key; /* nobody has stated that the endpoints alone identify its edges */
@@ -163,6 +164,7 @@ static inline wk_dialect co_load_dialect(const co_load_options *options, const c
     if (input->encoding)
         dialect.encoding = input->encoding;
     dialect.has_text_marks |= input->has_text_marks;
+    dialect.null_words |= input->reads_null_words;
     dialect.is_retry = options->dialect.is_retry;
     if (input->defaults && !input->dialect)
         dialect.stated_types = options->dialect.stated_types;

@@ -22,6 +22,7 @@ PEOPLE = "id,name,mail\n1,Ada,a@x\n2,Bob,b@x\n3,Eve,\n"
 KNOWS = "from,to\n1,2\n"
 SKIP = r"(--on-error skip)"
 ADD = r"add: (--.*)"
+ADD_NULL = r"add: (--null '\w+')"
 WHOLE_NUMBER = "an integer"
 
 
@@ -72,7 +73,7 @@ FAULTS = [
     value("age", "99999999999", "120", "CONSTRAINT_TYPE", ['"99999999999"', "int32"], "2147483647"),
     value("age", "1.5", "1", "CONSTRAINT_TYPE", ['"1.5"', "int32"], "digits only"),
     value("age", "+5", "5", "CONSTRAINT_TYPE", ['"+5"', "int32"], "digits only"),
-    value("age", '" 7"', "7", "CONSTRAINT_TYPE", ['" 7"', "int32"], "digits only"),
+    value("age", '"7 1"', "7", "CONSTRAINT_TYPE", ['"7 1"', "int32"], "digits only"),
     value("big", "-1", "1", "CONSTRAINT_TYPE", ['"-1"', "uint64"], "from 0 to 18446744073709551615"),
     value("score", '"1,5"', "1.5", "CONSTRAINT_TYPE", ['"1,5"', "float64"], "with a decimal point"),
     value("ratio", "1e99", "1e9", "CONSTRAINT_TYPE", ['"1e99"', "float32"], "number"),
@@ -82,8 +83,8 @@ FAULTS = [
     value("seen", "2026/01/31 07:05 PM", "2026-01-31T19:05:00Z", "CONSTRAINT_TYPE", ['"2026/01/31 07:05 PM"', "timestamp"],
           "2026-01-31T12:34:56"),
     value("blob", "a b", "c2x1aWNlIQ==", "CONSTRAINT_TYPE", ['"a b"', "base64"], "in base64 with its padding"),
-    value("age", "None", "", "CONSTRAINT_TYPE", ['"None"', "int32"], ADD, ADD),
-    value("born", "N/A", "", "CONSTRAINT_TYPE", ['"N/A"', "date"], ADD, ADD),
+    value("age", "unknown", "", "CONSTRAINT_TYPE", ['"unknown"', "int32"], ADD_NULL, ADD_NULL),
+    value("born", "TBD", "", "CONSTRAINT_TYPE", ['"TBD"', "date"], ADD_NULL, ADD_NULL),
     value("age", "151", "", "CONSTRAINT_CHECK", ['"151"', "above the maximum", "150"], SKIP, SKIP),
     value("age", "-1", "", "CONSTRAINT_CHECK", ['"-1"', "below the minimum", '"0"'], SKIP, SKIP),
     value("grade", "middle", "", "CONSTRAINT_CHECK", ['"middle"', "not an allowed value"], 'allowed: "low", "high"', first_allowed),

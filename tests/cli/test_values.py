@@ -30,6 +30,8 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
     (",", ["a ", "b"], ["a ", "b"]),
     (",", ["40", "#N/A", "-", "None", "#DIV/0!"], [40, None, None, None, None]),
     (",", ["NULL", "\\N", '"NULL"', "NA", "x"], [None, None, "NULL", "NA", "x"]),
+    (",", ["555 123 456", "555 123 457"], ["555 123 456", "555 123 457"]),
+    (",", ["2024.1.5", "2024.01.05"], ["2024.1.5", "2024.01.05"]),
     (",", ["Up", "42"], ["Up", "42"]),
     (",", ["02134", "10115"], ["02134", "10115"]),
     (",", ["47.30", "1.25"], [47.3, 1.25]),
@@ -196,6 +198,18 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.done("import", "G", "P.csv", "--mode", "upsert", "--strict")
         self.assertEqual(self.values(), [None, "a"])
         self.assertEqual(len(self.rows("P_v")), 1)
+
+    def test_a_load_of_another_file_reads_the_words_for_null_of_its_type(self) -> None:
+        self.save(["NULL", "a"])
+        self.done("import", "G", "P.csv")
+        self.save(["b", "\\N"], name="other.csv")
+        self.done("load", "G", "P=other.csv", "--mode", "upsert")
+        self.assertEqual(self.values(), ["b", None])
+
+    def test_a_format_that_was_found_gets_a_note(self) -> None:
+        self.save(['"101,102"'])
+        for words in self.first_writes():
+            self.assertIn("P.v is read as int64{thousands:comma}", self.done(*words).err)
 
     def test_a_declared_text_property_keeps_words_for_null(self) -> None:
         self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}}})

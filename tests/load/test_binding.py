@@ -37,7 +37,7 @@ class Binding(ProgramTest):
         self.ask("MATCH (a:A {k: 1}), (b:A {k: 2}) CREATE (a)-[:R {e: 2, f: 'flag'}]->(b)")
         self.write("a.csv", "k,v\n1,10\n3,x\n2,2\n")
         self.write("r.csv", "from,to,e\n3,1,5\n1,2,2\n1,2,9\n")
-        words = [":A=a.csv", ":R=r.csv", "--mode", "sync", "--keep", "f", "--workers", "2"]
+        words = [":A=a.csv", ":R=r.csv", "--mode", "sync", "--keep", "f", "--workers", "2", "--allow", "value-unfit"]
         trace = {"SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
         self.done("load", "G", *words, "--dry-run", env={**TINY_TASKS, **trace})
         tasks = self.read("trace").count("load.after_task_result")
@@ -72,10 +72,10 @@ class Binding(ProgramTest):
         texts = ["0", "-12", "0.1", "-0.5", "2.50", "999999999999999", "1234567.1234567", "1234567890123456", "0.3e1"]
         self.write("n.csv", "i,x\n" + "".join(f"{i},{text}\n" for i, text in enumerate(texts)))
         self.write("n.jsonl", "".join(f'{{"i": {i}, "x": {text}}}\n' for i, text in enumerate(texts)))
-        self.done("load", "G", ":C=n.csv", ":J=n.jsonl")
-        for label in "CJ":
+        self.done("load", "G", ":C=n.csv", ":J=n.jsonl", "--allow", "spelling-lost")
+        for label, convert in ("C", float), ("J", json.loads):
             rows = self.done("query", "G", f"MATCH (n:{label}) RETURN n.x AS x ORDER BY n.i", "--format", "jsonl").lines
-            self.assertEqual(repr([row["x"] for row in rows]), repr([json.loads(text) for text in texts]))
+            self.assertEqual(repr([row["x"] for row in rows]), repr([convert(text) for text in texts]))
 
     def test_parallel_relationships_that_a_scan_writes_alike_keep_their_values(self):
         zones = "datetime('2020-01-01T01:00+01:00'), datetime('2020-01-01T00:00Z'), 10, 10.0"
@@ -266,7 +266,7 @@ class Binding(ProgramTest):
         self.ask("MATCH (a:A {k: 2}) SET a.v = 'old'")
         scan = self.done("scan", "G", ":A", "--columns", "k,v", "--format", "csv").out
         for rows, warnings in (scan, 0), (scan.replace("old", "new"), 1):
-            result = self.done("load", "G", ":A=" + self.write("a.csv", rows), "--mode", "upsert")
+            result = self.done("load", "G", ":A=" + self.write("a.csv", rows), "--mode", "upsert", "--no-strict")
             self.assertEqual(result.err.count("is stored with its quotes"), warnings)
 
 

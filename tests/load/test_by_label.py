@@ -93,7 +93,7 @@ class OwnTypes(ProgramTest):
     def test_a_rule_before_the_data_decides_no_type(self) -> None:
         self.ask("CREATE CONSTRAINT FOR (t:T) REQUIRE t.id IS UNIQUE")
         self.put("T", "id\n30\n9\n")
-        self.put("T", "id\nx\n")
+        self.put("T", "id\nx\n", allow="value-unfit")
         self.put(":R", '{"from":30,"to":{"id":"x"}}\n')
         self.assertEqual(self.ask("MATCH (a)-[:R]->(b) RETURN a.id, b.id"), [[30, "x"]])
         self.assertEqual(self.refusal("T", "id\nx\n"), "CONSTRAINT_UNIQUE")

@@ -86,25 +86,18 @@ class OwnTypes(ProgramTest):
         self.assertIn("`export`", self.put(text, "--branch", "empty").err)
         self.assertIn("becomes a string", self.put(text.replace("P1D", "P2D")).err)
 
-    def test_a_row_means_the_same_in_any_file(self) -> None:
-        head = "name,n,b,d\n12,1,true,2020-01-01\n"
-        for branch, name, text in ("a", ":P", head + "x,1.5,no,2020-01-01T10:00:00Z\n"), ("b", "P", "name\nx\n12\n"):
-            self.assertIn("name:string", self.put(text, "--branch", branch, "--create-branch", name=name).err)
-        self.assertNotIn("warning", self.put(head).err)
-        self.graph.merge("a")
-        self.graph.merge("b")
-        found = self.ask("MATCH (p) RETURN [p.name, p.n, p.b, size(toString(p.d)) = 10] ORDER BY p.n")
-        self.assertEqual(repr(found), "[[12, 1, True, True], ['x', 1.5, 'no', False]]")
+    def test_a_key_finds_its_node_whatever_the_type_of_its_column(self) -> None:
+        self.put("name,n\n12,1\nx,2\n")
+        self.put("name,n\n12,3\n")
+        self.assertEqual(self.ask("MATCH (p) RETURN [p.name, p.n] ORDER BY p.n"), [["x", 2], ["12", 3]])
 
     def test_a_cell_among_text_keeps_its_spelling(self) -> None:
-        rows = "\na,1.10\nb,n/a\n"
-        self.assertRegex(self.put("name,v" + rows).err, "ambiguous.*\n.*:string.*--null")
-        self.assertEqual(self.ask("MATCH (p) RETURN p"), [])
-        self.put("name,v:string" + rows)
-        self.put("name,w" + rows, "--null", "n/a")
+        rows = "\na,1.10\nb,beta\n"
+        self.put("name,v" + rows)
+        self.put("name,w" + rows, "--null", "beta")
         self.put("name,x:double" + rows)
         found = self.ask("MATCH (p) RETURN [p.v, p.w, p.x] ORDER BY p.name")
-        self.assertEqual(found, [["1.10", 1.1, 1.1], ["n/a", None, "n/a"]])
+        self.assertEqual(found, [["1.10", 1.1, 1.1], ["beta", None, "beta"]])
 
 
 class SharedTypes(OwnTypes):

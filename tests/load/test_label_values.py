@@ -34,7 +34,7 @@ class OwnTypes(ProgramTest):
 
     def test_texts(self) -> None:
         self.ask("CREATE (:P {name: '007'}), (:P {name: 7}), (:P {name: '7'})")
-        self.put(":P", "name,f,i\n007,3,01\n")
+        self.put(":P", "name,f,i\n007,3,01\n", allow="value-unfit")
         self.assertEqual(repr(self.ask("MATCH (p {i: '01'}) RETURN [p.name, p.f]")), repr([["007", self.three]]))
         with self.assertRaisesRegex(sluice.SluiceError, "several nodes"):
             self.put(":P", "name\n7\n", "delete")
@@ -42,7 +42,7 @@ class OwnTypes(ProgramTest):
         self.put("P", "name\n007\n", "delete")
         with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_ENDPOINT"):
             self.put(":L", "from,to\n007,a\n")
-        self.put(":P", "name,v\n02134,1\n2134,1\n7,1\n")
+        self.put(":P", "name,v\n02134,1\n2134,1\n7,1\n", allow="value-unfit")
         self.assertCountEqual(self.ask("MATCH (p {v: 1}) RETURN p.name"), ["02134", 2134, 7])
 
     def test_json(self) -> None:

@@ -157,7 +157,7 @@ class EditedExports(ProgramTest):
 
     def test_a_code_stays_text_in_a_table_of_numbers(self) -> None:
         self.create("zip: 10115")
-        self.done("load", "G", "type:P=" + self.write("a.csv", "k,zip\n1,01582\n"))
+        self.done("load", "G", "type:P=" + self.write("a.csv", "k,zip\n1,01582\n"), "--allow", "value-unfit")
         self.done("load", "G", "type:P=" + self.write("b.jsonl", {"k": 2, "zip": "12"}))
         self.assertEqual([row["zip"] for row in self.dump("G")], ["10115", "'01582'", "'12'"])
 

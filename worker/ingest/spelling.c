@@ -286,11 +286,13 @@ static const struct date_format {
 #define FORMAT_COUNT (sizeof formats / sizeof *formats)
 _Static_assert(FORMAT_COUNT <= 64, "each format needs a bit");
 
-/* Versions and codes such as 2.9.10 and 1-2-3 would pass for dates with a short year. */
+/* Versions and codes such as 2.9.10, 1-2-3 and 2024.1.5 would pass for dates. */
 static bool is_written_like_date(const char *format, const char *text)
 {
     const size_t length = strcspn(text, " ");
 
+    if (strcmp(format, "%Y.%m.%d") == 0)
+        return length == strlen("2026.01.31");
     if (!strstr(format, "%y") || strstr(format, "%b"))
         return true;
     return format[2] == '/' ? length > 3 && text[length - 3] == '/' : length == strlen("31.01.26");

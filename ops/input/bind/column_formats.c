@@ -118,6 +118,8 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
         field->type = own;
     retype_heading(binder, field, imp_format(binder->job, ":%s%s", st_type_name(field->type), found.options));
     field->is_respelled = true;
+    if (!given.is_found && !field->has_stored_values && field->loose)
+        imp_note_spelling(binder->job, input->name, field->name, field->type, &found);
     field->needs_binder |= field->loose || !given.is_found;
     return SLUICE_OK;
 }
@@ -197,6 +199,8 @@ void bind_doubt_values(const bind_state *binder)
     for (const bind_field *field = input->fields.items; field < end; field++) {
         if (field->role != BIND_PROPERTY || !field->loose || (field->parts.typed && !field->is_respelled))
             continue;
+        if (field->scanned && field->scanned->type != ST_INT64 && !field->uniform)
+            continue; /* a scan writes its integers as floats, and such cells keep the stored values */
         if (field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64))
             warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, field->stored_type));
         else if (field->type == ST_STRING && !field->has_stored_values)

@@ -295,7 +295,7 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
     if (type == ST_STRING && !field->warned && is_quoted_like_scan(field))
         warn_of_quotes(binder, field);
     if (!field->loose || field->value.kept || table->format != WK_FORMAT_CSV || field->parts.typed ||
-        (input->from_scan && field->scanned && field->scanned->type == ST_JSON))
+        table->given.is_exported || (input->from_scan && field->scanned && field->scanned->type == ST_JSON))
         return SLUICE_OK;
     const bool among_text = field->by_cell && field->type == ST_STRING && type != ST_STRING &&
                             !bind_is_same_kind(field->stored_type, type) && !bind_is_same_kind(field->usual_type, type);

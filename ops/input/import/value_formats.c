@@ -28,6 +28,8 @@ wk_column_type imp_find_column_type(imp_job *job, const imp_table *table, uint32
 const char *imp_type_flag(imp_job *job, const char *type, const char *column, const char *kind)
 {
     char word[PF_WORD_BYTES];
+
+    type = imp_without_type_prefix(type);
     const int length = (int)strlen(type) - (type[0] == '[');
     const int start = (int)strspn(type, "[:");
 
@@ -85,16 +87,30 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
 
 /* ---- types that nobody has declared ---- */
 
+static bool has_filled(const imp_reading *reading, const st_type_def *type)
+{
+    return (reading->type && strcmp(reading->type->name, type->name) == 0) ||
+           imp_stored_types_have(&reading->filled, type->name) || imp_stored_types_have(&reading->implied, type->name);
+}
+
+/* The words for null belong to the properties, so they hold for every input, unlike the format of a file. */
+static bool reads_null_words(const imp_job *job, const st_type_def *type)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    for (size_t i = 0; type && record && i < record->readings.count; i++)
+        if (record->readings.items[i].dialect.null_words && has_filled(&record->readings.items[i], type))
+            return true;
+    return false;
+}
+
 bool imp_was_inferred(const imp_job *job, const st_type_def *type)
 {
     const imp_record *record = imp_recalled_record(job);
 
     for (size_t i = 0; type && record && i < record->readings.count; i++) {
         const imp_reading *reading = &record->readings.items[i];
-        const bool has_filled = (reading->type && strcmp(reading->type->name, type->name) == 0) ||
-                                imp_stored_types_have(&reading->filled, type->name) ||
-                                imp_stored_types_have(&reading->implied, type->name);
-        if (has_filled && !reading->has_declared_types)
+        if (has_filled(reading, type) && !reading->has_declared_types)
             return true;
     }
     return false;
@@ -120,6 +136,7 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err)
         const char *name = imp_without_type_prefix(input->type);
         const st_type_def *type = st_schema_find(job->base, name + (name[0] == ':'));
         input->remap.codes = input->is_exported ? WK_CODES_REFUSED : imp_choose_codes(job, type);
+        input->reads_null_words = !input->is_exported && !input->defaults && reads_null_words(job, type);
         for (uint32_t i = 0; type && i < type->property_count; i++) {
             const wk_column_type given = wk_find_column_type(&job->options.dialect, name, type->properties[i].name);
             imp_mark_type_item(job, &given, used);
@@ -148,6 +165,15 @@ static imp_spelling find_date_format(imp_job *job, const imp_values *values)
                           .is_settled = is_alone};
 }
 
+/* Phone numbers and IP addresses have groups of three digits too, but unlike amounts they are all equally long. */
+static bool look_like_codes(const imp_values *values)
+{
+    const bool are_integers = ~values->marked[IMP_DECIMAL_COMMA].unnatural & BIT(ST_INT64) ||
+                              ~values->marked[IMP_THOUSANDS_COMMA].unnatural & BIT(ST_INT64);
+
+    return are_integers && __builtin_popcount(values->lengths) == 1 && values->lengths >= BIT(strlen("555 123 456"));
+}
+
 /* Between commas, a comma is never a decimal mark. Only between semicolons may a point be something else. */
 static imp_spelling find_marks(const imp_table *table, const imp_values *values)
 {
@@ -157,7 +183,7 @@ static imp_spelling find_marks(const imp_table *table, const imp_values *values)
 
     if (!values->has_other_spelling && table->dialect.delimiter == ';' && has_point && values->has_marks)
         return (imp_spelling){"{}", .is_doubtful = is_doubtful, .is_settled = !is_doubtful};
-    if (!values->has_other_spelling || (!has_comma && !has_point))
+    if (!values->has_other_spelling || (!has_comma && !has_point) || look_like_codes(values))
         return (imp_spelling){0};
     return (imp_spelling){has_comma ? "{decimal:comma}" : "{thousands:comma}",
                           imp_spellings_of_marks[has_comma ? IMP_DECIMAL_COMMA : IMP_THOUSANDS_COMMA], is_doubtful,
@@ -214,6 +240,13 @@ st_type imp_respell_values(imp_values *values, const wk_spelling *spelling)
     values->typed = values->count - values->null_words;
     values->untyped = (imp_example){0};
     return values->unnatural ? imp_values_type(values) : ST_FLOAT64;
+}
+
+void imp_note_spelling(imp_job *job, const char *type, const char *column, st_type of, const imp_spelling *found)
+{
+    if (found && found->options && imp_spelling_converts(found, of))
+        op_warn(job->call, OP_WARN_VALUE_CONVERTED, "%s.%s is read as %s%s; to keep the text, add %s", type, column,
+                st_type_name(of), found->options, imp_type_flag(job, type, column, "string"));
 }
 
 const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *column, const imp_values *values,

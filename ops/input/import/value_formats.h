@@ -36,7 +36,7 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
 /* Has an import chosen the types of its properties? The record shows that. `type` may be NULL. */
 bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
-/* For a load, before its tables are opened: sets that for each input, and refuses an item of --type that fits none. */
+/* For a load, before its tables are opened: sets that and the words for null for each input, and refuses an item of --type that fits none. */
 sluice_status imp_guard_load(imp_job *job, sluice_error *err);
 
 /* ---- spellings ---- */
@@ -60,6 +60,8 @@ imp_spelling imp_recall_spelling(imp_job *job, const wk_column_type *found); /* 
 bool imp_spelling_converts(const imp_spelling *found, st_type type);
 /* Returns their type in that spelling. They become the values as it reads them, unless some do not fit. */
 st_type imp_respell_values(imp_values *values, const wk_spelling *spelling);
+/* Tells the user that a new property of the type `of` is converted. `found` may be NULL. */
+void imp_note_spelling(imp_job *job, const char *type, const char *column, st_type of, const imp_spelling *found);
 /* The text and the hint of the question that a doubtful spelling raises. */
 const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *column, const imp_values *values,
                                 const imp_spelling *found, const char **ret_hint);

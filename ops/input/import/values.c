@@ -102,6 +102,7 @@ static void add_spellings(imp_job *job, imp_values *values, const imp_table *tab
         return;
     }
     values->has_other_spelling |= !is_standard;
+    values->lengths |= BIT(cell->length % 32);
     for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
         if (!imp_marks_fit(values, marks))
             continue;
@@ -195,6 +196,7 @@ static void add_counts(imp_values *values, const imp_values *more)
     values->has_marks |= more->has_marks;
     values->dates_differ |= more->dates_differ;
     values->unfit_dates |= more->unfit_dates;
+    values->lengths |= more->lengths;
     merge_digits(&values->digits, &more->digits);
     for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
         values->marked[marks].unnatural |= more->marked[marks].unnatural;
@@ -375,7 +377,7 @@ void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property
 {
     op_warn(job->call, OP_WARN_POINT_AS_MAP,
             "warning: %s.%s has the type json, so each " ST_POINT_TAG " in it is stored as a map; for points, load the "
-            "rows as :LABEL=FILE with --points into an open graph that does not declare this property, such as a new "
+            "rows as :LABEL=FILE into an open graph that does not declare this property, such as a new "
             "one from "
             "`sluice init NEW --open`",
             type, property);
@@ -391,6 +393,7 @@ void imp_report_values(imp_job *job, const imp_type *type, const imp_property *p
         job->arena.failed = true;
         return;
     }
+    imp_note_spelling(job, type->name, p->name, p->type, p->spelling);
     if (p->type == ST_STRING && !(p->link && p->link->form > IMP_FORM_ONE))
         report_string(job, type, p);
     for (unsigned i = 0; i < WK_CHANGES; i++)
