@@ -165,8 +165,8 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
         cause =
             imp_format(job, "%s is unique and %s and %s have no value in common", name_of(job, group, id), from, to);
     table->why_nodes =
-        imp_format(job, "%s became nodes, since %s; if its rows are edges, add --endpoints %s", table->given.path,
-                   cause, pf_word(word, imp_format(job, "%s=FROM_TYPE,TO_TYPE", type)));
+        imp_format(job, "warning: %s became nodes, since %s; if its rows are edges, add --endpoints %s",
+                   table->given.path, cause, pf_word(word, imp_format(job, "%s=FROM_TYPE,TO_TYPE", type)));
     in->again = true;
     return SLUICE_OK;
 }
