@@ -48,7 +48,10 @@ CHANGED = {
     ): "new: 0, updated: 0, removed: 1",
 }
 # Examples that 0.7.0 refuses, by release, page and command, with the error that its changelog names for them.
-REFUSED = {("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "MERGE_CONFLICT"}
+REFUSED = {
+    ("0.6.0", "merging.md", "sluice merge tags night --dry-run"): "MERGE_CONFLICT",
+    ("0.6.0", "loading.md", "sluice load social Person=twice.csv --on-error skip"): "CONSTRAINT_CHECK",
+}
 # (release, a command): all lines that it shows now.
 INSERT_CITY = """echo '{"op": "insert", "node": "%s", "set": {"name": "Paris"}}' | sluice mutate staff"""
 ANSWERED_ANEW = {

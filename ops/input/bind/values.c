@@ -306,7 +306,7 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
                        imp_type_flag(binder->job, input->name, field->name, "string")),
             "column %s is ambiguous: it has values of several kinds, and %s would lose its spelling as %s", field->name,
             wk_shown(cell->text, cell->length, shown), st_type_name(type));
-    if (field->warned || !is_odd(field))
+    if (field->warned || table->given.is_exported || !is_odd(field)) /* an export has the kinds that were stored */
         return SLUICE_OK;
     field->warned = true;
     BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "kind", field->name),
