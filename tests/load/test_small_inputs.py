@@ -109,7 +109,7 @@ class SmallInputs(ProgramTest):
         self.write("k2.csv", "to,from\n1,2\n9,1\n")
         words = ("load", "G", "P=a.csv", "P=empty.csv", "P=b.csv", "P=c.jsonl", "K=k1.csv", "K=k2.csv")
         self.assertIn("b.csv:5: column age", self.refused(4, *words).err)
-        said = self.done(*words, "--on-error", "skip", "--rejects", "bad.jsonl", "--dry-run").err
+        said = self.done(*words, "--on-error", "skip", "--rejects", "bad.jsonl", "--dry-run", "--no-strict").err
         found = [json.loads(line) for line in self.read("bad.jsonl").splitlines()]
         self.assertEqual(
             [(each["file"], each["line"], each["record"]) for each in found],

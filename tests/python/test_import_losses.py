@@ -33,7 +33,7 @@ class Losses(ProgramTest):
 
     def test_created_nodes_that_match_no_key_are_reported_and_counted(self) -> None:
         self.put({"d/users.csv": "id\nu1\nu2\nu3\n", "d/likes.csv": "from,to\nu1,m1\nu2,m1\n"})
-        result = sluice.import_graph(self.path("g"), self.path("d"), create_nodes=True, workers=0)
+        result = sluice.import_graph(self.path("g"), self.path("d"), create_nodes=True, workers=0, strict=False)
         self.assertRegex("\n".join(result["decisions"]), "warning: .*column to: no value .*likes=users,TO_TYPE")
         self.assertEqual([result[name] for name in ("nodes", "edges", "unconnected")], [4, 2, 1])
         done = self.done("import", "h", "d", "--create-nodes", "--endpoints", "likes=users,Movie", "--json")

@@ -240,7 +240,8 @@ class Paths(ApiTest):
     def test_a_file_is_read_for_each_type_and_when_it_is_asked_for(self) -> None:
         put("d/P.csv", "d/Q.csv -> P.csv", "e/e.csv", "e/e.csv.gz = e/e.csv", "e/e.bak")
         self.assertEqual(self.load("P=d", "Q=d")["rows"], {"P": 1, "Q": 1})
-        self.assertEqual(self.done("import", "G", "d", "d/P.csv", "--json").document["rows"], {"P": 1, "Q": 1})
+        imported = self.done("import", "G", "d", "d/P.csv", "--mode", "insert", "--json").document
+        self.assertEqual(imported["rows"], {"P": 1, "Q": 1})
         self.assertEqual(self.load("P=e", "P=e/e.csv.gz", "P=e/*.bak")["rows"], {"P": 3})
 
     def test_links_that_multiply_the_paths_do_not_multiply_the_work(self) -> None:

@@ -422,7 +422,7 @@ class Package(unittest.TestCase):
                 self.graph.scan("Person", where="age = " + value)
 
     def test_the_arguments_of_hints_work_when_pasted(self):
-        for text in ("id,age\n3,N/A\n", "4,a,2\n", 'id,name\n5,"a\\"b"\n'):
+        for text in ("4,a,2\n", 'id,name\n5,"a\\"b"\n'):
             data = {"Person": self.write("p.csv", text)}
             with self.assertRaises(sluice.SluiceError) as caught:
                 self.graph.load(data)

@@ -53,7 +53,8 @@ class Splits:
             elif step % 23 == 22:
                 self.graph.optimize()
             elif step % 3 == 0:
-                self.graph.load({"P": [{"id": key + each} for each in range(30)]}, mode="delete", on_error="skip")
+                keys = [{"id": key + each} for each in range(30)]
+                self.graph.load({"P": keys}, mode="delete", on_error="skip", allow="file-empty")
             else:
                 self.graph.mutate([{"op": "upsert", "node": "P", "key": key, "set": {"n": step}}])
             with self.graph.snapshot() as snapshot:  # whose fragment list is extended from the last one's

@@ -160,8 +160,9 @@ class MixedValues(ProgramTest):
         self.assertEqual(list(map("".join, found)), ["ABPk0", "ABPx;yk1", "ABPnew"])
 
     def test_a_load_reports_text_among_numbers(self) -> None:
-        result = self.run_program("load", "G", ":P=" + self.write("p.csv", "k , v\na,1\nb,2\nc,about 3\n"))
-        self.assertIn('"about 3" is read as string, unlike other values of :P.v', result.err)
+        words = "load", "G", ":P=" + self.write("p.csv", "k , v\na,1\nb,2\nc,about 3\n")
+        self.assertIn('"about 3" is read as string, unlike other values of :P.v', self.refused(4, *words).err)
+        self.done(*words, "--allow", "value-unfit")
         self.assertEqual(self.ask("MATCH (p:P {k: 'a'}) RETURN p.v"), [1])
 
     def test_a_concurrent_duplicate_is_skipped(self) -> None:
