@@ -7,6 +7,7 @@
  */
 #include "adapters/load/load_mode.h"
 #include "store/arrow/bits.h"
+#include "store/read/reader.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/labels.h"
 #include "worker/load/absent.h"
@@ -201,7 +202,10 @@ static sluice_status seek_samples(search *s, sluice_error *err)
     if (s->count == 0)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(s->job->plan.base, s->type->table, &s->cursor.reader, err));
-    return s->type->edge ? seek_edges(s, err) : seek_nodes(s, err);
+    const unsigned probed = s->cursor.reader->probed;
+    const sluice_status status = s->type->edge ? seek_edges(s, err) : seek_nodes(s, err);
+    s->cursor.reader->probed = probed; /* the rows of the commit do not depend on these probes */
+    return status;
 }
 
 static void close_search(search *s)

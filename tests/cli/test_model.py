@@ -199,6 +199,8 @@ class History:
         for name in names:
             columns, rows = inputs[name]
             words.append("%s=%s" % (name, self.write(name, columns, rows, self.ids)))
+        if mode == "overwrite":  # an input may have no rows
+            words.append("--max-deleted=100%")
         before = self.model.copy()
         try:
             self.model.load(mode, inputs)

@@ -325,7 +325,8 @@ class Rdf(ProgramTest):
             "no triples", self.refused(4, "import", "G", "in.nt", self.write("no.nt", ""), "--mode", "sync").err
         )
         for mode, other in [("sync", "c"), ("overwrite", "d")]:
-            self.imported(f"e:a e:{other} e:{other}", f'e:a e:n "{other}"', flags=["--mode", mode, "--allow=values-removed"])
+            flags = ["--mode", mode, "--allow=values-removed"]
+            self.imported(f"e:a e:{other} e:{other}", f'e:a e:n "{other}"', flags=flags)
             self.assertEqual((self.nodes(), self.edges()), ({"a": {"n": other}, other: {}}, [f"a {other} {other}"]))
         self.clean()
 
@@ -343,14 +344,15 @@ class Rdf(ProgramTest):
         self.assertEqual(self.done("count", "G", ":A:B:C:Own").out, "1\n")
         self.assertIn("nothing to do", self.imported(*facts, flags=["--mode", "upsert"]).out)
         self.done("query", "G", "MATCH (r:A) SET r.v = point({x: 1, y: 2})")
-        self.assertIn("removes a stored value of v", self.refused(4, "import", "G", "in.nt", "--mode=upsert", "--strict").err)
+        self.assertIn("removes a stored value of v", self.refused(4, "import", "G", "in.nt", "--mode=upsert").err)
 
     def test_a_sync_keeps_what_no_triple_ever_gave(self):
         self.imported("e:a rdf:type e:A", "e:b rdf:type e:A", 'e:a e:v "x"', 'e:b e:v "y"', flags=["--open"])
         self.done("query", "G", "MATCH (r) SET r:Own, r.rank = 1")
         self.imported("e:a rdf:type e:B", 'e:b e:v "z"', flags=["--mode", "sync", "--strict"])
         text = "MATCH (r:Own) RETURN r:A, r:B, r.v, r.rank ORDER BY r.uri"
-        self.assertEqual(self.done("query", "G", text, "--format", "csv").out.split()[1:], ["false,true,,1", "false,false,z,1"])
+        rows = self.done("query", "G", text, "--format", "csv").out.split()[1:]
+        self.assertEqual(rows, ["false,true,,1", "false,false,z,1"])
 
     def test_a_sync_covers_a_predicate_that_another_import_adds_meanwhile(self):
         self.imported('e:a e:v "1"', "e:a e:p e:b")

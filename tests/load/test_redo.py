@@ -546,7 +546,8 @@ class Costs(Counted):
     def test_so_does_a_load_that_adds_a_property(self) -> None:
         for n, mode in enumerate(("upsert", "sync"), 1):
             rows = [{**row, mode: row["id"]} for row in self.people(n)]
-            options = {"mode": mode, "evolve": True} | ({"keep": "m", "allow": "values-removed"} if mode == "sync" else {})
+            options = {"mode": mode, "evolve": True, "allow": "values-removed"}
+            options |= {"keep": "m"} if mode == "sync" else {}
             raced = self.race(self.files({"P": rows}), options, [self.update(5, m=n), self.update(6, n=9)], 1, self.ENV)
             self.assertEqual((raced.result["updated"], raced.plans - raced.full), (self.ROWS, 2), raced)
             self.assertEqual(

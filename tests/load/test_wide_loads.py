@@ -190,7 +190,7 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         for mode, statement, fails, total in (("upsert", update, False, 1), ("overwrite", update, True, 2),
                                               ("sync", create, False, 0)):
             writer = self.start("load", "G", self.source("S", [{"from.k": 0, "to.k": 0, "w": mode}]), "--mode", mode,
-                                "--allow", "values-removed", env={**WIDE, "SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+                                "--allow=values-removed", env={**WIDE, "SLUICE_FAILPOINT": "prepare.after_plan=stop"})
             self.stopped_process(writer)
             self.assertEqual(self.finish(self.start("query", "G", statement)).code, 0)
             self.assertEqual(self.resume(writer).code != 0, fails, mode)

@@ -123,7 +123,7 @@ class Compression(ProgramTest):  # type: ignore[misc]
         ways = {
             "optimize": lambda: (graph.query("MATCH (p:P) DELETE p"), graph.optimize(workers=0)),
             "purge": lambda: (graph.query("MATCH (p:P) DELETE p"), graph.optimize(workers=0, purge=True)),
-            "overwrite": lambda: self.load(make_rows().slice(0, 0), mode="overwrite"),
+            "overwrite": lambda: self.load(make_rows().slice(0, 0), mode="overwrite", max_deleted="100%"),
         }
         for name, empty in ways.items():
             for flag, setting in ("compress", "on"), ("no_compress", "off"):
@@ -150,7 +150,7 @@ class Compression(ProgramTest):  # type: ignore[misc]
             note.write_bytes(content)
             self.load(make_rows())
             self.assertEqual(self.settings(), {setting}, content)
-            self.load(make_rows().slice(0, 0), mode="overwrite")
+            self.load(make_rows().slice(0, 0), mode="overwrite", max_deleted="100%")
             self.graph.gc(keep=1)
 
     def test_loads_by_label_keep_compression(self) -> None:

@@ -281,7 +281,7 @@ WRITERS = [
     Writer("import-link", ("import", "G", "Q=moved.csv", "--as-before", "--mode", "upsert"), move_link, pool=True, prepare=LINKED,
            **loading("Q=moved.csv", "linked.csv", "dangling.csv")),
     Writer("notes", ("imports", "forget", "G", "P"), nothing, other={"P": "K"}, bad={"P": "Q"},
-           prepare=(("import", "G", "P=base.csv", "K=base-k.csv", "--mode", "sync", "--as-before"),)),
+           prepare=(("import", "G", "P=base.csv", "K=base-k.csv", "--mode", "sync", "--delimiter", ","),)),
     Writer("parts", ("sluice_parts_commit", "G", "insert", "P", "new.csv", "K", "edges.csv"), insert, **loading("new.csv")),
     Writer("parts-upsert", ("sluice_parts_commit", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-by-label", ("sluice_parts_commit", "G", "upsert", ":P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),

@@ -338,7 +338,7 @@ class Declared(UndoTest):
         self.csv("P", "id,name,n " + rows)
         self.csv("N", "t a b")
         self.write("n.csv", "t,u\nc,1\n")
-        bad = self.csv("P", "id,name,n 1,a,0 2,b,2", "N=n.csv", "--mode", "sync", "--evolve")
+        bad = self.csv("P", "id,name,n 1,a,0 2,b,2", "N=n.csv", "--mode", "sync", "--evolve", "--max-deleted=100%")
         self.run_statement("CREATE (:N {t: 'd', u: 2})")
         self.graph.optimize()
         env = {"SLUICE_TEST_BULK": "1"}

@@ -45,7 +45,7 @@ class BareNames(ProgramTest):
         for mode, rows, expected in (
             ("insert", "a,a,1 a,b,2 b,c,3", "a,a,1 a,b,2 b,c,3"),
             ("upsert", "a,b,4 c,a,5", "a,a,1 a,b,4 b,c,3 c,a,5"),
-            ("delete", "c,a,", "a,a,1 a,b,4 b,c,3"),
+            ("delete", "c,a,5", "a,a,1 a,b,4 b,c,3"),
             ("sync", "a,a,1 a,b,6", "a,a,1 a,b,6"),
             ("overwrite", "c,b,7", "c,b,7"),
         ):

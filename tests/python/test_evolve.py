@@ -256,9 +256,8 @@ class Imports(Case):
         self.assertEqual((done["inserted"], done["deleted"], self.stored("Node")), (2, 2, [(1,), (2,), (4,)]))
         with sluice.Graph.open(self.path("G")) as graph:
             graph.add_property("Node", "name", "string")
-        self.assertIn(
-            "erase", self.refusal(self.run_import, None, "from,to\n1,5\n", mode="sync", create_nodes=True).text
-        )
+        self.run_import(None, "from,to\n1,5\n", mode="sync", create_nodes=True)
+        self.assertEqual(self.stored("Node"), [(1, None), (2, None), (4, None), (5, None)])
 
     def test_an_export_evolves_its_copy(self) -> None:
         graph = self.make(name="source")

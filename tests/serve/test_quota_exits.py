@@ -83,7 +83,7 @@ class QuotaExits(ManagedTest):
             "mutation": lambda: self.run_as("write", "mutate GRAPH deletes.jsonl"),
             "load": lambda: self.run_as("write", "load GRAPH P=keys.csv --mode delete"),
             "overwrite": lambda: self.run_as("write", "load GRAPH P=one.csv --mode overwrite"),
-            "sync": lambda: self.run_as("write", "load GRAPH P=one.csv --mode sync"),
+            "sync": lambda: self.run_as("write", "load GRAPH P=one.csv --mode sync --max-deleted 100%"),
             "revert": lambda: self.run_as("write", "revert GRAPH --to empty"),
             "schema": lambda: self.run_as("admin", "schema apply GRAPH narrow.json --allow-data-loss"),
         }

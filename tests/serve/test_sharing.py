@@ -169,9 +169,8 @@ class Sharing(ServeTest):
         self.assertEqual(self.submit("G", "mutate", text="".join(delete % key for key in range(50))), "OK")
         self.assertEqual(self.submit("G", "optimize"), "OK")
         self.assertEqual(self.keys(), list(range(50, 60)))
-        self.assertEqual(
-            self.say(self.start("load", "G", "P=" + self.write("none.csv", "id,v\n"), "--mode", "overwrite")).code, 0
-        )
+        emptying = ["P=" + self.write("none.csv", "id,v\n"), "--mode", "overwrite", "--max-deleted", "100%"]
+        self.assertEqual(self.say(self.start("load", "G", *emptying)).code, 0)
         self.assertEqual(
             [
                 self.submit("G", "mutate", text=insert(1)),

@@ -17,7 +17,7 @@ class Quota(ServeTest):
         self.assertEqual(self.say(self.mutate(insert(100))).error["code"], "QUOTA")
         for command, kept in ("load", 2), ("import", 1):
             self.write("some.csv", "id,v\n" + "".join(rows[:kept]))
-            said = self.say(self.start(command, "G", "P=some.csv", "--mode", "sync"))
+            said = self.say(self.start(command, "G", "P=some.csv", "--mode", "sync", "--max-deleted", "100%"))
             self.assertEqual(said.code, 0, said.err)
             self.assertEqual(self.keys(), list(range(kept)))
         self.end()
