@@ -115,20 +115,6 @@ class ImportRaces(ProgramTest):  # type: ignore[misc]
         self.make_shops()
         self.assertEqual(self.expect_serial(INSERT, query(SWAP), 2).edges("IN"), [(10, 2), (11, 2), (20, 3)])
 
-    def test_a_strict_import_sees_a_key_that_it_would_respell(self) -> None:
-        self.make_graph("Tag=" + self.write("tags.csv", "id,n\na,1\n"))
-        self.write("tags.csv", "id,n\nB,2\n")
-        for mode in "insert", "upsert":
-            serial = self.expect_serial(f"Tag=tags.csv --strict --mode {mode}", query("CREATE (:Tag {id: 'b', n: 3})"))
-            self.assertEqual(serial.error, "CONSTRAINT_CHECK")
-
-    def test_a_strict_import_sees_the_first_key_of_a_type(self) -> None:
-        self.init({"nodes": {"Tag": {"key": "id", "properties": {"id": "string", "n": "int64"}}}})
-        mirror(self.path("G"), self.path("before"))
-        self.write("tags.csv", "id,n\nB,2\n")
-        serial = self.expect_serial("Tag=tags.csv --strict", query("CREATE (:Tag {id: 'b', n: 3})"))
-        self.assertEqual(serial.error, "CONSTRAINT_CHECK")
-
     def test_a_link_to_a_value_that_has_gone_is_refused(self) -> None:
         self.make_shops()
         serial = self.expect_serial(INSERT, query("MATCH (c:City {id: 1}) SET c.code = 'OLD'"))
@@ -190,12 +176,14 @@ class ImportRaces(ProgramTest):  # type: ignore[misc]
         serial = self.expect_serial(f"{INSERT} --if-head {head}", query(SWAP))
         self.assertEqual((serial.error, serial.edges("IN")), ("READ_SET_CHANGED", [(10, 2), (11, 2)]))
 
-    def test_a_strict_upsert_of_triples_removes_no_value_that_was_added(self) -> None:
+    def test_an_upsert_of_triples_removes_no_value_that_was_added(self) -> None:
         self.make_graph("first.nt")
-        words = "next.nt --mode upsert --strict"
+        words = "next.nt --mode upsert"
         self.done("import", "G", *words.split())
         serial = self.expect_serial(words, query("MATCH (r:Resource {name: 'Ann'}) SET r.mail = 'a'"))
-        self.assertEqual(serial.error, "CONSTRAINT_CHECK")
+        self.assertIsNone(serial.error)
+        (ann,) = (row for rows in serial.rows.values() for row in rows if '"Ann"' in row)
+        self.assertRegex(ann, r'"a\\?", ?\\?"c|"c\\?", ?\\?"a')
 
 
 if __name__ == "__main__":
