@@ -23,6 +23,7 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
     (",", ['"1,234"', "12"], [1234, 12]),
     (",", ['"1,2"', '"3,4"'], ["1,2", "3,4"]),
     (",", ["31/01/2026", "01/02/2026"], [LAST, FIRST]),
+    (",", ["31/01/2026", "2026-02-01"], [LAST, FIRST]),
     (",", ["1/31/2026", "2/1/2026"], [LAST, FIRST]),
     (",", ["31 Jan 2026", "1 Feb 2026"], [LAST, FIRST]),
     (",", ["31/01/26", "01/02/26"], ["31/01/26", "01/02/26"]),
@@ -210,6 +211,73 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.save(['"101,102"'])
         for words in self.first_writes():
             self.assertIn("P.v is read as int64{thousands:comma}", self.done(*words).err)
+
+    def test_a_decimal_comma_holds_only_for_the_files_that_show_it(self) -> None:
+        self.write("a.csv", "id;v\n1;10,5\n")
+        self.write("b.csv", "id,v\n2,1.125\n")
+        self.done("init", "L", "--open")
+        self.done("import", "G", "P=a.csv", "P=b.csv")
+        self.done("load", "L", ":P=a.csv", ":P=b.csv")
+        self.assertEqual((self.values(), self.values("L")), ([10.5, 1.125], [10.5, 1.125]))
+        self.done("import", "H", "P=a.csv")
+        self.write("other.csv", "id;v\n1;3.500\n")
+        self.assertIn("separate thousands", self.run_program("import", "H", "P=other.csv", "--mode", "upsert").err)
+
+    def test_thousands_are_questioned_under_another_delimiter(self) -> None:
+        self.save(['"1,200"'])
+        self.done("import", "G", "P.csv")
+        self.save(["1,250"], ";")
+        self.assertIn("separate thousands", self.run_program("import", "G", "P.csv", "--mode", "sync").err)
+
+    def test_each_label_of_a_file_has_its_own_format(self) -> None:
+        self.write("n.csv", ":LABEL,id:ID,v\nP,1,31/01/2026\nB,2,01/31/2026\n")
+        self.done("import", "G", "n.csv")
+        self.write("n.csv", ":LABEL,id:ID,v\nP,1,01/02/2026\nB,2,01/31/2026\n")
+        self.done("import", "G", "n.csv", "--mode", "sync")
+        self.assertEqual(self.values(), [FIRST])
+
+    def test_skipping_rows_does_not_hide_another_format(self) -> None:
+        self.save(["31/01/2026"])
+        self.done("import", "G", "P.csv")
+        self.save(["02/01/2026", "01/31/2026"])
+        said = self.refused(4, "import", "G", "P.csv", "--mode", "upsert", "--on-error", "skip").err
+        self.assertIn("another format", said)
+
+    def test_a_key_is_neither_shortened_nor_null(self) -> None:
+        self.write("P.csv", "id,v\n1.1,a\n")
+        self.done("import", "G", "P.csv", "--key", "P=id")
+        self.done("init", "L", "--open")
+        self.done("query", "L", "CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+        self.done("load", "L", ":P=P.csv")
+        self.write("P.csv", "id,v\n1.10,b\n")
+        for words in ["import", "G", "P.csv"], ["load", "L", ":P=P.csv"]:
+            self.assertIn("spelling-lost", self.refused(4, *words, "--mode", "upsert").err)
+        self.write("Q.csv", "id,v\n1,a\n-,b\n")
+        self.done("query", "L", "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.id IS UNIQUE")
+        for words in ["import", "G", "Q.csv"], ["load", "L", ":Q=Q.csv"]:
+            self.done(*words)
+            self.assertEqual(sorted(row["id"] for row in self.rows("Q", words[1])), ["-", "1"])
+
+    def test_stored_values_under_a_label_keep_their_reading(self) -> None:
+        self.done("init", "G", "--open")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+        self.done("query", "G", "CREATE (:P {id: 1, v: '10,5', w: ''}), (:P {id: 2, v: 3, w: 'x'})")
+        self.write("P.csv", '"id";"v";"w"\n"1";"10,5";""\n"2";"3";"x"\n')
+        self.assertIn("nothing to do", self.done("load", "G", ":P=P.csv", "--mode", "sync").out)
+
+    def test_quoted_nulls_that_were_found_are_examined_again(self) -> None:
+        self.write("P.csv", '"id","v"\n"1",""\n')
+        self.done("import", "G", "P.csv")
+        self.assertIn("nothing to do", self.done("import", "G", "P.csv", "--mode", "sync").out)
+        self.write("P.csv", 'id,v\n1,""\n2,\n')
+        self.done("import", "G", "P.csv", "--mode", "sync")
+        self.assertEqual(self.values(), ["", None])
+
+    def test_a_stated_integer_does_not_become_a_version(self) -> None:
+        self.save(["1"])
+        self.done("import", "G", "P.csv", "--type", "P.v=int32")
+        self.save(["1.10", "1.1"])
+        self.assertIn("spelling-lost", self.refused(4, "import", "G", "P.csv", "--mode", "sync", "--evolve").err)
 
     def test_a_declared_text_property_keeps_words_for_null(self) -> None:
         self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}}})

@@ -17,10 +17,12 @@ SCHEMA = {"nodes": {"D": {"key": "id", "properties": {"id": "int64", "month": "i
 FILES = {
     "P.csv": "id;kg;day;zip;note\n1;10,5;31/01/2026;10115;a\n2;tbd;01/02/2026;10117;NULL\n",
     "P-2.csv": "id;kg;day;zip;note\n1;1.250;01/02/2026;02134;\\N\n2;soon;03/02/2026;10117;b\n",
+    "Q.csv": '"id","text"\n"1",""\n',
+    "Q-2.csv": 'id,text\n1,""\n2,\n',
     "D.csv": "id,month\n1,1\n",
     "D-2.csv": "id,month\n1,02\n",
 }
-COMMANDS = ("import G P-2.csv D-2.csv --mode sync", "scan G P", "scan G D")
+COMMANDS = ("import G P-2.csv D-2.csv Q-2.csv --mode sync", "scan G P", "scan G D", "scan G Q")
 
 
 class Freezer(Session):  # type: ignore[misc]
@@ -29,6 +31,7 @@ class Freezer(Session):  # type: ignore[misc]
         for name, text in FILES.items():
             self.write(name, text)
         self.done("import", "G", "D.csv")
+        self.done("import", "G", "Q.csv")
         self.done("import", "G", "P.csv", "--type", "P.zip=string", "--null", "tbd", "--null", "soon")
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")

@@ -212,7 +212,7 @@ static sluice_status check_points(const wk_input *input, const wk_columns *colum
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column %s: the point in %s may be decimal, or separate thousands",
                      mapping->targets[i].name, signs[i].shown);
         fault->line = signs[i].line;
-        wk_hint(fault, "for thousands, add --decimal-comma; for a decimal point, add --type '%s.%s=float64'",
+        wk_hint(fault, "for a decimal point, add --type '%s.%s=float64'; for thousands, append {decimal:comma} to that",
                 columns->type->name, find_property(columns, &mapping->targets[i])->name);
     }
     free(signs);

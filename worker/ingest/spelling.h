@@ -33,8 +33,6 @@ const char *wk_spelling_hint(const char *text, size_t length, bool csv);
 
 /* ---- the usual formats of dates. A set of them is a bit mask, so that a column can keep those that fit all its values. ---- */
 
-#define WK_DATE_FORMATS_OF_ISO UINT64_C(1) /* those that a date in the standard form has */
-
 /* The candidates that fit the text. Sets *differ if two of them read it as different times. */
 uint64_t wk_find_date_formats(const char *text, size_t length, uint64_t candidates, bool *differ);
 const char *wk_first_date_format(uint64_t formats); /* of a set that is not empty */
@@ -43,8 +41,9 @@ const char *wk_decimal_comma_hint(bool csv);
 
 /* ---- words for null. A set of them is a bit mask too. ---- */
 
-#define WK_WORD_BLANK 1u /* only padding, or nothing within quotes */
-#define WK_WORDS_SURE 6u /* NULL and \N, which a text column may also read as null */
+#define WK_WORD_BLANK    1u     /* only padding, or nothing within quotes */
+#define WK_WORDS_SURE    6u     /* NULL and \N, which a text column may also read as null */
+#define WK_WORDS_OF_KEYS (~15u) /* all but those and NA: a key or an endpoint may be such a text */
 
 /* The bit of the word that a cell of CSV is, if it is null among numbers, times and bools; else 0. */
 uint32_t wk_find_null_word(const char *text, size_t length, bool quoted);

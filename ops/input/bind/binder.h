@@ -87,6 +87,8 @@ typedef struct bind_field { /* a column of an input */
     bool is_stated;                /* --type gives its type */
     bool is_respelled;             /* its heading has got a format that was found */
     bool reads_null_words;         /* it is text, in which NULL and \N are null */
+    bool reads_quoted_nulls;       /* likewise "" */
+    bool is_key;                   /* of a constraint, so a word such as None is text */
     bool refuses_codes;            /* an import has made its property a number, which 007 is not */
     bool needs_binder;             /* the loader alone would read it otherwise */
     bool identifies;               /* it belongs to a unique constraint or a key */
@@ -532,7 +534,8 @@ bool bind_reread_value(const bind_state *binder, uint32_t column);
 
 /* ---- column_formats.c. These take a column of the current input. ---- */
 
-sluice_status bind_take_stated_type(bind_state *binder, uint32_t column, sluice_error *err);
+sluice_status bind_take_stated_type(bind_state *binder, uint32_t column,
+                                    sluice_error *err);                     /* the first; sets is_key */
 sluice_status bind_check_type_items(bind_state *binder, sluice_error *err); /* once all inputs are open */
 /* Does the column get the type of the stored values, since its own is of another kind? */
 bool bind_keeps_usual_type(const bind_field *field);

@@ -24,6 +24,15 @@ static wk_column_type find_column_type(const bind_state *binder, uint32_t column
     return imp_find_column_type(binder->job, input->table, column, input->name, input->fields.items[column].name);
 }
 
+static bool is_unique_or_key(const bind_state *binder, const char *name)
+{
+    for (const st_rule *rule = binder->base->rules; rule < binder->base->rules + binder->base->rule_count; rule++)
+        for (uint32_t i = 0; st_rule_is_constraint(rule) && i < rule->count; i++)
+            if (strcmp(rule->properties[i], name) == 0 && st_scopes_shared(&rule->scope, &binder->input->source->scope))
+                return true;
+    return false;
+}
+
 sluice_status bind_take_stated_type(bind_state *binder, uint32_t column, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -32,6 +41,7 @@ sluice_status bind_take_stated_type(bind_state *binder, uint32_t column, sluice_
     const wk_heading kind = wk_heading_split(given.heading, strlen(given.heading));
     st_type stated;
 
+    field->is_key = is_unique_or_key(binder, field->name);
     if (!wk_heading_type(&kind, &stated) || (field->parts.typed && !given.is_stated))
         return SLUICE_OK;
     if (!field->loose && field->type != WK_UNTYPED && !wk_stated_type_fits(stated, field->type))
@@ -76,15 +86,6 @@ bool bind_keeps_usual_type(const bind_field *field)
     return !bind_is_same_kind(usual, imp_values_type(&field->values));
 }
 
-static bool is_unique_or_key(const bind_state *binder, const char *name)
-{
-    for (const st_rule *rule = binder->base->rules; rule < binder->base->rules + binder->base->rule_count; rule++)
-        for (uint32_t i = 0; st_rule_is_constraint(rule) && i < rule->count; i++)
-            if (strcmp(rule->properties[i], name) == 0 && st_scopes_shared(&rule->scope, &binder->input->source->scope))
-                return true;
-    return false;
-}
-
 /* Has a user written the file, rather than a scan or an export? */
 static bool is_foreign_csv(const bind_input *input)
 {
@@ -100,7 +101,9 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
     const st_type stored = field->type != WK_UNTYPED ? field->type : field->usual_type;
 
     if (!is_foreign_csv(input) || field->parts.typed || stored == ST_STRING || binder->mode == CO_LOAD_DELETE ||
-        is_unique_or_key(binder, field->name) || (field->unread && !given.is_found))
+        field->is_key || (field->unread && !given.is_found))
+        return SLUICE_OK;
+    if (field->has_stored_values && field->usual_type == WK_UNTYPED) /* some of the stored values may be such texts */
         return SLUICE_OK;
     const imp_spelling found = given.is_found ? imp_recall_spelling(binder->job, &given)
                                               : imp_find_spelling(binder->job, input->table, &field->values);
@@ -126,21 +129,29 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
 
 /* ---- words for null ---- */
 
+typedef struct word_search {
+    bool with_empty; /* the empty text counts too */
+    bool *is_found;
+} word_search;
+
 static sluice_status find_word(void *context, st_element row, st_datum value, sluice_error *err)
 {
-    bool *is_found = context;
+    const word_search *search = context;
     const st_datum text = st_canonical_content(value);
 
     (void)row, (void)err;
-    *is_found = st_canonical_is_string(st_canonical_kind(value)) && wk_is_sure_null(text.bytes, text.length);
-    return *is_found ? SLUICE_CANCELLED : SLUICE_OK; /* which ends the scan */
+    *search->is_found = st_canonical_is_string(st_canonical_kind(value)) &&
+                        (wk_is_sure_null(text.bytes, text.length) || (search->with_empty && text.length == 0));
+    return *search->is_found ? SLUICE_CANCELLED : SLUICE_OK; /* which ends the scan */
 }
 
 static sluice_status find_stored_word(bind_state *binder, const char *name, bool *ret_found, sluice_error *err)
 {
+    word_search search = {binder->input->table->quotes_every_field, ret_found};
     const st_source *source = binder->input->source;
     const st_rule rule = {.kind = ST_RULE_UNIQUE, .scope = source->scope, .properties = &name, .count = 1};
-    const uint64_t question = bind_question(BIND_HAS_NULL_WORD, (uintptr_t)source, pf_xxh64_of(name, strlen(name)));
+    const uint64_t question =
+        bind_question(BIND_HAS_NULL_WORD, (uintptr_t)source, pf_xxh64_of(name, strlen(name)) + search.with_empty);
     const size_t known = pf_number_map_find(&binder->facts, question);
 
     *ret_found = known == 1;
@@ -150,7 +161,7 @@ static sluice_status find_stored_word(bind_state *binder, const char *name, bool
         st_table_reader *reader = NULL;
         PF_TRY(imp_check_in(binder->job, err));
         PF_TRY(st_table_reader_get(binder->snapshot, source->parts[i].type->table, &reader, err));
-        const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, find_word, ret_found, err);
+        const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, find_word, &search, err);
         if (!*ret_found)
             PF_TRY(status);
     }
@@ -163,15 +174,16 @@ sluice_status bind_choose_null_words(bind_state *binder, uint32_t column, sluice
     bind_field *field = &input->fields.items[column];
     bool has_word = false;
 
-    if (!is_foreign_csv(input) || field->type != ST_STRING || field->parts.typed ||
-        is_unique_or_key(binder, field->name))
+    if (!is_foreign_csv(input) || field->type != ST_STRING || field->parts.typed || field->is_key)
         return SLUICE_OK;
     field->reads_null_words =
         input->table->dialect.null_words || strstr(find_column_type(binder, column).heading, "{null:words}");
-    if (field->reads_null_words || !field->loose || field->values.sure_nulls == 0)
+    const bool has_quoted_nulls = input->table->quotes_every_field && field->values.empty > 0;
+    if (field->reads_null_words || !field->loose || (field->values.sure_nulls == 0 && !has_quoted_nulls))
         return SLUICE_OK;
     PF_TRY(find_stored_word(binder, field->name, &has_word, err));
     field->reads_null_words = !has_word;
+    field->reads_quoted_nulls = !has_word && has_quoted_nulls;
     field->needs_binder |= !has_word;
     return SLUICE_OK;
 }
@@ -182,6 +194,17 @@ static void warn(const bind_state *binder, imp_finding_note doubt)
 {
     if (doubt.text)
         op_warn(binder->job->call, doubt.code, "warning: %s", doubt.text);
+}
+
+static void note_numbers_as_text(const bind_state *binder, const bind_field *field)
+{
+    const st_type own = imp_values_type(&field->values);
+
+    if (own != ST_STRING && own != WK_UNTYPED && field->values.typed > 1 && !field->is_key)
+        op_warn(binder->job->call, OP_WARN_NUMBERS_AS_TEXT,
+                "%s.%s stays text, since the graph has only text there; to convert the column, add %s",
+                binder->input->name, field->name,
+                imp_type_flag(binder->job, binder->input->name, field->name, st_type_name(own)));
 }
 
 void bind_doubt_values(const bind_state *binder)
@@ -199,10 +222,15 @@ void bind_doubt_values(const bind_state *binder)
     for (const bind_field *field = input->fields.items; field < end; field++) {
         if (field->role != BIND_PROPERTY || !field->loose || (field->parts.typed && !field->is_respelled))
             continue;
-        if (field->scanned && field->scanned->type != ST_INT64 && !field->uniform)
-            continue; /* a scan writes its integers as floats, and such cells keep the stored values */
-        if (field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64))
-            warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, field->stored_type));
+        /* A scan writes the integers among floats as floats, and such cells keep the stored values. */
+        const bool may_be_scanned =
+            field->scanned && field->scanned->type != ST_INT64 && !field->uniform && !field->is_key;
+        const imp_floats floats = {field->stored_type, field->is_key,
+                                   field->is_respelled ? strrchr(field->heading, '{') : NULL};
+        if ((field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64)) && !may_be_scanned)
+            warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, floats));
+        else if (field->type == ST_STRING && field->usual_type == ST_STRING)
+            note_numbers_as_text(binder, field);
         else if (field->type == ST_STRING && !field->has_stored_values)
             warn(binder,
                  imp_doubt_words(binder->job, input->table, input->name, field->name, field->values.words & words));

@@ -359,7 +359,10 @@ static sluice_status infer_type(bind_state *binder, uint32_t column, bind_field 
     if (field->type == WK_UNTYPED || (field->type == ST_JSON && typed == WK_UNTYPED &&
                                       (field->literal || mixed || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;
-    if (bind_keeps_usual_type(field))
+    if (is_csv && field->is_key && field->values.words & WK_WORDS_OF_KEYS)
+        field->type = ST_STRING;
+    if (bind_keeps_usual_type(field) ||
+        (field->is_key && field->literal && field->type == ST_STRING && field->usual_type == ST_INT64))
         field->type = field->usual_type;
     const bool has_several_kinds = field->has_stored_values && field->usual_type == WK_UNTYPED;
     field->by_cell = (has_several_kinds && !input->only && !input->as_stored) || (mixed && field->loose && is_csv);

@@ -418,7 +418,10 @@ const co_task_phase bind_survey_phase = {"survey",  run_survey,      collect_sur
 
 static uint64_t hash_column(const bind_input *input, const bind_field *field)
 {
-    return st_mix(pf_xxh64_of(input->name, strlen(input->name)) + input->table->format) +
+    const uint64_t syntax =
+        2u * input->table->format + (input->table->dialect.delimiter == ','); /* it limits the spellings */
+
+    return st_mix(pf_xxh64_of(input->name, strlen(input->name)) + syntax) +
            pf_xxh64_of(field->heading, strlen(field->heading));
 }
 

@@ -165,6 +165,12 @@ static void read_with_options(bind_field *field, const wk_cell *cell)
         field->value.datum = (st_datum){0};
 }
 
+static bool is_null_word(const bind_field *field, const wk_cell *cell)
+{
+    return imp_is_null_word(cell) &&
+           !(field->is_key && wk_find_null_word(cell->text, cell->length, false) & WK_WORDS_OF_KEYS);
+}
+
 /* A cell of another type gets no datum, so the loader refuses it. */
 static void read_as_stated(const bind_input *input, uint32_t column)
 {
@@ -173,7 +179,7 @@ static void read_as_stated(const bind_input *input, uint32_t column)
 
     if (parse_as(input, column, field->type))
         field->value.decoded = cell->kind >= WK_CELL_STORED;
-    else if (imp_is_null_word(cell))
+    else if (is_null_word(field, cell))
         field->value.present = false;
 }
 
@@ -187,6 +193,8 @@ void bind_read_value(const bind_state *binder, uint32_t column)
 
     field->value = (bind_value){field->type, .present = cell->kind > WK_CELL_NULL};
     if (field->reads_null_words && cell->kind == WK_CELL_BARE && wk_is_sure_null(cell->text, cell->length))
+        field->value.present = false;
+    if (field->reads_quoted_nulls && cell->length == 0)
         field->value.present = false;
     if (!field->value.present)
         return;
@@ -221,11 +229,11 @@ void bind_read_value(const bind_state *binder, uint32_t column)
         parse_as(input, column, ST_STRING))
         return; /* among text, these are names and codes */
     const bool own_type =
-        field->by_cell && field->values.typed > 0 && field->type != ST_UINT64 && !imp_is_null_word(cell);
+        field->by_cell && field->values.typed > 0 && field->type != ST_UINT64 && !is_null_word(field, cell);
     if (!own_type && bind_kind_fits(input->table, column, field->type) && !is_changed(binder, column) &&
         parse_as(input, column, field->type))
         return;
-    if (imp_is_null_word(cell))
+    if (is_null_word(field, cell))
         field->value.present = false;
     else
         (void)parse_as(input, column,

@@ -102,6 +102,7 @@ typedef struct imp_table {
     const struct imp_stored_endpoints *bound_ends; /* that file has marked these columns as its endpoints; NULL */
     bool shared;                                   /* inference takes its labelled edges for one group (sharing.c) */
     uint32_t ends[2];                   /* if they differ: the columns that mark its edges (endpoint_columns.c) */
+    bool quotes_every_field;            /* see imp_find_quoted_nulls */
     const char *why_nodes;              /* although columns are named like endpoints (false_edges.c); NULL */
     bool skip_other_rows;               /* that no mapping selects */
     bool sampled;                       /* inference has seen only its first rows */

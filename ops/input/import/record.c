@@ -210,6 +210,7 @@ static sluice_status read_decisions(const imp_record *record, const st_node *roo
     reading->drops_duplicates = op_member_bool(root, "drop_duplicates");
     reading->was_planned = op_member_bool(root, "planned");
     reading->has_declared_types = op_member_bool(root, "declared");
+    reading->has_guessed_quotes = op_member_bool(root, "guessed_quotes");
     PF_TRY(read_types(record, root, "implied", &reading->implied, 0, err));
     PF_TRY(read_types(record, root, "keyed", &reading->keyed, 0, err));
     PF_TRY(read_types(record, root, "positions_0", &reading->numbered, 0, err));
@@ -455,6 +456,7 @@ static void put_decisions(st_json *json, const imp_record *record, const void *v
     put_names(json, "identify_by", &reading->identifying);
     put_names(json, "keep", &reading->kept);
     put_flag(json, "declared", reading->has_declared_types);
+    put_flag(json, "guessed_quotes", reading->has_guessed_quotes);
     /* A flag that is stated for a doubtful line decides what that line is. */
     put_flag(json, "skipped_row", reading->signs.is_row_skipped);
     if (reading->signs.is_row_skipped)

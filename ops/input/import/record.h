@@ -102,6 +102,7 @@ typedef struct imp_reading { /* how the files of one name were read */
     bool has_guessed_key;  /* of the edges: an upsert has made it their endpoints */
 
     /* How they came about */
+    bool has_guessed_quotes; /* no flag has set dialect.quoted_nulls, so each import examines its file again */
     bool has_declared_types; /* the first of these imports found its types in a schema, and did not infer them */
     imp_padding padding;
     imp_names padded_columns; /* whose values kept their spaces; up to IMP_MAX_PADDED_COLUMNS */

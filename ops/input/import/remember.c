@@ -592,6 +592,9 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
         return SLUICE_OK;
     PF_TRY(observe(r, table, earlier, &reading, err));
     reading.has_declared_types = earlier ? earlier->has_declared_types : fills_declared_type(r, &reading);
+    const bool had_stated_quotes = earlier && earlier->dialect.quoted_nulls && !earlier->has_guessed_quotes;
+    reading.has_guessed_quotes =
+        reading.dialect.quoted_nulls && !r->job->options.dialect.quoted_nulls && !had_stated_quotes;
     if (earlier)
         PF_TRY(imp_readings_agree(&r->record, earlier, &reading, &agrees, err));
     if (earlier && imp_have_names_moved(&earlier->signs, &reading.signs)) /* a flag has settled what that means */

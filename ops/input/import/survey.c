@@ -509,13 +509,12 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     return SLUICE_OK;
 }
 
-static bool is_named_as_key(const imp_job *job, const imp_type *type, const imp_property *property)
+static bool is_key_by_name(imp_job *job, const imp_type *type, const imp_property *property)
 {
     const char *chosen = imp_choice(job, "key", type->name);
 
-    return property->end >= 0 || property->is_id || imp_ends_in_id(property->name) ||
-           imp_is_one_of(property->name, strlen(property->name), "id key") ||
-           (chosen && strstr(chosen, property->name));
+    return property->end >= 0 || property->is_id || imp_is_one_of(property->name, strlen(property->name), "id key") ||
+           (chosen && strstr(imp_format(job, ",%s,", chosen), imp_format(job, ",%s,", property->name)));
 }
 
 /* The type of the values in the spelling that fits them all, which imp_settle_formats then applies. */
@@ -523,7 +522,10 @@ static st_type find_own_type(imp_job *job, const imp_type *type, const imp_prope
 {
     imp_values values = property->values;
 
-    if (job->schema_only || !values.has_other_spelling || !values.untyped.shown || is_named_as_key(job, type, property))
+    if (values.words & WK_WORDS_OF_KEYS && values.kinds < 1u << WK_CELL_STORED && is_key_by_name(job, type, property))
+        return ST_STRING;
+    if (job->schema_only || !values.has_other_spelling || !values.untyped.shown ||
+        is_key_by_name(job, type, property) || imp_ends_in_id(property->name))
         return imp_values_type(&values);
     const imp_spelling found = imp_find_spelling(job, values.untyped.table, &values);
     return imp_respell_values(&values, &found.spelling);

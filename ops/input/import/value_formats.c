@@ -201,6 +201,31 @@ imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_v
     return stated->decimal_comma ? (imp_spelling){0} : find_marks(table, values);
 }
 
+bool imp_trusts_spelling(imp_job *job, const imp_table *table, const wk_column_type *found)
+{
+    const imp_reading *earlier = imp_recalled_reading(job, table);
+
+    if (!earlier || strstr(found->heading, "{format:") || strstr(found->heading, "{null:"))
+        return true;
+    const bool has_same_delimiter =
+        !earlier->dialect.delimiter || earlier->dialect.delimiter == table->dialect.delimiter;
+    return has_same_delimiter && earlier->file == imp_file_hash(job, table->given.path);
+}
+
+sluice_status imp_check_recalled_spelling(imp_job *job, const imp_table *table, const char *column,
+                                          const imp_values *values, const imp_spelling *recalled, sluice_error *err)
+{
+    const imp_spelling own = imp_find_spelling(job, table, values);
+
+    if (!job->options.skip_bad_rows || !own.is_settled || strcmp(own.options, recalled->options) == 0 ||
+        (recalled->spelling.thousands && strcmp(own.options, "{}") == 0))
+        return SLUICE_OK;
+    return imp_fail(
+        table, 0, SLUICE_CONSTRAINT_TYPE, "import it without skipping rows, to learn how to state its format", err,
+        "column %s has another format than in earlier files, so the rows that are not skipped would be misread",
+        column);
+}
+
 imp_spelling imp_recall_spelling(imp_job *job, const wk_column_type *found)
 {
     const wk_heading kind = wk_heading_split(found->heading, strlen(found->heading));
@@ -260,12 +285,14 @@ const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *colu
                           values->untyped.shown);
     }
     if (values->has_other_spelling) {
-        *ret_hint = imp_format(job, "for a decimal comma, add --decimal-comma; for thousands, add %s",
+        *ret_hint = imp_format(job, "for a decimal comma, add %s; for thousands, add %s",
+                               imp_type_flag(job, type, column, "float64{decimal:comma}"),
                                imp_type_flag(job, type, column, "float64{thousands:comma}"));
         return imp_format(job, "column %s: the comma in %s may be decimal, or separate thousands", column,
                           values->untyped.shown);
     }
-    *ret_hint = imp_format(job, "for thousands, add --decimal-comma; for a decimal point, add %s",
+    *ret_hint = imp_format(job, "for thousands, add %s; for a decimal point, add %s",
+                           imp_type_flag(job, type, column, "int64{decimal:comma}"),
                            imp_type_flag(job, type, column, "float64"));
     return imp_format(job, "column %s: three digits follow each point, so it may be decimal, or separate thousands",
                       column);
@@ -274,8 +301,9 @@ const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *colu
 /* ---- doubts ---- */
 
 imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
-                                  st_type stored)
+                                  imp_floats floats)
 {
+    const st_type stored = floats.stored;
     const imp_digits *digits = &values->digits;
     const bool is_list = values->kinds & BIT(WK_CELL_LIST);
     op_warning code = OP_WARN_VALUE_ROUNDED;
@@ -289,11 +317,16 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) > 1) {
         cause = "loses its trailing zeros as a float, although other values have more or fewer decimals";
         code = OP_WARN_SPELLING_LOST;
+    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && floats.is_key) {
+        cause = "loses its trailing zeros as a float, so it may name the node of another key";
+        code = OP_WARN_SPELLING_LOST;
     } else {
         return (imp_finding_note){0};
     }
     const char *as_text = imp_type_flag(job, type, column, is_list ? "json" : "string");
-    const char *as_floats = imp_type_flag(job, type, column, is_list ? "list<float64>" : "float64");
+    const char *as_floats =
+        imp_type_flag(job, type, column,
+                      is_list ? "list<float64>" : imp_format(job, "float64%s", floats.options ? floats.options : ""));
     return (imp_finding_note){
         code, imp_format(job, "%s %s; if %s.%s holds floats, add %s%s", values->changed[change], cause, type, column,
                          as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
@@ -349,7 +382,7 @@ static bool quotes_every_field(imp_job *job, imp_table *table)
     return is_from_apoc || (imp_scan_run(&scan, NULL) == SLUICE_OK && !has_bare && table->row > 0);
 }
 
-/* Does the table fill types that are new, or a label whose properties nobody has declared? */
+/* Does the table fill types that are new? */
 static bool has_undeclared_target(const imp_job *job, const imp_table *table)
 {
     const char *name = table->given.type[0] ? table->given.type : table->stem;
@@ -360,16 +393,21 @@ static bool has_undeclared_target(const imp_job *job, const imp_table *table)
         return !job->schema_only;
     if (imp_recalled_reading(job, table) || imp_option(job, "tables")->given || (type && st_type_is_declared(type)))
         return false;
-    if (job->schema_only)
-        return job->base->open && (type || imp_is_label_name(name) || !imp_evolves(job));
     imp_find_layout(job, table, &layout);
     return table->given.type[0] || (layout.labels[0] == IMP_NONE && layout.labels[1] == IMP_NONE);
 }
 
 void imp_find_quoted_nulls(imp_job *job, imp_table *table)
 {
-    if (table->format != WK_FORMAT_CSV || table->dialect.quoted_nulls || job->entries || job->exported)
+    const imp_reading *earlier = imp_recalled_reading(job, table);
+    const bool is_stated =
+        job->options.dialect.quoted_nulls || (table->dialect.quoted_nulls && !(earlier && earlier->has_guessed_quotes));
+
+    if (table->format != WK_FORMAT_CSV || is_stated || job->entries || job->exported)
         return;
-    if (table->dialect.null_words || has_undeclared_target(job, table))
+    table->dialect.quoted_nulls = false; /* the examination must see the quotes */
+    if (job->base && !table->dialect.null_words && (job->schema_only || imp_is_label_name(table->given.type)))
+        table->quotes_every_field = job->base->open && quotes_every_field(job, table);
+    else if (table->dialect.null_words || has_undeclared_target(job, table))
         table->dialect.quoted_nulls = quotes_every_field(job, table);
 }

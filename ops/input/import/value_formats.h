@@ -56,6 +56,11 @@ typedef struct imp_spelling {
 } imp_spelling;
 
 imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values);
+/* Marks that were found hold only for files of the same name and delimiter. */
+bool imp_trusts_spelling(imp_job *job, const imp_table *table, const wk_column_type *found);
+/* Refuses values that fit only another spelling, if skipping rows would hide that. */
+sluice_status imp_check_recalled_spelling(imp_job *job, const imp_table *table, const char *column,
+                                          const imp_values *values, const imp_spelling *recalled, sluice_error *err);
 imp_spelling imp_recall_spelling(imp_job *job, const wk_column_type *found); /* which has only options */
 bool imp_spelling_converts(const imp_spelling *found, st_type type);
 /* Returns their type in that spelling. They become the values as it reads them, unless some do not fit. */
@@ -68,16 +73,22 @@ const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *colu
 
 /* ---- doubts. Their text is NULL if there is none. ---- */
 
-/* Of values that become floats. `stored`: the type of the property, or WK_UNTYPED if it is new. */
+typedef struct imp_floats { /* a property whose values become floats */
+    st_type stored;         /* WK_UNTYPED: it is new */
+    bool is_key;
+    const char *options; /* of its spelling; NULL */
+} imp_floats;
+
 imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
-                                  st_type stored);
+                                  imp_floats floats);
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);
 
 /* ---- files that quote every field ---- */
 
-/* Such a file cannot write a bare null, so this sets quoted_nulls, unless the graph has read such files otherwise. */
+/* Such a file cannot write a bare null, so this sets quoted_nulls, unless the graph has read such files otherwise. Under a label
+ * the stored values decide that for each column, so it only sets table->quotes_every_field. */
 void imp_find_quoted_nulls(imp_job *job, imp_table *table);
 
 /* ---- infer/column_formats.c ---- */

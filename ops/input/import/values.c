@@ -113,8 +113,8 @@ static void add_spellings(imp_job *job, imp_values *values, const imp_table *tab
         values->has_marks |= has_point || (!is_standard && other.decimals > 1);
         add_digits(job, values, &values->marked[marks].digits, table, cell, &other);
     }
-    if (is_standard)
-        values->unfit_dates |= nature->natural & BIT(ST_DATE) ? ~WK_DATE_FORMATS_OF_ISO : UINT64_MAX;
+    if (is_standard) /* a date in the standard form is read beside any format */
+        values->unfit_dates |= nature->natural & BIT(ST_DATE) ? 0 : UINT64_MAX;
     else if (~values->unfit_dates)
         values->unfit_dates =
             ~wk_find_date_formats(cell->text, cell->length, ~values->unfit_dates, &values->dates_differ);
@@ -393,6 +393,10 @@ void imp_report_values(imp_job *job, const imp_type *type, const imp_property *p
         job->arena.failed = true;
         return;
     }
+    if (p->type != ST_STRING && p->values.words & WK_WORDS_OF_KEYS)
+        op_warn(job->call, OP_WARN_VALUE_CONVERTED, "%s.%s reads %s as null; to keep the text, add %s", type->name,
+                p->name, wk_first_null_word(p->values.words & WK_WORDS_OF_KEYS),
+                imp_type_flag(job, type->name, p->name, "string"));
     imp_note_spelling(job, type->name, p->name, p->type, p->spelling);
     if (p->type == ST_STRING && !(p->link && p->link->form > IMP_FORM_ONE))
         report_string(job, type, p);

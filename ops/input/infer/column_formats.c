@@ -48,29 +48,6 @@ static sluice_status add_doubt(imp_inference *in, imp_finding_note doubt, sluice
     return imp_add_finding(in, doubt.code, doubt.text, err);
 }
 
-static sluice_status check_digits(imp_inference *in, const imp_type *type, const imp_property *property,
-                                  const st_property *stored, sluice_error *err)
-{
-    const st_type of = st_type_has_items(property->type) ? st_type_item(property->type) : property->type;
-    const bool may_widen = stored && imp_evolves(in->job) && stored->type >= ST_INT32 && stored->type <= ST_UINT64 &&
-                           imp_values_type(&property->values) == ST_FLOAT64;
-
-    if (property->declared || !(may_widen || (of == ST_FLOAT64 && property->is_guessed)))
-        return SLUICE_OK;
-    return add_doubt(
-        in,
-        imp_doubt_digits(in->job, type->name, property->name, &property->values, stored ? stored->type : WK_UNTYPED),
-        err);
-}
-
-/* ---- columns ---- */
-
-static void remember(imp_job *job, imp_table *table, const imp_property *property, const char *options)
-{
-    table->dialect.column_types =
-        imp_put_type_item(job, table->dialect.column_types, imp_format(job, ".%s=%s", property->name, options));
-}
-
 static st_type find_stated_type(const wk_column_type *given)
 {
     const wk_heading kind = wk_heading_split(given->heading, strlen(given->heading));
@@ -78,6 +55,36 @@ static st_type find_stated_type(const wk_column_type *given)
 
     (void)wk_heading_type(&kind, &type);
     return type;
+}
+
+/* A stated integer type says nothing about the floats that --evolve would make of it. */
+static sluice_status check_digits(imp_inference *in, const imp_type *type, const imp_property *property,
+                                  const st_property *stored, const wk_column_type *given, sluice_error *err)
+{
+    const st_type of = st_type_has_items(property->type) ? st_type_item(property->type) : property->type;
+    const bool may_widen = stored && imp_evolves(in->job) && stored->type >= ST_INT32 && stored->type <= ST_UINT64 &&
+                           imp_values_type(&property->values) == ST_FLOAT64;
+
+    const st_type stated = find_stated_type(given);
+    const bool is_accepted = property->declared && !(stated >= ST_INT32 && stated <= ST_UINT64);
+    const imp_floats floats = {stored ? stored->type : WK_UNTYPED, !type->edge && is_key(in->job, type, property),
+                               property->spelling->options};
+
+    if (is_accepted || !(may_widen || (of == ST_FLOAT64 && property->is_guessed)))
+        return SLUICE_OK;
+    return add_doubt(in, imp_doubt_digits(in->job, type->name, property->name, &property->values, floats), err);
+}
+
+/* ---- columns ---- */
+
+/* In a file with labels, each type has its own. */
+static void remember(imp_job *job, const imp_group *group, const imp_property *property, const char *options)
+{
+    wk_dialect *dialect = &group->source->table->dialect;
+    const bool has_labels = group->source->group_count > 1 || group->source->layout.labels[group->edge] != IMP_NONE;
+    const char *item = imp_format(job, "%s.%s=%s", has_labels ? group->type->name : "", property->name, options);
+
+    dialect->column_types = imp_put_type_item(job, dialect->column_types, item);
 }
 
 /* Decides by the first column that fills the property. */
@@ -99,9 +106,13 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
     if (given.is_stated && stored && !wk_stated_type_fits(find_stated_type(&given), stored->type))
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
     if (property->declared || job->schema_only || !imp_is_stored(property))
-        return check_digits(in, type, property, stored, err);
-    *found =
-        stored && given.is_found ? imp_recall_spelling(job, &given) : imp_find_spelling(job, table, &property->values);
+        return check_digits(in, type, property, stored, &given, err);
+    const bool is_recalled = stored && given.is_found && imp_trusts_spelling(job, table, &given);
+    *found = is_recalled ? imp_recall_spelling(job, &given) : imp_find_spelling(job, table, &property->values);
+    if (is_recalled && stored->type != ST_STRING)
+        PF_TRY(imp_check_recalled_spelling(job, table, property->name, &property->values, found, err));
+    else if (stored && given.is_found && !found->options) /* or the loader would apply the remembered one */
+        *found = (imp_spelling){"{}", .is_settled = true};
     const bool is_stored_text = stored && stored->type == ST_STRING && !type->known;
     if (is_key(job, type, property) || is_linked(in, type, property) || is_stored_text || property->type == ST_STRING) {
         if ((!stored || is_stored_text) && found->options && property->values.has_other_spelling)
@@ -116,18 +127,27 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
     }
     if (imp_spelling_converts(found, property->type))
         (void)imp_respell_values(&property->values, &found->spelling);
-    return check_digits(in, type, property, stored, err);
+    return check_digits(in, type, property, stored, &given, err);
 }
 
-static void apply_spelling(imp_job *job, imp_table *table, imp_field *field)
+/* Another file may have decided the spelling, and may have had another delimiter. */
+static void apply_spelling(imp_job *job, const imp_group *group, imp_field *field)
 {
+    const imp_table *table = group->source->table;
     const imp_property *property = field->property;
     const imp_spelling *found = property->spelling;
+    const bool is_between_commas = table->dialect.delimiter == ',';
 
     if (!found->options || table->format != WK_FORMAT_CSV || field->suffix[0] || property->type == ST_STRING)
         return;
+    if (found->spelling.decimal_comma && is_between_commas)
+        return;
+    const bool was_found_between_commas = group->type->first->source->table->dialect.delimiter == ',';
+    if (found->spelling.thousands && was_found_between_commas && !is_between_commas &&
+        imp_find_spelling(job, table, &field->values).is_doubtful)
+        return; /* so the loader refuses those values */
     if (found->is_settled)
-        remember(job, table, property, found->options);
+        remember(job, group, property, found->options);
     if (!imp_spelling_converts(found, property->type))
         return;
     field->spelling = &found->spelling;
@@ -165,7 +185,7 @@ static void apply_null_words(imp_job *job, const imp_group *group, uint32_t colu
                             (strstr(given.heading, option) || !find_stored(job, group->type, property, &home));
     if (has_option) {
         field->suffix = imp_format(job, ":string%s", option);
-        remember(job, table, property, option);
+        remember(job, group, property, option);
     }
     field->reads_null_words = has_option || table->dialect.null_words;
     if (!field->reads_null_words)
@@ -222,7 +242,7 @@ static sluice_status settle_group(imp_inference *in, const imp_group *group, boo
         imp_mark_type_item(job, &given, used);
         if (!field->property->spelling)
             PF_TRY(settle_property(in, group, i, err));
-        apply_spelling(job, table, field);
+        apply_spelling(job, group, field);
         if (table->format == WK_FORMAT_CSV && !job->schema_only && field->property->type == ST_STRING &&
             imp_is_stored(field->property) && !is_key(job, group->type, field->property))
             apply_null_words(job, group, i);
