@@ -533,7 +533,7 @@ static sluice_status run_import(op_call *call, sluice_error *err)
     job.options.checks_repeats = !op_given(call, "mode");
     sluice_status status = imp_open(&job, true, err);
     /* ex:Person and ex:person are commonly two terms, and the keys of an export were accepted before. */
-    job.options.checks_spelling = !job.has_triples && !job.exported;
+    job.options.checks_spelling = !job.has_triples && !job.exported && !(job.tables && job.tables[0].schema);
     if (status == SLUICE_OK && job.has_triples)
         status = rdf_check_request(&job, err);
     if (status == SLUICE_OK)

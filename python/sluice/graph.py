@@ -523,8 +523,8 @@ class Graph:
         lacks stay. If it is JSON or dicts, or had them in an import, name them in `keep`, or allow "values-removed";
         each one that then loses values is appended to `emptied`, or else logged.
         evolve=True changes the schema as the rows need, and appends each step to `schema_changes`.
-        Warnings go to the logger `sluice.load`, and to the receipt's `coded_warnings`. A warning that data may be misread,
-        united or dropped fails the load, unless `allow` has its code or strict=False.
+        Warnings go to the logger `sluice.load`, and to the receipt's `coded_warnings`. A warning that data may be
+        misread, united or dropped fails the load, unless `allow` has its code or strict=False.
         Other arguments are the flags of `sluice load`, such as trim=True and type={"Person.zip": "string"}.
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"

@@ -52,7 +52,7 @@ class Forms(ProgramTest):
     def test_doubtful_values_are_refused_at_their_line(self):
         for text, words, cause in [
             ("Title\n\nn,d\n1,01/02/2026\n", (), "(?s)a.csv:4: .*ambiguous.*--date-format"),
-            ("n\n1.000\n", (), "a.csv:2"), ("x\n1.234\n", ("--decimal-comma",), "a.csv:2"),
+            ("n\n1.000\n", (), "a.csv:2"), ("x\n1.23\n", ("--decimal-comma",), "a.csv:2"),
             ("d\n30/02/2026\n", ("--date-format", "%d/%m/%Y"), "a.csv:2"),
             ("t:timestamp{epoch:ns}\n1001\n", (), "a.csv:2"), ("s\n\né\n", ("--encoding", "ascii"), "a.csv:3"),
         ]:

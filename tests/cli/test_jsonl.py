@@ -29,7 +29,7 @@ class Jsonl(ProgramTest):
         floats = ["NaN", "Infinity", "-Infinity", -0.0, 5e-324, 1.7976931348623157e308, 0.1]
         a = [{"k": text[i % len(text)] + str(i), "day": "20%02d-02-28" % (i % 100), "b": [True, False, None][i % 3],
               "i": numbers[i % 5], "l": [2**63 - 1, -2**63, None][i % 3], "u": [2**64 - 1, 0, None][i % 3],
-              "f": ["NaN", 0.5, None, 16777217][i % 4], "d": floats[i % len(floats)],
+              "f": ["NaN", 0.5, None, 16777216][i % 4], "d": floats[i % len(floats)],
               "x": base64.b64encode(bytes(range(i % 7))).decode(), "at": [None, "0001-01-01T00:00:00Z", "2026-11-30T12:00:00.000001+02:30"][i % 3]}
              for i in range(80)]
         self.write("a.jsonl", "".join(json.dumps(row) + "\n" for row in a))

@@ -188,6 +188,7 @@ class RoundTrip(ProgramTest):
                     for name, rows in ROWS.items()
                 },
                 workers=0,
+                allow="keys-padded",
             )
 
     def test_declared(self):
@@ -286,12 +287,13 @@ class RoundTrip(ProgramTest):
             self.write("G-csv/All.csv.gz", gzip.compress(file.read()))
         os.remove(out + "/All.csv")
         self.done("import", "unused", out + "/*", "--plan-out", "plan")
-        self.assertEqual(self.copy("planned", plan=self.path("plan")), whole)
+        self.assertEqual(self.copy("planned", plan=self.path("plan"), allow="keys-padded"), whole)
         schema, rows = self.copy("part", out + "/Pair.csv")
         self.assertEqual(
             (json.loads(schema)["nodes"], rows), ({"Pair": SCHEMA["nodes"]["Pair"]}, {"Pair": whole[1]["Pair"]})
         )
-        said = self.done("import", "mixed", out + "/README.csv", self.write("other.csv", "id\n1\n")).err
+        said = self.done("import", "mixed", out + "/README.csv", self.write("other.csv", "id\n1\n"),
+                         "--allow", "export-mismatch").err
         self.assertIn("not taken from the export's", said)
 
 

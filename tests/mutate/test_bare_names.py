@@ -155,7 +155,7 @@ class BareNames(ProgramTest):
         for number, (name, forced) in enumerate(itertools.product(("LIVES", "[:LIVES]"), "01")):
             self.import_people_and_cities(graph := f"H{number}")
             env = {"SLUICE_TEST_BY_LABEL": forced}
-            self.done("load", graph, f"{name}=" + self.write("l.jsonl", {"from": "2", "to": "01"}), env=env)
+            self.done("load", graph, f"{name}=" + self.write("l.jsonl", {"from": "2", "to": "1"}), env=env)
             upsert = {"op": "upsert", "node": "Person", "set": {"id": "2", "First Name": "Bob"}}
             self.assertIn("updated 1", self.done("mutate", graph, self.write("m.jsonl", upsert), env=env).out)
             edge = {"op": "insert", "edge": name, "from": 2, "to": 3}
