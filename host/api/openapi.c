@@ -77,7 +77,8 @@ static void put_parameters(st_json *json, const api_route *route, bool in_body)
                      "{'name':'graph_name','in':'path','required':true,'schema':{'type':'string','minLength':1}}");
     if (route->body == API_BODY_INPUTS)
         put_constant(json, NULL,
-                     "{'name':'type','in':'query','description':'the type of the rows, unless the body is multipart',"
+                     "{'name':'type','in':'query','description':'the type of the rows, unless the body is multipart; "
+                     "give it again as TYPE.COLUMN=KIND to state the type of a column',"
                      "'schema':{'type':'string'}}");
     if (op_field_index(route->op, "op-id") >= 0)
         put_constant(json, NULL,
@@ -93,7 +94,7 @@ static void put_parameters(st_json *json, const api_route *route, bool in_body)
                      "{'name':'document','in':'query','description':'true: one JSON document; false or absent: JSON "
                      "Lines','required':true,'schema':{'type':'boolean','default':true}}");
     for (const op_field *field = route->op->fields; field->name && !in_body; field++) {
-        if (!api_is_parameter(field))
+        if (!api_is_parameter(field) || (route->body == API_BODY_INPUTS && strcmp(field->name, "type") == 0))
             continue;
         st_json_object(json);
         op_put_text(json, "name", op_member_name(field, name));

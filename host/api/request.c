@@ -140,10 +140,17 @@ static sluice_status read_flag(api_request *request, const char *name, const cha
     return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" must be true or false", name);
 }
 
+/* The parameter `type` names the rows of the body. With an = outside backticks, it is the option that states a column's type. */
+static bool names_rows(const char *text)
+{
+    const char *quote = strrchr(text, '`');
+    return !strchr(quote ? quote : text, '=');
+}
+
 static sluice_status read_parameter(api_request *request, const char *name, const char *text)
 {
     uint32_t index = 0;
-    if (request->route.body == API_BODY_INPUTS && strcmp(name, "type") == 0) {
+    if (request->route.body == API_BODY_INPUTS && strcmp(name, "type") == 0 && names_rows(text)) {
         if (request->type)
             return pf_fail(&request->error, SLUICE_USAGE, "several types need a multipart/form-data body");
         request->type = text;

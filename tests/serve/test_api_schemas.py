@@ -29,7 +29,7 @@ REQUESTS = [
     ("mutate", "", RECORDS),
     ("mutate", "dry_run=true", [{"op": "delete", "node": "P", "key": 1, "detach": True, "if": {"v": "x"}}]),
     ("load", "type=P&evolve=true", [{"id": 3, "w": 1}]),
-    ("load", "type=P&mode=sync&where=id=3", [{"id": 3, "v": "y"}]),
+    ("load", "type=P&mode=sync&where=id=3&allow=values-removed", [{"id": 3, "v": "y"}]),
     ("infer", "type=T", [{"id": 1}]),
     ("schema_plan", "", GROWN),
     ("schema_apply", "allow_data_loss=true", GROWN),

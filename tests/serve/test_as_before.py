@@ -17,6 +17,16 @@ class AsBefore(ApiTest):
         self.assertEqual(result.code, 0, (words, result.err))
         return result
 
+    def test_a_stated_type_of_a_column(self):
+        self.environment["SLUICE_TOKEN"] = "G-admin"
+        self.host("G")
+        rows = self.path(self.write("parts.csv", "id,version\n1,1.10\n2,1.1\n"))
+        self.sluice("import", self.url(), "Command=" + rows, "--type", "Command.version=string")
+        with sluice.connect(self.url(), token="G-admin") as graph:
+            sluice.import_graph(graph, {"Python": rows}, type={"Python.version": "string"})
+            for name in "Command", "Python":
+                self.assertEqual(graph.to_arrow(name)["version"].to_pylist(), ["1.10", "1.1"])
+
     def test_the_next_night(self):
         self.environment["SLUICE_TOKEN"] = "G-admin"
         self.host("G")
