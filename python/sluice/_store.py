@@ -255,4 +255,4 @@ class Store:
 
         self.graph.load({**{name: no_rows("id") for name in self._schema["nodes"]},
                          **{name: no_rows("from", "to", *edge["key"]) for name, edge in self._schema["edges"].items()}},
-                        mode="overwrite", actor=self._actor)
+                        mode="overwrite", max_deleted="100%", actor=self._actor)
