@@ -513,12 +513,22 @@ static bool constrains_nodes(const st_rule *rule)
     return rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && (rule->scope.type || rule->scope.count > 0);
 }
 
+/* The keys of an export were distinct in its graph. */
+static bool loads_only_exports(const co_load_options *options)
+{
+    for (uint32_t i = 0; i < options->input_count; i++)
+        if (!options->inputs[i].is_exported)
+            return false;
+    return options->input_count > 0;
+}
+
 sluice_status load_find_respelled(load_job *job, co_write *write, sluice_error *err)
 {
     const st_schema *stored = st_snapshot_view(write->base)->schema;
+    const co_load_options *options = load_given(job)->spec->options;
 
     PF_ASSERT((job->wide || write->base == job->plan.base) && !job->respelled[0]);
-    if (!load_given(job)->spec->options->checks_spelling || job->spec->options->mode == CO_LOAD_DELETE)
+    if (!options->checks_spelling || job->spec->options->mode == CO_LOAD_DELETE || loads_only_exports(options))
         return SLUICE_OK;
     for (uint32_t i = 0; i < stored->rule_count; i++) {
         comparison c = {job, &stored->rules[i], write->base, .schema = job->wide ? stored : job->payload.schema};

@@ -33,7 +33,8 @@ class TextMarks(ApiTest):
         super().setUp()
         self.enterContext(contextlib.chdir(self.folder))
         with sluice.Graph.create("source", SCHEMA) as source:
-            source.load({"P": [{"text": text} for text in TEXTS], "E": [{"from": "=1+2", "to": "'=1"}]})
+            source.load({"P": [{"text": text} for text in TEXTS], "E": [{"from": "=1+2", "to": "'=1"}]},
+                        allow="keys-padded")
         self.done("export", "./source", "out")
         self.graph = self.enterContext(sluice.Graph.create("G", SCHEMA))
 
