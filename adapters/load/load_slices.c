@@ -7,8 +7,6 @@
 #include "worker/load/plain.h"
 #include <stdio.h>
 
-#define NAMES_PER_TASK (UINT64_C(1) << 20) /* of fragments: more slices than a chunk has rows for */
-
 /* ---- in a strict upsert, rows that a later one with their key supersedes are dead ---- */
 
 static sluice_status keys_get(load_job *job, sluice_error *err)
@@ -57,7 +55,7 @@ const co_task_phase load_last_phase = {
     "last",          list_superseded,           .id = 50, .input = &load_plan_input, .scope = load_scope_of_payload,
     .streams = true, .after = load_after_result};
 
-static sluice_status superseded_get(load_job *job, sluice_error *err)
+sluice_status load_superseded_get(load_job *job, sluice_error *err)
 {
     const load_upsert_state *state = job->plan.state;
 
@@ -144,43 +142,11 @@ wk_complete load_complete_request(const load_job *job, const st_type_def *type, 
                          .staged = chunk,
                          .stem = names->stem,
                          .prefix = names->prefix,
-                         .number = (uint64_t)number * NAMES_PER_TASK,
+                         .number = (uint64_t)number * LOAD_NAMES_PER_TASK,
                          .has_few_rows = load_has_few_rows(job, type),
                          .compression = job->spec->options->compression,
                          .if_same = job->spec->options->if_same,
                          .if_same_count = job->spec->options->if_same_count};
-}
-
-sluice_status load_passed_get(load_job *job, sluice_error *err)
-{
-    PF_TRY(load_folded_get(job, err));
-    return job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err) : superseded_get(job, err);
-}
-
-sluice_status load_count_superseded(load_job *job, sluice_error *err)
-{
-    PF_TRY(load_passed_get(job, err));
-    st_row_set *const *rows = job->spec->options->skip_bad_rows ? job->plan.superseded : job->catalogue.dead;
-    job->superseded = 0;
-    for (uint32_t item = 0; item < job->catalogue.count; item++)
-        job->superseded += load_row_sets_count(rows, item);
-    return SLUICE_OK;
-}
-
-sluice_status load_chunk_request(load_job *job, uint32_t item, load_chunk_names *names, wk_complete *ret_request,
-                                 sluice_error *err)
-{
-    const wk_staged *staged = &job->catalogue.items[item];
-    const load_mode *mode = job->spec->mode;
-
-    PF_ALWAYS((uint64_t)load_slice_count(staged) * 2 * WK_SINK_NAMES <= NAMES_PER_TASK);
-    if (!mode->match)
-        PF_TRY(load_passed_get(job, err));
-    *ret_request = load_complete_request(job, job->files[staged->argument].columns.type, staged, item, names);
-    ret_request->dead = job->catalogue.dead ? job->catalogue.dead[item] : NULL;
-    ret_request->absent = load_absent_file(job, item, names->absent);
-    ret_request->high = staged->add.fragment.rows;
-    return mode->keep ? mode->keep(job, ret_request->type, &ret_request->keep, err) : SLUICE_OK;
 }
 
 sluice_status load_slice_match(load_job *job, uint32_t item, wk_complete *slice, sluice_error *err)

@@ -37,11 +37,10 @@ extern const co_task_phase load_last_phase;
 uint32_t load_scope_of_payload(const void *job); /* for a phase whose results all plans share */
 /* The leader of an upsert: finds the rows that a later one with their key supersedes. */
 sluice_status load_superseded_run(load_job *job, sluice_error *err);
-/* In an upsert, the staged rows that are not completed become dead. */
-sluice_status load_passed_get(load_job *job, sluice_error *err);
-sluice_status load_count_superseded(load_job *job, sluice_error *err); /* the leader, after the checks */
+sluice_status load_superseded_get(load_job *job, sluice_error *err); /* makes them dead, in any process */
 
-#define LOAD_STEM_ROOM 40u
+#define LOAD_NAMES_PER_TASK (UINT64_C(1) << 20) /* of fragments: more slices than a chunk has rows for */
+#define LOAD_STEM_ROOM      40u
 uint64_t load_slice_rows(void); /* that are completed at a time */
 uint32_t load_slice_count(const wk_staged *staged);
 void load_slice_stem(const load_job *job, uint32_t item, uint32_t slice, char ret_stem[LOAD_STEM_ROOM]);
@@ -57,6 +56,12 @@ wk_complete load_complete_request(const load_job *job, const st_type_def *type, 
 const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SPOOL_NAME]);
 /* Adds all staged items to `rows`, so that their numbers are those of the catalogue. */
 sluice_status load_list_staged(const load_job *job, wk_staged_rows *rows, sluice_error *err);
+
+/* ---- load_passed.c ---- */
+
+/* In an upsert, the staged rows that are not completed become dead. */
+sluice_status load_passed_get(load_job *job, sluice_error *err);
+sluice_status load_count_superseded(load_job *job, sluice_error *err); /* the leader, after the checks */
 /* The request for all rows of a staged item. */
 sluice_status load_chunk_request(load_job *job, uint32_t item, load_chunk_names *names, wk_complete *ret_request,
                                  sluice_error *err);

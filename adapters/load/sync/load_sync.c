@@ -233,18 +233,13 @@ static const load_sync_type *type_of_join(const load_job *job, uint32_t join)
     return sync;
 }
 
-static void changes_name(const load_job *job, uint32_t join, char ret_name[WK_SPOOL_NAME])
-{
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "changes-%u-%u", job->plan.number, join);
-}
-
 static sluice_status list_changes(load_job *job, uint32_t join, st_row_set *vanished, sluice_error *err)
 {
     const load_sync_type *sync = type_of_join(job, join);
     char name[WK_SPOOL_NAME];
     wk_events changes;
 
-    changes_name(job, join, name);
+    load_sync_changes_name(job, join, name);
     PF_TRY(wk_events_begin(&job->runner.spool, name, &changes, err));
     sluice_status status = wk_diff_join(&sync->diff, join - sync->first_join, &changes, vanished, err);
     if (status == SLUICE_OK)
@@ -281,25 +276,6 @@ static sluice_status find_keep(load_job *job, const st_type_def *type, const wk_
     return SLUICE_OK;
 }
 
-static sluice_status fail_without_list(const char *name, sluice_error *err)
-{
-    return pf_fail(err, SLUICE_INTERNAL, "the list %s of the load is missing", name);
-}
-
-sluice_status load_sync_each_change(const load_job *job, const load_sync_type *sync, wk_event_fn *each, void *context,
-                                    sluice_error *err)
-{
-    for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins; join++) {
-        char name[WK_SPOOL_NAME];
-        bool found = false;
-        changes_name(job, sync->first_join + join, name);
-        PF_TRY(wk_events_each(&job->runner.spool, name, each, context, &found, err));
-        if (!found)
-            return fail_without_list(name, err);
-    }
-    return SLUICE_OK;
-}
-
 static bool may_pair(const st_type_def *type)
 {
     return type && type->edge && !wk_type_has_key(type);
@@ -332,10 +308,10 @@ static sluice_status match(load_job *job, wk_complete *slice, uint32_t item, slu
     for (uint64_t i = 0; i < slice->high - slice->low; i++)
         slice->places[i] = sync->diff.buckets > 0 ? WK_COMPLETE_PASSED : WK_MATCH_NONE; /* else the base has no rows */
     for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins; join++) {
-        changes_name(job, sync->first_join + join, name);
+        load_sync_changes_name(job, sync->first_join + join, name);
         PF_TRY(apply_changes(name, slice, item, &found, err));
         if (!found)
-            return fail_without_list(name, err);
+            return load_sync_fail_without_list(name, err);
     }
     if (!may_pair(slice->type))
         return SLUICE_OK;

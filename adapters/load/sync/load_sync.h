@@ -7,6 +7,7 @@
 #include "adapters/load/load_upsert.h"
 #include "worker/load/absent.h"
 #include "worker/load/diff.h"
+#include <stdio.h>
 
 typedef struct load_sync_type {
     wk_diff diff; /* zeroed if no input names the type */
@@ -47,9 +48,16 @@ static inline load_sync_type *load_sync_of(const load_job *job, const st_type_de
 sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
                                       sluice_error *err);
 
-/* Calls `each` for the staged rows of the type that the comparison has found to be added or updated. */
-sluice_status load_sync_each_change(const load_job *job, const load_sync_type *sync, wk_event_fn *each, void *context,
-                                    sluice_error *err);
+/* The list of the staged rows that one join of the comparison has found to be added or updated. */
+static inline void load_sync_changes_name(const load_job *job, uint32_t join, char ret_name[WK_SPOOL_NAME])
+{
+    (void)snprintf(ret_name, WK_SPOOL_NAME, "changes-%u-%u", job->plan.number, join);
+}
+
+static inline sluice_status load_sync_fail_without_list(const char *name, sluice_error *err)
+{
+    return pf_fail(err, SLUICE_INTERNAL, "the list %s of the load is missing", name);
+}
 
 /* ---- load_sync_keyless.c ---- */
 

@@ -245,6 +245,20 @@ static sluice_status write_pairs(const load_job *job, const keyless *k, sluice_e
     return wk_events_end(&list, err);
 }
 
+static sluice_status each_change(const load_job *job, const load_sync_type *sync, wk_event_fn *each, void *context,
+                                 sluice_error *err)
+{
+    for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins; join++) {
+        char name[WK_SPOOL_NAME];
+        bool found = false;
+        load_sync_changes_name(job, sync->first_join + join, name);
+        PF_TRY(wk_events_each(&job->runner.spool, name, each, context, &found, err));
+        if (!found)
+            return load_sync_fail_without_list(name, err);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status pair_edges(load_job *job, keyless *k, sluice_error *err)
 {
     PF_TRY(open_keyless(job, k, err));
@@ -252,7 +266,7 @@ static sluice_status pair_edges(load_job *job, keyless *k, sluice_error *err)
         PF_TRY(judge_rows(k, k->sync->vanished, err));
     if (st_row_set_count(k->holders) == 0)
         return SLUICE_OK;
-    PF_TRY(load_sync_each_change(job, k->sync, add_change, k->added, err));
+    PF_TRY(each_change(job, k->sync, add_change, k->added, err));
     PF_TRY(find_replaced(k, &job->catalogue, err));
     if (st_row_set_count(k->chosen) == 0)
         return SLUICE_OK;
