@@ -68,7 +68,7 @@ sluice_status op_warnings_try(op_call *call, op_raise_fn *warn, const void *cont
 /* ---- the life of a call ---- */
 
 bool op_is_warning_code(const char *name); /* also a retired one */
-bool op_is_doubt(const char *name); /* is it the code of a warning with a risk? */
+bool op_is_doubt(const char *name);        /* is it the code of a warning with a risk? */
 sluice_status op_check_allowed_codes(const op_call *call, sluice_error *err); /* USAGE for an unknown one */
 /* `storage` must last until op_warnings_close. */
 void op_warnings_open(op_call *call, op_warnings *storage);

@@ -55,10 +55,10 @@ REPEATABLE = ("--type", "--null", "--key", "--link", "--endpoints", "--encoding"
 WITHOUT_CASE = {
     "it reports what a flag that was given has done, and suggests nothing": [
         "warning: no value of %s is a key", "are skipped because of",
-        "--mode sync cannot make nodes", "without --on-error skip, the first", "%s: --ignore-unknown skips column",
+        "without --on-error skip, the first", "%s: --ignore-unknown skips column",
         "--ignore-unknown skipped", "--where applies to every type",
         " of the part, and --max-errors"],
-    "it names the flag that it refuses, or is a part of other hints": ["--type: %s.%s has", "--type %s"],
+    "it names the flag that it refuses, or is a part of other hints": ["--type: %s.%s has"],
     "its command only shows the graph, or repeats a result": [
         "warning: %s adds rows; a label's scan", "the load is committed; the same"],
     "it needs a memory limit or a cluster": [

@@ -50,7 +50,7 @@ class Reports(ProgramTest):
         shutil.unpack_archive(
             pathlib.Path(__file__).with_name("invalid-default.tar.xz"), self.folder
         )  # merged by 0.2.0
-        for name, content in (("a.csv", "id\n1\n"), ("b.csv", "id,x\n1,\n"), ("c.jsonl", '{"id":1}\n')):
+        for name, content in (("a.csv", "id\n1\n"), ("c.jsonl", '{"id":1}\n')):
             for mode in ("insert", "upsert"):
                 result = self.refused(4, "load", "G", "T=" + self.write(name, content), "--mode", mode)
                 self.assertIn("CONSTRAINT_CHECK", result.err)

@@ -47,7 +47,7 @@ class Refusals(ProgramTest):
         self.bad("KEY_CONFLICT", ["5", "line 2"], head + "5,Eve,,\n5,Max,,\n", 3)
         self.bad("KEY_CONFLICT", ["1"], head + "5,Eve,,\n1,Max,,\n", 3)
         self.bad("INPUT_SYNTAX", [], head + "5,Eve\n", 2)
-        self.bad("INPUT_SYNTAX", [], head + "5,Eve,,,,\n", 2)
+        self.bad("INPUT_SYNTAX", [], head + "5,Eve,,,,x\n", 2)
         self.bad("INPUT_SYNTAX", [], head + '5,"Eve,,\n6,Max,,\n', 2)
 
     def test_bad_headings(self):

@@ -168,7 +168,7 @@ class SkipUpsert(ProgramTest):
         for name in ("P", "K"):
             self.put_rows("base-%s.jsonl" % name, rows.get(name, []))
             words.append("%s=base-%s.jsonl" % (name, name))
-        self.done("load", graph, *words, "--on-error", "skip", "--rejects", "base-bad.jsonl", env=env)
+        self.done("load", graph, *words, "--on-error", "skip", "--rejects", "base-bad.jsonl", "--allow", "file-empty", env=env)
         return self.state(graph)
 
     def state(self, graph="G"):

@@ -26,13 +26,18 @@ static void match(st_text_query *query, const char *text)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const analyzers[] = {"english", "turkish-folding", "code", "simple", "whitespace", "keyword"};
+    static const char *const fields[] = {"t", NULL};
     char *text = strndup((const char *)data, size);
     fuzz_demand(text != NULL);
     for (size_t i = 0; i < 2 * (sizeof analyzers / sizeof *analyzers); i++) {
         st_text_query query = {0};
         fuzz_demand(st_analyzer_open(analyzers[i / 2], &query.analyzer, NULL) == SLUICE_OK);
-        const sluice_status status = st_query_parse(&query, &(st_search_request){text, .lucene = i % 2}, NULL);
-        fuzz_demand(status == SLUICE_OK || status == SLUICE_USAGE || status == SLUICE_RESOURCE_LIMIT);
+        st_search_request request = {text, .lucene = i % 2};
+        if (i % 4 == 1) /* as in the procedures, where invalid text is searched as words */
+            request.fields = fields;
+        const sluice_status status = st_query_parse(&query, &request, NULL);
+        const bool is_invalid = status == SLUICE_INPUT_SYNTAX && request.lucene && !request.fields;
+        fuzz_demand(is_invalid || status == SLUICE_OK || status == SLUICE_USAGE || status == SLUICE_RESOURCE_LIMIT);
         if (status == SLUICE_OK)
             match(&query, text);
         st_query_free(&query);

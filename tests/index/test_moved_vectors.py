@@ -242,8 +242,8 @@ class MovedVectors(ProgramTest):
             self.create(rows=1)
             self.graph.query(index())
             with self.assertRaisesRegex(sluice.SluiceError, "value-rounded.* would round .* Doc.v"):
-                self.load(WIDE, item, mode=mode, strict=True)
-            (warning,) = self.load(WIDE, item, mode=mode)
+                self.load(WIDE, item, mode=mode)
+            (warning,) = self.load(WIDE, item, mode=mode, allow="value-rounded")
             self.assertEqual((warning.code, self.values()), ("value-rounded", [None, [0.12345679, 1.5]]))
             self.graph.undo("head")
             self.graph.query(warning.text[warning.text.index("CALL ") :])
@@ -297,7 +297,7 @@ class MovedVectors(ProgramTest):
         self.create(rows=1)
         self.graph.query(index().replace("d.v", f"d.`{name}`"))
         rows = {"type:Doc": [{"id": 7, "new": 1, name: WIDE}]}
-        (warning,) = self.graph.load(rows, dry_run=True).coded_warnings
+        (warning,) = self.graph.load(rows, dry_run=True, allow="value-rounded").coded_warnings
         self.graph.query(warning.text[warning.text.index("CALL ") :])
         self.graph.load(rows, strict=True)
         self.assertEqual(self.column(name=name), [None, WIDE])

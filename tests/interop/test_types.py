@@ -116,7 +116,7 @@ class Types(ProgramTest):
         self.init(schema(checks={"tags": {"max_length": 2}, "price": {"min": 0}}))
         rows = [["id", *TYPES]] + [["1", *(text * (name == column) for name in TYPES)] for column, text, _ in bad]
         self.write("t.tsv", "".join("\t".join(row) + "\n" for row in rows))
-        self.load("T=t.tsv", "--on-error", "skip", "--rejects", "bad.jsonl")
+        self.load("T=t.tsv", "--on-error", "skip", "--rejects", "bad.jsonl", "--allow", "file-empty")
         rejects = {entry["line"]: entry["message"] for entry in map(json.loads, self.read("bad.jsonl").splitlines())}
         for line, (column, _, cause) in enumerate(bad, 2):
             self.assertRegex(rejects[line], f"column {column}: .*{cause}")

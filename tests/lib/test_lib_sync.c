@@ -14,7 +14,7 @@ static int source_of(int target)
 
 static bool stays(int target)
 {
-    return target < 3 || (target % 5 != 0 && (target < 100 || target > 270));
+    return target < 3 || (target % 5 != 0 && (target < 100 || target > 220));
 }
 
 /* Syncs all people, or those who stay; or an edge to each. */

@@ -216,8 +216,11 @@ static sluice_status read_value(const model_column *column, const ref_field *fie
         memcpy(ret_text, text, field->length + 1);
         return column->longest && field->length > column->longest ? SLUICE_CONSTRAINT_CHECK : SLUICE_OK;
     }
+    *ret_null = field->length > 0 && strspn(text, " ") == field->length; /* padding around no number */
+    if (*ret_null)
+        return column->nullable ? SLUICE_OK : SLUICE_CONSTRAINT_TYPE;
     long long value = strtoll(text, &end, 10);
-    if (field->length == 0 || *end || text[0] == ' ' || field->length > 15)
+    if (field->length == 0 || end[strspn(end, " ")] || field->length > 15)
         return SLUICE_CONSTRAINT_TYPE;
     snprintf(ret_text, 40, "%lld", value);
     return SLUICE_OK;

@@ -106,7 +106,7 @@ static unsigned retry_on(const load_fixture *base, const pf_sim_disk *disk, cons
         pf_sim_kill(st_graph_volume(graph)); /* closing must not be what flushes it */
         st_graph_close(graph);
         if (status != SLUICE_OK && status != SLUICE_KEY_CONFLICT && status != SLUICE_IDEMPOTENCY_CONFLICT &&
-            status != SLUICE_ALREADY_EXISTS && status != SLUICE_NOT_FOUND)
+            status != SLUICE_ALREADY_EXISTS && status != SLUICE_NOT_FOUND && status != SLUICE_CONSTRAINT_CHECK)
             fail_msg("%s: %s", second->name, err.text);
         if (!survives(second, &f)) {
             print_error("%s with %s id: %s is not durable\n", second->name, i ? "a new" : "the same",

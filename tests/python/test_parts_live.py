@@ -58,7 +58,7 @@ class Live:
         parts = [{"P": [{"id": i, "age": i} for i in ids]}, {"K": [{"from": i, "to": 1} for i in ids]}]
         load, results = self.begin(parts, mode)
         with self.elsewhere(sluice.Graph.open, self.graph.path) as other:
-            receipt = load.commit(results, mode=mode, index=True, map=with_stragglers)
+            receipt = load.commit(results, mode=mode, index=True, map=with_stragglers, allow="values-removed")
         load.close()
         self.graph.gc()
         expected = {i: (i, "new" if mode == "upsert" and i < touched else None) for i in ids}

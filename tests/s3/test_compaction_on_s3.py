@@ -34,7 +34,7 @@ class Compaction(GraphTest):  # type: ignore[misc]
 
     def test_an_emptied_type_stays_plain(self) -> None:
         self.done("optimize", self.graph, "--no-compress")
-        self.load(self.people(0, 0), "--mode", "overwrite", graph=self.graph)
+        self.load(self.people(0, 0), "--mode", "overwrite", "--max-deleted", "100%", graph=self.graph)
         self.load(self.people(0, ROWS), graph=self.graph)
         self.assertIsNone(self.done("optimize", self.graph, "--no-compress", "--json").document["commit"])
         self.expect(loads=1, fragments=1)

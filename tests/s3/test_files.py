@@ -72,7 +72,7 @@ class Files(S3Test):
         rows = b"id\n2\n"
         packed = {"d/p.csv.gz": gzip.compress(rows), "d/p.csv.zst": pyarrow.compress(rows, "zstd", asbytes=True)}
         self.put({"d/p.csv": "id\n1\n", **packed})
-        said = self.done("load", "G", "--mode", "sync", "P=" + self.url("d")).err
+        said = self.done("load", "G", "--mode", "sync", "P=" + self.url("d"), "--allow", "files-overlap").err
         self.assertEqual(self.ids(), [1, 2])
         self.assertRegex(said, r"p.csv.gz: read, since it is not a copy(?s:.*)p.csv.zst: skipped, .*p.csv.gz")
 

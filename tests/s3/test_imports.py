@@ -32,13 +32,16 @@ class Imports(GraphTest):
         edges = self.beside("scan", self.graph, "Shop_city", "--json").lines
         self.assertEqual(sorted((edge["from"], edge["to"]) for edge in edges), [(1, 2), (3, 2)])
         self.write("Shop.csv", "id,city\n3,1\n")
-        self.assertIn("--as-before", self.beside("load", self.graph, "Shop=Shop.csv", "--mode", "upsert").err)
+        self.beside("load", self.graph, "Shop=Shop.csv", "--mode", "upsert")
+        edges = self.beside("scan", self.graph, "Shop_city", "--json").lines
+        self.assertEqual(sorted((edge["from"], edge["to"]) for edge in edges), [(1, 2), (3, 1)])
         self.beside("verify", self.graph)
 
     def test_triples_make_a_graph(self) -> None:
         new = self.url("new")
         self.done("import", new, self.write("t.nt", '<a:1> <a:p> <a:2> .\n<a:1> <a:v> "x" .\n'))
-        self.beside("import", new, self.write("t.nt", '<a:2> <a:p> <a:1> .\n<a:1> <b:v> "y" .\n'), "--mode", "sync")
+        self.beside("import", new, self.write("t.nt", '<a:2> <a:p> <a:1> .\n<a:1> <b:v> "y" .\n'), "--mode", "sync",
+                    "--allow", "values-removed")
         self.assertEqual(
             self.done("get", new, "Resource", "a:1", "--json").document, {"uri": "a:1", "v": None, "b_v": "y"}
         )

@@ -156,8 +156,9 @@ class Conversions(ApiTest):
                     self.path(f"E{next(self.numbers)}"), {"nodes": {name: SCHEMA["nodes"][name]}}
                 ) as one:
                     one.load({name: self.graph.to_arrow(name, where=f"id = {key}")})
-                    one.export(self.path("out"), format=out, force=True)
-                    one.load({name: self.path(f"out/{name}.{out}")}, mode="overwrite")
+                    folder = self.path(f"out{next(self.numbers)}")
+                    one.export(folder, format=out)
+                    one.load({name: f"{folder}/{name}.{out}"}, mode="overwrite")
                     found = one.to_arrow(name)["x"][0]
         except sluice.SluiceError as error:
             self.assertEqual(out, "query", error)  # its integers have 64 bits and a sign
@@ -323,7 +324,7 @@ class Conversions(ApiTest):
             self.assertRaisesRegex(
                 error, f"^dicts of {name}:2: column x: ", self.graph.load, {name: [{"id": 1}, {"id": 2, "x": value}]}
             )
-        self.graph.load({name: [{"id": 1, "x": "a"}]}, on_error="skip", rejects=rejects)
+        self.graph.load({name: [{"id": 1, "x": "a"}]}, on_error="skip", rejects=rejects, allow="file-empty")
         self.assertEqual([each.input for each in rejects], [f"dicts of {name}"])
 
     def test_dicts_follow_the_table_in_loads_imports_and_mutations(self) -> None:

@@ -1,4 +1,4 @@
-"""In a graph without points, a sluice.Point is a point and a dict like its tag is a map, for each client."""
+"""In a graph without points, a sluice.Point is a point and a dict like its tag is a map, except in a load."""
 
 import contextlib
 import itertools
@@ -38,10 +38,11 @@ class HostedPoints(ApiTest):
         for write, value in itertools.product((load_rows, load_frame, load_parts, mutate), (POINT, TAG)):
             with self.subTest(branch := f"{name}-{write.__name__}-{type(value).__name__}".lower()):
                 graph.create_branch(branch)
-                with self.assertLogs("sluice") if value is TAG else contextlib.nullcontext():
+                stays_map = value is TAG and write is mutate
+                with self.assertLogs("sluice") if stays_map else contextlib.nullcontext():
                     write(graph, branch, value)
                 found = graph.query("MATCH (p:P) WHERE p.at IS NOT NULL RETURN p.at", branch=branch)
-                self.assertEqual([row[0] for row in found], [value])
+                self.assertEqual([row[0] for row in found], [TAG if stays_map else POINT])
 
     def test_each_client(self):
         self.init({"open": True}, "G")
