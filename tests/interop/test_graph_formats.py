@@ -6,7 +6,10 @@ import itertools
 import json
 import math
 import os
+import shlex
 import subprocess
+import sys
+import zipfile
 from pathlib import Path
 
 import support.package  # noqa: F401
@@ -23,6 +26,28 @@ NAMES = itertools.count()
 def rows_of(table):
     nested = [field.name for field in table.schema if "json" in str(field.type)]
     return [{**row, **{name: json.loads(row[name] or "null") for name in nested}} for row in table.to_pylist()]
+
+
+def write_workbook(path, **sheets):
+    """The smallest .xlsx file with these rows of numbers and text."""
+
+    def cell(value):
+        return f'<c t="inlineStr"><is><t>{value}</t></is></c>' if isinstance(value, str) else f"<c><v>{value}</v></c>"
+
+    def relationships(*links):
+        kinds = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
+        items = "".join(f'<Relationship Id="{name}" Type="{kinds}/{kind}" Target="{to}"/>' for name, kind, to in links)
+        return f"<Relationships>{items}</Relationships>"
+
+    with zipfile.ZipFile(path, "w") as book:
+        listed = "".join(f'<sheet name="{name}" r:id="{name}"/>' for name in sheets)
+        book.writestr("_rels/.rels", relationships(("book", "officeDocument", "xl/workbook.xml")))
+        book.writestr("xl/workbook.xml", f'<workbook xmlns:r="r"><sheets>{listed}</sheets></workbook>')
+        book.writestr("xl/_rels/workbook.xml.rels",
+                      relationships(*((name, "worksheet", f"worksheets/{name}.xml") for name in sheets)))
+        for name, rows in sheets.items():
+            text = "".join(f"<row>{''.join(map(cell, row))}</row>" for row in rows)
+            book.writestr(f"xl/worksheets/{name}.xml", f"<worksheet><sheetData>{text}</sheetData></worksheet>")
 
 
 class Formats(ProgramTest):
@@ -253,6 +278,22 @@ class Formats(ProgramTest):
         self.assertEqual(
             self.imported("graph.net"),
             {"Node": [{"id": 1}, {"id": 2}, {"id": 3}], "Edge": [{"from": 1, "to": 2, "weight": 803}]},
+        )
+
+    def test_the_hint_for_a_workbook_keeps_its_values(self):
+        write_workbook(self.path("a.xlsx"), people=[["id", "zip", "name", "n"], [1, "02134", "NA", 4006381333931],
+                                                    [2, "10", 'Å, "x"', 7]], knows=[["from", "to"], [1, 2]])
+        command = self.failure("a.xlsx").hint.partition("run: python3")[2].replace("FILE", "a.xlsx")
+        subprocess.run(shlex.quote(sys.executable) + command, shell=True, check=True, cwd=self.folder)
+        self.assertEqual(
+            self.imported("people.csv", "knows.csv"),
+            {
+                "people": [
+                    {"id": 1, "zip": "02134", "name": "NA", "n": 4006381333931},
+                    {"id": 2, "zip": "10", "name": 'Å, "x"', "n": 7},
+                ],
+                "knows": [{"from": 1, "to": 2}],
+            },
         )
 
 
