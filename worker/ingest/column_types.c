@@ -144,6 +144,31 @@ static void apply_item(const wk_dialect *dialect, const st_type_def *type, const
     wk_hint(fault, "change the property's type first");
 }
 
+typedef bool note_fn(const wk_input *input, const wk_record *record, void *signs); /* false ends the search */
+
+/* Shows it the first rows. A malformed one ends the search: the load reports that in its proper order. */
+static sluice_status examine_rows(const wk_input *input, uint32_t count, note_fn *note, void *signs, sluice_error *err)
+{
+    const wk_csv_start start = {
+        .offset = input->mark, .line = 1, .piece = 65536, .fields = count, .record_max = UINT64_C(1) << 20};
+    wk_record *record = NULL;
+    wk_csv *csv = NULL;
+
+    PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
+    for (uint32_t row = 0; row < EXAMINED_ROWS && wk_csv_next(csv, &record, NULL) == SLUICE_OK && record; row++) {
+        const bool is_header = row == 0 && !input->dialect->no_header && !input->dialect->header_first_only;
+        if (!is_header && !note(input, record, signs))
+            break;
+    }
+    wk_csv_close(csv);
+    return SLUICE_OK;
+}
+
+static wk_cell cell_of(const wk_record *record, uint32_t i)
+{
+    return (wk_cell){WK_CELL_BARE, (const char *)record->text + record->fields[i].start, record->fields[i].length};
+}
+
 typedef struct point_signs { /* of a column of floats */
     bool is_open;            /* no value has shown that its point is a decimal one */
     uint64_t line;           /* of the first value such as 1.251; 0: there is none */
@@ -151,13 +176,14 @@ typedef struct point_signs { /* of a column of floats */
 } point_signs;
 
 /* Returns whether some column is still open. */
-static bool note_points(const wk_record *record, point_signs *signs)
+static bool note_points(const wk_input *input, const wk_record *record, void *context)
 {
+    point_signs *signs = context;
     bool is_open = false;
 
+    (void)input;
     for (uint32_t i = 0; i < record->kept; i++) {
-        const wk_cell cell = {WK_CELL_BARE, (const char *)record->text + record->fields[i].start,
-                              record->fields[i].length};
+        const wk_cell cell = cell_of(record, i);
         const bool is_fraction = signs[i].is_open && memchr(cell.text, '.', cell.length) &&
                                  wk_nature_of(&(wk_spelling){0}, &cell).natural & 1u << ST_FLOAT64;
         if (is_fraction)
@@ -169,22 +195,6 @@ static bool note_points(const wk_record *record, point_signs *signs)
         is_open |= signs[i].is_open;
     }
     return is_open;
-}
-
-/* A malformed row ends the search. The load reports it in its proper order. */
-static sluice_status examine_points(const wk_input *input, uint32_t count, point_signs *signs, sluice_error *err)
-{
-    const wk_csv_start start = {
-        .offset = input->mark, .line = 1, .piece = 65536, .fields = count, .record_max = UINT64_C(1) << 20};
-    wk_record *record = NULL;
-    wk_csv *csv = NULL;
-
-    PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
-    for (uint32_t row = 0; row < EXAMINED_ROWS; row++)
-        if (wk_csv_next(csv, &record, NULL) != SLUICE_OK || !record || !note_points(record, signs))
-            break;
-    wk_csv_close(csv);
-    return SLUICE_OK;
 }
 
 /* Between semicolons, 1.251 is as likely an integer as a fraction. An import has settled that itself. */
@@ -205,7 +215,8 @@ static sluice_status check_points(const wk_input *input, const wk_columns *colum
                            !wk_find_column_type(input->dialect, columns->type->name, property->name).item.text;
         is_open |= signs[i].is_open;
     }
-    const sluice_status status = is_open ? examine_points(input, mapping->field_count, signs, err) : SLUICE_OK;
+    const sluice_status status =
+        is_open ? examine_rows(input, mapping->field_count, note_points, signs, err) : SLUICE_OK;
     for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
         if (!signs[i].is_open || signs[i].line == 0)
             continue;
