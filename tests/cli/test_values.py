@@ -117,6 +117,22 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.assertIn("spelling-lost", self.run_program("import", "G", "P.csv", "--mode", "sync", "--strict").err)
         self.assertEqual(self.values(), [1.1])
 
+    def test_a_load_refuses_a_version_among_inferred_floats(self) -> None:
+        self.save(["1.1"])
+        self.done("import", "G", "P.csv")
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "float64"}}}}, "D")
+        self.save(["1.1", "1.10"])
+        self.done("load", "D", "P=P.csv")
+        load = ["load", "G", "P=P.csv", "--mode", "sync"]
+        self.assertIn("trailing zeros", self.refused(4, *load).err)
+        self.assertEqual(self.values(), [1.1])
+        for flags in ["--type", "P.v=float64"], ["--allow", "spelling-lost"]:
+            self.done(*load, *flags)
+            self.assertEqual(self.values(), [1.1, 1.1])
+        self.save(["47.30", "1.25"])
+        self.done(*load)
+        self.assertEqual(self.values(), [47.3, 1.25])
+
     def test_a_leading_zero_is_refused_unless_somebody_has_declared_the_number(self) -> None:
         self.save(["10115"])
         self.done("import", "G", "P.csv")

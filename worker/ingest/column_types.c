@@ -230,6 +230,65 @@ static sluice_status check_points(const wk_input *input, const wk_columns *colum
     return status;
 }
 
+typedef struct zero_signs {      /* of a column of floats */
+    const wk_spelling *spelling; /* NULL: it is not examined */
+    uint32_t decimals;           /* as in wk_nature */
+    uint64_t line;               /* of the first value such as 1.10; 0: there is none */
+    char shown[WK_SHOWN_ROOM];
+} zero_signs;
+
+static bool note_zeros(const wk_input *input, const wk_record *record, void *context)
+{
+    zero_signs *signs = context;
+
+    for (uint32_t i = 0; i < record->kept; i++) {
+        const wk_cell cell = cell_of(record, i);
+        if (!signs[i].spelling || wk_is_null_token(input->dialect->null_token, cell.text, cell.length))
+            continue;
+        const wk_nature nature = wk_nature_of(signs[i].spelling, &cell);
+        signs[i].decimals |= nature.decimals;
+        if (nature.changes & 1u << WK_CHANGE_ZEROS && signs[i].line == 0) {
+            signs[i].line = record->line;
+            (void)wk_shown(cell.text, cell.length, signs[i].shown);
+        }
+    }
+    return true;
+}
+
+/* As in an import, a trailing zero is refused in a key, and among numbers with more or fewer decimals. */
+static sluice_status check_zeros(const wk_input *input, const wk_columns *columns, wk_fault *fault, sluice_error *err)
+{
+    const wk_mapping *mapping = &columns->mapping;
+    const st_type_def *type = columns->type;
+    zero_signs *signs;
+    bool has_floats = false;
+
+    PF_TRY(PF_NEW(signs, (size_t)mapping->field_count + 1, err));
+    for (uint32_t i = 0; i < mapping->field_count; i++) {
+        const wk_target *target = &mapping->targets[i];
+        const st_property *property = find_property(columns, target);
+        if (!property || property->type != ST_FLOAT64 || target->is_typed)
+            continue;
+        signs[i].spelling = target->spelled ? &target->spelling : &input->dialect->spelling;
+        has_floats = true;
+    }
+    const sluice_status status =
+        has_floats ? examine_rows(input, mapping->field_count, note_zeros, signs, err) : SLUICE_OK;
+    for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
+        const wk_target *target = &mapping->targets[i];
+        const bool is_key = signs[i].line > 0 && !type->edge && st_type_key_has(type, target->column);
+        if (signs[i].line == 0 || (!is_key && __builtin_popcount(signs[i].decimals) <= 1))
+            continue;
+        wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE,
+                     "column %s: %s loses its trailing zeros as a float, so different values may become equal",
+                     target->name, signs[i].shown);
+        fault->line = signs[i].line;
+        wk_hint(fault, "make the property a string with `schema apply`; if it holds floats, add --allow spelling-lost");
+    }
+    free(signs);
+    return status;
+}
+
 sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, wk_fault *fault, sluice_error *err)
 {
     for (uint32_t i = 0; i < columns->mapping.field_count && !fault->present; i++) {
@@ -239,6 +298,8 @@ sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, 
     }
     if (!fault->present)
         PF_TRY(check_points(input, columns, fault, err));
+    if (!fault->present && input->remap.guards_floats)
+        PF_TRY(check_zeros(input, columns, fault, err));
     if (fault->present)
         wk_mapping_free(&columns->mapping);
     return SLUICE_OK;

@@ -36,7 +36,7 @@ wk_column_type wk_find_column_type(const wk_dialect *dialect, const char *type, 
 bool wk_stated_type_fits(st_type stated, st_type stored);
 
 /* Applies the items to the mapping of a load of CSV. Sets the fault if one does not fit its property, or if the first rows leave
- * open whether a point separates thousands. */
+ * open whether a point separates thousands, or fail a guard of wk_remap. */
 sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, wk_fault *fault, sluice_error *err);
 
 #endif

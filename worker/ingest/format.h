@@ -35,7 +35,8 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     uint32_t null_words;       /* that the sample has as null (spelling.h) */
     wk_codes codes;
     const wk_partition *partitions;
-    bool is_sparse; /* extracted rows may mark values as absent */
+    bool is_sparse;     /* extracted rows may mark values as absent */
+    bool guards_floats; /* nobody has declared them, and no survey has looked for 1.10 beside 1.1 (column_types.h) */
 } wk_remap;
 
 typedef enum wk_cell_kind {

@@ -136,6 +136,8 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err)
         const char *name = imp_without_type_prefix(input->type);
         const st_type_def *type = st_schema_find(job->base, name + (name[0] == ':'));
         input->remap.codes = input->is_exported ? WK_CODES_REFUSED : imp_choose_codes(job, type);
+        input->remap.guards_floats = input->remap.codes == WK_CODES_NEED_TYPE && job->options.mode != CO_LOAD_DELETE &&
+                                     op_refuses(job->call, OP_WARN_SPELLING_LOST);
         input->reads_null_words = !input->is_exported && !input->defaults && reads_null_words(job, type);
         for (uint32_t i = 0; type && i < type->property_count; i++) {
             const wk_column_type given = wk_find_column_type(&job->options.dialect, name, type->properties[i].name);
