@@ -22,6 +22,8 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
     (",", ["1.251", "980"], [1.251, 980.0]),
     (",", ['"1,234"', "12"], [1234, 12]),
     (",", ['"1,2"', '"3,4"'], ["1,2", "3,4"]),
+    (",", ['"101,102"', "103", '"104,105,106"'], ["101,102", "103", "104,105,106"]),
+    (",", ['"101,102"', '"99,000"'], [101102, 99000]),
     (",", ["31/01/2026", "01/02/2026"], [LAST, FIRST]),
     (",", ["31/01/2026", "2026-02-01"], [LAST, FIRST]),
     (",", ["1/31/2026", "2/1/2026"], [LAST, FIRST]),
@@ -224,7 +226,7 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.values(), ["b", None])
 
     def test_a_format_that_was_found_gets_a_note(self) -> None:
-        self.save(['"101,102"'])
+        self.save(['"1,200"'])
         for words in self.first_writes():
             self.assertIn("P.v is read as int64{thousands:comma}", self.done(*words).err)
 

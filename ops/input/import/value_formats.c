@@ -176,6 +176,14 @@ static bool look_like_codes(const imp_values *values)
     return are_integers && __builtin_popcount(values->lengths) == 1 && values->lengths >= BIT(strlen("555 123 456"));
 }
 
+/* Amounts seldom all begin with a full group of three digits, as lists such as 101,102 do. */
+static bool look_like_lists(const imp_values *values)
+{
+    const uint32_t full_groups = 0x88888888u; /* the lengths 3, 7, 11 and so on */
+
+    return ~values->marked[IMP_THOUSANDS_COMMA].unnatural & BIT(ST_INT64) && !(values->lengths & ~full_groups);
+}
+
 /* Between commas, a comma is never a decimal mark. Only between semicolons may a point be something else. */
 static imp_spelling find_marks(const imp_table *table, const imp_values *values)
 {
@@ -186,6 +194,8 @@ static imp_spelling find_marks(const imp_table *table, const imp_values *values)
     if (!values->has_other_spelling && table->dialect.delimiter == ';' && has_point && values->has_marks)
         return (imp_spelling){"{}", .is_doubtful = is_doubtful, .is_settled = !is_doubtful};
     if (!values->has_other_spelling || (!has_comma && !has_point) || look_like_codes(values))
+        return (imp_spelling){0};
+    if (!has_comma && look_like_lists(values))
         return (imp_spelling){0};
     return (imp_spelling){has_comma ? "{decimal:comma}" : "{thousands:comma}",
                           imp_spellings_of_marks[has_comma ? IMP_DECIMAL_COMMA : IMP_THOUSANDS_COMMA], is_doubtful,
