@@ -258,8 +258,12 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.save(["31/01/2026"])
         self.done("import", "G", "P.csv")
         self.save(["02/01/2026", "01/31/2026"])
-        said = self.refused(4, "import", "G", "P.csv", "--mode", "upsert", "--on-error", "skip").err
-        self.assertIn("another format", said)
+        skipping = ["--mode", "upsert", "--on-error", "skip"]
+        for words in ["import", "G", "P.csv"], ["load", "G", "P=P.csv"]:
+            self.assertIn("another format", self.refused(4, *words, *skipping).err)
+        self.save(["01/02/2026", "31/01/2026", "01/31/2026", "never"])
+        self.run_program("load", "G", "P=P.csv", *skipping)
+        self.assertEqual(self.values(), [FIRST, LAST])
 
     def test_a_key_is_neither_shortened_nor_null(self) -> None:
         self.write("P.csv", "id,v\n1.1,a\n")

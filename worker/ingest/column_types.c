@@ -289,6 +289,63 @@ static sluice_status check_zeros(const wk_input *input, const wk_columns *column
     return status;
 }
 
+typedef struct date_signs {      /* of a column with a remembered format */
+    const wk_spelling *spelling; /* NULL: it is not examined */
+    uint64_t formats;            /* that fit all its dates */
+    uint64_t line;               /* of the first date that does not fit the remembered one; 0: there is none */
+} date_signs;
+
+static bool note_dates(const wk_input *input, const wk_record *record, void *context)
+{
+    date_signs *signs = context;
+    char read[WK_SPELLED_MAX];
+
+    (void)input;
+    for (uint32_t i = 0; i < record->kept; i++) {
+        const wk_cell cell = cell_of(record, i);
+        if (!signs[i].spelling || wk_nature_of(&(wk_spelling){0}, &cell).natural & ~(1u << ST_STRING))
+            continue;
+        const uint64_t formats = wk_find_date_formats(cell.text, cell.length, UINT64_MAX, &(bool){false});
+        if (formats == 0)
+            continue;
+        signs[i].formats &= formats;
+        if (signs[i].line == 0 && wk_respell(signs[i].spelling, ST_TIMESTAMP, cell.text, cell.length, read) == 0)
+            signs[i].line = record->line;
+    }
+    return true;
+}
+
+/* If day and month have changed places, skipping the rows that show it would leave the others misread. */
+static sluice_status check_dates(const wk_input *input, const wk_columns *columns, wk_fault *fault, sluice_error *err)
+{
+    const wk_mapping *mapping = &columns->mapping;
+    date_signs *signs;
+    bool has_dates = false;
+
+    PF_TRY(PF_NEW(signs, (size_t)mapping->field_count + 1, err));
+    for (uint32_t i = 0; i < mapping->field_count; i++) {
+        const wk_target *target = &mapping->targets[i];
+        if (!target->spelling.date_format || target->is_typed)
+            continue;
+        signs[i] = (date_signs){&target->spelling, .formats = UINT64_MAX};
+        has_dates = true;
+    }
+    const sluice_status status =
+        has_dates ? examine_rows(input, mapping->field_count, note_dates, signs, err) : SLUICE_OK;
+    for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
+        if (signs[i].line == 0 || signs[i].formats == 0)
+            continue;
+        wk_fault_set(
+            fault, SLUICE_CONSTRAINT_TYPE,
+            "column %s has another format than in earlier files, so the rows that are not skipped would be misread",
+            mapping->targets[i].name);
+        fault->line = signs[i].line;
+        wk_hint(fault, "%s", wk_date_formats_hint(signs[i].formats));
+    }
+    free(signs);
+    return status;
+}
+
 sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, wk_fault *fault, sluice_error *err)
 {
     for (uint32_t i = 0; i < columns->mapping.field_count && !fault->present; i++) {
@@ -296,6 +353,8 @@ sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, 
         if (find_property(columns, target))
             apply_item(input->dialect, columns->type, find_property(columns, target), target, fault);
     }
+    if (!fault->present && input->remap.guards_dates)
+        PF_TRY(check_dates(input, columns, fault, err));
     if (!fault->present)
         PF_TRY(check_points(input, columns, fault, err));
     if (!fault->present && input->remap.guards_floats)

@@ -34,6 +34,7 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     const wk_checks *inferred; /* per column of the type; NULL: none has any */
     uint32_t null_words;       /* that the sample has as null (spelling.h) */
     wk_codes codes;
+    bool guards_dates; /* bad rows are skipped, which would hide that a remembered format no longer fits */
     const wk_partition *partitions;
     bool is_sparse;     /* extracted rows may mark values as absent */
     bool guards_floats; /* nobody has declared them, and no survey has looked for 1.10 beside 1.1 (column_types.h) */

@@ -135,6 +135,7 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err)
     for (co_load_input *input = inputs; input < inputs + job->options.input_count; input++) {
         const char *name = imp_without_type_prefix(input->type);
         const st_type_def *type = st_schema_find(job->base, name + (name[0] == ':'));
+        input->remap.guards_dates = job->options.skip_bad_rows;
         input->remap.codes = input->is_exported ? WK_CODES_REFUSED : imp_choose_codes(job, type);
         input->remap.guards_floats = input->remap.codes == WK_CODES_NEED_TYPE && job->options.mode != CO_LOAD_DELETE &&
                                      op_refuses(job->call, OP_WARN_SPELLING_LOST);
