@@ -241,6 +241,18 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.write("other.csv", "id;v\n1;3.500\n")
         self.assertIn("separate thousands", self.run_program("import", "H", "P=other.csv", "--mode", "upsert").err)
 
+    def test_a_point_is_questioned_beside_a_column_with_a_decimal_comma(self) -> None:
+        for text in "id|w|v\n1|10,5|1.251\n2|3,5|950\n", "id\tv\tw\n1\t1.251\t10,5\n2\t950\t3,5\n":
+            self.write("P.csv", text)
+            for words in self.first_writes():
+                self.assertIn("separate thousands", self.run_program(*words).err)
+                self.done(*words, "--type", "P.v=int64{decimal:comma}")
+                self.assertEqual(self.values(words[1]), [1251, 950])
+        self.save(["1.251", "950"], "\t")
+        for words in self.first_writes():
+            self.done(*words)
+            self.assertEqual(self.values(words[1]), [1.251, 950.0])
+
     def test_thousands_are_questioned_under_another_delimiter(self) -> None:
         self.save(['"1,200"'])
         self.done("import", "G", "P.csv")

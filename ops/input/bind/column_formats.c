@@ -93,6 +93,16 @@ static bool is_foreign_csv(const bind_input *input)
            !input->table->given.is_exported;
 }
 
+static imp_spelling find_spelling(const bind_state *binder, const imp_values *values)
+{
+    const bind_input *input = binder->input;
+
+    for (uint32_t i = 0; i < input->fields.count && imp_points_may_separate(input->table, values); i++)
+        if (imp_has_decimal_comma(&input->fields.items[i].values))
+            return (imp_spelling){"{}", .is_doubtful = true};
+    return imp_find_spelling(binder->job, input->table, values);
+}
+
 sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -105,8 +115,8 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
         return SLUICE_OK;
     if (field->has_stored_values && field->usual_type == WK_UNTYPED) /* some of the stored values may be such texts */
         return SLUICE_OK;
-    const imp_spelling found = given.is_found ? imp_recall_spelling(binder->job, &given)
-                                              : imp_find_spelling(binder->job, input->table, &field->values);
+    const imp_spelling found =
+        given.is_found ? imp_recall_spelling(binder->job, &given) : find_spelling(binder, &field->values);
     if (found.is_doubtful) {
         const char *hint,
             *text = imp_ask_of_spelling(binder->job, input->name, field->name, &field->values, &found, &hint);

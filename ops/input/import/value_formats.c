@@ -214,6 +214,19 @@ imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_v
     return stated->decimal_comma ? (imp_spelling){0} : find_marks(table, values);
 }
 
+bool imp_points_may_separate(const imp_table *table, const imp_values *values)
+{
+    return table->format == WK_FORMAT_CSV && table->dialect.delimiter != ',' &&
+           !table->dialect.spelling.decimal_comma && !values->has_word && !values->has_other_spelling &&
+           values->has_marks && imp_marks_fit(values, IMP_DECIMAL_COMMA);
+}
+
+bool imp_has_decimal_comma(const imp_values *values)
+{
+    return !values->has_word && values->has_other_spelling && values->has_marks &&
+           imp_marks_fit(values, IMP_DECIMAL_COMMA) && !imp_marks_fit(values, IMP_THOUSANDS_COMMA);
+}
+
 bool imp_trusts_spelling(imp_job *job, const imp_table *table, const wk_column_type *found)
 {
     const imp_reading *earlier = imp_recalled_reading(job, table);

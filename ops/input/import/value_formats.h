@@ -56,6 +56,9 @@ typedef struct imp_spelling {
 } imp_spelling;
 
 imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values);
+/* A column such as 1.251, for which none was found, is doubtful if another column of its table has a decimal comma. */
+bool imp_points_may_separate(const imp_table *table, const imp_values *values);
+bool imp_has_decimal_comma(const imp_values *values);
 /* Marks that were found hold only for files of the same name and delimiter. */
 bool imp_trusts_spelling(imp_job *job, const imp_table *table, const wk_column_type *found);
 /* Refuses values that fit only another spelling, if skipping rows would hide that. */

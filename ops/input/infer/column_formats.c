@@ -87,6 +87,16 @@ static void remember(imp_job *job, const imp_group *group, const imp_property *p
     dialect->column_types = imp_put_type_item(job, dialect->column_types, item);
 }
 
+static imp_spelling find_spelling(imp_job *job, const imp_group *group, const imp_values *values)
+{
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < table->count && imp_points_may_separate(table, values); i++)
+        if (imp_has_decimal_comma(&group->fields[i].values))
+            return (imp_spelling){"{}", .is_doubtful = true};
+    return imp_find_spelling(job, table, values);
+}
+
 /* Decides by the first column that fills the property. */
 static sluice_status settle_property(imp_inference *in, const imp_group *group, uint32_t column, sluice_error *err)
 {
@@ -108,7 +118,7 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
     if (property->declared || job->schema_only || !imp_is_stored(property))
         return check_digits(in, type, property, stored, &given, err);
     const bool is_recalled = stored && given.is_found && imp_trusts_spelling(job, table, &given);
-    *found = is_recalled ? imp_recall_spelling(job, &given) : imp_find_spelling(job, table, &property->values);
+    *found = is_recalled ? imp_recall_spelling(job, &given) : find_spelling(job, group, &property->values);
     if (is_recalled && stored->type != ST_STRING)
         PF_TRY(imp_check_recalled_spelling(job, table, property->name, &property->values, found, err));
     else if (stored && given.is_found && !found->options) /* or the loader would apply the remembered one */
