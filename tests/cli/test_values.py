@@ -98,6 +98,19 @@ class Values(ProgramTest):  # type: ignore[misc]
             self.save(["01/22/2026"])
             self.refused(4, *words, "--mode", "upsert")
 
+    def test_an_import_by_label_remembers_the_order_of_dates(self) -> None:
+        self.done("init", "G", "--open")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+        self.save(["31/01/2026"])
+        self.done("import", "G", ":P=P.csv")
+        upsert = ["import", "G", ":P=P.csv", "--mode", "upsert"]
+        self.save(["01/02/2026", "01/02/2026"])
+        self.done(*upsert)
+        self.save(["03/01/2026", "01/31/2026"])
+        self.refused(4, *upsert)
+        self.assertIn("another format", self.refused(4, *upsert, "--on-error", "skip").err)
+        self.assertEqual(self.values(), [FIRST, FIRST])
+
     def test_a_remembered_decimal_comma_does_not_apply_between_commas(self) -> None:
         self.save(["10,5"], ";")
         self.done("import", "G", "P.csv")

@@ -4,7 +4,7 @@
  *
  * A load remembers nothing. So in a text property that nobody has declared, NULL and \N are null unless it holds such a text.
  */
-#include "ops/input/bind/binder.h"
+#include "ops/input/bind/leader.h"
 #include "ops/input/import/value_formats.h"
 
 /* `kind` begins with a colon. */
@@ -117,6 +117,8 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
         return SLUICE_OK;
     const imp_spelling found =
         given.is_found ? imp_recall_spelling(binder->job, &given) : find_spelling(binder, &field->values);
+    if (given.is_found && found.spelling.date_format)
+        PF_TRY(imp_check_recalled_spelling(binder->job, input->table, field->name, &field->values, &found, err));
     if (found.is_doubtful) {
         const char *hint,
             *text = imp_ask_of_spelling(binder->job, input->name, field->name, &field->values, &found, &hint);
@@ -135,6 +137,26 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
         imp_note_spelling(binder->job, input->name, field->name, field->type, &found);
     field->needs_binder |= field->loose || !given.is_found;
     return SLUICE_OK;
+}
+
+void bind_remember_formats(const bind_state *binder)
+{
+    imp_job *owner = binder->request->job;
+
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++) {
+        imp_table *table = &owner->tables[input->table->number];
+        if (owner->as_loaded || !imp_is_label_name(table->given.type))
+            continue;
+        for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count;
+             field++) {
+            if (!field->is_respelled || !field->loose)
+                continue;
+            const imp_spelling found = imp_find_spelling(binder->job, input->table, &field->values);
+            if (found.is_settled && found.spelling.date_format && strstr(field->heading, found.options))
+                table->dialect.column_types = imp_put_type_item(
+                    owner, table->dialect.column_types, imp_format(owner, ".%s=%s", field->name, found.options));
+        }
+    }
 }
 
 /* ---- words for null ---- */

@@ -179,5 +179,6 @@ sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layou
         return SLUICE_OK;
     PF_TRY(identify_nodes(binder, err));
     PF_TRY(bind_rows(binder, err));
+    bind_remember_formats(binder);
     return bind_write_layout(binder, layout, err);
 }

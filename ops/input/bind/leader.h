@@ -51,6 +51,9 @@ typedef struct bind_layout_route {
 sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layout, sluice_error *err);
 void bind_leader_free(bind_leader *leader); /* NULL allowed */
 
+/* column_formats.c: hands the formats of dates that were found to the record of an import. */
+void bind_remember_formats(const bind_state *binder);
+
 /* growth.c: grows leader->schema for the offers of a segment, whose table is known. */
 sluice_status bind_grow_columns(bind_state *binder, const bind_segment *segment, co_result wishes,
                                 pf_number_map *settled, sluice_error *err);
