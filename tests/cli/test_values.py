@@ -312,6 +312,17 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.write("P.csv", '"id";"v";"w"\n"1";"10,5";""\n"2";"3";"x"\n')
         self.assertIn("nothing to do", self.done("load", "G", ":P=P.csv", "--mode", "sync").out)
 
+    def test_a_first_word_for_null_among_stored_text_is_questioned(self) -> None:
+        for graph, flags, wanted in ("N", ["--null", "NULL"], None), ("T", ["--type", "P.v=string"], "NULL"):
+            self.done("init", graph, "--open")
+            self.done("query", graph, "CREATE (:P {id: 0, v: 'Smith'})")
+            self.save(["NULL"])
+            self.assertIn("word-as-null", self.refused(4, "load", graph, ":P=P.csv").err)
+            self.done("load", graph, ":P=P.csv", *flags)
+            self.write("P.csv", "id,v\n2,NULL\n")
+            self.done("load", graph, ":P=P.csv")
+            self.assertEqual(self.values(graph), ["Smith", wanted, wanted])
+
     def test_quoted_nulls_that_were_found_are_examined_again(self) -> None:
         self.write("P.csv", '"id","v"\n"1",""\n')
         self.done("import", "G", "P.csv")

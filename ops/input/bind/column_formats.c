@@ -2,10 +2,17 @@
  * How a load by label reads a column, beyond what its heading says (import/value_formats.h). A stated type or a format that is
  * found becomes part of the field's heading.
  *
- * A load remembers nothing. So in a text property that nobody has declared, NULL and \N are null unless it holds such a text.
+ * A load remembers nothing. So in a text property that nobody has declared, the stored values tell what NULL and \N are: text if
+ * it holds such a text, and null if it is new or some element lacks it. Otherwise they stay text, and raise a doubt.
  */
 #include "ops/input/bind/leader.h"
 #include "ops/input/import/value_formats.h"
+
+static void warn(const bind_state *binder, imp_finding_note doubt)
+{
+    if (doubt.text)
+        op_warn(binder->job->call, doubt.code, "warning: %s", doubt.text);
+}
 
 /* `kind` begins with a colon. */
 static void retype_heading(const bind_state *binder, bind_field *field, const char *kind)
@@ -163,48 +170,60 @@ void bind_remember_formats(const bind_state *binder)
 
 typedef struct word_search {
     bool with_empty; /* the empty text counts too */
-    bool *is_found;
+    bool is_found;
+    uint64_t values; /* that were seen */
 } word_search;
+
+typedef enum word_evidence { WORDS_ARE_NULL, WORDS_ARE_TEXT, WORDS_ARE_OPEN } word_evidence;
 
 static sluice_status find_word(void *context, st_element row, st_datum value, sluice_error *err)
 {
-    const word_search *search = context;
+    word_search *search = context;
     const st_datum text = st_canonical_content(value);
 
     (void)row, (void)err;
-    *search->is_found = st_canonical_is_string(st_canonical_kind(value)) &&
-                        (wk_is_sure_null(text.bytes, text.length) || (search->with_empty && text.length == 0));
-    return *search->is_found ? SLUICE_CANCELLED : SLUICE_OK; /* which ends the scan */
+    search->values++;
+    search->is_found = st_canonical_is_string(st_canonical_kind(value)) &&
+                       (wk_is_sure_null(text.bytes, text.length) || (search->with_empty && text.length == 0));
+    return search->is_found ? SLUICE_CANCELLED : SLUICE_OK; /* which ends the scan */
 }
 
-static sluice_status find_stored_word(bind_state *binder, const char *name, bool *ret_found, sluice_error *err)
+static sluice_status find_evidence(bind_state *binder, const char *name, word_evidence *ret_evidence, sluice_error *err)
 {
-    word_search search = {binder->input->table->quotes_every_field, ret_found};
-    const st_source *source = binder->input->source;
+    word_search search = {.with_empty = binder->input->table->quotes_every_field};
+    st_source *source = binder->input->source;
     const st_rule rule = {.kind = ST_RULE_UNIQUE, .scope = source->scope, .properties = &name, .count = 1};
     const uint64_t question =
         bind_question(BIND_HAS_NULL_WORD, (uintptr_t)source, pf_xxh64_of(name, strlen(name)) + search.with_empty);
     const size_t known = pf_number_map_find(&binder->facts, question);
+    uint64_t elements = 0;
 
-    *ret_found = known == 1;
-    if (known != PF_NO_POSITION)
+    if (known != PF_NO_POSITION) {
+        *ret_evidence = (word_evidence)known;
         return SLUICE_OK;
-    for (uint32_t i = 0; i < source->part_count && !*ret_found; i++) {
+    }
+    for (uint32_t i = 0; i < source->part_count && !search.is_found; i++) {
         st_table_reader *reader = NULL;
         PF_TRY(imp_check_in(binder->job, err));
         PF_TRY(st_table_reader_get(binder->snapshot, source->parts[i].type->table, &reader, err));
         const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, find_word, &search, err);
-        if (!*ret_found)
+        if (!search.is_found)
             PF_TRY(status);
     }
-    return pf_number_map_add(&binder->facts, question, *ret_found, err);
+    *ret_evidence = search.is_found ? WORDS_ARE_TEXT : WORDS_ARE_NULL;
+    if (!search.is_found && search.values > 0) {
+        PF_TRY(st_source_count(source, &elements, err));
+        if (search.values >= elements)
+            *ret_evidence = WORDS_ARE_OPEN;
+    }
+    return pf_number_map_add(&binder->facts, question, *ret_evidence, err);
 }
 
 sluice_status bind_choose_null_words(bind_state *binder, uint32_t column, sluice_error *err)
 {
     const bind_input *input = binder->input;
     bind_field *field = &input->fields.items[column];
-    bool has_word = false;
+    word_evidence evidence = WORDS_ARE_TEXT;
 
     if (!is_foreign_csv(input) || field->type != ST_STRING || field->parts.typed || field->is_key)
         return SLUICE_OK;
@@ -213,20 +232,17 @@ sluice_status bind_choose_null_words(bind_state *binder, uint32_t column, sluice
     const bool has_quoted_nulls = input->table->quotes_every_field && field->values.empty > 0;
     if (field->reads_null_words || !field->loose || (field->values.sure_nulls == 0 && !has_quoted_nulls))
         return SLUICE_OK;
-    PF_TRY(find_stored_word(binder, field->name, &has_word, err));
-    field->reads_null_words = !has_word;
-    field->reads_quoted_nulls = !has_word && has_quoted_nulls;
-    field->needs_binder |= !has_word;
+    PF_TRY(find_evidence(binder, field->name, &evidence, err));
+    field->reads_null_words = evidence == WORDS_ARE_NULL;
+    field->reads_quoted_nulls = evidence != WORDS_ARE_TEXT && has_quoted_nulls;
+    field->needs_binder |= evidence != WORDS_ARE_TEXT;
+    if (evidence == WORDS_ARE_OPEN && field->values.sure_nulls > 0 && binder->mode != CO_LOAD_DELETE)
+        warn(binder, imp_doubt_first_null(binder->job, input->table, input->name, field->name,
+                                          field->values.words & WK_WORDS_SURE));
     return SLUICE_OK;
 }
 
 /* ---- doubts ---- */
-
-static void warn(const bind_state *binder, imp_finding_note doubt)
-{
-    if (doubt.text)
-        op_warn(binder->job->call, doubt.code, "warning: %s", doubt.text);
-}
 
 static void note_numbers_as_text(const bind_state *binder, const bind_field *field)
 {

@@ -358,8 +358,8 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
                          as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
 }
 
-imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                 uint32_t words)
+static imp_finding_note doubt_word(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                   uint32_t words, const char *cause)
 {
     char quoted[PF_WORD_BYTES];
 
@@ -373,10 +373,22 @@ imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const cha
     }
     return (imp_finding_note){OP_WARN_WORD_AS_NULL,
                               imp_format(job,
-                                         "%s: column %s: %s is read as text, but as null in other columns; if it is "
+                                         "%s: column %s: %s is read as text, but %s; if it is "
                                          "null, add%s --null %s, and otherwise %s",
-                                         table->given.path, column, word, flags, pf_word(quoted, word),
+                                         table->given.path, column, word, cause, flags, pf_word(quoted, word),
                                          imp_type_flag(job, type, column, "string"))};
+}
+
+imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                 uint32_t words)
+{
+    return doubt_word(job, table, type, column, words, "as null in other columns");
+}
+
+imp_finding_note imp_doubt_first_null(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                      uint32_t words)
+{
+    return doubt_word(job, table, type, column, words, "may be the property's first null");
 }
 
 /* ---- files that quote every field ---- */

@@ -87,6 +87,9 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);
+/* Of one that has such `words` for a stored property that has never been null. */
+imp_finding_note imp_doubt_first_null(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                      uint32_t words);
 
 /* ---- files that quote every field ---- */
 
