@@ -268,6 +268,8 @@ imp_spelling imp_recall_spelling(imp_job *job, const wk_column_type *found)
 
 bool imp_spelling_converts(const imp_spelling *found, st_type type)
 {
+    if (type == WK_UNTYPED)
+        return false;
     return wk_spelling_applies(&found->spelling, st_type_is_number(type) ? ST_FLOAT64 : type);
 }
 
