@@ -142,8 +142,9 @@ static int compare_events(const void *left, const void *right)
 
     if (a->position != b->position)
         return a->position < b->position ? -1 : 1;
-    return pf_compare_u64(&(uint64_t){wk_row_code(b->other_item, b->other_position)},
-                          &(uint64_t){wk_row_code(a->other_item, a->other_position)});
+    const uint64_t row_of_a = wk_row_code(a->other_item, a->other_position);
+    const uint64_t row_of_b = wk_row_code(b->other_item, b->other_position);
+    return pf_compare_u64(&row_of_b, &row_of_a);
 }
 
 static sluice_status fold_slice(folding *f, uint64_t low, uint64_t high, sluice_error *err)

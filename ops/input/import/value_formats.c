@@ -209,9 +209,12 @@ imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_v
 
     if (table->format != WK_FORMAT_CSV || values->kinds >= BIT(WK_CELL_STORED) || values->has_word)
         return (imp_spelling){0};
-    if (values->has_other_spelling && ~values->unfit_dates)
-        return stated->date_format ? (imp_spelling){0} : find_date_format(job, values);
-    return stated->decimal_comma ? (imp_spelling){0} : find_marks(table, values);
+    const bool are_dates = values->has_other_spelling && ~values->unfit_dates;
+    if (are_dates && !stated->date_format)
+        return find_date_format(job, values);
+    if (!are_dates && !stated->decimal_comma)
+        return find_marks(table, values);
+    return (imp_spelling){0};
 }
 
 bool imp_points_may_separate(const imp_table *table, const imp_values *values)
