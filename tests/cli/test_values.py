@@ -41,6 +41,7 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
 ]
 REFUSED = [  # the delimiter, the cells, and the cause
     (",", ["1.1", "1.10"], "trailing zeros"),
+    (",", ["1412.6980", "1501.01230"], "trailing zeros"),
     (",", ["12345678901234567.89"], "more digits"),
     (",", ["4.00638E+12", "4006381333931"], "a spreadsheet has rounded"),
     (",", ["01/02/2026", "03/04/2026"], "day or with the month"),
@@ -131,6 +132,12 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.save(["1.1", "1.10"])
         self.assertIn("spelling-lost", self.run_program("import", "G", "P.csv", "--mode", "sync", "--strict").err)
         self.assertEqual(self.values(), [1.1])
+
+    def test_a_short_value_among_long_measurements_is_no_version(self) -> None:
+        self.save(["890.368980", "0.5"])
+        self.done("import", "G", "P.csv")
+        self.done("load", "G", "P=P.csv", "--mode", "sync")
+        self.assertEqual(self.values(), [890.36898, 0.5])
 
     def test_a_load_refuses_a_version_among_inferred_floats(self) -> None:
         self.save(["1.1"])

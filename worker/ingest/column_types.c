@@ -230,6 +230,14 @@ static sluice_status check_points(const wk_input *input, const wk_columns *colum
     return status;
 }
 
+/* Versions and the ids of papers have up to five decimals. A column with more holds measurements. */
+bool wk_may_be_versions(uint32_t decimals)
+{
+    const unsigned most_decimals = 5;
+
+    return __builtin_popcount(decimals) > 1 && decimals >> (most_decimals + 1) == 0;
+}
+
 typedef struct zero_signs {      /* of a column of floats */
     const wk_spelling *spelling; /* NULL: it is not examined */
     uint32_t decimals;           /* as in wk_nature */
@@ -277,7 +285,7 @@ static sluice_status check_zeros(const wk_input *input, const wk_columns *column
     for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
         const wk_target *target = &mapping->targets[i];
         const bool is_key = signs[i].line > 0 && !type->edge && st_type_key_has(type, target->column);
-        if (signs[i].line == 0 || (!is_key && __builtin_popcount(signs[i].decimals) <= 1))
+        if (signs[i].line == 0 || (!is_key && !wk_may_be_versions(signs[i].decimals)))
             continue;
         wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE,
                      "column %s: %s loses its trailing zeros as a float, so different values may become equal",

@@ -345,7 +345,7 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
         cause = "has more digits than a float holds";
     } else if (digits->changes & BIT(change = WK_CHANGE_SHORTENED) && !digits->has_fraction && stored != ST_FLOAT64) {
         cause = "looks like an integer that a spreadsheet has rounded";
-    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) > 1) {
+    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && wk_may_be_versions(digits->decimals)) {
         cause = "loses its trailing zeros as a float, although other values have more or fewer decimals";
         code = OP_WARN_SPELLING_LOST;
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && floats.is_key) {
