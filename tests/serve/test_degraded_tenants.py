@@ -153,7 +153,14 @@ class DegradedTenants(MachinesTest):
         a.write(path, entry)
         a.boot()
         b.boot()
-        b.until("it has the entry", lambda: b.read(path) == entry)
+
+        def has_entry() -> bool:
+            try:
+                return b.read(path) == entry
+            except FileNotFoundError:  # a replacement deletes the old file first (host/disk/replace.h)
+                return False
+
+        b.until("it has the entry", has_entry)
         b.end()
         write_until_copied(a, self.token, 3)
         a.kill()
