@@ -139,6 +139,12 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.done("load", "G", "P=P.csv", "--mode", "sync")
         self.assertEqual(self.values(), [890.36898, 0.5])
 
+    def test_a_late_short_value_among_long_measurements_costs_no_second_pass(self) -> None:
+        self.save(["890.368980"] * 200_000)
+        self.done("import", "G", "P.csv")
+        self.save(["890.368980"] * 200_000 + ["0.5"])
+        self.assertNotIn("reading all rows", self.done("import", "G", "P.csv", "--mode", "sync", "--evolve").err)
+
     def test_a_load_refuses_a_version_among_inferred_floats(self) -> None:
         self.save(["1.1"])
         self.done("import", "G", "P.csv")

@@ -419,7 +419,8 @@ void imp_end_value_report(imp_job *job)
 static wk_checks choose_checks(const imp_type *type, const imp_property *p, uint32_t null_words)
 {
     const imp_digits *digits = &p->values.digits;
-    const bool has_even_zeros = changes_of(p) & BIT(WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) == 1;
+    const bool has_even_zeros = changes_of(p) & BIT(WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) == 1 &&
+                                wk_may_be_versions(digits->decimals | BIT(0)); /* so one integer would raise a doubt */
 
     if (!p->is_guessed || p->type == ST_JSON || (type->known && p->type != ST_FLOAT64))
         return 0;
