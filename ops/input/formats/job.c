@@ -65,10 +65,12 @@ sluice_status imp_check_in(const imp_job *job, sluice_error *err)
 
 sluice_status imp_advance(imp_job *job, uint64_t rows, sluice_error *err)
 {
+    const char *unit = job->has_triples ? "triples" : "rows";
+
     if (job->task)
         job->call->advance(job->call->context, rows, 0);
     else
-        PF_TRY(op_progress(job->call, &(op_work){.unit = "rows", .done = job->rows_read += rows}, err));
+        PF_TRY(op_progress(job->call, &(op_work){.unit = unit, .done = job->rows_read += rows}, err));
     return imp_check_in(job, err);
 }
 

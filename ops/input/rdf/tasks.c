@@ -1,10 +1,10 @@
 /*
- * Runs the tasks of an RDF import, in workers or in the caller, and keeps their temporary files (triples.h).
+ * Runs the steps of an RDF import as tasks (passes/tasks.h), and keeps their temporary files (triples.h).
  *
  * The graph may not exist yet, so there is no attempt to hold results. All processes append to two unnamed files instead, in
  * which they reserve space through a shared counter.
  */
-#include "coord/pool/memory.h"
+#include "ops/input/passes/tasks.h"
 #include "ops/input/rdf/triples.h"
 #include "ops/pool.h"
 #include "platform/files/shared_scratch.h"
@@ -129,91 +129,22 @@ const imp_table *rdf_locate(const rdf_import *import, uint64_t position, uint64_
 typedef struct runner { /* each process has its own copy */
     const rdf_import *import;
     const rdf_step *step;
-    uint32_t tasks;
     void *state;
-    wk_executor *executor;
 } runner;
 
-static sluice_status open_runner(const void *spec, wk_executor *executor, void **ret_context, sluice_error *err)
-{
-    runner *self = *ret_context = *(runner *const *)spec;
-
-    self->executor = executor;
-    return (self->state = calloc(1, self->step->state_size)) ? SLUICE_OK : pf_fail_memory(err);
-}
-
-static void close_runner(void *context)
-{
-    runner *self = context;
-
-    if (self->state)
-        self->step->release(self->import, self->state);
-    free(self->state);
-    self->state = NULL;
-}
-
-static sluice_status run_task(void *context, uint32_t phase, uint32_t task, sluice_error *err)
+static sluice_status run_task(void *context, uint32_t task, sluice_error *err)
 {
     const runner *self = context;
     const rdf_import *import = self->import;
     pf_buffer result = {0};
     uint64_t triples = 0;
 
-    (void)phase;
-    if (self->executor->cancelled && self->executor->cancelled(self->executor->context))
-        return pf_fail(err, SLUICE_CANCELLED, "the operation was cancelled");
     sluice_status status = self->step->run(import, self->state, task, &result, &triples, err);
     if (status == SLUICE_OK)
         status = rdf_append(import, RDF_RUNS, result.data, result.length, &import->shared->results[task], err);
     pf_buffer_free(&result);
-    self->executor->advance(self->executor->context, triples, 0);
-    return status;
-}
-
-static sluice_status lead(void *context, wk_executor *executor, void *result, sluice_error *err)
-{
-    (void)result;
-    return executor->run(executor->context, 1, ((const runner *)context)->tasks, err);
-}
-
-static void report_progress(void *call, const wk_progress *progress)
-{
-    (void)op_progress(call, &(op_work){.unit = "triples", .done = progress->rows},
-                      NULL); /* tasks check for cancellation */
-}
-
-static void report_pool_progress(void *call, const wk_progress *progress, int64_t elapsed_ms)
-{
-    (void)elapsed_ms;
-    report_progress(call, progress);
-}
-
-static sluice_status run_in_pool(rdf_import *import, wk_job *tasks, unsigned workers, sluice_error *err)
-{
-    imp_job *job = import->job;
-    const co_caller caller = op_caller(job->call);
-    bool interrupted = false;
-    co_pool_options pool = {.stopped_seconds = caller.stopped_seconds,
-                            .interrupted = &interrupted,
-                            .progress_context = job->call,
-                            .progress = report_pool_progress};
-    int *descriptors;
-
-    PF_TRY(PF_ARENA_NEW(&import->arena, descriptors, (size_t)job->table_count + RDF_TEMPORARIES + 1, err));
-    for (uint32_t i = 0; i < job->table_count; i++)
-        if (job->spec.inputs[i].file && !job->spec.inputs[i].spooled)
-            descriptors[tasks->descriptor_count++] = pf_input_descriptor(job->spec.inputs[i].file);
-    for (rdf_temporary file = 0; file < RDF_TEMPORARIES; file++)
-        descriptors[tasks->descriptor_count++] = pf_scratch_descriptor(import->temporaries[file]);
-    if (job->scratch)
-        descriptors[tasks->descriptor_count++] = pf_scratch_descriptor(job->scratch);
-    tasks->descriptors = descriptors;
-    sluice_status status = co_memory_run(tasks, caller.memory, workers, &pool, &(char){0}, err);
-    if (status == SLUICE_OK && interrupted)
-        status = pf_fail(err, SLUICE_CANCELLED, "the operation was cancelled");
-    if (status != SLUICE_OK && err)
-        err->committed = err->acknowledged = SLUICE_FALSE;
-    return status;
+    PF_TRY(status);
+    return imp_advance(import->job, triples, err);
 }
 
 static sluice_status collect_results(rdf_import *import, const rdf_step *step, uint32_t tasks, sluice_error *err)
@@ -234,19 +165,16 @@ done:
 
 sluice_status rdf_step_run(rdf_import *import, const rdf_step *step, uint32_t tasks, sluice_error *err)
 {
-    op_call *call = import->job->call;
-    runner self = {import, step, tasks, NULL, NULL}, *spec = &self;
-    wk_job job = {.spec = &spec,
-                  .observer = call,
-                  .progress = report_progress,
-                  .cancelled = op_on_cancelled,
-                  .open = open_runner,
-                  .close = close_runner,
-                  .task = run_task,
-                  .conduct = lead};
-    const unsigned workers = import->workers < tasks ? import->workers : tasks;
+    runner self = {import, step, calloc(1, step->state_size)};
+    const imp_tasks all = {tasks, import->workers, &self, run_task,
+                           .files = {import->temporaries[RDF_RUNS], import->temporaries[RDF_ROWS]}};
 
-    PF_TRY(workers > 1 ? run_in_pool(import, &job, workers, err) : wk_run_inline(&job, &(char){0}, err));
-    PF_TRY(imp_check_in(import->job, err));
+    if (!self.state)
+        return pf_fail_memory(err);
+    import->job->rows_read = 0;
+    const sluice_status status = imp_tasks_run(import->job, &all, err);
+    step->release(import, self.state);
+    free(self.state);
+    PF_TRY(status);
     return collect_results(import, step, tasks, err);
 }
