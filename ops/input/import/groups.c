@@ -212,6 +212,7 @@ static sluice_status visit_piece(void *context, imp_piece *piece, sluice_error *
 
     visit.source = &visit.in->sources[piece->scan.table->number];
     visit.columns = piece->scan.table->count;
+    PF_TRY(imp_tally_all(visit.in->job, pass->tallies, err));
     for (uint32_t i = 0; pass->declare && i < visit.source->group_count; i++)
         if (visit.source->groups[i]->work)
             PF_TRY(pass->declare(visit.in, visit.source->groups[i], err));
@@ -225,6 +226,14 @@ sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, const imp_group
 {
     group_visit visit = {in, pass, .limit = limit};
     return imp_pass_run(in->job, &(imp_pass){&visit, count_visited, visit_piece, .combiner = pass->combiner}, err);
+}
+
+sluice_status imp_scan_group(imp_inference *in, const imp_group *group, uint64_t limit, const imp_group_pass *pass,
+                             void *work, sluice_error *err)
+{
+    IMP_EACH (imp_group, other, in->groups)
+        other->work = other == group ? work : NULL;
+    return imp_scan_groups(in, limit, pass, err);
 }
 
 sluice_status imp_scan_type(imp_inference *in, const imp_type *type, const imp_group_pass *pass, void *work,
@@ -265,7 +274,7 @@ static bool update_layout(group_scan *s, const imp_table *table)
     return memcmp(layout, &before, sizeof before) != 0;
 }
 
-void imp_note_signs(imp_job *job, imp_group *group)
+static void note_padding(imp_job *job, imp_group *group)
 {
     const imp_table *table = group->source->table;
 
@@ -291,7 +300,7 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
                         err, "this record is marked as an edge, but has no endpoints");
     PF_TRY(fit_fields(s->in, group, err));
     group->rows++;
-    imp_note_signs(s->in->job, group);
+    note_padding(s->in->job, group);
     for (uint32_t i = 0; i < table->count; i++) {
         imp_field *field = &group->fields[i];
         const wk_cell *cell = &table->cells[i];

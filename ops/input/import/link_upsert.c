@@ -140,14 +140,6 @@ static sluice_status combine(imp_job *job, void *context, imp_key *entry, bool i
     return SLUICE_OK;
 }
 
-static sluice_status declare_findings(imp_job *job, void *context, sluice_error *err)
-{
-    link_check *check = context;
-
-    PF_TRY(imp_tally(job, &check->has_repeated_rows, sizeof(bool), imp_merge_flags, err));
-    return imp_tally(job, &check->refused, sizeof check->refused, imp_merge_example, err);
-}
-
 static sluice_status check_stored_edge(imp_job *job, void *context, const imp_stored_row *row, sluice_error *err)
 {
     link_check *check = context;
@@ -163,7 +155,7 @@ static sluice_status check_stored_edge(imp_job *job, void *context, const imp_st
         return imp_collect(job, &(imp_mention){imp_key_digest(job, check->present), row->id, .tag = STORED_EDGE}, err);
     if (imp_key_find(job, check->edges))
         return SLUICE_OK;
-    PF_TRY(declare_findings(job, check, err));
+    PF_TRY(imp_tally(job, &check->refused, sizeof check->refused, imp_merge_example, err));
     note_refused(check, &source, source.row_hash);
     return SLUICE_OK;
 }
@@ -298,12 +290,12 @@ static sluice_status read_piece(void *context, imp_piece *piece, sluice_error *e
 
 static sluice_status read_rows(link_check *check, link_pass pass, sluice_error *err)
 {
+    const imp_combiner combiner = {check, combine, .counts = true, .ranks = pass == WRITE_NEW_EDGES,
+                                   .tallies = {{&check->has_repeated_rows, sizeof(bool), imp_merge_flags},
+                                               {&check->refused, sizeof check->refused, imp_merge_example}}};
+
     check->pass = pass;
-    PF_TRY(imp_pass_run(
-        check->job,
-        &(imp_pass){check, count_linked_rows, read_piece,
-                    .combiner = {check, combine, declare_findings, .counts = true, .ranks = pass == WRITE_NEW_EDGES}},
-        err));
+    PF_TRY(imp_pass_run(check->job, &(imp_pass){check, count_linked_rows, read_piece, .combiner = combiner}, err));
     return check->refused.shown ? refuse(check, err) : SLUICE_OK;
 }
 

@@ -254,17 +254,20 @@ sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_t
 
 /* groups.c */
 sluice_status imp_survey(imp_inference *in, sluice_error *err);
-void imp_note_signs(imp_job *job, imp_group *group); /* of the current row: sets first_padded */
 
 typedef sluice_status imp_group_fn(imp_inference *in, imp_group *group, sluice_error *err);
 typedef struct imp_group_pass { /* over the rows of the groups whose `work` is set (passes/pass.h) */
     imp_group_fn *each;         /* row */
-    imp_group_fn *declare;      /* calls imp_tally for what `each` changes in a group's rows; may be NULL */
+    imp_tallies tallies;        /* what `each` changes */
     imp_combiner combiner;
+    imp_group_fn *declare; /* calls imp_tally for what it changes only in this group's rows; may be NULL */
     /* After the last row of each piece, with the combiner's context; may be NULL. */
     sluice_status (*finish)(imp_inference *in, void *context, sluice_error *err);
 } imp_group_pass;
 sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, const imp_group_pass *pass, sluice_error *err);
+/* The rows of one group, with `work`. */
+sluice_status imp_scan_group(imp_inference *in, const imp_group *group, uint64_t limit, const imp_group_pass *pass,
+                             void *work, sluice_error *err);
 /* The rows of a node type, with `work`; of a sample, only its rows. */
 sluice_status imp_scan_type(imp_inference *in, const imp_type *type, const imp_group_pass *pass, void *work,
                             sluice_error *err);

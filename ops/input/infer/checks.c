@@ -7,8 +7,6 @@
 
 #define LOOPS_AT_LEAST 2u
 
-/* ---- edges that are all loops ---- */
-
 static sluice_status find_other_edge(imp_inference *in, imp_group *group, sluice_error *err)
 {
     imp_table *table = group->source->table;
@@ -19,11 +17,6 @@ static sluice_status find_other_edge(imp_inference *in, imp_group *group, sluice
         *(bool *)group->work = true;
     table->stop = *(bool *)group->work;
     return SLUICE_OK;
-}
-
-static sluice_status declare_other_edge(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    return imp_tally(in->job, group->work, sizeof(bool), imp_merge_flags, err);
 }
 
 /* A header row with :START_ID has stated the endpoints, so its loops are meant. */
@@ -40,19 +33,17 @@ static bool may_have_loops(const imp_group *group)
 /* The first row of a table usually settles it, and starting workers would take longer. */
 static sluice_status check_loops(imp_inference *in, const imp_type *type, sluice_error *err)
 {
-    const imp_group_pass pass = {find_other_edge, .declare = declare_other_edge};
     bool has_other_edge = type->rows < LOOPS_AT_LEAST;
+    const imp_group_pass pass = {find_other_edge, .tallies = {{&has_other_edge, sizeof(bool), imp_merge_flags}}};
     char word[PF_WORD_BYTES];
 
     if (imp_states_endpoint_columns(in->job, type->name) ||
         imp_had_stated_endpoints(type->first->source->table, type->name))
         return SLUICE_OK;
-    IMP_EACH (imp_group, group, in->groups) {
+    IMP_EACH (imp_group, group, in->groups)
         has_other_edge |= group->type == type && !may_have_loops(group);
-        group->work = group == type->first ? &has_other_edge : NULL;
-    }
     if (!has_other_edge)
-        PF_TRY(imp_scan_groups(in, IMP_FIRST_ROWS, &pass, err));
+        PF_TRY(imp_scan_group(in, type->first, IMP_FIRST_ROWS, &pass, &has_other_edge, err));
     if (!has_other_edge) {
         PF_TRY(imp_need_all_rows(in->job, err));
         PF_TRY(imp_scan_type(in, type, &pass, &has_other_edge, err));
@@ -70,8 +61,6 @@ static sluice_status check_loops(imp_inference *in, const imp_type *type, sluice
                    pf_word(word, imp_format(in->job, "%s=:COLUMN,:COLUMN", type->name))),
         err);
 }
-
-/* ---- all checks ---- */
 
 sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
 {

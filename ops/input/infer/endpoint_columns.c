@@ -132,29 +132,6 @@ static sluice_status check_periods(imp_inference *in, const imp_table *table, co
     return SLUICE_OK;
 }
 
-static sluice_status count_keys(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    contest *c = group->work;
-
-    for (uint32_t i = 0; i < 2 * c->pairs.count; i++) {
-        const imp_key *found = NULL;
-        IMP_EACH (const imp_type, node, in->types)
-            if (!found && node->key_count == 1) {
-                PF_TRY(imp_key_set(in->job, &group->source->table->cells[c->pairs.ends[i / 2][i % 2]],
-                                   node->key[0]->type, err));
-                PF_TRY(imp_key_seek(in->job, node->set, &found, err));
-            }
-        c->scores[i / 2] += found != NULL;
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status declare_scores(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    contest *c = group->work;
-    return imp_tally(in->job, c->scores, sizeof c->scores, imp_merge_counts, err);
-}
-
 static sluice_status weigh_values(imp_inference *in, imp_group *group, contest *c, sluice_error *err)
 {
     PF_TRY(imp_need_all_rows(in->job, err));
@@ -165,13 +142,12 @@ static sluice_status weigh_values(imp_inference *in, imp_group *group, contest *
             values->count * 2 >= group->rows && type != ST_DATE && type != ST_TIMESTAMP && type != ST_BOOL;
     }
     keep_best(c);
-    IMP_EACH (imp_type, node, in->types)
-        PF_TRY(imp_read_graph_keys(in, node, IMP_ON_SOUGHT, err));
-    IMP_EACH (imp_group, other, in->groups)
-        other->work = other == group ? c : NULL;
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, &(imp_group_pass){count_keys, .declare = declare_scores}, err));
+    uint32_t columns[2 * IMP_PAIRS_MAX];
+    uint64_t found[2 * IMP_PAIRS_MAX];
+    memcpy(columns, c->pairs.ends, sizeof columns);
+    PF_TRY(imp_count_keys(in, group, columns, 2 * c->pairs.count, found, err));
     for (uint32_t i = 0; i < c->pairs.count; i++) {
-        const uint64_t keys = c->scores[i];
+        const uint64_t keys = found[2 * i] + found[2 * i + 1];
         c->scores[i] = keys * 10 >= 2 * group->rows * 9 ? ONLY_KEYS : keys >= group->rows ? SOME_KEYS : FEW_KEYS;
         c->hold_keys |= c->scores[i] == ONLY_KEYS;
     }

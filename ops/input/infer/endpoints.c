@@ -447,7 +447,8 @@ static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error
 /* The groups whose `work` is the batch. */
 static sluice_status probe_groups(imp_inference *in, probe_batch *batch, sluice_error *err)
 {
-    const imp_group_pass pass = {probe_row, declare_endpoints, .combiner.context = batch, .finish = finish_batch};
+    const imp_group_pass pass = {probe_row, .combiner.context = batch, .declare = declare_endpoints,
+                                 .finish = finish_batch};
 
     IMP_EACH (imp_group, group, in->groups) /* so that the first row of each file need not go back to the caller */
         if (group->work && group->rows > 0 && group->endpoints[0].count + group->endpoints[1].count == 2)

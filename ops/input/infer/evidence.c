@@ -113,18 +113,13 @@ static sluice_status add_column_bit(imp_job *job, void *context, imp_key *entry,
     return SLUICE_OK;
 }
 
-static sluice_status declare_overlap(imp_job *job, void *context, sluice_error *err)
-{
-    return imp_tally(job, &((overlap *)context)->shared, sizeof(bool), imp_merge_flags, err);
-}
-
 sluice_status imp_share_values(imp_inference *in, const imp_type *type, imp_property *const pair[2], bool *ret_shared,
                                sluice_error *err)
 {
     overlap o = {pair, ++in->job->sets, false};
+    const imp_combiner combiner = {&o, add_column_bit, .tallies = {{&o.shared, sizeof o.shared, imp_merge_flags}}};
 
-    PF_TRY(imp_scan_type(
-        in, type, &(imp_group_pass){add_pair, .combiner = {&o, add_column_bit, .declare = declare_overlap}}, &o, err));
+    PF_TRY(imp_scan_type(in, type, &(imp_group_pass){add_pair, .combiner = combiner}, &o, err));
     *ret_shared = o.shared;
     return SLUICE_OK;
 }

@@ -55,40 +55,6 @@ static bool mixes_conventions(imp_job *job, const imp_group *group)
            (!group->source->table->json && group->ends[1] + 1 < group->ends[0]);
 }
 
-static sluice_status count_keys(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    uint64_t *keys = group->work;
-
-    for (int end = 0; end < 2; end++)
-        IMP_EACH (const imp_type, node, in->types) {
-            const imp_key *found;
-            if (node->edge || node->key_count != 1)
-                continue;
-            PF_TRY(imp_key_set(in->job, &group->source->table->cells[group->ends[end]], node->key[0]->type, err));
-            PF_TRY(imp_key_seek(in->job, node->set, &found, err));
-            keys[end] += found != NULL;
-        }
-    return SLUICE_OK;
-}
-
-static sluice_status declare_keys(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    return imp_tally(in->job, group->work, 2 * sizeof(uint64_t), imp_merge_counts, err);
-}
-
-static sluice_status refers_to_nodes(imp_inference *in, imp_group *group, bool *ret_refers, sluice_error *err)
-{
-    uint64_t keys[2] = {0, 0};
-
-    IMP_EACH (imp_type, node, in->types)
-        PF_TRY(imp_read_graph_keys(in, node, IMP_ON_SOUGHT, err));
-    IMP_EACH (imp_group, other, in->groups)
-        other->work = other == group ? keys : NULL;
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, &(imp_group_pass){count_keys, .declare = declare_keys}, err));
-    *ret_refers = keys[0] * 2 >= group->rows || keys[1] * 2 >= group->rows;
-    return SLUICE_OK;
-}
-
 /* Might the endpoints be keys of nodes that have another column for them, or the positions of rows? */
 static bool has_other_nodes(const imp_inference *in)
 {
@@ -134,7 +100,7 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
     const bool has_dates = imp_holds_dates(&group->fields[group->ends[0]].values) &&
                            imp_holds_dates(&group->fields[group->ends[1]].values);
     evidence found = FOR_EDGES;
-    bool refers = false;
+    uint64_t keys[2] = {0, 0};
 
     if (id != IMP_NONE && group->rows >= ROWS_AT_LEAST)
         PF_TRY(weigh(in, group, id, IMP_FIRST_ROWS, &found, err));
@@ -146,8 +112,8 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
         return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
     if (has_other_nodes(in))
-        PF_TRY(refers_to_nodes(in, group, &refers, err));
-    if (refers)
+        PF_TRY(imp_count_keys(in, group, group->ends, 2, keys, err));
+    if (keys[0] * 2 >= group->rows || keys[1] * 2 >= group->rows)
         return SLUICE_OK;
     const char *from = name_of(job, group, group->ends[0]), *to = name_of(job, group, group->ends[1]);
     char word[PF_WORD_BYTES], columns[PF_WORD_BYTES];

@@ -48,6 +48,9 @@ bool imp_names_type(const imp_property *property, const imp_type *node);
 sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
 /* Includes the stored ones in its set (imp_key_seek). */
 sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, imp_reliance reliance, sluice_error *err);
+/* Counts, for each of these columns, the rows of the group in which it holds the key of some node. */
+sluice_status imp_count_keys(imp_inference *in, const imp_group *group, const uint32_t *columns, uint32_t count,
+                             uint64_t *ret_keys, sluice_error *err);
 
 /* checks.c */
 sluice_status imp_check_decisions(imp_inference *in, sluice_error *err); /* calls imp_add_finding */

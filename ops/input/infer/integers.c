@@ -51,18 +51,14 @@ static sluice_status count_property(imp_inference *in, imp_group *group, sluice_
     return SLUICE_OK;
 }
 
-static sluice_status declare_spellings(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    return imp_tally(in->job, &((census *)group->work)->spellings, sizeof(unsigned), imp_merge_flags, err);
-}
-
 sluice_status imp_holds_integers(imp_inference *in, const imp_type *type, const imp_property *property,
                                  bool *ret_integers, sluice_error *err)
 {
     census c = {.property = property};
+    const imp_group_pass pass = {count_property, .tallies = {{&c.spellings, sizeof c.spellings, imp_merge_flags}}};
 
     if (!in->job->schema_only && !type->known && !property->declared && property->type == ST_FLOAT64)
-        PF_TRY(imp_scan_type(in, type, &(imp_group_pass){count_property, .declare = declare_spellings}, &c, err));
+        PF_TRY(imp_scan_type(in, type, &pass, &c, err));
     *ret_integers = c.spellings && !(c.spellings & OTHER);
     return SLUICE_OK;
 }
@@ -110,16 +106,13 @@ static sluice_status add_spelling(imp_job *job, void *context, imp_key *entry, b
     return SLUICE_OK;
 }
 
-static sluice_status declare_twice(imp_job *job, void *context, sluice_error *err)
-{
-    return imp_tally(job, &((census *)context)->twice, sizeof(imp_example), imp_merge_example, err);
-}
-
 sluice_status imp_unify_endpoints(imp_inference *in, imp_type *node, sluice_error *err)
 {
     census c = {.node = node};
-    const imp_group_pass pass = {count_endpoints, declare_spellings,
-                                 .combiner = {&c, add_spelling, .declare = declare_twice}};
+    const imp_group_pass pass = {
+        count_endpoints,
+        {{&c.spellings, sizeof c.spellings, imp_merge_flags}},
+        .combiner = {&c, add_spelling, .tallies = {{&c.twice, sizeof c.twice, imp_merge_example}}}};
 
     if (!node->implied || node->first || node->known || node->key[0]->type != ST_STRING)
         return SLUICE_OK;

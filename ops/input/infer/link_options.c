@@ -310,12 +310,6 @@ static void merge_types(imp_job *job, void *total, const void *before, const voi
     values->kinds |= found->kinds;
 }
 
-static sluice_status declare_items(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    const imp_link *link = group->work;
-    return imp_tally(in->job, &link->target->key[0]->values, sizeof(imp_values), merge_types, err);
-}
-
 static sluice_status survey_items(imp_inference *in, imp_group *group, sluice_error *err)
 {
     const imp_link *link = group->work;
@@ -330,13 +324,14 @@ static sluice_status survey_items(imp_inference *in, imp_group *group, sluice_er
 static sluice_status choose_key_type(imp_inference *in, imp_link *link, sluice_error *err)
 {
     imp_property *key = link->target->key[0];
+    const imp_group_pass pass = {survey_items, .tallies = {{&key->values, sizeof key->values, merge_types}}};
     bool integers;
 
     PF_TRY(imp_holds_integers(in, link->source, link->property, &integers, err));
     if (integers)
         imp_values_declare(&key->values, ST_INT64);
     else
-        PF_TRY(imp_scan_type(in, link->source, &(imp_group_pass){survey_items, .declare = declare_items}, link, err));
+        PF_TRY(imp_scan_type(in, link->source, &pass, link, err));
     const st_type type = imp_values_type(&key->values);
     if (type != ST_FLOAT64 || key->type != ST_INT64) /* imp_unify_endpoints has decided */
         key->type = type == ST_INT64 || type == ST_UINT64 ? type : ST_STRING;

@@ -230,12 +230,6 @@ static void merge_trials(imp_job *job, void *total, const void *before, const vo
     }
 }
 
-static sluice_status declare_trials(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    const trial_run *run = group->work;
-    return imp_tally(in->job, run->trials, run->count * sizeof *run->trials, merge_trials, err);
-}
-
 sluice_status imp_run_trials(imp_inference *in, const imp_type *type, imp_trial *trials, uint32_t count, uint64_t limit,
                              sluice_error *err)
 {
@@ -244,7 +238,8 @@ sluice_status imp_run_trials(imp_inference *in, const imp_type *type, imp_trial 
     IMP_EACH (imp_group, group, in->groups)
         group->work = count && group->type == type ? &run : NULL;
     return imp_scan_groups(in, limit < in->limit ? limit : in->limit,
-                           &(imp_group_pass){try_row, .declare = declare_trials}, err);
+                           &(imp_group_pass){try_row, .tallies = {{trials, count * sizeof *trials, merge_trials}}},
+                           err);
 }
 
 /* ---- the search ---- */

@@ -36,15 +36,15 @@ static bool leaves_repeats_to_loader(const imp_job *job, const imp_type *type)
 
 static void merge_faults(imp_job *job, void *total, const void *before, const void *after, size_t size)
 {
-    key_faults *all = total;
-    const key_faults *found = after;
-
-    (void)size;
-    all->repeats.conflicts += found->repeats.conflicts - ((const key_faults *)before)->repeats.conflicts;
-    imp_merge_example(job, &all->repeats.any, NULL, &found->repeats.any, 0);
-    imp_merge_example(job, &all->repeats.other_row, NULL, &found->repeats.other_row, 0);
-    imp_merge_example(job, &all->why_no_key, NULL, &found->why_no_key, 0);
-    imp_merge_example(job, &all->too_long, NULL, &found->too_long, 0);
+    for (size_t i = 0; i < size / sizeof(key_faults); i++) {
+        key_faults *all = (key_faults *)total + i;
+        const key_faults *old = (const key_faults *)before + i, *found = (const key_faults *)after + i;
+        all->repeats.conflicts += found->repeats.conflicts - old->repeats.conflicts;
+        imp_merge_example(job, &all->repeats.any, NULL, &found->repeats.any, 0);
+        imp_merge_example(job, &all->repeats.other_row, NULL, &found->repeats.other_row, 0);
+        imp_merge_example(job, &all->why_no_key, NULL, &found->why_no_key, 0);
+        imp_merge_example(job, &all->too_long, NULL, &found->too_long, 0);
+    }
 }
 
 /* ---- rows ---- */
@@ -55,11 +55,6 @@ static uint64_t hash_row(const imp_table *table)
     for (uint32_t i = 0; i < table->count; i++)
         hash = hash * 1000003 + pf_xxh64_of(table->cells[i].text, table->cells[i].length);
     return hash;
-}
-
-static sluice_status declare_group(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    return imp_tally(in->job, ((const key_columns *)group->work)->faults, sizeof(key_faults), merge_faults, err);
 }
 
 static sluice_status mention_key(imp_inference *in, imp_group *group, sluice_error *err)
@@ -95,15 +90,6 @@ static sluice_status mention_key(imp_inference *in, imp_group *group, sluice_err
 }
 
 /* ---- repeats ---- */
-
-static sluice_status declare_faults(imp_job *job, void *context, sluice_error *err)
-{
-    const key_reading *reading = context;
-
-    for (uint32_t i = 0; i < reading->count; i++)
-        PF_TRY(imp_tally(job, &reading->faults[i], sizeof *reading->faults, merge_faults, err));
-    return SLUICE_OK;
-}
 
 static sluice_status note_repeat(imp_job *job, void *context, imp_key *first, bool is_new, const imp_mention *mention,
                                  sluice_error *err)
@@ -198,11 +184,11 @@ static sluice_status list_unread(imp_inference *in, key_reading *reading, sluice
 sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
 {
     key_reading reading;
-    imp_group_pass pass = {mention_key, declare_group,
-                           .combiner = {&reading, note_repeat, declare_faults, .counts = true}};
     bool again = false;
 
     PF_TRY(list_unread(in, &reading, err));
+    const imp_tallied faults = {reading.faults, reading.count * sizeof *reading.faults, merge_faults};
+    imp_group_pass pass = {mention_key, {faults}, .combiner = {&reading, note_repeat, {faults}, .counts = true}};
     IMP_EACH (const imp_group, group, in->groups)
         if (group->work && !group->type->undecided) /* which may have few distinct keys */
             pass.combiner.expected += group->rows;
@@ -221,4 +207,38 @@ sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, imp_relianc
     if (!type->set) /* under a sample, the keys may not have been read; what needs them then asks for all rows */
         return SLUICE_OK;
     return imp_include_stored_keys(in->job, type->set, type->name, reliance, err);
+}
+
+typedef struct key_count {
+    const uint32_t *columns;
+    uint32_t count;
+    uint64_t *keys;
+} key_count;
+
+static sluice_status count_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const key_count *counted = group->work;
+
+    for (uint32_t i = 0; i < counted->count; i++) {
+        const imp_key *found = NULL;
+        IMP_EACH (const imp_type, node, in->types) {
+            if (found || node->edge || node->key_count != 1)
+                continue;
+            PF_TRY(imp_key_set(in->job, &group->source->table->cells[counted->columns[i]], node->key[0]->type, err));
+            PF_TRY(imp_key_seek(in->job, node->set, &found, err));
+        }
+        counted->keys[i] += found != NULL;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_count_keys(imp_inference *in, const imp_group *group, const uint32_t *columns, uint32_t count,
+                             uint64_t *ret_keys, sluice_error *err)
+{
+    const imp_group_pass pass = {count_row, .tallies = {{ret_keys, count * sizeof *ret_keys, imp_merge_counts}}};
+
+    memset(ret_keys, 0, count * sizeof *ret_keys);
+    IMP_EACH (imp_type, node, in->types)
+        PF_TRY(imp_read_graph_keys(in, node, IMP_ON_SOUGHT, err));
+    return imp_scan_group(in, group, IMP_ALL_ROWS, &pass, &(key_count){columns, count, ret_keys}, err);
 }

@@ -369,14 +369,6 @@ static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error
     return SLUICE_OK;
 }
 
-static sluice_status declare_probe(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    probe *p = group->work;
-
-    PF_TRY(imp_tally(in->job, p->foreign, sizeof p->foreign, imp_merge_counts, err));
-    return imp_tally(in->job, p->own, sizeof p->own, imp_merge_counts, err);
-}
-
 /* column1 and column2, f0 and f1, userA and userB, u and v. */
 static bool are_twins(const imp_property *a, const imp_property *b)
 {
@@ -573,6 +565,8 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     imp_property *property = leading(type);
     bool alone = true, matrix = false;
     probe p = {0};
+    const imp_group_pass pass = {probe_row, .tallies = {{p.foreign, sizeof p.foreign, imp_merge_counts},
+                                                        {p.own, sizeof p.own, imp_merge_counts}}};
 
     for (uint32_t i = 0; i < PROBED && property; i++, property = property->next)
         p.properties[i] = property;
@@ -588,7 +582,7 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     }
     IMP_EACH (const imp_group, group, in->groups)
         alone &= !group->edge || !type->key_count;
-    PF_TRY(imp_scan_type(in, type, &(imp_group_pass){probe_row, .declare = declare_probe}, &p, err));
+    PF_TRY(imp_scan_type(in, type, &pass, &p, err));
     PF_TRY(imp_find_predicate(in, type, p.properties, err));
     type->joins_listed_nodes = p.foreign[0] * 2 > type->rows && p.foreign[2] * 2 > type->rows;
     bool contained = p.foreign[0] == type->rows && p.foreign[1] == type->rows,

@@ -49,28 +49,16 @@ static sluice_status count_value(imp_job *job, void *context, imp_key *entry, bo
     return SLUICE_OK;
 }
 
-static sluice_status declare_profile(imp_job *job, void *context, sluice_error *err)
-{
-    return imp_tally(job, ((const profiling *)context)->profile, sizeof(imp_profile), imp_merge_counts, err);
-}
-
-static sluice_status declare_rows(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    return declare_profile(in->job, group->work, err);
-}
-
 sluice_status imp_profile_columns(imp_inference *in, const imp_group *group, const uint32_t *columns, uint32_t count,
                                   uint64_t limit, imp_profile *ret_profile, sluice_error *err)
 {
     profiling p = {columns, count, ++in->job->sets, ret_profile};
+    const imp_tallied counts = {ret_profile, sizeof *ret_profile, imp_merge_counts};
+    const imp_group_pass pass = {add_row, {counts}, .combiner = {&p, count_value, .tallies = {counts}}};
 
     PF_ASSERT(count <= IMP_PROFILED);
     *ret_profile = (imp_profile){0};
-    IMP_EACH (imp_group, other, in->groups)
-        other->work = other == group ? &p : NULL;
-    return imp_scan_groups(
-        in, limit < in->limit ? limit : in->limit,
-        &(imp_group_pass){add_row, declare_rows, .combiner = {&p, count_value, .declare = declare_profile}}, err);
+    return imp_scan_group(in, group, limit < in->limit ? limit : in->limit, &pass, &p, err);
 }
 
 static sluice_status profile_properties(imp_inference *in, const imp_type *type, imp_property *const *properties,

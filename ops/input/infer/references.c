@@ -86,11 +86,6 @@ static void merge_search(imp_job *job, void *total, const void *before, const vo
     }
 }
 
-static sluice_status declare_search(imp_job *job, void *context, sluice_error *err)
-{
-    return imp_tally(job, context, sizeof(search), merge_search, err);
-}
-
 /* ---- the columns of nodes ---- */
 
 static sluice_status count_hits(imp_inference *in, imp_group *group, sluice_error *err)
@@ -137,17 +132,6 @@ static void merge_fits(imp_job *job, void *total, const void *before, const void
     }
 }
 
-static sluice_status declare_fits(imp_job *job, void *context, sluice_error *err)
-{
-    const node_scan *scan = context;
-    return imp_tally(job, scan->fits, scan->count * sizeof *scan->fits, merge_fits, err);
-}
-
-static sluice_status declare_hits(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    return declare_fits(in->job, group->work, err);
-}
-
 static bool is_searched(const imp_reference *reference, const imp_type *node)
 {
     return !node->edge && node->first && !node->numbered &&
@@ -175,13 +159,14 @@ static void weigh(search *s, const column_fit *fit)
 static sluice_status search_columns(imp_inference *in, search *s, imp_type *node, sluice_error *err)
 {
     node_scan scan = {.endpoints = s->set};
-    const imp_group_pass pass = {count_hits, declare_hits, .combiner = {&scan, note_repeat, .declare = declare_fits}};
 
     IMP_NEW(in->job, scan.fits, node->property_count + 1);
     IMP_EACH (const imp_property, p, node->properties)
         if (imp_is_key_type(p->type) && !imp_is_nullable(node, p) && p->name[0] != '_' && !strchr(p->name, ',') &&
             !(node->key_count == 1 && node->key[0] == p) && scan.count < 64)
             scan.fits[scan.count++] = (column_fit){node, p, .set = ++in->job->sets};
+    const imp_tallied fits = {scan.fits, scan.count * sizeof *scan.fits, merge_fits};
+    const imp_group_pass pass = {count_hits, {fits}, .combiner = {&scan, note_repeat, .tallies = {fits}}};
     PF_TRY(imp_scan_type(in, scan.count ? node : NULL, &pass, &scan, err));
     for (uint32_t i = 0; i < scan.count; i++)
         weigh(s, &scan.fits[i]);
@@ -352,11 +337,9 @@ sluice_status imp_find_reference(imp_inference *in, const imp_reference *referen
     if (!job->inquiry || job->schema_only || !any)
         return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
-    IMP_EACH (imp_group, group, in->groups)
-        group->work = group == reference->group ? &s : NULL;
-    PF_TRY(imp_scan_groups(
-        in, IMP_ALL_ROWS,
-        &(imp_group_pass){mention_endpoints, .combiner = {&s, count_endpoint, .declare = declare_search}}, err));
+    const imp_group_pass pass = {mention_endpoints,
+                                 .combiner = {&s, count_endpoint, .tallies = {{&s, sizeof s, merge_search}}}};
+    PF_TRY(imp_scan_group(in, reference->group, IMP_ALL_ROWS, &pass, &s, err));
     if (s.distinct[reference->end] == 0)
         return SLUICE_OK;
     IMP_EACH (imp_type, node, in->types)

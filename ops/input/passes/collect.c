@@ -381,8 +381,7 @@ static sluice_status build_range(void *context, uint32_t range, sluice_error *er
     sluice_status status = SLUICE_OK;
 
     PF_TRY(imp_tally(job, &self->built[range], sizeof *self->built, imp_merge_counts, err));
-    if (self->combiner->declare)
-        PF_TRY(self->combiner->declare(job, self->combiner->context, err));
+    PF_TRY(imp_tally_all(job, self->combiner->tallies, err));
     imp_keys_overlay(job, &keys);
     if (self->combiner->expected > 0)
         status = imp_keys_reserve(job, self->combiner->expected / self->range_count, err);

@@ -25,10 +25,10 @@ typedef struct imp_combiner {
     /* NULL: the first mention is the entry. */
     sluice_status (*combine)(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
                              sluice_error *err);
-    sluice_status (*declare)(imp_job *job, void *context, sluice_error *err); /* calls imp_tally for it; may be NULL */
-    bool counts;                                                              /* every repeated mention matters */
-    bool ranks;                                                               /* the tasks call imp_rank_mention */
-    uint64_t expected; /* distinct keys, if that is known; else 0 */
+    imp_tallies tallies; /* of that function */
+    bool counts;         /* every repeated mention matters */
+    bool ranks;          /* the tasks call imp_rank_mention */
+    uint64_t expected;   /* distinct keys, if that is known; else 0 */
 } imp_combiner;
 
 /* imp_tasks_run, for tasks that read so many bytes and may call the functions below. */

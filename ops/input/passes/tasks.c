@@ -40,11 +40,7 @@ typedef struct runner {
     bool is_spoiled;        /* in a worker: a task has failed, and may have left its changes */
 } runner;
 
-typedef struct tally_head { /* its bytes before the task follow, and in a result also those after it */
-    void *state;
-    size_t size;
-    imp_merge_fn *merge;
-} tally_head;
+typedef imp_tallied tally_head; /* its bytes before the task follow, and in a result also those after it */
 
 typedef struct imp_taken_texts { /* of the result that the caller is taking */
     co_result items;             /* the address of each in the worker, and then the text */
@@ -94,6 +90,13 @@ sluice_status imp_tally(imp_job *job, void *state, size_t size, imp_merge_fn *me
     PF_TRY(pf_number_map_add(&job->task->tallied, (uintptr_t)state, 0, err));
     PF_TRY(co_put(&job->task->tallies, &head, sizeof head, err));
     return co_put(&job->task->tallies, state, size, err);
+}
+
+sluice_status imp_tally_all(imp_job *job, const imp_tallies tallies, sluice_error *err)
+{
+    for (size_t i = 0; i < sizeof(imp_tallies) / sizeof *tallies; i++)
+        PF_TRY(imp_tally(job, tallies[i].state, tallies[i].size, tallies[i].merge, err));
+    return SLUICE_OK;
 }
 
 /* Also restores each tally for the worker's next task. */

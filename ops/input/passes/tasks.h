@@ -55,6 +55,14 @@ imp_merge_fn imp_merge_flags;  /* of bools or bits, which only get set */
 /* Declares memory that this task changes, before it does. It must exist in the caller too, and may be declared again. */
 sluice_status imp_tally(imp_job *job, void *state, size_t size, imp_merge_fn *merge, sluice_error *err);
 
+typedef struct imp_tallied { /* the arguments of imp_tally. Zeroed: nothing */
+    void *state;
+    size_t size;
+    imp_merge_fn *merge;
+} imp_tallied;
+typedef imp_tallied imp_tallies[2]; /* what all tasks of a pass change */
+sluice_status imp_tally_all(imp_job *job, const imp_tallies tallies, sluice_error *err);
+
 /* ---- in a merge or take function ---- */
 
 /* The caller's copy of a text that the worker has got from imp_format. Any other pointer is returned as it is. */
