@@ -390,12 +390,21 @@ static sluice_status check_holds_points(const st_schema *schema, sluice_error *e
     return status;
 }
 
+/* The script of an export finds its nodes by a temporary label, whose constraint and property have the label's name
+ * (ops/output/cypher.c). No node is created under that label, so its type would only stay behind empty. */
+static bool is_on_temporary_label(const qy_graph *graph, const st_rule *rule)
+{
+    if (!graph->schema->open || rule->kind != ST_RULE_UNIQUE || rule->count != 1)
+        return false;
+    return strcmp(rule->name, rule->scope.labels[0]) == 0 && strcmp(rule->name, rule->properties[0]) == 0;
+}
+
 static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, bool fixes_vector, sluice_error *err)
 {
     uint32_t columns[ST_KEY_MEMBERS_MAX] = {0};
     uint64_t lacking = 0;
     bool is_served = false;
-    for (uint32_t i = 0; i < rule->scope.count; i++)
+    for (uint32_t i = 0; i < rule->scope.count && !is_on_temporary_label(graph, rule); i++)
         PF_TRY(want_type(graph, rule->scope.edges, rule->scope.labels[i], err));
     if (rule->kind == ST_RULE_POINT)
         return check_holds_points(graph->schema, err);
