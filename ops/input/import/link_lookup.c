@@ -135,13 +135,6 @@ static uint64_t count_filling_rows(void *context, const imp_table *table)
     return 0;
 }
 
-static sluice_status read_filling_rows(void *context, imp_piece *piece, sluice_error *err)
-{
-    piece->scan.each = add_row;
-    piece->scan.context = context;
-    return imp_scan_run(&piece->scan, err);
-}
-
 static sluice_status fill(imp_job *job, imp_lookup *lookup, const st_type_def *node, sluice_error *err)
 {
     bool has_input = false, keeps_values = false;
@@ -157,7 +150,7 @@ static sluice_status fill(imp_job *job, imp_lookup *lookup, const st_type_def *n
                 PF_TRY(imp_keeps_absent(job, table, node, lookup->column, &keeps_values, err));
         }
     PF_TRY(imp_pass_run(job,
-                        &(imp_pass){&(filling){job, lookup}, count_filling_rows, read_filling_rows,
+                        &(imp_pass){&(filling){job, lookup}, count_filling_rows, .each = add_row,
                                     .combiner.combine = imp_lookup_combine},
                         err));
     return has_input && imp_replaces_types(job) && !node->shared && !keeps_values

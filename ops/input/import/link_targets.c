@@ -86,13 +86,6 @@ static uint64_t count_rows(void *context, const imp_table *table)
     return 0;
 }
 
-static sluice_status read_piece(void *context, imp_piece *piece, sluice_error *err)
-{
-    piece->scan.each = read_row;
-    piece->scan.context = context;
-    return imp_scan_run(&piece->scan, err);
-}
-
 static sluice_status compare_stored_target(imp_job *job, void *context, const imp_stored_row *row, sluice_error *err)
 {
     target_check *check = context;
@@ -187,7 +180,7 @@ static sluice_status check_link(imp_job *job, const imp_stored_link *link, sluic
     check.changed = ++job->sets;
     check.sources = ++job->sets;
     const imp_combiner combiner = {&check, .combine = keep_last};
-    PF_TRY(imp_pass_run(job, &(imp_pass){&check, count_rows, read_piece, .combiner = combiner}, err));
+    PF_TRY(imp_pass_run(job, &(imp_pass){&check, count_rows, .each = read_row, .combiner = combiner}, err));
     imp_stored values = {check.target->name, link->target->name, IMP_FOR_ADVICE, compare_stored_target,
                          .combiner = combiner};
     PF_TRY(scan_stored(job, &values, err));

@@ -169,6 +169,15 @@ static bool is_wanted(const pass_run *run, piece_name name)
     return !run->has_stopped[name.table] && !(run->pass->is_halted && *run->pass->is_halted);
 }
 
+static sluice_status read_rows(const imp_pass *pass, imp_piece *piece, sluice_error *err)
+{
+    if (pass->read)
+        return pass->read(pass->context, piece, err);
+    piece->scan.each = pass->each;
+    piece->scan.context = pass->context;
+    return imp_scan_run(&piece->scan, err);
+}
+
 /* The worker's next task gets the table as it was. */
 static sluice_status read_in_worker(const pass_run *run, imp_piece *piece, sluice_error *err)
 {
@@ -178,7 +187,7 @@ static sluice_status read_in_worker(const pass_run *run, imp_piece *piece, sluic
 
     if (is_read_by_caller(table))
         return imp_require_caller(job, err);
-    PF_TRY(run->pass->read(run->pass->context, piece, err));
+    PF_TRY(read_rows(run->pass, piece, err));
     if (table->as_text != before.as_text || (table->count != before.count && !run->pass->take))
         return imp_require_caller(job, err);
     const scan_end end = {table->row, table->stop, table->truncated};
@@ -200,7 +209,7 @@ static sluice_status read_piece(void *context, uint32_t index, sluice_error *err
         return SLUICE_OK;
     if (run->job->task)
         return read_in_worker(run, &piece, err);
-    PF_TRY(run->pass->read(run->pass->context, &piece, err));
+    PF_TRY(read_rows(run->pass, &piece, err));
     run->has_stopped[name.table] = piece.scan.table->stop;
     return SLUICE_OK;
 }

@@ -27,6 +27,8 @@ typedef struct imp_pass {
     const bool *is_halted; /* once the caller has set it, no further piece is read; may be NULL */
     imp_table *tables;     /* NULL: the job's */
     uint32_t table_count;
+    /* Instead of `read`, for a pass that only needs each well-formed row. */
+    sluice_status (*each)(void *context, imp_table *table, sluice_error *err);
 } imp_pass;
 
 /* Afterwards `row` and `truncated` of each table are as after one scan. */
