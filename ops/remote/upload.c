@@ -22,6 +22,8 @@ static sluice_status open_file(op_upload *upload, const co_load_input *given, sl
 {
     op_upload_file *file = &upload->files[upload->count];
     *file = (op_upload_file){.type = given->type, .path = imp_marked_path(&upload->job, given)};
+    if (!given->scratch)
+        file->path = imp_mark_pipe(&upload->job, file->path);
     if (upload->job.arena.failed)
         return pf_fail_memory(err);
     PF_TRY(given->scratch

@@ -75,6 +75,7 @@ static sluice_status make_rereadable(imp_job *job, op_part *part, co_load_input 
     pf_scratch **copy = &part->copies.items[part->copies.count - 1];
     PF_GOTO(status, done, pf_scratch_open(copy, err));
     input->scratch = *copy;
+    input->path = imp_mark_pipe(job, input->path);
     status = copy_pipe(job, file, *copy, err);
 done:
     pf_input_close(file);

@@ -1,7 +1,9 @@
 /*
- * Inputs on S3: listed and downloaded by the process that the user started, never by a host.
+ * Inputs that a host gets only as copies: files on S3, which the process that the user started lists and downloads, and pipes.
  */
 #include "ops/input/formats/job.h"
+#include "platform/files/path.h"
+#include "platform/files/user_tree.h"
 #include "platform/process/watch.h"
 
 static pf_s3_files *files_of(imp_job *job)
@@ -43,4 +45,32 @@ sluice_status imp_fetch_inputs(imp_job *job, sluice_error *err)
         if (needs_fetch(&inputs[i]))
             inputs[i].scratch = *copies++;
     return SLUICE_OK;
+}
+
+/* ---- pipes ---- */
+
+#define PIPE_MARK "///" /* ends the directory of a named pipe. The path still leads to it */
+
+static bool has_name_of_pipe(const char *path)
+{
+    return strcmp(pf_input_name_of(path), pf_input_name_of("-")) == 0 || strncmp(path, "/dev/", 5) == 0;
+}
+
+const char *imp_mark_pipe(imp_job *job, const char *path)
+{
+    const char *name = pf_path_name(path);
+
+    if (has_name_of_pipe(path) || !pf_path_exists(path) || pf_path_is_input(path, path))
+        return path;
+    if (name == path)
+        return imp_format(job, "." PIPE_MARK "%s", name);
+    return imp_format(job, "%.*s" PIPE_MARK "%s", (int)(name - path - 1), path, name);
+}
+
+bool imp_is_pipe(const co_load_input *input)
+{
+    if (!input->scratch && !pf_input_is_given(input->path))
+        return !pf_path_is_input(input->path, input->path);
+    const char *mark = strstr(input->path, PIPE_MARK);
+    return has_name_of_pipe(input->path) || (mark && mark + strlen(PIPE_MARK) == pf_path_name(input->path));
 }

@@ -210,6 +210,7 @@ struct imp_job {
     bool as_loaded;            /* a load without a plan: the inputs are named and read as by `load` */
     bool schema_only;          /* that, or --infer: the files are meant for a load without a plan */
     bool meets_links;          /* a load's inputs have columns of recorded links (import/link_inputs.c) */
+    bool adds_columns;         /* such a load has new columns for an open graph, so it evolves the schema */
     bool lists_directory;      /* a directory without a type has supplied some inputs */
     bool sampled;              /* the plan rests on the first rows of some table */
     bool binds_edges;          /* links and endpoints are found by unique values (bind/chosen_edges.c) */
@@ -315,6 +316,10 @@ void imp_streams_close(imp_job *job);
 sluice_status imp_expand(imp_job *job, const char *path, pf_path_fn *each, void *context, sluice_error *err);
 /* Gives each s3:// input in job->inputs its copy, unless it has one. */
 sluice_status imp_fetch_inputs(imp_job *job, sluice_error *err);
+/* A host gets only a copy of a pipe, so its path must tell what it was. This returns such a path for a named pipe, and any
+ * other as it is. */
+const char *imp_mark_pipe(imp_job *job, const char *path);
+bool imp_is_pipe(const co_load_input *input);
 
 /* ---- table.c, json.c ---- */
 
