@@ -415,7 +415,12 @@ sluice_status op_load_planned(imp_job *job, co_load_result *result, sluice_error
 
 sluice_status op_load_linked(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    return run_attempts(&(import_run){job, result, .kind = LINKED}, err);
+    job->adds_columns = job->base->open && !job->options.ignore_unknown && imp_has_new_columns(job);
+    if (!job->adds_columns)
+        return run_attempts(&(import_run){job, result, .kind = LINKED}, err);
+    PF_TRY(imp_digest_inputs(job, err));
+    PF_TRY(imp_find_provisional(job, err));
+    return plan_and_load(job, result, err);
 }
 
 /* ---- the operations ---- */

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import uuid
 from pathlib import Path
 from typing import Any
 
@@ -112,6 +113,15 @@ class Loads(Links):
         self.give("load", {"M=new.csv": "id,g\n2,b|c\n"})
         self.give("load", {"M=new.csv": "id,g\n1,d\n"}, "--mode upsert")
         self.assertEqual(self.query("MATCH (m)-->(g) RETURN m.id, g.id"), [(1, "d"), (2, "b"), (2, "c")])
+
+    def test_an_open_graph_gains_a_new_column(self) -> None:
+        self.begin("--open")
+        for mode, column, city in ("upsert", "a", 2), ("sync", "b", 3), ("overwrite", "c", 1):
+            files = {"Shop=a.csv": f"id,name,city,{column}\n1,Ann,{city},7\n2,Bo,1,8\n"}
+            words = f"--mode {mode} --op-id {uuid.uuid4()}"
+            self.assertEqual(self.give("load", files, words)["commit"], self.give("load", files, words)["commit"])
+            self.assertEqual(self.edges(), [(1, city), (2, 1)])
+            self.assertEqual(self.query(f"MATCH (s:Shop) RETURN s.{column}"), [(7,), (8,)])
 
     def test_an_unknown_column_gets_the_hint_of_any_load(self) -> None:
         self.begin()
@@ -345,6 +355,10 @@ class UniqueValues(Links):
         self.assertEqual(self.query("MATCH (:Pet)-[r:IN]->() RETURN count(r)"), [(1,)])
         self.give("load", {"Shop=new.jsonl": '{"id": 4, "name": "Di", "city": 2}'})
         self.assertEqual(self.edges(), [(1, 4), (3, 1), (4, 2)])
+
+    def test_the_temporary_label_of_the_export_leaves_no_trace(self) -> None:
+        for command in "count", "describe":
+            self.assertNotIn("export_", self.done(command, self.at).out)
 
     def test_a_link_is_remembered_or_refused(self) -> None:
         empty = {"Shop.csv": "id,name,city,next\n1,Ann,1,\n2,Bo,1,\n"}

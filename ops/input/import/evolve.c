@@ -13,7 +13,7 @@
 
 bool imp_evolves(const imp_job *job)
 {
-    return job->base && (imp_option(job, "evolve")->given || job->has_triples);
+    return job->base && (imp_option(job, "evolve")->given || job->has_triples || job->adds_columns);
 }
 
 bool imp_may_round(const imp_job *job)
