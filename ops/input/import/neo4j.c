@@ -3,6 +3,7 @@
  * Neo4j (docs/recipes/moving-in.md). The warning is only advice, and changes no decision of the import.
  */
 #include "ops/input/import/import.h"
+#include "ops/input/import/recall.h"
 #include "platform/files/path.h"
 #include "store/format/utf8.h"
 
@@ -76,16 +77,16 @@ static sluice_status check_apoc_export(const imp_job *job, const imp_table *tabl
     return status;
 }
 
-/* A load, a plan, an export of Sluice and --as-before each show that the way is already chosen. */
-static bool wants_advice(const imp_job *job)
+/* A load, a plan, an export of Sluice and an earlier import of the file each show that the way is already chosen. */
+static bool wants_advice(const imp_job *job, const imp_table *table)
 {
-    return !job->schema_only && !job->entries && !job->exported && !imp_option(job, "as-before")->given;
+    return !job->schema_only && !job->entries && !job->exported && !imp_recalled_reading(job, table);
 }
 
 void imp_warn_of_script(imp_job *job)
 {
-    for (uint32_t i = 0; i < job->table_count && wants_advice(job); i++)
-        if (is_script(job->tables[i].given.path)) {
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (wants_advice(job, &job->tables[i]) && is_script(job->tables[i].given.path)) {
             op_warn(job->call, OP_WARN_FILE_CONVERTED,
                     "warning: %s: import reads Cypher statements as rows of text; to run them, use " RESTORE,
                     job->tables[i].given.path);
@@ -97,8 +98,9 @@ sluice_status imp_warn_of_apoc_export(imp_job *job, sluice_error *err)
 {
     bool is_export = false;
 
-    for (uint32_t i = 0; i < job->table_count && !is_export && wants_advice(job); i++) {
-        PF_TRY(check_apoc_export(job, &job->tables[i], &is_export, err));
+    for (uint32_t i = 0; i < job->table_count && !is_export; i++) {
+        if (wants_advice(job, &job->tables[i]))
+            PF_TRY(check_apoc_export(job, &job->tables[i], &is_export, err));
         if (is_export)
             op_warn(job->call, OP_WARN_FILE_CONVERTED,
                     "warning: %s: this looks like APOC's export from Neo4j, which lacks constraints, indexes and the "
