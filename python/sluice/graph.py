@@ -376,11 +376,8 @@ class Graph:
             return snapshot.schema()
 
     def count(self, type: str, *, branch: str | None = None, at: Place | None = None) -> int:
-        """The number of rows of a type. Warns if the label with its name has other nodes."""
+        """The number of rows of a type or label."""
         with self.snapshot(branch, at) as snapshot:
-            nodes = snapshot.schema().get("nodes", {}).values()
-            if any("labels" in node or "_labels" in node.get("properties", ()) for node in nodes):
-                return int(snapshot._run_apart("count", {"type": type}).warn().document[type])
             return snapshot.count(type)
 
     def get(self, type: str, key: Any, *, typed: bool = False, branch: str | None = None,
