@@ -39,7 +39,7 @@ static sluice_status write_bytes(bind_file *file, const void *bytes, size_t leng
     return wk_spool_append(&file->file, bytes, length, err);
 }
 
-sluice_status bind_file_flush(bind_file *file, sluice_error *err)
+static sluice_status bind_file_flush(bind_file *file, sluice_error *err)
 {
     PF_TRY(write_bytes(file, file->pending.data, file->pending.length, err));
     file->pending.length = 0;

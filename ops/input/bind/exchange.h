@@ -29,7 +29,6 @@ typedef struct bind_file { /* written piece by piece; it exists only if it has b
 /* Names the files of a binding. All start with the same prefix for its number. */
 void bind_file_name(uint32_t binding, const char *kind, uint32_t task, char ret_name[WK_SPOOL_NAME]);
 void bind_file_begin(bind_file *file, const wk_spool *spool, uint32_t binding, const char *kind, uint32_t task);
-sluice_status bind_file_flush(bind_file *file, sluice_error *err);
 sluice_status bind_file_put(bind_file *file, const void *bytes, size_t length, sluice_error *err);
 static inline uint64_t bind_file_length(const bind_file *file)
 {

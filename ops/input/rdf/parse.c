@@ -106,7 +106,8 @@ static sluice_status use_term(parser *p, rdf_role role, wk_name iri, const char 
                                    qualifier.length ? qualifier.text : "", '\0');
 }
 
-sluice_status rdf_add_term(rdf_import *import, rdf_term term, sluice_error *err)
+/* A term that is there already only gains triples. */
+static sluice_status rdf_add_term(rdf_import *import, rdf_term term, sluice_error *err)
 {
     const size_t at = pf_number_map_find(&import->by_hash, term.hash);
 

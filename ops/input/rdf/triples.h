@@ -219,7 +219,6 @@ const imp_table *rdf_locate(const rdf_import *import, uint64_t position, uint64_
 bool rdf_is_node_type(const st_type_def *type); /* can it hold resources? NULL allowed */
 sluice_status rdf_parse(rdf_import *import, sluice_error *err);
 uint64_t rdf_hash_term(rdf_role role, wk_name iri, wk_name qualifier); /* a language or datatype, without its mark */
-sluice_status rdf_add_term(rdf_import *import, rdf_term term, sluice_error *err); /* or adds to its triples */
 wk_name rdf_iri_of(const rdf_term *term);
 const char *rdf_qualifier_of(const rdf_term *term); /* with its mark, or "" */
 bool rdf_has_plain_name(const rdf_term *term);      /* only the end of its IRI */
