@@ -20,6 +20,7 @@
 #include "adapters/load/load_redo.h"
 #include "adapters/load/load_respelled.h"
 #include "adapters/load/load_review.h"
+#include "adapters/load/load_supplied.h"
 #include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
@@ -204,12 +205,14 @@ static sluice_status annotate(load_job *job, co_write *write, sluice_error *err)
     const st_view *base = st_snapshot_view(write->base);
     st_schema *evolved = NULL;
 
-    if (!options->annotate || options->dry_run)
+    if (options->dry_run)
         return SLUICE_OK;
     if (st_delta_changes_schema(&write->delta))
         PF_TRY(st_graph_fetch_new_schema(write->graph, &write->delta.new_schema, &evolved, err));
-    const sluice_status status =
-        options->annotate(options->annotate_context, base, evolved ? evolved : base->schema, &write->delta, err);
+    const st_schema *schema = evolved ? evolved : base->schema;
+    sluice_status status = load_supplied_note(job, schema, write, err);
+    if (status == SLUICE_OK && options->annotate)
+        status = options->annotate(options->annotate_context, base, schema, &write->delta, err);
     st_schema_free(evolved);
     return status == SLUICE_OK && st_delta_changes_notes(&write->delta) ? ad_gate_branch(write, err) : status;
 }
@@ -218,12 +221,14 @@ static sluice_status annotate(load_job *job, co_write *write, sluice_error *err)
 static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
 {
     load_job *job = context;
-    const co_load_reads *reads = load_given(job)->spec->options->reads;
+    const co_load_options *request = load_given(job)->spec->options;
+    const co_load_reads *const reads[] = {request->reads, request->coverage};
 
     job->older = write->delta.schema_identity;
     job->respelled[0] = '\0';
-    if (reads)
-        PF_TRY(reads->check(reads->context, write->graph, write->base, err));
+    for (size_t i = 0; i < sizeof reads / sizeof *reads; i++)
+        if (reads[i])
+            PF_TRY(reads[i]->check(reads[i]->context, write->graph, write->base, err));
     if (job->given)
         PF_TRY(renew_binding(job, write, err));
     if (load_is_idle(job))
@@ -233,8 +238,9 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
         PF_TRY(job->given->spec->options->binder->check_limits(job, write->base, err));
     PF_TRY((job->wide ? plan_wide_rows : plan_staged_rows)(job, write, err));
     PF_TRY(annotate(job, write, err));
-    if (reads)
-        PF_TRY(reads->declare(reads->context, st_snapshot_view(write->base)->schema, &write->reads, err));
+    for (size_t i = 0; i < sizeof reads / sizeof *reads; i++)
+        if (reads[i])
+            PF_TRY(reads[i]->declare(reads[i]->context, st_snapshot_view(write->base)->schema, &write->reads, err));
     if (job->given)
         PF_TRY(job->given->spec->options->binder->add_reads(job, &write->reads, err));
     PF_TRY(load_review_plan(job, err));

@@ -24,11 +24,14 @@ typedef enum co_load_mode { CO_LOAD_MODES(CO_LOAD_ENUM) } co_load_mode;
 #define CO_LOAD_CHOICE(identifier, name, ...) "|" name
 #define CO_LOAD_CHOICES                       (&CO_LOAD_MODES(CO_LOAD_CHOICE)[1]) /* "insert|upsert|..." */
 
-typedef struct
-    co_load_supplied { /* the properties and labels that earlier versions of an input gave (worker/load/keep.h) */
+enum { CO_LOAD_FROM_STREAM = 1, CO_LOAD_FROM_PARTS }; /* the origins of inputs that have no name */
+
+/* The properties and labels that earlier versions of an input gave (worker/load/keep.h). */
+typedef struct co_load_supplied {
     bool is_known;
     const char *const *names;
     size_t count;
+    uint64_t origin; /* under which the loader keeps a list of its own (load_supplied.h); 0: it keeps none */
 } co_load_supplied;
 
 typedef struct co_load_input {
@@ -53,7 +56,7 @@ typedef struct co_load_input {
     bool is_sparse;       /* each record names its own properties, although the loader gets them in another format */
     bool has_guessed_key; /* nobody has stated that the endpoints alone identify its edges */
     bool may_be_empty;    /* it stands for rows that a file no longer has (load_limit.h) */
-    bool only_adds;       /* a sync covers no stored row of its type */
+    bool only_adds;       /* a sync or an overwrite covers no stored row of its type */
     bool is_derived;      /* its rows follow a column, whose loss is reported instead of theirs */
 } co_load_input;
 
@@ -145,6 +148,7 @@ typedef struct co_load_options {
     const co_load_moved *moved;
     uint32_t moved_count;
     const co_load_reads *reads;    /* NULL: the inputs do not depend on the graph */
+    const co_load_reads *coverage; /* NULL: nor does the choice of their types */
     co_load_annotate_fn *annotate; /* NULL: the notes stay */
     void *annotate_context;
     co_load_review review;

@@ -101,6 +101,7 @@ typedef struct load_outcome { /* of one input */
     uint32_t plan, first_item, items; /* where the messages of the items that start with it are */
     uint64_t line;                    /* of an input without any row: its first rejected one */
     char text[WK_FAULT_TEXT];
+    bool repeats; /* likewise: some row is valid, but conflicts with another, as in a repeated load */
 } load_outcome;
 sluice_status load_outcome_put(const load_spec *spec, const wk_spool *spool, const pf_id *commit,
                                const load_outcome *inputs, sluice_error *err);

@@ -218,7 +218,8 @@ sluice_status load_names_probes(load_job *job, sluice_error *err);
 
 /* load_payload.c: the columns of the inputs under a schema */
 extern const co_input load_payload_input;
-bool load_is_named(const load_job *job, const st_type_def *type); /* by an input */
+bool load_is_named(const load_job *job, const st_type_def *type);  /* by an input */
+bool load_only_adds(const load_job *job, const st_type_def *type); /* see co_load_input */
 /* May the records of the input differ in the properties that they give? */
 bool load_is_sparse(const load_job *job, uint32_t input);
 /* Appends the ids of the named types' vector columns that nobody has declared, and that have no value (worker/ingest/rounding.h). */

@@ -175,9 +175,11 @@ static sluice_status sum_by_file(const load_spec *spec, load_outcome *inputs, sl
             continue;
         }
         const uint64_t rows = inputs[at].rows + inputs[i].rows, rejected = inputs[at].rejected + inputs[i].rejected;
+        const bool repeats = inputs[at].repeats || inputs[i].repeats;
         if (inputs[i].rejected > 0 && (inputs[at].rejected == 0 || inputs[i].line < inputs[at].line))
             inputs[at] = inputs[i];
         inputs[at].rows = rows;
+        inputs[at].repeats = repeats;
         inputs[at].rejected = rejected;
         inputs[i].rejected = 0;
     }
@@ -219,7 +221,7 @@ static sluice_status note_bare(const load_spec *spec, load_outcome *inputs, co_l
     PF_TRY(PF_NEW(result->bare, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {
         const load_outcome *input = &inputs[i];
-        if (input->rows > 0 || input->rejected == 0)
+        if (input->rows > 0 || input->rejected == 0 || input->repeats)
             continue;
         struct co_load_bare *bare = &result->bare[result->bare_count++];
         bare->rejected = input->rejected;

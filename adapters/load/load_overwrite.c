@@ -11,13 +11,18 @@
 #include "adapters/load/load_limit.h"
 #include "adapters/load/load_mode.h"
 
+static bool is_replaced(const load_job *job, const st_type_def *type)
+{
+    return load_is_named(job, type) && !load_only_adds(job, type);
+}
+
 static sluice_status add_stranded(load_job *job, const st_type_def *edge, st_run_use use, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
     const st_type_def *node = &schema->types[use == ST_RUN_FROM ? edge->from : edge->to];
     wk_probe probe;
 
-    if (!load_is_named(job, node))
+    if (!is_replaced(job, node))
         return SLUICE_OK;
     PF_TRY(wk_probe_make_stranded(edge, node, use, job->plan.base, &probe, err));
     if (probe.entries == 0)
@@ -32,12 +37,12 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
     PF_TRY(load_probes_of(job, &job->catalogue, err));
     for (uint32_t i = 0; i < job->plan.probe_count; i++) {
         wk_probe *probe = &job->plan.probes[i];
-        probe->alone = load_is_named(job, probe->type);
-        probe->node_alone = probe->node && load_is_named(job, probe->node);
+        probe->alone = is_replaced(job, probe->type);
+        probe->node_alone = probe->node && is_replaced(job, probe->node);
     }
     for (uint32_t i = 0; i < schema->type_count; i++) {
         const st_type_def *type = &schema->types[i];
-        if (!type->edge || load_is_named(job, type))
+        if (!type->edge || is_replaced(job, type))
             continue;
         PF_TRY(add_stranded(job, type, ST_RUN_FROM, err));
         PF_TRY(add_stranded(job, type, ST_RUN_TO, err));
@@ -66,11 +71,12 @@ static sluice_status check_limit(load_job *job, co_write *write, sluice_error *e
     (void)write;
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         uint64_t stored = 0;
-        PF_TRY(st_snapshot_count(job->plan.base, job->files[i].columns.type, &stored, err));
+        if (is_replaced(job, job->files[i].columns.type))
+            PF_TRY(st_snapshot_count(job->plan.base, job->files[i].columns.type, &stored, err));
         PF_TRY(load_limit_check_empty(job, i, stored, err));
     }
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
-        if (!options->max_deleted.text || !load_is_named(job, type))
+        if (!options->max_deleted.text || !is_replaced(job, type))
             continue;
         PF_TRY(count_loss(job, type, &loss, err));
         PF_TRY(load_limit_check_share(options, loss, err));
@@ -81,7 +87,9 @@ static sluice_status check_limit(load_job *job, co_write *write, sluice_error *e
 
 static sluice_status declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
-    return load_is_named(job, type) ? load_declare_replace(job, type, write, err) : SLUICE_OK;
+    if (is_replaced(job, type))
+        return load_declare_replace(job, type, write, err);
+    return load_only_adds(job, type) ? load_declare_insert(job, type, write, err) : SLUICE_OK;
 }
 
 const load_mode load_overwrite = {

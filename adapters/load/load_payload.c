@@ -24,6 +24,14 @@ bool load_is_named(const load_job *job, const st_type_def *type)
     return false;
 }
 
+bool load_only_adds(const load_job *job, const st_type_def *type)
+{
+    for (uint32_t i = 0; i < job->spec->input_count && !load_commits_parts(job); i++)
+        if (job->spec->options->inputs[i].only_adds && job->files[i].columns.type->table == type->table)
+            return true;
+    return false;
+}
+
 bool load_is_sparse(const load_job *job, uint32_t input)
 {
     const load_input *own = &job->spec->inputs[input];

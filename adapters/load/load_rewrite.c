@@ -59,7 +59,7 @@ static bool is_replaced(const void *context, const st_snapshot *base, const st_t
 {
     const load_job *job = context;
 
-    return job->spec->options->mode == CO_LOAD_OVERWRITE && load_is_named(job, type) &&
+    return job->spec->options->mode == CO_LOAD_OVERWRITE && load_is_named(job, type) && !load_only_adds(job, type) &&
            st_view_table(st_snapshot_view(base), type->table)->rows > 0;
 }
 

@@ -51,6 +51,7 @@ typedef struct load_wide_diff {
     PF_ARRAY(mut_typed) records, deletes; /* in the end, the first has all */
     uint64_t *rows;                       /* of a dry run, per input, at the first of each type */
     wk_keep_list listed;                  /* of a sync */
+    st_notes notes;                       /* of its base */
     load_emptied_lines emptied;
     bool detaches;
     pf_arena arena;

@@ -161,7 +161,7 @@ static sluice_status delete_unseen(comparison *c, const load_wide_type *table, s
 
 static sluice_status begin_sync(comparison *c, sluice_error *err)
 {
-    PF_TRY(load_sync_open_keep(c->job, &c->diff->listed, c->type, &c->diff->arena, &c->keep, err));
+    PF_TRY(load_sync_open_keep(c->job, &c->diff->listed, &c->diff->notes, c->type, &c->diff->arena, &c->keep, err));
     c->keep.knows_supplied = false; /* so a value that a sparse record lacks is noted */
     c->upsert.keep = &c->keep;
     c->covered = load_scoped_rows(&c->job->scoped, c->type->table);
@@ -226,6 +226,7 @@ static sluice_status open_keep(load_job *job, co_write *write, load_wide_diff *d
 
     diff->emptied = (load_emptied_lines){options, .schema = schema};
     PF_TRY(wk_keep_list_open(schema, options->keep, options->keep_count, &diff->listed, err));
+    PF_TRY(st_notes_read(st_snapshot_view(write->base), NULL, &diff->notes, err));
     PF_TRY(PF_ARENA_NEW(&diff->arena, types, wide->types.count, err));
     for (size_t i = 0; i < wide->types.count; i++)
         types[i].type = st_schema_find_table(schema, wide->types.items[i].table);
@@ -255,6 +256,7 @@ void load_wide_diff_free(load_wide_diff *diff)
     free(diff->records.items);
     free(diff->deletes.items);
     wk_keep_list_close(&diff->listed);
+    st_notes_free(&diff->notes);
     load_emptied_free(&diff->emptied);
     pf_arena_free(&diff->arena);
 }

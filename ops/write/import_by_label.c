@@ -49,6 +49,12 @@ bool imp_names_label(const imp_job *job)
     return false;
 }
 
+static sluice_status load_tables(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
+{
+    PF_TRY(bind_guard_names(job, err));
+    return by_type(job, result, err);
+}
+
 static sluice_status bind_and_load(imp_job *job, bind_need need, imp_load_fn *by_type, co_load_result *result,
                                    sluice_error *err)
 {
@@ -58,7 +64,7 @@ static sluice_status bind_and_load(imp_job *job, bind_need need, imp_load_fn *by
     if (!result->declined)
         return SLUICE_OK;
     imp_forget_failure(job, result, err);
-    return by_type(job, result, err);
+    return load_tables(job, by_type, result, err);
 }
 
 static sluice_status load_as_needed(imp_job *job, bind_need need, imp_load_fn *by_type, co_load_result *result,
@@ -77,7 +83,7 @@ static sluice_status load_as_needed(imp_job *job, bind_need need, imp_load_fn *b
         PF_TRY(imp_open_for_loader(job, err));
     PF_TRY(imp_adopt_partitions(job, need == BIND_ALWAYS, err));
     if (need == BIND_NEVER)
-        return by_type(job, result, err);
+        return load_tables(job, by_type, result, err);
     const sluice_status status = bind_and_load(job, need, by_type, result, err);
     /* The first attempt may have committed meanwhile, also through the recovery that this one has run. Its receipt may
      * have either digest. */

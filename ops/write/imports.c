@@ -1,6 +1,7 @@
 /*
  * imports show, imports forget: what a branch remembers of its imports (ops/input/import/record.h).
  */
+#include "adapters/load/load_supplied.h"
 #include "adapters/notes/notes.h"
 #include "ops/input/import/record.h"
 
@@ -115,7 +116,8 @@ static sluice_status forget_link(const imp_record *record, const char *name, st_
     return SLUICE_OK;
 }
 
-static sluice_status forget_name(const imp_record *record, const char *name, st_delta *delta, sluice_error *err)
+static sluice_status forget_name(const imp_record *record, const st_notes *notes, const char *name, st_delta *delta,
+                                 sluice_error *err)
 {
     const size_t before = delta->trailer.length;
     st_note note;
@@ -129,6 +131,10 @@ static sluice_status forget_name(const imp_record *record, const char *name, st_
         note.text = "";
         PF_TRY(st_notes_put(delta, &note, err));
     }
+    const st_type_def *type = st_schema_find(record->schema, name);
+    for (const st_note *own = notes->items; type && own < notes->items + notes->count; own++)
+        if (co_load_is_columns_note(own, type->table))
+            PF_TRY(st_notes_put(delta, &(st_note){own->table, 0, own->key, ""}, err));
     PF_TRY(forget_link(record, name, delta, err));
     if (delta->trailer.length > before)
         return SLUICE_OK;
@@ -143,10 +149,14 @@ static sluice_status forget(void *context, const st_view *base, st_delta *delta,
     const op_value *names = op_arg(context, "names");
     pf_arena arena = {0};
     imp_record record = {.schema = base->schema, .arena = &arena};
-    sluice_status status = imp_record_read(base, &record, err);
+    st_notes notes;
+    sluice_status status = st_notes_read(base, NULL, &notes, err);
 
+    if (status == SLUICE_OK)
+        status = imp_record_read(base, &record, err);
     for (uint64_t i = 0; i < names->number && status == SLUICE_OK; i++)
-        status = forget_name(&record, names->items[i], delta, err);
+        status = forget_name(&record, &notes, names->items[i], delta, err);
+    st_notes_free(&notes);
     pf_arena_free(&arena);
     return status;
 }

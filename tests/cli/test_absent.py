@@ -2,6 +2,8 @@
 """A write changes only what its input mentions: syncs, upserts, deletes and repeated imports."""
 
 import json
+import os
+import signal
 
 from support.program import ProgramTest, Result, main
 
@@ -136,6 +138,76 @@ class Syncs(Base):
         self.assertEqual(self.ask("MATCH (n) RETURN n.id, n.rank"), expected)
         self.assertEqual(self.ask("MATCH (a)-->(b) RETURN a.id, b.id"), ["Chad,Oman", "Fiji,Chad"])
         self.clean()
+
+    def test_endpoints_delete_no_node(self) -> None:
+        self.imports(self.put("E.csv", "from,to", "a,b", "b,c"), "--open")
+        self.ask("CREATE (:Node {id: 'own'})")
+        nodes = ["a", "b", "c", "own"]
+        for new, mode in ("d", "sync"), ("e", "overwrite"), ("f", "sync --where from=a"), ("f", "sync"):
+            self.imports(self.put("E.csv", "from,to", f"a,{new}"), "--mode", *mode.split())
+            nodes = sorted({*nodes, new})
+            self.assertEqual(self.ask("MATCH (n) RETURN n.id"), nodes)
+            self.assertEqual(self.ask("MATCH (a)-->(b) RETURN a.id, b.id"), [f"a,{new}"])
+        self.clean()
+
+    def test_an_edge_list_is_read_whole_only_for_a_new_endpoint(self) -> None:
+        rows = [f"{i % 50},{i % 70},{i}" for i in range(12_000)]
+        self.imports(self.put("E.csv", "from,to,w", *rows))
+        self.assertNotIn("reading all rows", self.sync(self.put("E.csv", "from,to,w", *rows, "1,2,-1")).err)
+        self.sync(self.put("E.csv", "from,to,w", *rows, "1,99,-2"))
+        self.assertEqual(self.ask("MATCH (a)-[e]->(b) WHERE e.w < 0 RETURN a.id, b.id, e.w"), ["1,99,-2"])
+
+    def test_a_load_notices_the_vanished_column_of_a_file_that_no_import_has_read(self) -> None:
+        declared = {"key": "id", "properties": {"id": "int64", "a": "string?", "b": "string?"}}
+        self.init({"open": True, "nodes": {"T": declared}})
+        self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
+        for label, name in ("T", "T"), ("L", ":L"):
+            self.load(f"{name}=" + self.put("dump-2026-03-01.csv", "id,a,b", "1,x,y"))
+            self.ask(f"MATCH (n:{label}) SET n.own = 1")
+            self.load(f"{name}=" + self.put("dump-2026-03-02.csv", "id,a,b", "1,x,z"), "--mode", "sync")
+            words = [f"{name}=" + self.put("dump-2026-03-03.csv", "id,a", "1,w"), "--mode", "sync"]
+            for command in "load", "import":
+                self.assertRegex(self.refusal(command, *words), rf"lacks {label}\.b,")
+            self.load(f"{name}=" + self.put("other.csv", "id", "1"), "--mode", "sync")
+            self.load(*words, "--keep", "b")
+            self.load(*words)
+            self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.a, n.b, n.own"), ["w,z,1"])
+        self.put("dump.csv", "id", "1")
+        self.assertIn("T.a", self.refusal("load", "T=dump.csv", "--mode", "sync"))
+        self.done("imports", "forget", "G", "T")
+        self.load("T=dump.csv", "--mode", "sync")
+        self.clean()
+
+    def test_a_sync_of_large_json_learns_what_it_supplies(self) -> None:
+        self.init({"nodes": {"D": {"key": "id", "properties": {"id": "int64", "late": "int64?", "own": "int64?"}}}})
+        rows = [{"id": i} for i in range(10_100)]
+        self.sync(self.put("D.jsonl", *rows, {"id": -1, "late": 1}))
+        self.ask("MATCH (d:D {id: -1}) SET d.own = 7")
+        self.sync(self.put("D.jsonl", *rows, {"id": -1, "late": 2}))
+        self.assertEqual(self.ask("MATCH (d:D {id: -1}) RETURN d.late, d.own"), ["2,7"])
+        self.assertIn("D.late", self.refusal("import", self.put("D.jsonl", *rows, {"id": -1}), "--mode", "sync"))
+
+    def test_a_set_of_labels_covers_its_table_beside_a_bare_name(self) -> None:
+        self.done("init", "G", "--open")
+        self.ask("CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+        self.ask("CREATE (:P {id: 1}), (:P:S {id: 2}), (:P:S {id: 3})")
+        self.load("P=" + self.put("p.csv", "id", "1"), ":P:S=" + self.put("s.csv", "id", "2"), "--mode", "sync")
+        self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p:S"), ["1,false", "2,true"])
+
+    def test_a_sync_spares_a_node_that_loses_its_label_meanwhile(self) -> None:
+        self.environment["SLUICE_CHECK_READS"] = "1"
+        self.import_shops("Shop.csv", "id,city", "1,Oslo", "2,Rome")
+        self.sync("Shop.csv")
+        self.put("Shop.csv", "id,city", "1,Bonn")
+        pause = {"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"}
+        sync = self.start("import", "G", "Shop.csv", "--mode", "sync", env=pause)
+        self.addCleanup(sync.kill)
+        stopped = self.stopped_process(sync)
+        self.assertEqual(self.finish(self.start("query", "G", "MATCH (s:Shop {id: 2}) REMOVE s:Shop")).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertIn("have lost that label", self.finish(sync).err)
+        self.sync("Shop.csv")
+        self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.id, s.city"), ["1,Bonn", "2,Rome"])
 
     def test_a_file_of_a_new_name_follows_the_dump_and_no_other_file(self) -> None:
         self.imports(self.put("Shop.csv", "id,city,staff", "1,Oslo,3", "2,,"))
@@ -311,6 +383,14 @@ class Repeats(Base):
         self.imports(self.put("KNOWS-2.csv", "from,to,since", *(f"p{i},p{i + 1},{-i}" for i in range(100))))
         self.imports("KNOWS.csv", "--mode", "insert")
         self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), ["300"])
+
+    def test_a_skipping_import_accepts_a_file_whose_rows_are_stored(self) -> None:
+        self.imports(self.put("P.csv", "id,n", "1,5", "2,6"), "--open")
+        self.put("P.csv", "id,n", "3", "1,5", "2,6")
+        for name in "P.csv", ":P=P.csv":
+            self.imports(name, "--on-error", "skip")
+        self.assertEqual(self.ask("MATCH (p) RETURN p.id"), ["1", "2"])
+        self.assertIn("file-empty", self.refusal("load", "P=" + self.put("P.csv", "id,n", "3"), "--on-error", "skip"))
 
     def test_nor_nodes_without_a_key(self) -> None:
         self.put("Event.csv", "name,size", "a,1", "a,1", "b,2", "b,")

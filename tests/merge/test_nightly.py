@@ -35,14 +35,14 @@ class Case(ProgramTest):
 
 
 class Imports(Case):
-    def test_nodes_from_endpoints_follow_the_edges(self):
+    def test_endpoints_only_add_nodes(self):
         for mode in "sync", "overwrite":
             self.imports(*SYNC, "--create-nodes", E="from,to\na,b\nb,c\nc,d\n")
             self.imports("--mode", mode, "--create-nodes", E="from,to\na,b\n")
-            self.assertEqual(self.rows("Node", "id"), [("a",), ("b",)])
+            self.assertEqual(self.rows("Node", "id"), [("a",), ("b",), ("c",), ("d",)])
         self.assertIn("hint: --create-nodes", self.imports(*SYNC, "--no-as-before", status=4, E="from,to\na,z\n"))
         self.imports(*SYNC, E="from,to\na,b\na,z\n")
-        self.assertEqual(self.rows("Node", "id"), [("a",), ("b",), ("z",)])
+        self.assertEqual(self.rows("Node", "id"), [("a",), ("b",), ("c",), ("d",), ("z",)])
 
     def test_nodes_that_other_edges_join_stay(self):
         self.imports(E="from,to\na,b\n", F="from,to\nc,d\n")

@@ -253,11 +253,11 @@ class Imports(Case):
     def test_a_sync_keeps_the_nodes_that_it_makes_from_endpoints(self) -> None:
         self.run_import(None, "from,to\n1,2\n2,3\n", mode="sync")
         done = self.run_import(None, "from,to\n1,2\n2,4\n", mode="sync", create_nodes=True)
-        self.assertEqual((done["inserted"], done["deleted"], self.stored("Node")), (2, 2, [(1,), (2,), (4,)]))
+        self.assertEqual((done["inserted"], done["deleted"], self.stored("Node")), (2, 1, [(1,), (2,), (3,), (4,)]))
         with sluice.Graph.open(self.path("G")) as graph:
             graph.add_property("Node", "name", "string")
         self.run_import(None, "from,to\n1,5\n", mode="sync", create_nodes=True)
-        self.assertEqual(self.stored("Node"), [(1, None), (2, None), (4, None), (5, None)])
+        self.assertEqual(self.stored("Node"), [(i, None) for i in range(1, 6)])
 
     def test_an_export_evolves_its_copy(self) -> None:
         graph = self.make(name="source")

@@ -226,7 +226,7 @@ class Links(ProgramTest):
         self.assertEqual(self.again(files, "works.cites=works", create_nodes=True, mode="sync", evolve=True),
                          "a b, a x, b x")
 
-    def test_a_type_is_made_of_the_references_and_follows_them(self):
+    def test_a_type_is_made_of_the_references_and_gains_new_ones(self):
         films = {"films.csv": "id,genres,year\n1,Crime|Drama,1999.0\n2,Drama,\n"}
         self.assertIn("no node type Genre", self.refusal(self.imported, films, "films.genres=Genre"))
         self.assertIn("may be a list", self.refusal(self.imported, films, "films.genres=Genre", create_nodes=True))
@@ -238,7 +238,7 @@ class Links(ProgramTest):
         for genres, left in ("Drama|War", ["Drama", "War"]), ("Drama", ["Drama"]):
             self.again({"films.csv": f"id,genres,year\n1,{genres},1999.0\n2,Drama,\n"}, link, create_nodes=True,
                        mode="sync")
-            self.assertEqual(self.query("MATCH (g:Genre) RETURN g.name"), left)
+            self.assertEqual(self.query("MATCH (g:Genre) RETURN g.name"), ["Crime", "Drama", "War"])
             self.assertEqual(self.query(named), [f"1 {genre}" for genre in left] + ["2 Drama"])
 
     def test_links_share_a_name(self):

@@ -54,14 +54,6 @@ static sluice_status list_tallied(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-static bool only_gains_rows(const load_job *job, const st_type_def *type)
-{
-    for (uint32_t i = 0; i < job->spec->input_count && !load_commits_parts(job); i++)
-        if (job->files[i].columns.type == type && job->spec->options->inputs[i].only_adds)
-            return true;
-    return false;
-}
-
 static sluice_status open_types(load_job *job, sluice_error *err)
 {
     load_sync_state *state = job->plan.state;
@@ -69,6 +61,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
 
     PF_TRY(PF_NEW(state->types, schema->type_count, err));
     PF_TRY(wk_keep_list_open(schema, job->spec->options->keep, job->spec->options->keep_count, &state->listed, err));
+    PF_TRY(st_notes_read(st_snapshot_view(job->plan.stored), NULL, &state->notes, err));
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
         load_sync_type *sync = load_sync_of(job, type);
         PF_TRY(st_row_set_new(&sync->vanished, err));
@@ -76,9 +69,9 @@ static sluice_status open_types(load_job *job, sluice_error *err)
         sync->first_slice = state->slices;
         if (!load_is_named(job, type))
             continue;
-        if (job->spec->options->where)
+        if (job->spec->options->where && !load_only_adds(job, type))
             PF_TRY(load_sync_open_filter(job, type, sync, err));
-        PF_TRY(load_sync_open_keep(job, &state->listed, type, &job->plan.arena, &sync->keep, err));
+        PF_TRY(load_sync_open_keep(job, &state->listed, &state->notes, type, &job->plan.arena, &sync->keep, err));
         sync->diff = (wk_diff){.spool = &job->runner.spool,
                                .type = type,
                                .catalogue = &job->catalogue,
@@ -88,7 +81,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
                                .plan = job->plan.number,
                                .seed = pf_xxh64_of(&job->plan.commit, sizeof job->plan.commit),
                                .slice_rows = load_slice_rows()};
-        if (only_gains_rows(job, type)) {
+        if (load_only_adds(job, type)) {
             PF_TRY(st_row_set_new(&sync->nothing, err));
             sync->diff.covered = sync->nothing;
         }
@@ -477,6 +470,7 @@ static void drop(load_job *job)
     free(state->types);
     free(state->tallied.items);
     wk_keep_list_close(&state->listed);
+    st_notes_free(&state->notes);
     load_upsert_drop(job);
     *state = (load_sync_state){0};
 }

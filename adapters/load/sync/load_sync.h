@@ -5,6 +5,7 @@
 #define ADAPTERS_LOAD_SYNC_LOAD_SYNC_H
 
 #include "adapters/load/load_upsert.h"
+#include "store/state/notes.h"
 #include "worker/load/absent.h"
 #include "worker/load/diff.h"
 #include <stdio.h>
@@ -28,6 +29,7 @@ typedef struct load_sync_state {
     load_upsert_state upsert;
     load_sync_type *types; /* per type of the schema */
     wk_keep_list listed;
+    st_notes notes;             /* of the base */
     PF_ARRAY(uint32_t) tallied; /* per task of the phase `members`: its staged item */
     unsigned known;             /* how many of the steps in load_sync.c this process has taken */
     uint32_t slices, joins;
@@ -96,8 +98,8 @@ sluice_status load_sync_check_filter(load_job *job, sluice_error *err);
 /* ---- load_sync_keep.c ---- */
 
 /* The rule for a type, but for its member `any`. The arena gets its names. */
-sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_type_def *type,
-                                  pf_arena *arena, wk_keep *ret_keep, sluice_error *err);
+sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_notes *notes,
+                                  const st_type_def *type, pf_arena *arena, wk_keep *ret_keep, sluice_error *err);
 /* Sets diff.given and diff.kept, once `members` is complete. */
 sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err);
 typedef enum load_lacking { LOAD_ALL_RECORDS, LOAD_SOME_RECORD } load_lacking;

@@ -188,6 +188,8 @@ static sluice_status read_covered(const load_sync_type *sync, co_write *write, s
     const st_type_def *type = sync->diff.type;
 
     PF_TRY(ad_gate_table(write, type->table, false, err));
+    if (sync->nothing)
+        return SLUICE_OK;
     if (!wk_type_has_key(type))
         return ad_commit_read_table(write, CO_READ_WHOLE_TABLE, type->table, err);
     return sync->filter ? read_filtered(sync, write, err) : read_all_rows(type, 0, write, err);

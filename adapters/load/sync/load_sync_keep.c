@@ -5,41 +5,37 @@
  * absent values tell which columns no record gives. The phase `members` (load_sync.c) tells it for the members of `_extra`.
  */
 #include "adapters/load/load_carried.h"
+#include "adapters/load/load_supplied.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/arrow/bits.h"
 #include "store/labels/extra_scan.h"
 #include "store/schema/property_rules.h"
 
-typedef PF_ARRAY(const char *) name_list;
-
-static sluice_status add_supplied(const co_load_supplied *supplied, pf_arena *arena, name_list *names,
-                                  sluice_error *err)
+/* The commit of a load in parts has no record of imports, but only the loader's notes. */
+sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_notes *notes,
+                                  const st_type_def *type, pf_arena *arena, wk_keep *ret_keep, sluice_error *err)
 {
-    PF_TRY(PF_ARENA_RESERVE(arena, names, supplied->count, err));
-    for (size_t i = 0; i < supplied->count; i++)
-        names->items[names->count++] = supplied->names[i];
-    return SLUICE_OK;
-}
-
-/* The commit of a distributed load knows no earlier versions. */
-sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_type_def *type,
-                                  pf_arena *arena, wk_keep *ret_keep, sluice_error *err)
-{
+    static const co_load_supplied unknown;
     const load_spec *spec = job->spec;
-    const char *const *previous = NULL;
-    name_list names = {0};
+    const co_load_supplied *previous = NULL;
+    load_name_list names = {0};
+    bool is_noted = false;
 
     *ret_keep = (wk_keep){listed, spec->options->overwrites, .knows_supplied = true};
     for (uint32_t i = 0; i < spec->input_count; i++) {
-        static const co_load_supplied unknown;
         const co_load_supplied *supplied = load_commits_parts(job) ? &unknown : &spec->options->inputs[i].supplied;
         if (strcmp(spec->inputs[i].type, type->name) != 0)
             continue;
+        /* The parts of one file have the same lists. */
+        if (!previous || supplied->names != previous->names || supplied->origin != previous->origin) {
+            PF_TRY(PF_ARENA_RESERVE(arena, &names, supplied->count, err));
+            for (size_t at = 0; at < supplied->count; at++)
+                names.items[names.count++] = supplied->names[at];
+            PF_TRY(load_supplied_find(job, i, type, notes, arena, &names, &is_noted, err));
+        }
         ret_keep->is_sparse |= load_is_sparse(job, i);
-        ret_keep->knows_supplied &= supplied->is_known || !load_is_sparse(job, i);
-        if (supplied->names != previous) /* the parts of one file have one list */
-            PF_TRY(add_supplied(supplied, arena, &names, err));
-        previous = supplied->names;
+        ret_keep->knows_supplied &= supplied->is_known || is_noted || !load_is_sparse(job, i);
+        previous = supplied;
     }
     ret_keep->supplied = names.items;
     ret_keep->supplied_count = names.count;

@@ -48,6 +48,8 @@ sluice_status imp_bind_edges(imp_job *job, sluice_error *err); /* prepares those
 sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *err);
 /* USAGE if a name could mean less than the load would cover, or covers more than it can reach (names.c). */
 sluice_status bind_check_names(imp_job *job, bind_need need, sluice_error *err);
+/* For a load without a binder: has each of its plans make that check, since another writer may add or remove labels meanwhile. */
+sluice_status bind_guard_names(imp_job *job, sluice_error *err);
 /* Loads job->tables, which are open. If no input needs the binder, a plain `load` stages them as they are. An import, or a load
  * with --evolve, then loads nothing and sets result->declined. */
 sluice_status bind_load(imp_job *job, bind_need need, co_load_result *result, sluice_error *err);

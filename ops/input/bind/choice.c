@@ -3,7 +3,6 @@
  * covers one table, the survey may then show that the loader can take the inputs as they are (plain.c).
  */
 #include "ops/input/bind/leader.h"
-#include "ops/input/passes/stored.h"
 #include "ops/write/inputs.h"
 
 /* ---- imports ---- */
@@ -76,7 +75,7 @@ static sluice_status may_take_table(imp_job *job, const char *name, const st_sou
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
     const sluice_status status = bind_equals_table(job, snapshot, name, ret_may, err);
-    imp_close_unread(snapshot);
+    st_snapshot_close(snapshot); /* each plan reads those rows again (bind_guard_names) */
     return status;
 }
 

@@ -8,7 +8,6 @@
  * load is refused rather than deleting the others. The test needs no row of the input.
  */
 #include "ops/input/bind/binder.h"
-#include "ops/input/passes/stored.h"
 #include "ops/write/inputs.h"
 
 const char *bind_name_of(const imp_job *job, uint32_t input)
@@ -60,12 +59,39 @@ sluice_status bind_find_source(const imp_job *job, const st_schema *schema, cons
 
 /* ---- the rows that a label has outside the named tables ---- */
 
+/* An import replaces the inputs of its options by those of its mappings. */
+static uint32_t count_names(const imp_job *job)
+{
+    return job->tables ? job->table_count : job->options.input_count;
+}
+
+static bool starts_name(const imp_job *job, uint32_t input)
+{
+    return input == 0 || strcmp(bind_name_of(job, input), bind_name_of(job, input - 1)) != 0;
+}
+
 static bool is_named(const imp_job *job, const st_type_def *type)
 {
-    for (uint32_t i = 0; i < job->options.input_count; i++)
+    for (uint32_t i = 0; i < count_names(job); i++)
         if (strcmp(imp_without_type_prefix(bind_name_of(job, i)), type->name) == 0)
             return true;
     return false;
+}
+
+/* Does an input with a colon, such as :Person:Staff, ask for the rows of this table? */
+static sluice_status is_named_by_labels(const imp_job *job, const st_schema *schema, const st_type_def *type,
+                                        bool *ret_is, sluice_error *err)
+{
+    *ret_is = false;
+    for (uint32_t i = 0; i < count_names(job) && !*ret_is; i++) {
+        st_source *source = NULL;
+        if (starts_name(job, i) && imp_is_label_name(bind_name_of(job, i)))
+            PF_TRY(st_source_find(schema, bind_name_of(job, i), ST_WANT_ANY, &source, err));
+        const st_part *part = source ? st_source_part(source, type->table) : NULL;
+        *ret_is = part && part->whole;
+        st_source_close(source);
+    }
+    return SLUICE_OK;
 }
 
 /* Counts the label's rows in one of its tables. */
@@ -80,18 +106,23 @@ static sluice_status count_part(st_snapshot *snapshot, const st_source *label, c
     return status;
 }
 
+static bool is_own_table(const imp_job *job, const st_source *label, const st_type_def *type)
+{
+    return bind_is_divided(job, label) ? st_type_is_declared(type) : strcmp(type->name, label->scope.labels[0]) == 0;
+}
+
 /* Finds a table that has rows of the label, although it has another name and no input names it. NULL if there is none. */
 static sluice_status find_unnamed_table(const imp_job *job, st_snapshot *snapshot, const st_source *label,
-                                        const st_type_def **ret_type, sluice_error *err)
+                                        bind_need need, const st_type_def **ret_type, sluice_error *err)
 {
-    const bool is_divided = bind_is_divided(job, label);
-
     *ret_type = NULL;
     for (uint32_t i = 0; i < label->part_count && !*ret_type; i++) {
         const st_type_def *type = label->parts[i].type;
         uint64_t rows = 0;
-        const bool is_own = is_divided ? st_type_is_declared(type) : strcmp(type->name, label->scope.labels[0]) == 0;
-        if (!is_own && !is_named(job, type))
+        bool is_covered = is_own_table(job, label, type) || is_named(job, type);
+        if (!is_covered && need == BIND_ALWAYS)
+            PF_TRY(is_named_by_labels(job, label->schema, type, &is_covered, err));
+        if (!is_covered)
             PF_TRY(count_part(snapshot, label, type, &rows, err));
         if (rows > 0)
             *ret_type = type;
@@ -125,7 +156,7 @@ static sluice_status compare_with_table(const imp_job *job, st_snapshot *snapsho
         return SLUICE_OK;
     if (mode == CO_LOAD_OVERWRITE && st_type_stores_labels(type)) /* a label keeps the other labels of its nodes */
         return SLUICE_OK;
-    PF_TRY(find_unnamed_table(job, snapshot, label, &unnamed, err));
+    PF_TRY(find_unnamed_table(job, snapshot, label, BIND_NEVER, &unnamed, err));
     if (!unnamed && mode != CO_LOAD_INSERT)
         PF_TRY(has_unlabelled_row(snapshot, label, &has_unlabelled, err));
     *ret_equals = !unnamed && !has_unlabelled;
@@ -172,7 +203,7 @@ static sluice_status check_label(const imp_job *job, st_snapshot *base, const ch
     const st_type_def *other = NULL;
     bool has_unlabelled = false;
 
-    PF_TRY(find_unnamed_table(job, base, label, &other, err));
+    PF_TRY(find_unnamed_table(job, base, label, need, &other, err));
     if (other)
         return refuse_name(job, name, label, other, need, err);
     if (need == BIND_NEVER && job->options.if_same_count == 0)
@@ -201,21 +232,33 @@ sluice_status bind_check_table(const imp_job *job, const char *name, const st_so
     return SLUICE_USAGE;
 }
 
+/* The label that the name means, if it has a table that could be taken for it. Otherwise NULL. */
+static sluice_status find_label(const imp_job *job, const st_schema *schema, const char *name, st_source **ret_label,
+                                sluice_error *err)
+{
+    char spelling[ST_LABEL_NAME_BYTES];
+    st_source *label = NULL;
+
+    *ret_label = NULL;
+    PF_TRY(st_source_find(schema, st_resolve_name(schema, name, ST_WANT_ANY, spelling), ST_WANT_ANY, &label, err));
+    const bool is_one_label = label && !label->type && !label->alias && label->scope.count == 1;
+    if (is_one_label && (st_schema_find(schema, label->scope.labels[0]) || bind_is_divided(job, label)))
+        *ret_label = label;
+    else
+        st_source_close(label);
+    return SLUICE_OK;
+}
+
 /* With a colon, the user has asked for the whole label, which only the binder can reach. */
 static sluice_status check_name(const imp_job *job, st_snapshot *base, const char *name, bind_need need,
                                 sluice_error *err)
 {
-    const st_schema *schema = st_snapshot_view(base)->schema;
-    char spelling[ST_LABEL_NAME_BYTES];
     st_source *label = NULL;
-    sluice_status status = SLUICE_OK;
 
     if (imp_is_label_name(name) && need != BIND_NEVER)
         return SLUICE_OK;
-    PF_TRY(st_source_find(schema, st_resolve_name(schema, name, ST_WANT_ANY, spelling), ST_WANT_ANY, &label, err));
-    const bool is_one_label = label && !label->type && !label->alias && label->scope.count == 1;
-    if (is_one_label && (st_schema_find(schema, label->scope.labels[0]) || bind_is_divided(job, label)))
-        status = check_label(job, base, name, label, need, err);
+    PF_TRY(find_label(job, st_snapshot_view(base)->schema, name, &label, err));
+    const sluice_status status = label ? check_label(job, base, name, label, need, err) : SLUICE_OK;
     st_source_close(label);
     return status;
 }
@@ -232,8 +275,8 @@ sluice_status bind_check_covered(const imp_job *job, st_snapshot *base, bind_nee
 {
     if (!must_cover_labels(job, st_snapshot_view(base)->schema))
         return SLUICE_OK;
-    for (uint32_t i = 0; i < job->options.input_count; i++)
-        if (i == 0 || strcmp(bind_name_of(job, i), bind_name_of(job, i - 1)) != 0)
+    for (uint32_t i = 0; i < count_names(job); i++)
+        if (starts_name(job, i))
             PF_TRY(check_name(job, base, bind_name_of(job, i), need, err));
     return SLUICE_OK;
 }
@@ -246,6 +289,54 @@ sluice_status bind_check_names(imp_job *job, bind_need need, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
     const sluice_status status = bind_check_covered(job, snapshot, need, err);
-    imp_close_unread(snapshot);
+    st_snapshot_close(snapshot); /* each plan reads those rows again */
     return status;
+}
+
+/* ---- other writers ---- */
+
+static sluice_status check_plan(void *job, st_graph *graph, st_snapshot *base, sluice_error *err)
+{
+    (void)graph;
+    return bind_check_covered(job, base, BIND_NEVER, err);
+}
+
+/* A new table, or a table's first other label, changes the schema, which every plan reads. */
+static sluice_status read_part(const imp_job *job, const st_source *label, const st_part *part, co_read_set *reads,
+                               sluice_error *err)
+{
+    const st_type_def *type = part->type;
+
+    if (!is_own_table(job, label, type) && !is_named(job, type))
+        return co_read_set_add(reads, &(co_read){CO_READ_WHOLE_TABLE, {.table = type->table}}, err);
+    if (part->whole)
+        return SLUICE_OK;
+    return co_read_set_add(reads, &(co_read){CO_READ_ROW, {.table = type->table, .whole = true}}, err);
+}
+
+static sluice_status declare_reads(void *job, const st_schema *schema, co_read_set *reads, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < count_names(job) && status == SLUICE_OK; i++) {
+        st_source *label = NULL;
+        if (starts_name(job, i))
+            PF_TRY(find_label(job, schema, bind_name_of(job, i), &label, err));
+        for (uint32_t at = 0; label && at < label->part_count && status == SLUICE_OK; at++)
+            status = read_part(job, label, &label->parts[at], reads, err);
+        st_source_close(label);
+    }
+    return status;
+}
+
+sluice_status bind_guard_names(imp_job *job, sluice_error *err)
+{
+    co_load_reads *coverage;
+
+    if (!must_cover_labels(job, job->base) || job->options.if_same_count > 0) /* that deletes nothing */
+        return SLUICE_OK;
+    IMP_NEW(job, coverage, 1);
+    *coverage = (co_load_reads){check_plan, declare_reads, .context = job};
+    job->options.coverage = coverage;
+    return SLUICE_OK;
 }

@@ -4,59 +4,6 @@
 
 #define NAMES_SHOWN 64 /* bytes of type names after which a message lists no more */
 
-/* ---- nodes from endpoints ---- */
-
-static bool is_imported_edge(const imp_inference *in, const char *name)
-{
-    IMP_EACH (const imp_group, group, in->groups)
-        IMP_EACH (const imp_pair, pair, group->pairs)
-            if (strcmp(pair->name, name) == 0)
-                return true;
-    IMP_EACH (const imp_link, link, in->links)
-        if (strcmp(link->name, name) == 0 && !link->column)
-            return true;
-    return false;
-}
-
-/* Are the inputs' endpoints all that the graph knows of these nodes? */
-static bool is_made_from_endpoints(const imp_inference *in, const imp_type *node)
-{
-    const st_schema *base = in->job->base;
-    bool made = !node->edge && node->known && !node->first && node->referenced && node->key_count == 1 &&
-                node->known->property_count == 1 && node->known->key_count == 1;
-
-    for (const st_type_def *edge = base->types; made && edge < base->types + base->type_count; edge++)
-        if (edge->edge && (&base->types[edge->from] == node->known || &base->types[edge->to] == node->known))
-            made = is_imported_edge(in, edge->name);
-    IMP_EACH (const imp_group, group, in->groups) /* no mapping makes nodes from a column of several types */
-        IMP_EACH (const imp_pair, pair, group->pairs)
-            for (int end = 0; end < 2; end++)
-                made &= (pair->ends[end] == node) == (group->pairs->ends[end] == node);
-    return made;
-}
-
-static bool may_be_created(const imp_inference *in, const imp_type *node)
-{
-    IMP_EACH (const imp_group, group, in->groups)
-        if (imp_creates_nodes(group->source->table, node))
-            return true;
-    return false;
-}
-
-sluice_status imp_imply_replaced(imp_inference *in, sluice_error *err)
-{
-    if (!in->job->base || !imp_replaces_types(in->job))
-        return SLUICE_OK;
-    IMP_EACH (imp_type, node, in->types)
-        if (may_be_created(in, node) && is_made_from_endpoints(in, node)) {
-            PF_TRY(imp_need_all_rows(in->job, err));
-            node->implied = true;
-        }
-    return SLUICE_OK;
-}
-
-/* ---- labels ---- */
-
 static bool is_input(const imp_job *job, const char *type)
 {
     for (uint32_t i = 0; i < job->options.input_count; i++)

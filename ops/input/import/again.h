@@ -6,14 +6,8 @@
 
 #include "ops/input/import/survey.h"
 
-/* Once the pairs have names: a sync or an overwrite with --create-nodes replaces the nodes that it makes from endpoints,
- * also if none is new. */
-sluice_status imp_imply_replaced(imp_inference *in, sluice_error *err);
-
-/* This follows imp_split, for a graph that exists. */
-
 /* A sync of labelled rows covers only the types that their labels name. Refuses a file without rows if that spares
- * stored rows. *ret_warning names such rows, or is NULL; the job owns it. */
+ * stored rows. It follows imp_split, for a graph that exists. *ret_warning names such rows, or is NULL; the job owns it. */
 sluice_status imp_check_labels(imp_job *job, const char **ret_warning, sluice_error *err);
 
 #endif

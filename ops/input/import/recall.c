@@ -74,6 +74,16 @@ static bool is_pipe(const co_load_input *input)
     return strcmp(pf_input_name_of(input->path), pf_input_name_of("-")) == 0 || strncmp(input->path, "/dev/", 5) == 0;
 }
 
+/* See co_load_supplied. An export has the names of the dumps, but also the properties that they never gave. */
+static uint64_t find_origin(imp_job *job, const co_load_input *input)
+{
+    if (input->is_exported || !applies_readings(job))
+        return 0;
+    if (is_pipe(input) || (input->scratch && input->format && !input->source))
+        return CO_LOAD_FROM_STREAM;
+    return imp_file_hash(job, input->path);
+}
+
 static bool is_for(const imp_reading *reading, const char *name)
 {
     const char *own = imp_reading_name(reading);
@@ -302,7 +312,11 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
     co_load_input *inputs = (void *)job->inputs.data;
     imp_recall *recall;
 
-    if (!job->base || job->recall || (job->schema_only && !job->as_loaded))
+    if (job->recall || (job->schema_only && !job->as_loaded))
+        return SLUICE_OK;
+    for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++)
+        inputs[i].supplied.origin = find_origin(job, &inputs[i]);
+    if (!job->base)
         return SLUICE_OK;
     IMP_NEW(job, job->recall, 1);
     recall = job->recall;

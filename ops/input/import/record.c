@@ -274,6 +274,8 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
     read_origins(root, &reading);
     reading.signs = read_signs(root);
     PF_TRY(read_names(record, root, "padded_columns", &reading.padded_columns, err));
+    PF_TRY(read_names(record, root, "shared_nodes", &reading.shared[0], err));
+    PF_TRY(read_names(record, root, "shared_edges", &reading.shared[1], err));
     PF_TRY(read_names(record, root, "supplied", &reading.supplied, err));
     PF_TRY(read_names(record, root, "identify_by", &reading.identifying, err));
     PF_TRY(read_names(record, root, "keep", &reading.kept, err));
@@ -486,6 +488,8 @@ static void put_reading(st_json *json, const imp_record *record, const void *val
     put_decisions(json, record, reading);
     op_put_bool(json, "padded", reading->padding == IMP_PADDED);
     put_names(json, "padded_columns", &reading->padded_columns);
+    put_names(json, "shared_nodes", &reading->shared[0]);
+    put_names(json, "shared_edges", &reading->shared[1]);
     put_names(json, "supplied", &reading->supplied);
     put_flag(json, "all_supplied", reading->knows_supplied);
     put_flag(json, "stated_delimiter", reading->has_stated_delimiter);

@@ -83,6 +83,7 @@ typedef struct imp_reading { /* how the files of one name were read */
     bool name_is_label;      /* so it stays when `type` is renamed */
     bool name_was_given;     /* as NAME=FILE */
     imp_stored_types filled; /* without `type`: those that got rows */
+    imp_names shared[2];     /* the labels of those rows in shared types: of the nodes, and of the edges */
     imp_names supplied;      /* the properties that they gave (supplied.h) */
     bool knows_supplied;     /* that list is complete */
 

@@ -7,6 +7,7 @@
  * would change a value's type or repeat a key, or if the request names node types.
  */
 #include "adapters/load/load_scope.h"
+#include "ops/input/import/supplied.h"
 #include "ops/input/import/survey.h"
 #include "ops/write/inputs.h"
 
@@ -278,10 +279,29 @@ static bool replaces_labels_of(const imp_job *job, const st_type_def *type)
     return false;
 }
 
+/* The labels that the files have in shared types, and for a sync those that they had before. */
+static sluice_status list_shared(imp_job *job, bool edges, imp_names *ret_labels, sluice_error *err)
+{
+    const st_labels *given = edges ? &job->shared_labels : &job->shared_nodes;
+
+    *ret_labels = (imp_names){0};
+    PF_TRY(PF_ARENA_RESERVE(&job->arena, ret_labels, given->count, err));
+    for (uint32_t i = 0; i < given->count; i++)
+        ret_labels->items[ret_labels->count++] = given->names[i];
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const imp_reading *earlier = imp_find_synced_version(job, table);
+        for (size_t i = 0; earlier && i < earlier->shared[edges].count; i++) {
+            PF_TRY(PF_ARENA_RESERVE(&job->arena, ret_labels, 1, err));
+            if (!st_labels_has(given, earlier->shared[edges].items[i]))
+                ret_labels->items[ret_labels->count++] = earlier->shared[edges].items[i];
+        }
+    }
+    return SLUICE_OK;
+}
+
 /* It lists none if all types are replaced as a whole. */
 static sluice_status list_scopes(imp_job *job, co_load_options *options, sluice_error *err)
 {
-    const st_labels *const labels[] = {&job->shared_nodes, &job->shared_labels};
     co_load_scope *scopes;
     uint32_t count = 0;
     bool is_limited[2] = {false, false};
@@ -291,15 +311,18 @@ static sluice_status list_scopes(imp_job *job, co_load_options *options, sluice_
         const st_type_def *type = st_schema_find(job->schema, options->inputs[i].type);
         if (!type) /* --evolve has added none for this name, which the loader reports */
             continue;
-        if (type->shared && replaces_labels_of(job, type))
+        const bool has_vanished = options->inputs[i].may_be_empty && !options->inputs[i].is_derived;
+        if (type->shared && (has_vanished || replaces_labels_of(job, type)))
             is_limited[type->edge] = true;
         else
             scopes[count++] = (co_load_scope){type->name, .labels.edges = type->edge};
     }
-    for (int edges = 0; edges < 2; edges++)
-        if (is_limited[edges] && labels[edges]->count > 0)
-            scopes[count++] = (co_load_scope){
-                .labels = {edges, true, labels[edges]->count, .labels = (const char *const *)labels[edges]->names}};
+    for (int edges = 0; edges < 2; edges++) {
+        imp_names labels;
+        PF_TRY(list_shared(job, edges, &labels, err));
+        if (is_limited[edges] && labels.count > 0)
+            scopes[count++] = (co_load_scope){.labels = {edges, true, (uint32_t)labels.count, .labels = labels.items}};
+    }
     options->scopes = is_limited[0] || is_limited[1] ? scopes : NULL;
     options->scope_count = options->scopes ? count : 0;
     return SLUICE_OK;

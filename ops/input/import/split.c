@@ -74,11 +74,9 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
 
 /* ---- inputs ---- */
 
-/* Nodes with properties have another source than the endpoints. If no input lists them, a sync only adds the missing ones. */
+/* Endpoints only add nodes. A node without edges may have any other origin, so only an input that lists the type replaces it. */
 static bool only_gains_nodes(const imp_job *job, const st_type_def *node)
 {
-    if (job->options.mode != CO_LOAD_SYNC || node->property_count == node->key_count)
-        return false;
     for (uint32_t t = 0; t < job->table_count; t++)
         for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
             if (job->tables[t].mappings[i].type == node && !job->tables[t].mappings[i].if_missing)
@@ -114,11 +112,11 @@ static bool may_extract_sampled(imp_job *job, const imp_table *table, const imp_
 static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table, const st_type_def *node,
                                             sluice_error *err)
 {
-    if (!job->options.where)
+    if (!job->options.where || only_gains_nodes(job, node))
         return SLUICE_OK;
-    return imp_fail(table, 0, SLUICE_USAGE, "add the file of all its nodes, or create them first with --mode upsert",
-                    err, "--mode sync cannot make nodes of %s from endpoints: --where covers only some of them",
-                    node->name);
+    return imp_fail(table, 0, SLUICE_USAGE,
+                    "add them to the file of its nodes, or create them first with --mode upsert", err,
+                    "--mode sync cannot make nodes of %s from endpoints: --where covers only some of them", node->name);
 }
 
 /* Nodes from endpoints and the edges of links have no properties, whatever their file gives to other types. */
@@ -263,27 +261,14 @@ static sluice_status add_emptied_links(imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Is the table a later version of the file that filled the reading's types? Its name alone may be a coincidence. */
-static bool is_same_source(imp_job *job, const imp_table *table, const imp_reading *reading)
-{
-    for (uint32_t i = 0; i < table->mapping_count; i++)
-        if (!table->mappings[i].if_missing && imp_stored_types_have(&reading->filled, table->mappings[i].type->name))
-            return reading->file == imp_file_hash(job, table->given.path);
-    return false;
-}
-
-/* A sync of a file with labels also covers the types whose last row has left it. A shared type may have rows of other files. */
+/* A sync of a file with labels also covers the types whose last row has left it. Of a shared type, it covers only the file's labels (sharing.c). */
 static sluice_status add_vanished_types(imp_job *job, sluice_error *err)
 {
-    if (job->options.mode != CO_LOAD_SYNC || !job->inference || job->as_loaded)
-        return SLUICE_OK;
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        const imp_reading *reading = imp_recalled_reading(job, table);
-        if (!reading || !is_same_source(job, table, reading))
-            continue;
-        for (size_t i = 0; i < reading->filled.count; i++) {
+        const imp_reading *reading = imp_find_synced_version(job, table);
+        for (size_t i = 0; reading && i < reading->filled.count; i++) {
             const st_type_def *type = reading->filled.items[i].type;
-            if (!type->shared && st_schema_find(job->schema, type->name) && !has_input(job, type->name))
+            if (st_schema_find(job->schema, type->name) && !has_input(job, type->name))
                 PF_TRY(add_empty_input(job, (co_load_input){type->name, .path = table->given.path}, err));
         }
     }

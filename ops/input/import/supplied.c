@@ -3,7 +3,9 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/survey.h"
+#include "store/schema/grow.h"
 #include "store/schema/labels.h"
+#include "store/schema/property_rules.h"
 
 #define SUPPLIED_BYTES_MAX 65536u /* of all names in one note; the properties of a wider file count as unknown */
 
@@ -98,6 +100,21 @@ done:
     return status;
 }
 
+/* The labels under which inference has put rows of the file into shared types. */
+static sluice_status add_shared(imp_job *job, const imp_source *source, imp_reading *reading, sluice_error *err)
+{
+    const st_labels *const shared[] = {&job->shared_nodes, &job->shared_labels};
+
+    for (uint32_t i = 0; i < source->group_count && !source->type; i++) {
+        const imp_group *group = source->groups[i];
+        const wk_name first = imp_first_label(&group->label);
+        const char *label = imp_format(job, "%.*s", (int)first.length, first.text);
+        if (st_labels_has(shared[group->edge], label))
+            PF_TRY(add_text(job, &reading->shared[group->edge], label, err));
+    }
+    return SLUICE_OK;
+}
+
 /* A later record of JSON may have a member that the first ones lack. If its type is new, that makes the import read all rows. */
 static bool has_seen_all_names(const imp_job *job, const imp_table *table, bool is_mapped)
 {
@@ -144,6 +161,9 @@ sluice_status imp_inherit_supplied(imp_job *job, const imp_table *first, const i
     PF_TRY(observe_kept(job, earlier, reading, err));
     for (size_t i = 0; is_same_file && !replaces_all && i < earlier->filled.count; i++)
         PF_TRY(imp_stored_types_add(&job->arena, &reading->filled, earlier->filled.items[i], err));
+    for (int edges = 0; is_same_file && !replaces_all && edges < 2; edges++)
+        for (size_t i = 0; i < earlier->shared[edges].count; i++)
+            PF_TRY(add_text(job, &reading->shared[edges], earlier->shared[edges].items[i], err));
     if (!is_same_file || (replaces_all && !first->json))
         return SLUICE_OK;
     reading->knows_supplied = earlier->knows_supplied;
@@ -174,7 +194,12 @@ sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_
         reading->has_guessed_key |= imp_has_guessed_key(job, mapping->type);
     }
     PF_TRY(add_labels(job, part, is_mapped, reading, err));
-    PF_ARRAY_SORT(&reading->supplied, compare_names); /* so that another order of columns changes no note */
+    if (is_mapped && job->inference && !job->entries)
+        PF_TRY(add_shared(job, &job->inference->sources[part->number], reading, err));
+    /* Another order of columns or rows must change no note. */
+    PF_ARRAY_SORT(&reading->supplied, compare_names);
+    PF_ARRAY_SORT(&reading->shared[0], compare_names);
+    PF_ARRAY_SORT(&reading->shared[1], compare_names);
     reading->knows_supplied |= has_seen_all_names(job, part, is_mapped);
     for (size_t i = 0; i < reading->supplied.count; i++)
         bytes += strlen(reading->supplied.items[i]) + sizeof "\"\",";
@@ -217,16 +242,70 @@ static const imp_reading *find_widest(const imp_job *job, const imp_reading *lat
     return widest;
 }
 
+/* Release 0.6.0 kept these without --keep, so they show nothing about the files: embeddings, and properties with a merge rule. */
+static bool was_always_kept(imp_job *job, const st_schema *schema, const st_type_def *type, const char *name)
+{
+    const char *suffix = strrchr(name, '_');
+    const st_property_rule *rule;
+
+    if (suffix && strcmp(suffix, "_source") == 0 &&
+        st_type_find_property(type, imp_format(job, "%.*s", (int)(suffix - name), name)) >= 0)
+        return true;
+    return st_type_find_property(type, imp_format(job, "%s_source", name)) >= 0 ||
+           st_property_rules_find(&schema->merge_rules, name, &rule) > 0;
+}
+
+/* Adds the properties of a type that its files may have given. Those that a statement has added have ids of another kind. */
+static sluice_status add_declared(imp_job *job, const st_type_def *type, imp_names *names, sluice_error *err)
+{
+    for (const st_property *own = type->properties; own < type->properties + type->property_count; own++) {
+        if (st_property_is_inferred(own) || st_property_is_hidden(own) ||
+            was_always_kept(job, imp_recalled_record(job)->schema, type, own->name))
+            continue;
+        PF_TRY(PF_ARENA_RESERVE(&job->arena, names, 1, err));
+        names->items[names->count++] = imp_format(job, "[%s]%s", type->name, own->name);
+    }
+    return SLUICE_OK;
+}
+
+/* Earlier releases listed no properties, so the types that the file has filled stand for that list. */
+static sluice_status list_supplied(imp_job *job, const imp_reading *reading, imp_names *ret_names, sluice_error *err)
+{
+    *ret_names = reading->supplied;
+    if (reading->knows_supplied || reading->supplied.count > 0)
+        return SLUICE_OK;
+    *ret_names = (imp_names){0};
+    for (size_t i = 0; i < reading->filled.count; i++)
+        PF_TRY(add_declared(job, reading->filled.items[i].type, ret_names, err));
+    return reading->type ? add_declared(job, reading->type, ret_names, err) : SLUICE_OK;
+}
+
 sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err)
 {
     const imp_reading *dump = reading->file == imp_file_hash(job, input->path) ? reading : find_widest(job, reading);
+    imp_names names;
 
-    input->supplied = (co_load_supplied){dump->knows_supplied, dump->supplied.items, dump->supplied.count};
+    PF_TRY(list_supplied(job, dump, &names, err));
+    input->supplied = (co_load_supplied){dump->knows_supplied, names.items, names.count, input->supplied.origin};
     if (reading->type)
         input->has_guessed_key = imp_remembers_guessed_key(imp_recalled_record(job), reading->type->name);
     for (size_t i = 0; job->options.mode == CO_LOAD_SYNC && i < reading->kept.count; i++)
         PF_TRY(add_keep(job, reading->kept.items[i], err));
     return SLUICE_OK;
+}
+
+/* The name of a file may be a coincidence, so one of its types must be the same too. */
+const imp_reading *imp_find_synced_version(imp_job *job, const imp_table *table)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+
+    if (job->options.mode != CO_LOAD_SYNC || !job->inference || job->as_loaded || !reading ||
+        reading->file != imp_file_hash(job, table->given.path))
+        return NULL;
+    for (uint32_t i = 0; i < table->mapping_count; i++)
+        if (!table->mappings[i].if_missing && imp_stored_types_have(&reading->filled, table->mappings[i].type->name))
+            return reading;
+    return NULL;
 }
 
 bool imp_has_guessed_key(imp_job *job, const st_type_def *edges)

@@ -12,7 +12,7 @@
 
 /* ---- for remember.c. `earlier` may be NULL. ---- */
 
-/* Begins the members `supplied`, `kept`, `filled` and `has_guessed_key` of the reading of a first part. */
+/* Begins the members `supplied`, `kept`, `filled`, `shared` and `has_guessed_key` of the reading of a first part. */
 sluice_status imp_inherit_supplied(imp_job *job, const imp_table *first, const imp_reading *earlier,
                                    imp_reading *reading, sluice_error *err);
 sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_mapped, imp_reading *reading,
@@ -22,6 +22,8 @@ sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_
 
 /* Gives an input what its reading knows, and a sync the remembered arguments of --keep. */
 sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err);
+/* The reading of the labelled file whose later version a sync has in this table; or NULL. */
+const imp_reading *imp_find_synced_version(imp_job *job, const imp_table *table);
 /* Has an import chosen the key of these edges itself, now or earlier? */
 bool imp_has_guessed_key(imp_job *job, const st_type_def *edges);
 bool imp_remembers_guessed_key(const imp_record *record, const char *edges);

@@ -619,7 +619,8 @@ static bool is_open(const imp_group *group)
 }
 
 /* With one candidate each, the keys are read only to check the result. For a type of the graph the loader does that,
- * unless it skips rows or the endpoints may refer to something else in the nodes that come with them. */
+ * unless it skips rows or the endpoints may refer to something else in the nodes that come with them. Under a sample,
+ * it also finds out whether nodes that an earlier import made from endpoints are missing: the import then starts again. */
 static bool needs_probe(const imp_job *job, const imp_group *group)
 {
     if (!has_candidates(group))
@@ -631,7 +632,9 @@ static bool needs_probe(const imp_job *job, const imp_group *group)
         return is_open(group);
     bool checked = !group->type->known || job->options.skip_bad_rows || group->endpoints[0].candidates->node->first ||
                    group->endpoints[1].candidates->node->first;
-    return is_open(group) || imp_creates_nodes(group->source->table, NULL) || (!job->sampled && checked);
+    if (is_open(group) || group->source->table->choices.creates_nodes)
+        return true;
+    return !job->sampled && (checked || imp_creates_nodes(group->source->table, NULL));
 }
 
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)

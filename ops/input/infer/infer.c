@@ -2,7 +2,6 @@
  * Runs the steps of inference, writes their result as a plan, and reports it.
  */
 #include "ops/input/infer/infer.h"
-#include "ops/input/import/again.h"
 #include "ops/input/import/links.h"
 #include "ops/input/import/value_formats.h"
 #include "ops/input/infer/type_list.h"
@@ -546,7 +545,6 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
         PF_TRY(imp_find_labels(in, type, NULL, err));
     PF_TRY(imp_settle_formats(in, err));
     imp_find_missing_elsewhere(in);
-    PF_TRY(imp_imply_replaced(in, err));
     PF_TRY(imp_find_edge_keys(in, err));
     PF_TRY(imp_find_growth(in, err));
     PF_TRY(imp_check_decisions(in, err));

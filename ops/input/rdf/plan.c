@@ -281,7 +281,7 @@ static sluice_status list_supplied(const rdf_import *import, co_load_supplied *r
     }
     if (has_classes)
         names[count++] = ST_PROPERTY_LABELS;
-    *ret_supplied = (co_load_supplied){true, names, count};
+    *ret_supplied = (co_load_supplied){true, names, .count = count};
     return SLUICE_OK;
 }
 

@@ -1,0 +1,244 @@
+/* See load_supplied.h. The text of a note is a tab and a name for each property. */
+#include "adapters/load/load_supplied.h"
+#include "adapters/load/load_carried.h"
+#include "adapters/load/sync/load_sync.h"
+#include "store/arrow/bits.h"
+#include "store/format/utf8.h"
+#include <inttypes.h>
+
+#define KEY_HEAD       "columns-"
+#define NOTES_MAX      8u     /* of one type */
+#define TEXT_BYTES_MAX 65536u /* a wider file is not noted */
+#define KEY_BYTES      (sizeof KEY_HEAD + 16)
+
+bool co_load_is_columns_note(const st_note *note, uint64_t table)
+{
+    return note->table == table && strncmp(note->key, KEY_HEAD, strlen(KEY_HEAD)) == 0;
+}
+
+static uint64_t origin_of(const load_job *job, uint32_t input)
+{
+    if (load_commits_parts(job) || job->spec->options->inputs_are_parts)
+        return CO_LOAD_FROM_PARTS;
+    return job->spec->options->inputs[input].supplied.origin;
+}
+
+static st_note name_note(uint64_t table, uint64_t origin, char key[KEY_BYTES])
+{
+    (void)snprintf(key, KEY_BYTES, KEY_HEAD "%016" PRIx64, origin);
+    return (st_note){.table = table, .key = key};
+}
+
+/* ---- reading ---- */
+
+static sluice_status add_noted(const st_note *note, pf_arena *arena, load_name_list *names, sluice_error *err)
+{
+    for (const char *tab = strchr(note->text, '\t'); tab; tab = strchr(tab + 1, '\t')) {
+        const char *name = pf_arena_copy(arena, tab + 1, strcspn(tab + 1, "\t"));
+        if (!name)
+            return pf_fail_memory(err);
+        PF_TRY(PF_ARENA_RESERVE(arena, names, 1, err));
+        names->items[names->count++] = name;
+    }
+    return SLUICE_OK;
+}
+
+/* Parts have no name, so their first sync is taken for a version of every file that has filled the type. */
+sluice_status load_supplied_find(const load_job *job, uint32_t input, const st_type_def *type, const st_notes *notes,
+                                 pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err)
+{
+    const uint64_t origin = origin_of(job, input);
+    char key[KEY_BYTES];
+    const st_note like = name_note(type->table, origin, key), *own = st_notes_find(notes, &like);
+
+    /* The spilled members of records are not noted, and nor are records without a name. */
+    *ret_is_known = own && !st_type_spills(type) && origin > CO_LOAD_FROM_PARTS;
+    if (own)
+        return add_noted(own, arena, names, err);
+    for (size_t i = 0; origin == CO_LOAD_FROM_PARTS && i < notes->count; i++)
+        if (co_load_is_columns_note(&notes->items[i], type->table))
+            PF_TRY(add_noted(&notes->items[i], arena, names, err));
+    return SLUICE_OK;
+}
+
+/* ---- the properties that inputs give ---- */
+
+typedef struct noting {
+    load_job *job;
+    st_notes notes; /* of the base */
+    pf_arena arena;
+    load_name_list names; /* for the note at hand */
+} noting;
+
+static sluice_status add_name(noting *n, wk_name name, sluice_error *err)
+{
+    bool is_printable = name.length > 0 && st_utf8_is_valid((const uint8_t *)name.text, name.length);
+
+    for (size_t i = 0; is_printable && i < name.length; i++)
+        is_printable = (uint8_t)name.text[i] >= ' ';
+    if (!is_printable || name.text[0] == '_') /* hidden properties have rules of their own */
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(&n->arena, &n->names, 1, err));
+    n->names.items[n->names.count++] = pf_arena_copy(&n->arena, name.text, name.length);
+    return n->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
+}
+
+static sluice_status add_property(noting *n, const st_property *property, sluice_error *err)
+{
+    return add_name(n, (wk_name){property->name, strlen(property->name)}, err);
+}
+
+static sluice_status add_header(noting *n, uint32_t input, sluice_error *err)
+{
+    const co_load_input *given = &n->job->spec->options->inputs[input];
+
+    for (uint32_t i = 0; given->route && i < given->remap.count; i++) {
+        const wk_name heading = given->remap.headings[i];
+        PF_TRY(add_name(n, wk_heading_split(heading.text, heading.length).name, err));
+    }
+    if (given->route)
+        return SLUICE_OK;
+    const wk_columns *columns = &n->job->files[input].columns;
+    const uint32_t endpoints = columns->type->edge ? 2 : 0;
+    for (uint32_t i = 0; columns->mapping.present && i < columns->type->property_count; i++)
+        if (columns->mapping.present[endpoints + i])
+            PF_TRY(add_property(n, &columns->type->properties[i], err));
+    return SLUICE_OK;
+}
+
+/* What a sync has found in any record of the input's type. */
+static sluice_status add_found(noting *n, uint32_t input, sluice_error *err)
+{
+    const st_type_def *type = n->job->files[input].columns.type;
+    const uint8_t *lacking = load_sync_of(n->job, type)->diff.given.absent;
+
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (!st_bit(lacking, (type->edge ? 2 : 0) + i))
+            PF_TRY(add_property(n, &type->properties[i], err));
+    return SLUICE_OK;
+}
+
+/* ---- writing ---- */
+
+static bool has_same_note(const load_job *job, uint32_t one, uint32_t other)
+{
+    return origin_of(job, one) == origin_of(job, other) &&
+           strcmp(job->spec->inputs[one].type, job->spec->inputs[other].type) == 0;
+}
+
+static bool is_first_of_note(const load_job *job, uint32_t input)
+{
+    for (uint32_t i = input; i-- > 0;)
+        if (has_same_note(job, i, input))
+            return false;
+    return true;
+}
+
+/* *ret_has_header: all inputs of the note have one. Otherwise a property may be absent merely because it is null. */
+static sluice_status add_given(noting *n, uint32_t first, bool *ret_has_header, sluice_error *err)
+{
+    const load_job *job = n->job;
+    const bool has_compared = job->spec->options->mode == CO_LOAD_SYNC && !job->wide;
+
+    *ret_has_header = true;
+    for (uint32_t i = first; i < job->spec->input_count; i++)
+        *ret_has_header &= !has_same_note(job, first, i) || !load_is_sparse(job, i);
+    if (!*ret_has_header && (!has_compared || origin_of(job, first) <= CO_LOAD_FROM_PARTS))
+        return SLUICE_OK;
+    if (!*ret_has_header || load_commits_parts(job))
+        return add_found(n, first, err);
+    for (uint32_t i = first; i < job->spec->input_count; i++) {
+        const load_route *route = job->spec->options->inputs[i].route;
+        if (has_same_note(job, first, i) && (!route || route->records > 0))
+            PF_TRY(add_header(n, i, err));
+    }
+    return SLUICE_OK;
+}
+
+static int compare_names(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+static sluice_status join_names(load_name_list *names, pf_buffer *text, sluice_error *err)
+{
+    PF_ARRAY_SORT(names, compare_names);
+    for (size_t i = 0; i < names->count; i++)
+        if (i == 0 || strcmp(names->items[i - 1], names->items[i]) != 0)
+            PF_TRY(pf_buffer_append_format(text, err, "\t%s", names->items[i]));
+    return pf_buffer_append(text, "", 1, err);
+}
+
+/* Notes have no age, so the one with the fewest properties goes, since it is least likely that of a dump. */
+static sluice_status make_room(const noting *n, uint64_t table, st_delta *delta, sluice_error *err)
+{
+    const st_note *shortest = NULL;
+    uint32_t count = 0;
+
+    for (const st_note *note = n->notes.items; note < n->notes.items + n->notes.count; note++) {
+        if (!co_load_is_columns_note(note, table))
+            continue;
+        count++;
+        if (!shortest || strlen(note->text) < strlen(shortest->text))
+            shortest = note;
+    }
+    if (count < NOTES_MAX)
+        return SLUICE_OK;
+    return st_notes_put(delta, &(st_note){table, 0, shortest->key, ""}, err);
+}
+
+static sluice_status note_input(noting *n, uint32_t input, uint64_t table, co_write *write, pf_buffer *text,
+                                sluice_error *err)
+{
+    const co_load_options *options = n->job->spec->options;
+    const uint64_t origin = origin_of(n->job, input);
+    const st_table_entry *stored = st_view_table(st_snapshot_view(write->base), table);
+    const bool is_sync = options->mode == CO_LOAD_SYNC, replaces = is_sync || options->mode == CO_LOAD_OVERWRITE;
+    char key[KEY_BYTES];
+    st_note note = name_note(table, origin, key);
+    const st_note *earlier = st_notes_find(&n->notes, &note);
+    bool has_header;
+
+    if (origin <= CO_LOAD_FROM_PARTS && (!is_sync || options->where))
+        return SLUICE_OK;
+    if (!earlier && !replaces && stored && stored->rows > 0)
+        return SLUICE_OK;
+    n->names.count = text->length = 0;
+    PF_TRY(add_given(n, input, &has_header, err));
+    if (n->names.count == 0)
+        return SLUICE_OK;
+    if (earlier && !(replaces && has_header && !options->where))
+        PF_TRY(add_noted(earlier, &n->arena, &n->names, err));
+    PF_TRY(join_names(&n->names, text, err));
+    note.text = (const char *)text->data;
+    if (text->length > TEXT_BYTES_MAX || (earlier && strcmp(earlier->text, note.text) == 0))
+        return SLUICE_OK;
+    const bool has_fewer = earlier && strlen(note.text) < strlen(earlier->text);
+    if (write->delta.edit_count == 0 && !has_fewer)
+        return SLUICE_OK;
+    if (!earlier)
+        PF_TRY(make_room(n, table, &write->delta, err));
+    return st_notes_put(&write->delta, &note, err);
+}
+
+sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+    noting n = {.job = job};
+    pf_buffer text = {0};
+    sluice_status status;
+
+    if (options->mode == CO_LOAD_DELETE || (write->delta.edit_count == 0 && options->keep_count == 0))
+        return SLUICE_OK;
+    PF_GOTO(status, done, st_notes_read(st_snapshot_view(write->base), schema, &n.notes, err));
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        const st_type_def *type = st_schema_find(schema, job->spec->inputs[i].type);
+        if (type && origin_of(job, i) && is_first_of_note(job, i))
+            PF_GOTO(status, done, note_input(&n, i, type->table, write, &text, err));
+    }
+done:
+    st_notes_free(&n.notes);
+    pf_arena_free(&n.arena);
+    pf_buffer_free(&text);
+    return status;
+}

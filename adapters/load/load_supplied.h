@@ -1,0 +1,33 @@
+/*
+ * The properties that a file has given to a type, so that a later sync notices when one has vanished (worker/load/keep.h).
+ *
+ * They are a note (store/state/notes.h) for each type and origin, which the load's own commit writes. The origin is a number that
+ * the caller derives from the file's name (co_load_supplied).
+ *
+ *   | the load                                                 | its note                                     |
+ *   | a sync or an overwrite of all rows, from a header        | lists the properties anew                    |
+ *   | any other sync; a load into a type without rows          | is created, or gains the properties          |
+ *   | any other                                                | gains the properties, if there is one        |
+ *
+ * Inputs without a name are noted only by a sync of all rows, since nothing shows that other ones have the same source. Records
+ * without a header are noted only by a sync, since no other mode finds out which properties they give.
+ *
+ * Invariant: a load that changes no row changes a note only if --keep has settled a vanished property.
+ */
+#ifndef ADAPTERS_LOAD_LOAD_SUPPLIED_H
+#define ADAPTERS_LOAD_LOAD_SUPPLIED_H
+
+#include "adapters/load/load_job.h"
+#include "store/state/notes.h"
+
+typedef PF_ARRAY(const char *) load_name_list;
+
+bool co_load_is_columns_note(const st_note *note, uint64_t table); /* is it such a note of this type? */
+
+/* Appends what the earlier versions of an input gave to its type. The arena gets the list and its names. */
+sluice_status load_supplied_find(const load_job *job, uint32_t input, const st_type_def *type, const st_notes *notes,
+                                 pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err);
+/* Adds the notes that change to a complete plan, which will have this schema. */
+sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err);
+
+#endif
