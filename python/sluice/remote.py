@@ -197,9 +197,6 @@ class RemoteGraph(Graph):
 class SocketGraph(RemoteGraph):
     """A graph on a host of this machine. `path` is its name there, which the command could take for a directory."""
 
-    def _run_to_file(self, operation: Operation) -> None:
-        self._open_host().run(operation)
-
     def _needs_command(self, operation: Operation) -> bool:
         return False
 
