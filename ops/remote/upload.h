@@ -23,8 +23,8 @@ typedef struct op_upload {
     op_warnings warnings; /* of listing the files */
 } op_upload;
 
-/* For a call with the field "inputs". `upload` is zeroed; op_upload_close follows, also on failure. It fails if --strict
- * refuses a warning of the listing. */
+/* For a call with the field "inputs". `upload` is zeroed; op_upload_close follows, also on failure. It fails if a doubt
+ * of the listing is refused. */
 sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err);
 /* Opens the file that op_output_path names, which keeps its old content until the output is closed. NULL if there is none. */
 sluice_status op_upload_open_output(const op_upload *upload, pf_output **ret_output, sluice_error *err);

@@ -1,8 +1,8 @@
 /*
  * The warnings that arise in the plan of a write, such as a merge, an undo, a revert or a change of schema.
  *
- * One function raises the warnings of the last plan. Under --strict it runs on trial for each plan, and op_review_end runs it for
- * the user.
+ * One function raises the warnings of the last plan. In a strict call it runs on trial for each plan, and op_review_end runs it
+ * for the user.
  */
 #ifndef OPS_WRITE_REVIEW_H
 #define OPS_WRITE_REVIEW_H
