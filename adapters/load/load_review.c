@@ -1,6 +1,8 @@
 /* The review of a load's plan (load_review.h). */
 #include "adapters/load/load_review.h"
 #include "adapters/load/sync/load_sync.h"
+#include "worker/ingest/hints.h"
+#include "worker/ingest/odd_rows.h"
 
 #define REFUSED_NOTE "refused" /* the load_answer of the plan */
 
@@ -48,6 +50,37 @@ sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_res
     return plan->layout ? plan->binder->report(plan->binder, plan->layout, ret_result, err) : SLUICE_OK;
 }
 
+static bool has_bad_row(const load_job *job, uint32_t input)
+{
+    for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
+        if (item->least.present && item->least.argument == input)
+            return true;
+    return false;
+}
+
+sluice_status load_refuse_odd_rows(load_job *job, sluice_error *err)
+{
+    const load_spec *spec = job->spec;
+    const unsigned kinds = spec->options->dialect.refused_oddities;
+
+    for (uint32_t i = 0; kinds && i < spec->input_count; i++) {
+        const load_input *input = &spec->inputs[i];
+        wk_odd_row odd;
+        if (input->format != WK_FORMAT_CSV || spec->options->inputs[i].is_exported || has_bad_row(job, i))
+            continue;
+        PF_TRY(load_places_get(job, err));
+        PF_TRY(wk_find_odd_row(&(wk_odd_search){&job->files[i].input, input->has_header, .kinds = kinds}, &odd, err));
+        if (!odd.kind)
+            continue;
+        wk_fault fault = {.line = odd.line};
+        wk_fault_set(&fault, SLUICE_INPUT_SYNTAX, "%s", odd.text);
+        wk_hint(&fault, "if the row is data, add --allow %s",
+                odd.kind == WK_ODD_FOOTER ? "reading-doubtful" : "header-doubtful");
+        return wk_fault_fail(&fault, input->path, err);
+    }
+    return SLUICE_OK;
+}
+
 sluice_status load_review_plan(load_job *job, sluice_error *err)
 {
     const co_load_options *options = load_given(job)->spec->options;
@@ -55,6 +88,7 @@ sluice_status load_review_plan(load_job *job, sluice_error *err)
 
     if (!options->review.approve || is_declined)
         return SLUICE_OK;
+    PF_TRY(load_refuse_odd_rows(load_given(job), err));
     load_answer answer = {0};
     load_answer_plan(job, &answer);
     const co_load_plan plan = {job->spec, options->binder, job->layout, &job->runner.spool, &answer};

@@ -19,5 +19,8 @@ sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, con
 sluice_status load_review_plan(load_job *job, sluice_error *err);
 /* The owner, after the job has failed: if the review has refused a plan, passes that to its `report`. */
 sluice_status load_report_refused(st_graph *graph, const load_spec *given, sluice_error *err);
+/* Fails at a total or the like in a CSV input, once its rows are staged. An input with skipped rows is exempt, since that row is
+ * usually one of them. */
+sluice_status load_refuse_odd_rows(load_job *job, sluice_error *err);
 
 #endif

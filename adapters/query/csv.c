@@ -11,8 +11,11 @@
 #include "platform/files/decode.h"
 #include "platform/percent.h"
 #include "store/format/utf8.h"
+#include "worker/ingest/header_rows.h"
+#include "worker/ingest/odd_rows.h"
 #include "worker/ingest/tidy.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <strings.h>
 
 #define PIECE_BYTES ((size_t)256 << 10)
@@ -27,6 +30,11 @@ struct qy_csv {
     wk_source source;
     wk_lexer lexer, unescaper; /* the second makes a field's text */
     wk_csv *records;
+    wk_dialect dialect;
+    uint64_t mark; /* the length of the byte order mark */
+    wk_header_watch header;
+    const char *oddity; /* of the latest record; or NULL */
+    char cause[WK_FAULT_TEXT + 32];
 };
 
 /* Turns "file:///a%20b.csv" into "a b.csv", in place. A name without a scheme stays as it is. */
@@ -148,6 +156,9 @@ static sluice_status open_file(void *context, qy_value name, char delimiter, cha
     PF_TRY(make_plain(file, packing, dialect, err));
     make_lexers(file, &dialect);
     PF_TRY(wk_source_skip_mark(&file->source, &start.offset, err));
+    file->mark = start.offset;
+    file->dialect = dialect;
+    file->dialect.short_rows = true;
     return wk_csv_open(&file->lexer, &file->source, &start, &file->records, err);
 }
 
@@ -166,6 +177,27 @@ static const char *find_fault(const wk_record *record)
                                       : NULL;
 }
 
+static bool is_blank(const wk_record *record)
+{
+    for (const wk_field *field = record->fields; field < record->fields + record->kept; field++)
+        for (size_t i = 0; i < field->length; i++)
+            if (record->text[field->start + i] != ' ' && record->text[field->start + i] != '\t')
+                return false;
+    return !memchr(record->text, '"', record->length);
+}
+
+/* Before the fields are resolved. */
+static void watch_record(qy_csv *file, const wk_record *record)
+{
+    file->oddity = NULL;
+    if (record->number == 0)
+        wk_header_watch_begin(&file->header, record);
+    else if (file->header.count > 1 && is_blank(record))
+        file->oddity = "this row has no values; remove it";
+    else if (wk_is_header_row(&file->header, record))
+        file->oddity = "this row repeats the header row, or begins another table; remove it";
+}
+
 static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fields)
 {
     wk_record *record = NULL;
@@ -178,6 +210,7 @@ static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fie
     if (fault)
         return pf_fail_private(cx->err, SLUICE_INPUT_SYNTAX, fault, "%s:%" PRIu64 ": %s", file->name, record->line,
                                fault);
+    watch_record(file, record);
     file->run->records += ad_chain(record->number, pf_xxh64_of(record->text, record->length));
     PF_TRY(PF_ARENA_NEW(cx->arena, fields, record->kept, cx->err));
     for (uint32_t i = 0; i < record->kept; i++) {
@@ -195,6 +228,29 @@ static uint64_t find_line(const qy_csv *file)
     return line;
 }
 
+static sluice_status find_odd_row(qy_csv *file, const char **ret_cause, sluice_error *err)
+{
+    uint64_t number, line;
+    wk_odd_row odd;
+
+    wk_csv_place(file->records, &number, &line);
+    *ret_cause = file->oddity;
+    if (number == 0) {
+        const wk_input input = {
+            .source = file->source, .mark = file->mark, .lexer = file->lexer, .dialect = &file->dialect};
+        PF_TRY(wk_find_odd_row(&(wk_odd_search){&input, true, .kinds = WK_ODD_ANY & ~WK_ODD_TITLE}, &odd, err));
+        if (odd.kind) {
+            line = odd.line;
+            *ret_cause = odd.text;
+        }
+    }
+    if (*ret_cause) {
+        (void)snprintf(file->cause, sizeof file->cause, "%" PRIu64 ": %s", line, *ret_cause);
+        *ret_cause = file->cause;
+    }
+    return SLUICE_OK;
+}
+
 static void close_file(qy_csv *file)
 {
     if (!file)
@@ -208,5 +264,5 @@ static void close_file(qy_csv *file)
 
 qy_csv_reader ad_csv_reader(ad_run *run)
 {
-    return (qy_csv_reader){open_file, next_record, find_line, close_file, run};
+    return (qy_csv_reader){open_file, next_record, find_line, find_odd_row, close_file, run};
 }

@@ -1,6 +1,7 @@
 #include "ops/write/inputs.h"
 #include "worker/ingest/arrow_spool.h"
 #include "worker/ingest/column_types.h"
+#include "worker/ingest/odd_rows.h"
 #include <string.h>
 
 typedef struct spool_target {
@@ -145,6 +146,10 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
         .header_first_only = op_number(call, "header") == 1,
         .columns = op_text(call, "columns"),
         .format = op_text(call, "format")};
+    if (op_field_index(call->op, "allow") >= 0 && op_refuses(call, OP_WARN_HEADER_DOUBTFUL))
+        options->dialect.refused_oddities |= WK_ODD_WORDS | WK_ODD_TOP;
+    if (op_field_index(call->op, "allow") >= 0 && op_refuses(call, OP_WARN_READING_DOUBTFUL))
+        options->dialect.refused_oddities |= WK_ODD_FOOTER;
     PF_TRY(read_common_encoding(call, &options->dialect, err));
     options->progress_context = options->reject_context = call;
     options->progress = op_on_progress;

@@ -1,7 +1,7 @@
 /*
  * LOAD CSV. It holds one record at a time. The slots after its variable's are those of linenumber() and file().
  * The clause's arguments name the columns that the statement reads. A header that would make them null by accident is refused,
- * and so is a row that would lose values.
+ * and so is a row that would lose values. No row is skipped, so one that is no data, such as a total, is refused if it would be written.
  */
 #include "query/run/run.h"
 
@@ -190,6 +190,53 @@ static sluice_status read_header(qy_run *run, const qy_clause *clause, qy_state 
     return check_columns(run, clause, load);
 }
 
+/* ---- rows that are no data ---- */
+
+typedef enum row_use { BEFORE_LOAD, PASSED_ON, FILTERED, WRITTEN } row_use;
+
+/* What the clauses after `load` first do with its rows. A MATCH drops those that find nothing. */
+static row_use follow_rows(const qy_query *query, const qy_clause *load, row_use use)
+{
+    QY_EACH (branch, query->branches)
+        QY_EACH (each, branch->clauses) {
+            const qy_clause *clause = *each;
+            if (use > PASSED_ON)
+                return use;
+            if (clause == load)
+                use = PASSED_ON;
+            else if (clause->query)
+                use = follow_rows(clause->query, load, use);
+            else if (use == BEFORE_LOAD || clause->optional)
+                continue;
+            else if (clause->writes)
+                use = WRITTEN;
+            else if (clause->kind == QY_C_MATCH || clause->where || clause->skip)
+                use = FILTERED;
+        }
+    return use;
+}
+
+static sluice_status check_odd_row(qy_run *run, const qy_clause *clause, const loading *load)
+{
+    const char *cause = NULL;
+
+    PF_TRY(load->reader->find_odd_row(load->file, &cause, run->cx.err));
+    if (!cause)
+        return SLUICE_OK;
+    const row_use use = follow_rows(run->ast->query, clause, BEFORE_LOAD);
+    if (use == WRITTEN) {
+        (void)pf_fail_private(run->cx.err, SLUICE_INPUT_SYNTAX, "a row of the file seems to be no data", "%.*s:%s",
+                              (int)load->name.length, load->name.text, cause);
+        pf_hint(run->cx.err, "or choose the rows before the first write, as in WITH row WHERE row.id IS NOT NULL; "
+                             "WITH row WHERE true takes all");
+        return SLUICE_INPUT_SYNTAX;
+    }
+    if (use == FILTERED || run->warning)
+        return SLUICE_OK;
+    run->warning = pf_arena_format(&run->arena, "%.*s:%s", (int)load->name.length, load->name.text, cause);
+    return run->warning ? SLUICE_OK : pf_fail_memory(run->cx.err);
+}
+
 /* ---- the operator ---- */
 
 static sluice_status open_file(qy_run *run, qy_op *op, qy_state *s, bool *keep)
@@ -204,7 +251,8 @@ static sluice_status open_file(qy_run *run, qy_op *op, qy_state *s, bool *keep)
                               run->cx.err));
     if (!op->clause->has_header)
         return SLUICE_OK;
-    return read_header(run, op->clause, s, keep);
+    PF_TRY(read_header(run, op->clause, s, keep));
+    return *keep ? check_odd_row(run, op->clause, load) : SLUICE_OK;
 }
 
 static sluice_status next_record(qy_run *run, qy_op *op, qy_state *s, bool *found)
@@ -225,6 +273,7 @@ static sluice_status next_record(qy_run *run, qy_op *op, qy_state *s, bool *foun
                       pf_arena_format(&load->record, "the row has %u values, but the header has %u", count_values(*row),
                                       load->width),
                       "put quotes around a value that contains the delimiter; or " HEADER_HINT);
+    PF_TRY(check_odd_row(run, op->clause, load));
     PF_TRY(PF_ARENA_NEW(&load->record, entries, load->header.length, run->cx.err));
     for (uint32_t i = 0; i < load->header.length; i++) {
         const qy_entry column = load->header.entries[i];

@@ -232,7 +232,7 @@ class ImportHints(ProgramTest):
         save("")
         self.done("import", "G", "t.csv")
         save("", f"Total,,{sum(range(3000))}\n")
-        self.assertIn("has the sum of column n", self.run_program(*night).err)
+        self.assertIn('has the sum of column "n"', self.run_program(*night).err)
         save("NA", f"Total,,{sum(range(3001))}\n", last="")
         self.done(*night)
 

@@ -92,6 +92,26 @@ class LoadCsv(Case):
                 self.ask(f"LOAD CSV WITH HEADERS FROM 'a.csv' AS r CREATE (n) SET n = {properties}")
         self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
 
+    def test_a_row_that_is_no_data_is_not_written(self) -> None:
+        load, rows = "LOAD CSV WITH HEADERS FROM 'a.csv' AS r ", "ada,4\nbo,5\n"
+        for content, said in [
+            (rows + ",\n", ":4: this row has no values"),
+            ("  \n" + rows, ":2: this row has no values"),
+            (rows + ",9\n", ":4: this row may be a footer"),
+            (",kg\n" + rows, ":2: this row may hold units"),
+            (rows + "n,name\n", ":4: this row repeats the header row"),
+        ]:
+            self.write("in/a.csv", "name,n\n" + content)
+            with self.subTest(content):
+                for write in "CREATE (:A {name: r.name})", "CALL (r) { CREATE (:A {name: r.name}) } IN TRANSACTIONS":
+                    with self.assertRaisesRegex(sluice.SluiceError, "a.csv" + said):
+                        self.ask(load + write)
+                self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
+                self.assertEqual(self.ask(load + "WITH r WHERE true CREATE (n) DELETE n RETURN count(*)"), [[3]])
+                counted = self.done("query", "G", load + "RETURN count(*)", "--import-dir", "in", "--format", "csv")
+                self.assertEqual(counted.out.split()[-1], "3")
+                self.assertIn("a.csv" + said, counted.err)
+
     def test_harmless_differences_from_the_header(self) -> None:
         load = "LOAD CSV WITH HEADERS FROM 'a.csv' AS r RETURN "
         self.write("in/a.csv", "id,Name,\n1,Ida,,\n#2\n")

@@ -465,12 +465,13 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
     }
     if (!best.agreeing)
         return SLUICE_OK;
+    d->skip_blank_rows |=
+        has_blank_row(d->skip_lines ? body : best.start, d); /* also between a stated title and its table */
     /* A first line that is as wide as the table is its header or a row, like "#id,name", unless it reads as prose. */
     bool prose = top[1] == ' ' && (d->whitespace || count_lines(top, body) > 1 || (d->infers && !best.first.numbers));
     if (!d->skip_lines && *body &&
         (body == top || prose || read_row(top, d, d->delimiter).fields != best.first.fields) && best.start > top)
         d->skip_lines = count_lines(text, best.start);
-    d->skip_blank_rows |= has_blank_row(best.start, d);
     d->spare_delimiters = !d->short_rows && has_spare_delimiters(&best, d);
     d->skip_initial_space |= has_initial_spaces(best.start, d);
     if (!seekable || s->length < HEAD || s->source->size < HEAD)

@@ -1,11 +1,12 @@
 /*
  * CSV as a format: columns by the header, records by the record reader (csv.h), fields into rows.
  *
- * Two kinds of well-formed records are faults too, since they are hardly ever meant as one row: a record that repeats the header
- * row, as where files were concatenated, and one in which two stray quotes enclose other rows. Exports are exempt.
+ * Two kinds of well-formed records are faults too, since they are hardly ever meant as one row: another header row
+ * (header_rows.h), and one in which two stray quotes enclose other rows. Exports are exempt.
  */
 #include "platform/files/decode.h"
 #include "worker/ingest/column_types.h"
+#include "worker/ingest/header_rows.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/quick.h"
 #include "worker/ingest/rows_build.h"
@@ -22,7 +23,7 @@ typedef struct csv_reader {
     const wk_dialect *dialect;
     char delimiter;
     bool doubts_quotes, doubts_header;
-    pf_buffer header; /* that no record may repeat, in small letters and without framing; else empty */
+    wk_header_watch header;
 } csv_reader;
 
 static void prepare(wk_input *input)
@@ -95,65 +96,19 @@ static wk_name trim_record(const wk_record *record)
     return (wk_name){text.text + mark, text.length - mark};
 }
 
-static bool is_framing(uint8_t byte)
-{
-    return byte == '"' || byte == ' ' || byte == '\r' || byte == '\n';
-}
-
-static uint8_t to_lower(uint8_t byte)
-{
-    return byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte - 'A' + 'a') : byte;
-}
-
-/* A row may well equal a header of one name, or of only numbers and single letters. */
-static sluice_status keep_header(csv_reader *r, const wk_record *header, sluice_error *err)
-{
-    const wk_name text = trim_record(header);
-    bool has_word = false;
-
-    for (size_t i = 1; i < text.length; i++)
-        has_word |= text.text[i - 1] != r->delimiter && text.text[i] != r->delimiter &&
-                    (uint8_t)text.text[i - 1] >= 'A' && (uint8_t)text.text[i] >= 'A';
-    if (header->count < 2 || !has_word)
-        return SLUICE_OK;
-    for (size_t i = 0; i < text.length; i++) {
-        const uint8_t byte = to_lower((uint8_t)text.text[i]);
-        if (!is_framing(byte))
-            PF_TRY(pf_buffer_append(&r->header, &byte, 1, err));
-    }
-    return SLUICE_OK;
-}
-
 /* For a chunk that does not begin with it. */
 static sluice_status fetch_header(csv_reader *r, const wk_input *input, sluice_error *err)
 {
-    const wk_csv_start start = {.offset = input->mark, .line = 1, .piece = HEADER_PIECE, .fields = 1};
+    const wk_csv_start start = {.offset = input->mark, .line = 1, .piece = HEADER_PIECE, .fields = WK_COLUMNS_COMPARED};
     wk_record *header = NULL;
     wk_csv *csv = NULL;
 
     PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
     sluice_status status = wk_csv_next(csv, &header, err);
     if (status == SLUICE_OK && header)
-        status = keep_header(r, header, err);
+        wk_header_watch_begin(&r->header, header);
     wk_csv_close(csv);
     return status;
-}
-
-/* Concatenated files may differ in their quotes, spaces and capitals. Most records differ from the header in their first byte. */
-static bool repeats_header(const csv_reader *r, const wk_record *record)
-{
-    const size_t mark = pf_utf8_mark_length(record->text, record->length);
-    size_t matched = 0;
-
-    if (r->header.length == 0)
-        return false;
-    for (size_t i = mark; i < record->length; i++) {
-        if (is_framing(record->text[i]))
-            continue;
-        if (matched == r->header.length || to_lower(record->text[i]) != r->header.data[matched++])
-            return false;
-    }
-    return matched == r->header.length;
 }
 
 /* Would each line of the record be a row of the table if quotes were plain text? */
@@ -209,7 +164,6 @@ static void close_reader(void *reader)
     if (r == NULL)
         return;
     wk_csv_close(r->csv);
-    pf_buffer_free(&r->header);
     free(r);
 }
 
@@ -256,11 +210,13 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     if (!record)
         return SLUICE_OK;
     record->mapping = &r->columns->mapping;
-    if (record->number == 0 && r->doubts_header)
-        return keep_header(r, record, err);
+    if (record->number == 0 && r->doubts_header) {
+        wk_header_watch_begin(&r->header, record);
+        return SLUICE_OK;
+    }
     if (r->dialect->quoted_nulls)
         unquote_nulls(r->dialect, record);
-    if (repeats_header(r, record) && record->kept > 0)
+    if (wk_is_header_row(&r->header, record))
         record->fields[0].flags |= WK_FIELD_HEADING;
     else if (record->open_quote >= record->offset && r->doubts_quotes)
         mark_stray_quotes(r, record);
@@ -311,7 +267,7 @@ static void refuse_field(const wk_input *input, const wk_record *record, uint32_
     const char *name = target->name[0] ? target->name : "without a name";
 
     if (field->flags & WK_FIELD_HEADING) {
-        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row repeats the header row");
+        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row repeats the header row, or begins another table");
         wk_hint(fault, "remove it, or give the parts as separate files; if it is data, add --allow header-doubtful");
     } else if (field->flags & WK_FIELD_HOLDS_ROWS) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name, "a quote opens here, and encloses lines that look like rows");

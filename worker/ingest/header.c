@@ -645,8 +645,10 @@ static void check_fields(const wk_lexer *lexer, wk_record *record, const char **
             wk_hint_line_end(fault);
         }
         texts[i] = wk_csv_text(lexer, record, i, &lengths[i]);
-        if (!fault->present && memchr(texts[i], 0, lengths[i]) != NULL)
+        if (!fault->present && memchr(texts[i], 0, lengths[i]) != NULL) {
             wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "header, column %u: a NUL byte", i + 1);
+            wk_hint(fault, "if this is UTF-16 without a byte order mark, add --encoding utf-16le");
+        }
     }
 }
 

@@ -128,6 +128,8 @@ void wk_hint_quote(const char *text, size_t length, bool has_escape, wk_fault *f
 {
     if (!has_escape && length > 0 && memmem(text, length, "\\\"", 2) != NULL)
         wk_hint(fault, "if this file escapes quotes with a backslash, add: --escape '\\'");
+    else if (length > 0 && memmem(text, length, "\" \"", 3) != NULL)
+        wk_hint(fault, "if spaces separate the fields, add --delimiter ' '; a quote inside quotes is written twice");
     else
         wk_hint(fault, "a quote inside quotes is written twice, as in \"say \"\"yes\"\"\"; if quotes are plain text, "
                        "use --quote ''");

@@ -33,11 +33,12 @@ wk_source wk_source_of_memory(wk_memory_source *memory)
 
 sluice_status wk_source_skip_mark(const wk_source *source, uint64_t *ret_offset, sluice_error *err)
 {
-    uint8_t head[3] = {0, 0, 0};
+    uint8_t head[6] = {0};
     size_t got = 0;
 
     *ret_offset = 0;
     PF_TRY(source->read(source->context, 0, head, sizeof head, &got, err));
     *ret_offset = pf_utf8_mark_length(head, got);
+    *ret_offset += pf_utf8_mark_length(head + *ret_offset, got - *ret_offset); /* a converter may have added another */
     return SLUICE_OK;
 }

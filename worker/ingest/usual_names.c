@@ -2,6 +2,7 @@
 #include "worker/ingest/usual_names.h"
 #include "store/format/utf8.h"
 #include <string.h>
+#include <strings.h>
 
 #define PHRASE_WORDS_MAX 3u
 
@@ -73,4 +74,17 @@ bool wk_is_usual_name(const char *text, size_t length)
     while (length > 0 && text[length - 1] == ' ')
         length--;
     return is_listed(text, length, other_names) || is_telling_phrase(text, length);
+}
+
+bool wk_is_one_of(const char *text, size_t length, const char *words)
+{
+    while (*words) {
+        size_t size = 0;
+        while (words[size] && words[size] != ' ')
+            size++;
+        if (size == length && (size == 0 || ((text[0] ^ words[0]) & ~32) == 0) && strncasecmp(text, words, size) == 0)
+            return true;
+        words += size + (words[size] == ' ');
+    }
+    return false;
 }

@@ -9,5 +9,7 @@
 
 /* Is the text such a name, like "City", or a short phrase with one of the most telling ones, like "Player Name" or "userId"? */
 bool wk_is_usual_name(const char *text, size_t length);
+/* Is the text one of the words, in any case? They are separated by spaces. */
+bool wk_is_one_of(const char *text, size_t length, const char *words);
 
 #endif

@@ -1,6 +1,7 @@
 /*
  * One part of a load, up to its result (load_parts.h). Both kinds of part run as a job that is no write.
  */
+#include "adapters/load/load_review.h"
 #include "adapters/load/parts/load_parts_impl.h"
 #include <inttypes.h>
 
@@ -117,7 +118,10 @@ static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
     for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
         if (item->damaged || !job->spec->options->skip_bad_rows)
             wk_fault_least(&fault, job->spec->options->skip_bad_rows ? &item->damage : &item->least);
-    return fault.present ? load_fail(job, &fault, err) : encode_result(job, err);
+    if (fault.present)
+        return load_fail(job, &fault, err);
+    PF_TRY(load_refuse_odd_rows(job, err));
+    return encode_result(job, err);
 }
 
 static sluice_status prepare_staging(st_graph *graph, load_spec *spec, sluice_error *err)

@@ -3,6 +3,7 @@
  */
 #include "ops/input/formats/job.h"
 #include "platform/files/path.h"
+#include "worker/ingest/usual_names.h"
 #include <strings.h>
 
 #define VALID_NAME_MAX 200u /* bytes */
@@ -10,15 +11,7 @@
 /* The headings of thousands of files pass through it many times, so it calls nothing for a word that differs at once. */
 bool imp_is_one_of(const char *text, size_t length, const char *words)
 {
-    while (*words) {
-        size_t size = 0;
-        while (words[size] && words[size] != ' ')
-            size++;
-        if (size == length && (size == 0 || ((text[0] ^ words[0]) & ~32) == 0) && strncasecmp(text, words, size) == 0)
-            return true;
-        words += size + (words[size] == ' ');
-    }
-    return false;
+    return wk_is_one_of(text, length, words);
 }
 
 bool imp_strip_suffix(char *text, const char *words)

@@ -21,52 +21,16 @@
 
 /* ---- cells ---- */
 
-/* Of text that has digits and no letters. Two hyphens or slashes between digits make a date. */
-static imp_shape shape_of_figures(const wk_cell *cell)
-{
-    unsigned digits = 0, separators = 0;
-
-    for (size_t i = 0; i < cell->length; i++) {
-        const char c = cell->text[i];
-        if (c >= '0' && c <= '9')
-            digits++;
-        else if (c == '/' || c == '-')
-            separators += digits > 0;
-        else if (!strchr(digits > 0 ? " .,:'$%" : " .+$", c))
-            return IMP_TEXT;
-    }
-    if (digits == 0)
-        return IMP_TEXT;
-    if (separators == 2)
-        return IMP_DATE;
-    return separators == 0 ? IMP_NUMBER : IMP_TEXT;
-}
-
-imp_shape imp_shape_of(const imp_table *table, const wk_cell *cell)
-{
-    if (cell->length == 0 || imp_is_null_word(cell))
-        return IMP_NO_VALUE;
-    const imp_shape figures = shape_of_figures(cell);
-    if (figures != IMP_TEXT)
-        return figures;
-    const wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
-    if (!nature.typed)
-        return IMP_TEXT;
-    if (nature.natural & 1u << ST_BOOL)
-        return IMP_TRUTH;
-    return nature.natural & 1u << ST_TIMESTAMP ? IMP_DATE : IMP_NUMBER;
-}
-
 static wk_cell first_cell(const imp_table *table, uint32_t column)
 {
     const char *text = table->columns[column].heading;
     return (wk_cell){text[0] ? WK_CELL_BARE : WK_CELL_NULL, text, strlen(text)};
 }
 
-static imp_shape first_shape(const imp_table *table, uint32_t column)
+static wk_form first_form(const imp_table *table, uint32_t column)
 {
     const wk_cell cell = first_cell(table, column);
-    return imp_shape_of(table, &cell);
+    return wk_form_of(&table->dialect.spelling, &cell);
 }
 
 /* UINT64_MAX if the cell is none. */
@@ -144,7 +108,7 @@ bool imp_names_columns(const imp_job *job, const imp_table *table)
 bool imp_is_first_row_text(const imp_table *table)
 {
     for (uint32_t i = 0; i < table->count; i++)
-        if (first_shape(table, i) > IMP_TEXT)
+        if (first_form(table, i) > WK_FORM_TEXT)
             return false;
     return true;
 }
@@ -190,7 +154,7 @@ sluice_status imp_collect_first_rows(imp_job *job, imp_table *table, uint32_t se
 /* ---- the rows below the first ---- */
 
 typedef struct column_evidence {
-    uint64_t values, shapes[IMP_SHAPES], integers, years, questions;
+    uint64_t values, forms[WK_FORMS], integers, years, questions;
     uint64_t foreign;             /* values that another table has too; only in the columns of endpoints */
     bool recurs, recurs_opposite; /* its first cell occurs below it; as the other endpoint */
 } column_evidence;
@@ -224,7 +188,7 @@ static void note_second_row(evidence *e, const imp_table *table)
 {
     for (uint32_t i = 0; i < e->count; i++) {
         const wk_cell *cell = &table->cells[i];
-        if (imp_shape_of(table, cell) > IMP_TEXT) {
+        if (wk_form_of(&table->dialect.spelling, cell) > WK_FORM_TEXT) {
             e->second_names = e->usual_second = 0;
             return;
         }
@@ -238,13 +202,13 @@ static sluice_status note_cell(evidence *e, const imp_table *table, uint32_t i, 
     column_evidence *column = &e->columns[i];
     const wk_cell *cell = &table->cells[i];
     const wk_name value = {cell->text, cell->length};
-    const imp_shape shape = imp_shape_of(table, cell);
+    const wk_form form = wk_form_of(&table->dialect.spelling, cell);
     bool foreign = false;
 
-    if (shape == IMP_NO_VALUE)
+    if (form == WK_NO_VALUE)
         return SLUICE_OK;
     column->values++;
-    column->shapes[shape]++;
+    column->forms[form]++;
     const uint64_t integer = read_integer(cell);
     column->integers += integer != UINT64_MAX;
     column->years += is_year(integer);
@@ -260,12 +224,20 @@ static sluice_status note_cell(evidence *e, const imp_table *table, uint32_t i, 
     return SLUICE_OK;
 }
 
-/* A row that repeats a first row of words has a fault, so it proves nothing. */
+static bool repeats_first_row(const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count - table->partition_columns; i++)
+        if (!imp_equals((wk_name){table->cells[i].text, table->cells[i].length}, table->columns[i].heading))
+            return false;
+    return table->count > 1 && table->cells[0].length > 1 && imp_is_first_row_text(table);
+}
+
+/* A row that repeats a first row of words may be another header row, so it proves nothing. */
 static sluice_status note_row(void *context, imp_table *table, sluice_error *err)
 {
     evidence *e = context;
 
-    if (table->fault) {
+    if (table->fault || repeats_first_row(table)) {
         e->malformed++;
         return SLUICE_OK;
     }
@@ -286,14 +258,14 @@ typedef struct row_signs {
 } row_signs;
 
 /* That of nine in ten of its values, or else text. */
-static imp_shape column_shape(const column_evidence *column)
+static wk_form column_form(const column_evidence *column)
 {
     if (column->values == 0)
-        return IMP_NO_VALUE;
-    for (imp_shape shape = IMP_NUMBER; shape < IMP_SHAPES; shape++)
-        if (column->shapes[shape] * 10 >= column->values * 9)
-            return shape;
-    return IMP_TEXT;
+        return WK_NO_VALUE;
+    for (wk_form form = WK_FORM_NUMBER; form < WK_FORMS; form++)
+        if (column->forms[form] * 10 >= column->values * 9)
+            return form;
+    return WK_FORM_TEXT;
 }
 
 /* Is a number or a date of the first row like the values below it? Wide tables have years or a series of integers for names, as in
@@ -305,8 +277,8 @@ static void weigh_typed(const evidence *e, const imp_table *table, row_signs *si
 
     for (uint32_t i = 0; i < e->count; i++) {
         const column_evidence *column = &e->columns[i];
-        const imp_shape own = first_shape(table, i), below = column_shape(column);
-        if (own <= IMP_TEXT || (below != own && below != IMP_NO_VALUE))
+        const wk_form own = first_form(table, i), below = column_form(column);
+        if (own <= WK_FORM_TEXT || (below != own && below != WK_NO_VALUE))
             continue;
         const wk_cell cell = first_cell(table, i);
         const uint64_t integer = read_integer(&cell);
@@ -328,7 +300,7 @@ static sluice_status weigh_text(const evidence *e, const imp_table *table, uint3
 {
     const column_evidence *column = &e->columns[i];
     const wk_cell cell = first_cell(table, i);
-    const bool is_typed = column_shape(column) > IMP_TEXT;
+    const bool is_typed = column_form(column) > WK_FORM_TEXT;
     const bool recurs = column->recurs || (column->recurs_opposite && !is_typed);
     bool is_key = false;
 
@@ -348,7 +320,7 @@ static sluice_status weigh_text(const evidence *e, const imp_table *table, uint3
 static bool has_equal_cells(const evidence *e, const imp_table *table)
 {
     for (uint32_t i = 1; i < e->count; i++)
-        for (uint32_t other = 0; other < i && first_shape(table, i) != IMP_NO_VALUE; other++)
+        for (uint32_t other = 0; other < i && first_form(table, i) != WK_NO_VALUE; other++)
             if (strcmp(table->columns[i].heading, table->columns[other].heading) == 0)
                 return true;
     return false;
@@ -368,7 +340,8 @@ static bool heads_answers(const evidence *e, const imp_table *table)
     return questions > 1;
 }
 
-/* It is above a row of only usual names, or has gaps above any names. R and pandas leave only the first name of a header row empty. */
+/* It is above a row of only usual names, or has gaps above any names, or begins with a label such as "Report:".
+ * R and pandas leave only the first name of a header row empty. */
 static bool may_be_title(const evidence *e, const imp_table *table)
 {
     uint32_t filled = 0;
@@ -377,6 +350,9 @@ static bool may_be_title(const evidence *e, const imp_table *table)
         filled += table->columns[i].heading[0] != '\0';
     const bool lacks_first_name = !table->columns[0].heading[0] && filled + 1 == e->count;
     if (e->count > 1 && e->usual_second == e->count && e->rows > 1 && !e->columns[0].recurs)
+        return true;
+    const char *colon = strchr(table->columns[0].heading, ':');
+    if (colon && !colon[1] && filled < e->count)
         return true;
     return filled < e->second_names && !lacks_first_name && (filled == 1 || e->usual_second > 0);
 }
@@ -402,7 +378,12 @@ sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, 
     if (imp_is_one_of(first, strlen(first), "id ~id :ID") || imp_names_columns(job, table))
         return SLUICE_OK;
     const uint64_t limit = table->count > TRIPLE_COLUMNS && imp_has_usual_name(job, table) ? FEW_ROWS : SAMPLE_ROWS;
-    PF_TRY(imp_scan_run(&(imp_scan){job, table, limit, note_row, &e, .with_malformed = true}, err));
+    const bool may_repeat = table->dialect.may_repeat_header;
+    table->dialect.may_repeat_header |= !imp_has_usual_name(job, table); /* Ada,Bo and Bo,Ada are two edges */
+    const sluice_status status =
+        imp_scan_run(&(imp_scan){job, table, limit, note_row, &e, .with_malformed = true}, err);
+    table->dialect.may_repeat_header = may_repeat;
+    PF_TRY(status);
     const bool has_row_numbers = !first[0] && e.numbered > 0 && e.numbered == e.rows;        /* of R and pandas */
     const bool fits_no_row = e.rows == 0 && e.malformed > 0 && imp_is_first_row_text(table); /* that is reported */
     if (has_row_numbers || fits_no_row)
@@ -414,8 +395,8 @@ sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, 
     row_signs signs = {.is_unlike_columns = heads_answers(&e, table)};
     weigh_typed(&e, table, &signs);
     for (uint32_t i = 0; i < e.count; i++) {
-        const imp_shape own = first_shape(table, i);
-        if (own == IMP_TEXT || (own != IMP_NO_VALUE && column_shape(&e.columns[i]) == IMP_TEXT))
+        const wk_form own = first_form(table, i);
+        if (own == WK_FORM_TEXT || (own != WK_NO_VALUE && column_form(&e.columns[i]) == WK_FORM_TEXT))
             PF_TRY(weigh_text(&e, table, i, &signs, err));
     }
     *ret_verdict = weigh_signs(&e, table, signs);

@@ -6,10 +6,7 @@
 #define OPS_INPUT_IMPORT_FIRST_ROW_H
 
 #include "ops/input/import/survey.h"
-
-/* What a value looks like, however it is spelled: 1,881 and 45% are numbers, and 3/1/22 is a date. */
-typedef enum imp_shape { IMP_NO_VALUE, IMP_TEXT, IMP_NUMBER, IMP_DATE, IMP_TRUTH, IMP_SHAPES } imp_shape;
-imp_shape imp_shape_of(const imp_table *table, const wk_cell *cell);
+#include "worker/ingest/odd_rows.h"
 
 typedef enum imp_first_row { IMP_ROW_DATA, IMP_ROW_DOUBTFUL, IMP_ROW_MAY_BE_TITLE, IMP_ROW_HEADER } imp_first_row;
 

@@ -6,6 +6,8 @@
 #include "ops/input/import/value_formats.h"
 #include "ops/input/passes/pass.h"
 #include "platform/files/path.h"
+#include "worker/ingest/odd_rows.h"
+#include <inttypes.h>
 
 /* The loader knows JSON only as lines; json.c finds the actual layout. */
 static void accept_json(imp_job *job, co_load_input *input)
@@ -43,12 +45,43 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
     return imp_recall_choices(job, err);
 }
 
+static sluice_status check_in(void *job, sluice_error *err)
+{
+    return imp_check_in(job, err);
+}
+
+/* An import has settled which row is the header, but a load takes the first. */
+static sluice_status warn_of_odd_row(imp_job *job, const imp_table *table, sluice_error *err)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+    wk_odd_search search = {&table->input, !table->dialect.no_header, WK_ODD_WORDS | WK_ODD_TOP, check_in, job};
+    wk_odd_row odd;
+
+    if (job->as_loaded && !imp_option(job, "header")->given)
+        search.kinds |= WK_ODD_TITLE;
+    if (!reading || !reading->signs.has_total)
+        search.kinds |= WK_ODD_FOOTER;
+    PF_TRY(wk_find_odd_row(&search, &odd, err));
+    if (!odd.kind)
+        return SLUICE_OK;
+    const char *remedy = "";
+    if (odd.kind == WK_ODD_TITLE || odd.kind == WK_ODD_WORDS)
+        remedy = imp_format(job, "; to take the second row for the header, add --skip-lines %" PRIu64,
+                            odd.kind == WK_ODD_TITLE ? odd.line : odd.line - 1);
+    op_warn(job->call, odd.kind == WK_ODD_FOOTER ? OP_WARN_READING_DOUBTFUL : OP_WARN_HEADER_DOUBTFUL,
+            "warning: %s:%" PRIu64 ": %s%s", table->given.path, odd.line, odd.text, remedy);
+    return op_warnings_check(job->call, err); /* before the row fails for another cause, such as an empty key */
+}
+
 /* Once the header rows are known. */
 static sluice_status examine_rows(imp_job *job, sluice_error *err)
 {
-    for (uint32_t i = 0; i < job->table_count; i++)
-        imp_find_quoted_nulls(job, &job->tables[i]);
-    return imp_check_odd_rows(job, err);
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        imp_find_quoted_nulls(job, table);
+        if (table->format == WK_FORMAT_CSV && !table->doubt && !job->repeats && !table->given.is_exported)
+            PF_TRY(warn_of_odd_row(job, table, err));
+    }
+    return SLUICE_OK;
 }
 
 sluice_status imp_open_tables(imp_job *job, sluice_error *err)
@@ -56,6 +89,7 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
     const co_load_input *inputs = job->options.inputs;
     const uint32_t count = job->options.input_count;
 
+    job->options.dialect.refused_oddities = 0;
     if (!job->spec.inputs)
         PF_TRY(load_spec_open(&job->options, &job->spec, err));
     IMP_NEW(job, job->tables, count);

@@ -23,12 +23,12 @@ static uint32_t count_own_columns(const imp_table *table)
     return table->count - table->partition_columns;
 }
 
-static sluice_status scan_first_rows(imp_job *job, imp_table *table,
-                                     sluice_status (*each)(void *context, imp_table *table, sluice_error *err),
-                                     void *context, sluice_error *err)
+static sluice_status scan_rows(imp_job *job, imp_table *table, uint64_t limit,
+                               sluice_status (*each)(void *context, imp_table *table, sluice_error *err), void *context,
+                               sluice_error *err)
 {
     sluice_error cause = {0};
-    const imp_scan scan = {job, table, EXAMINED_ROWS, each, context, .with_malformed = true};
+    const imp_scan scan = {job, table, limit, each, context, .with_malformed = true};
 
     return imp_fail_unless_misfit(imp_scan_run(&scan, &cause), &cause, err);
 }
@@ -200,7 +200,7 @@ static sluice_status read_skipped_line(imp_job *job, const imp_table *table, con
         sluice_status status =
             imp_head_open_as(job, file, job->spec.inputs[table->number].packing, &dialect, &head, &cause);
         if (status == SLUICE_OK)
-            status = scan_first_rows(job, &head.table, take_line, &(line_reader){job, ret_row}, &cause);
+            status = scan_rows(job, &head.table, 1, take_line, &(line_reader){job, ret_row}, &cause);
         imp_head_close(&head);
         if (status != SLUICE_OK || (ret_row->line > 0 && ret_row->line <= skipped))
             return imp_fail_unless_misfit(status, &cause, err);
@@ -331,7 +331,7 @@ static sluice_status check_top(imp_job *job, imp_table *table, imp_signs *signs,
     if (!table->dialect.no_header || (!has_title && !is_stated))
         return SLUICE_OK;
     table_shape shape = {job, .columns = width < EXAMINED_COLUMNS ? width : EXAMINED_COLUMNS};
-    PF_TRY(scan_first_rows(job, table, add_row, &shape, err));
+    PF_TRY(scan_rows(job, table, EXAMINED_ROWS, add_row, &shape, err));
     if (is_stated)
         check_first_row(job, table, &shape, signs);
     return has_title ? check_skipped_line(job, table, &shape, signs, err) : SLUICE_OK;
@@ -446,11 +446,6 @@ static sluice_status check_names(imp_job *job, const imp_table *table, imp_signs
 
 /* ---- quotes around nulls ---- */
 
-static bool is_bare_null(const wk_cell *cell)
-{
-    return cell->kind == WK_CELL_NULL || (cell->kind == WK_CELL_BARE && imp_is_null_word(cell));
-}
-
 /* Some programs quote every field, and others all but numbers. */
 static sluice_status examine_quotes(void *context, imp_table *table, sluice_error *err)
 {
@@ -469,48 +464,31 @@ static sluice_status examine_quotes(void *context, imp_table *table, sluice_erro
     return SLUICE_OK;
 }
 
-typedef struct null_search { /* in one table. All but the first two members are tallies */
+typedef struct null_search {
     imp_job *job;
-    bool *wanted;        /* by column; NULL: the table is not searched */
-    imp_example *quoted; /* by column: the first field that would be null without its quotes */
-    bool has_bare_null;  /* so the file tells null from text */
+    bool *wanted;       /* by column */
+    imp_example quoted; /* the first field that would be null without its quotes */
+    uint32_t column;    /* of that field */
+    bool has_bare_null; /* so the file tells null from text */
 } null_search;
 
 static sluice_status find_nulls(void *context, imp_table *table, sluice_error *err)
 {
     null_search *search = context;
-    const char *token = table->dialect.null_token;
 
     (void)err;
     for (uint32_t i = 0; i < count_own_columns(table) && !table->fault; i++) {
         const wk_cell *cell = &table->cells[i];
-        search->has_bare_null |= is_bare_null(cell);
-        if (cell->kind != WK_CELL_QUOTED || !search->wanted[i] || search->quoted[i].shown)
+        search->has_bare_null |= cell->kind == WK_CELL_NULL || (cell->kind == WK_CELL_BARE && imp_is_null_word(cell));
+        if (cell->kind != WK_CELL_QUOTED || !search->wanted[i] || search->quoted.shown)
             continue;
-        if (cell->length == 0 || wk_is_null_token(token, cell->text, cell->length))
-            search->quoted[i] = imp_example_of(search->job, table, cell);
+        if (cell->length == 0 || wk_is_null_token(table->dialect.null_token, cell->text, cell->length)) {
+            search->quoted = imp_example_of(search->job, table, cell);
+            search->column = i;
+        }
     }
+    table->stop = search->has_bare_null;
     return SLUICE_OK;
-}
-
-static uint64_t count_searched_rows(void *context, const imp_table *table)
-{
-    const null_search *searches = context;
-    return searches[table->number].wanted ? IMP_ALL_ROWS : 0;
-}
-
-static sluice_status search_piece(void *context, imp_piece *piece, sluice_error *err)
-{
-    const imp_table *table = piece->scan.table;
-    null_search *search = (null_search *)context + table->number;
-
-    PF_TRY(imp_tally(search->job, &search->has_bare_null, sizeof search->has_bare_null, imp_merge_flags, err));
-    for (uint32_t i = 0; i < count_own_columns(table); i++)
-        PF_TRY(imp_tally(search->job, &search->quoted[i], sizeof *search->quoted, imp_merge_example, err));
-    piece->scan.each = find_nulls;
-    piece->scan.context = search;
-    piece->scan.with_malformed = true;
-    return imp_scan_run(&piece->scan, err);
 }
 
 /* Other types read "" as null. Release 0.5.0 did not record quotes, but its files had no nulls in a required property. */
@@ -526,70 +504,34 @@ static bool may_take_null_for_text(const imp_reading *reading, const imp_table *
     return is_recorded;
 }
 
-static sluice_status prepare_search(imp_job *job, const imp_table *table, null_search *search, sluice_error *err)
+/* Nulls may be rare, so this reads all rows of a file that has gained its quotes. */
+static sluice_status check_quotes(imp_job *job, imp_table *table, imp_signs *signs, sluice_error *err)
 {
     const imp_reading *reading = imp_recalled_reading(job, table);
-
-    if (!reading || reading->signs.is_quoted || job->options.dialect.quote)
-        return SLUICE_OK;
-    search->job = job;
-    for (uint32_t i = 0; i < count_own_columns(table); i++) {
-        if (!may_take_null_for_text(reading, table, i))
-            continue;
-        if (!search->wanted) {
-            IMP_NEW(job, search->wanted, table->count);
-            IMP_NEW(job, search->quoted, table->count);
-        }
-        search->wanted[i] = true;
-    }
-    return SLUICE_OK;
-}
-
-static void warn_of_quoted_null(imp_job *job, const imp_table *table, const null_search *search, imp_signs *signs)
-{
-    uint32_t column = 0;
+    null_search search = {.job = job};
+    bool has_text = false;
     char word[PF_WORD_BYTES];
 
-    for (uint32_t i = 1; i < count_own_columns(table); i++)
-        if (imp_example_precedes(&search->quoted[i], &search->quoted[column]))
-            column = i;
-    if (!search->quoted[column].shown || search->has_bare_null)
-        return;
+    PF_TRY(scan_rows(job, table, EXAMINED_ROWS, examine_quotes, &signs->is_quoted, err));
+    if (!signs->is_quoted || !reading || reading->signs.is_quoted || job->options.dialect.quote)
+        return SLUICE_OK;
+    IMP_NEW(job, search.wanted, table->count);
+    for (uint32_t i = 0; i < count_own_columns(table); i++) {
+        search.wanted[i] = may_take_null_for_text(reading, table, i);
+        has_text |= search.wanted[i];
+    }
+    if (has_text)
+        PF_TRY(scan_rows(job, table, IMP_ALL_ROWS, find_nulls, &search, err));
+    if (!search.quoted.shown || search.has_bare_null)
+        return SLUICE_OK;
     signs->is_quoted = false; /* so that the record does not accept these quotes */
     op_warn(job->call, OP_WARN_READING_DOUBTFUL,
             "warning: %s:%" PRIu64 ": column %s: %s is read as text, but it may be null, since this file has quotes "
             "around all text, which earlier files %s; --quoted-nulls reads it as null, and --quote %s keeps the text "
             "without this warning",
-            table->given.path, search->quoted[column].line, table->columns[column].name, search->quoted[column].shown,
-            imp_recalled_reading(job, table)->padding == IMP_PADDING_UNKNOWN ? "may not have had" : "did not have",
+            table->given.path, search.quoted.line, table->columns[search.column].name, search.quoted.shown,
+            reading->padding == IMP_PADDING_UNKNOWN ? "may not have had" : "did not have",
             pf_word(word, (char[]){table->dialect.quote, '\0'}));
-}
-
-/* Nulls may be rare, so this reads all rows of the files that have gained their quotes. */
-static sluice_status check_quoted_nulls(imp_job *job, imp_signs *signs, sluice_error *err)
-{
-    sluice_error cause = {0};
-    null_search *searches;
-    bool has_search = false;
-
-    IMP_NEW(job, searches, job->table_count + 1);
-    for (uint32_t i = 0; i < job->table_count; i++) {
-        if (signs[i].is_quoted)
-            PF_TRY(prepare_search(job, &job->tables[i], &searches[i], err));
-        has_search |= searches[i].wanted != NULL;
-    }
-    if (!has_search)
-        return SLUICE_OK;
-    const imp_pass pass = {searches, count_searched_rows, .read = search_piece};
-    const sluice_status status = imp_pass_run(job, &pass, &cause);
-    if (status != SLUICE_OK && status != SLUICE_INPUT_SYNTAX) { /* the import reports that in its proper order */
-        if (err)
-            *err = cause;
-        return status;
-    }
-    for (uint32_t i = 0; i < job->table_count; i++)
-        if (searches[i].wanted)
-            warn_of_quoted_null(job, &job->tables[i], &searches[i], &signs[i]);
     return SLUICE_OK;
 }
 
@@ -631,11 +573,9 @@ sluice_status imp_check_signs(imp_job *job, sluice_error *err)
         PF_TRY(check_top(job, table, signs, err));
         PF_TRY(check_names(job, table, signs, err));
         if (!table->dialect.quoted_nulls && !job->as_loaded)
-            PF_TRY(scan_first_rows(job, table, examine_quotes, &signs->is_quoted, err));
+            PF_TRY(check_quotes(job, table, signs, err));
     }
-    if (job->as_loaded)
-        return SLUICE_OK;
-    return check_quoted_nulls(job, job->looks->signs, err);
+    return SLUICE_OK;
 }
 
 void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs)

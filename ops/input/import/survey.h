@@ -223,9 +223,6 @@ void imp_chosen_columns(imp_job *job, const char *choice, const char *ret_names[
 /* first_row.c */
 bool imp_names_columns(const imp_job *job, const imp_table *table); /* its headings name endpoints, or are all usual */
 
-/* odd_rows.c */
-sluice_status imp_check_odd_rows(imp_job *job, sluice_error *err); /* once the header rows are known */
-
 /* headers.c */
 sluice_status imp_find_headers(imp_job *job, sluice_error *err);
 void imp_warn_of_new_header(imp_job *job, const char *path); /* in a file that is read without one, as remembered */

@@ -35,7 +35,8 @@ bool imp_holds_dates(const imp_values *values)
     if (values->count > 0 && (type == ST_DATE || type == ST_TIMESTAMP))
         return true;
     return shown && strlen(shown) > 2 &&
-           imp_shape_of(values->untyped.table, &(wk_cell){WK_CELL_BARE, shown + 1, strlen(shown) - 2}) == IMP_DATE;
+           wk_form_of(&values->untyped.table->dialect.spelling,
+                      &(wk_cell){WK_CELL_BARE, shown + 1, strlen(shown) - 2}) == WK_FORM_DATE;
 }
 
 bool imp_starts_series(const imp_property *first, const imp_property *second)

@@ -1,0 +1,621 @@
+/* See worker/ingest/odd_rows.h. */
+#include "worker/ingest/odd_rows.h"
+#include "store/value/scalar.h"
+#include "worker/ingest/csv.h"
+#include "worker/ingest/natural.h"
+#include "worker/ingest/usual_names.h"
+#include <ctype.h>
+#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COLUMNS_SEEN  64u
+#define HEAD_ROWS     16u
+#define TAIL_BYTES    1024u /* beside room for TAIL_ROWS */
+#define TAIL_ROWS     4u
+#define PIECE_BYTES   4096u
+#define CHECK_IN_ROWS 4096u
+#define WORDY_ROWS    3u /* at most, between the header row and the values */
+#define TERMS_MIN     2u /* numbers below a unit, or above their sum */
+#define ROUNDING      1e-3
+#define EXACT         1e-9
+
+#define TOTAL_WORDS "total totals totale totaal subtotal sum summe gesamt insgesamt grand average mean"
+#define NOTE_WORDS  "source sources note notes quelle total" /* before a colon */
+#define STAMP_WORDS "exported generated printed copyright"
+#define NOTE_MARKS  "*#(<"
+#define UNITS       "% $ € £ eur usd m mm cm km ft g mg kg t lb l ml s ms min h days years w kw mw kwh v °c °f km/h m/s"
+#define TYPE_WORDS                                                                                                     \
+    "string str text varchar int integer int64 float float64 double numeric number date datetime bool boolean"
+
+/* ---- values ---- */
+
+/* Of text that has digits and no letters. Two hyphens or slashes between digits make a date. */
+static wk_form form_of_figures(const wk_cell *cell)
+{
+    unsigned digits = 0, separators = 0;
+
+    for (size_t i = 0; i < cell->length; i++) {
+        const char c = cell->text[i];
+        if (c >= '0' && c <= '9')
+            digits++;
+        else if (c == '/' || c == '-')
+            separators += digits > 0;
+        else if (!strchr(digits > 0 ? " .,:'$%" : " .+$", c))
+            return WK_FORM_TEXT;
+    }
+    if (digits == 0)
+        return WK_FORM_TEXT;
+    if (separators == 2)
+        return WK_FORM_DATE;
+    return separators == 0 ? WK_FORM_NUMBER : WK_FORM_TEXT;
+}
+
+wk_form wk_form_of(const wk_spelling *spelling, const wk_cell *cell)
+{
+    if (cell->length == 0 || wk_is_null_word(cell->text, cell->length, cell->kind != WK_CELL_BARE))
+        return WK_NO_VALUE;
+    const wk_form figures = form_of_figures(cell);
+    if (figures != WK_FORM_TEXT)
+        return figures;
+    const wk_nature nature = wk_nature_of(spelling, cell);
+    if (!nature.typed)
+        return WK_FORM_TEXT;
+    if (nature.natural & 1u << ST_BOOL)
+        return WK_FORM_TRUTH;
+    return nature.natural & 1u << ST_TIMESTAMP ? WK_FORM_DATE : WK_FORM_NUMBER;
+}
+
+enum { POINT_IS_DECIMAL, COMMA_IS_DECIMAL, NOTATIONS }; /* the file's own is not known yet */
+
+/* 0 if the number cannot be read with that decimal mark. */
+static double read_amount(const wk_cell *cell, char decimal)
+{
+    char digits[ST_SCALAR_TEXT_MAX];
+    size_t length = 0;
+    double amount;
+
+    for (size_t i = 0; i < cell->length && length < sizeof digits; i++)
+        if (cell->text[i] == decimal)
+            digits[length++] = '.';
+        else if (isdigit((uint8_t)cell->text[i]) || strchr("-eE", cell->text[i]))
+            digits[length++] = cell->text[i];
+    return st_parse_f64(digits, length, &amount) == ST_PARSE_OK ? amount : 0;
+}
+
+/* From the first digit that is not 0 to the last. */
+static unsigned count_significant_digits(const wk_cell *cell)
+{
+    unsigned digits = 0, significant = 0;
+
+    for (size_t i = 0; i < cell->length; i++)
+        if (cell->text[i] >= '1' && cell->text[i] <= '9')
+            significant = ++digits;
+        else
+            digits += digits > 0 && cell->text[i] == '0';
+    return significant;
+}
+
+static size_t measure_word(const char *text, size_t length)
+{
+    size_t size = 0;
+
+    while (size < length && isalpha((uint8_t)text[size]))
+        size++;
+    return size;
+}
+
+static bool begins_with(const wk_cell *cell, const char *words)
+{
+    return wk_is_one_of(cell->text, measure_word(cell->text, cell->length), words);
+}
+
+static bool ends_with(const wk_cell *cell, const char *words)
+{
+    size_t end = cell->length;
+
+    while (end > 0 && strchr(" :", cell->text[end - 1]))
+        end--;
+    size_t start = end;
+    while (start > 0 && cell->text[start - 1] != ' ')
+        start--;
+    return wk_is_one_of(cell->text + start, end - start, words);
+}
+
+static bool is_marked(const wk_cell *cell)
+{
+    return cell->length > 0 && memchr(NOTE_MARKS, cell->text[0], sizeof NOTE_MARKS - 1);
+}
+
+static bool is_question(const wk_cell *cell)
+{
+    return cell->length > 1 && cell->text[cell->length - 1] == '?';
+}
+
+/* As database shells and Markdown draw it. */
+static bool is_rule(const wk_cell *cell)
+{
+    size_t strokes = 0;
+
+    for (size_t i = 0; i < cell->length; i++)
+        if (cell->text[i] == '-' || cell->text[i] == '=')
+            strokes++;
+        else if (!strchr(" :+|", cell->text[i]))
+            return false;
+    return strokes > 1;
+}
+
+/* ---- rows and columns ---- */
+
+typedef struct row {
+    uint64_t line;
+    wk_cell cells[COLUMNS_SEEN];
+    wk_form forms[COLUMNS_SEEN];
+    double amounts[COLUMNS_SEEN][NOTATIONS];
+    uint32_t filled, typed, quoted; /* cells */
+    uint32_t first;                 /* that is filled; 0 if none is */
+    bool follows_gap;               /* an empty line, which is rare in this file */
+    bool has_hole;                  /* it lacks a value that all rows above have */
+} row;
+
+typedef struct column {
+    char name[WK_SHOWN_MAX + 1];
+    char word[WK_SHOWN_MAX + 1];               /* its value in a first row of only words */
+    double top[NOTATIONS];                     /* its number in a first row that is called a total */
+    uint64_t values, marked, questions, terms; /* in the rows so far, without totals */
+    uint64_t typed, untyped;                   /* likewise, below the rows of only words */
+    double sums[NOTATIONS], magnitudes[NOTATIONS];
+} column;
+
+typedef struct table {
+    const wk_odd_search *search;
+    uint64_t width;
+    uint32_t seen; /* columns */
+    column columns[COLUMNS_SEEN];
+    row row;                        /* the current one */
+    uint64_t rows, summed;          /* so far; without totals */
+    uint64_t gaps, lone, valued;    /* rows that follow an empty line; have one value; have a number or a date */
+    uint64_t header_line, top_line; /* that of the first row */
+    uint64_t end;                   /* of the previous record */
+    size_t longest;                 /* record */
+    bool is_sample;                 /* rows in the middle were passed over */
+    bool has_usual_name;
+    bool has_other_table; /* so the footer goes on to the end */
+    wk_odd_row top, footer;
+} table;
+
+static void set_odd(const table *t, wk_odd_row *odd, wk_oddity kind, uint64_t line, const char *format, ...)
+    PF_PRINTF(5, 6);
+
+/* The first cause stays. */
+static void set_odd(const table *t, wk_odd_row *odd, wk_oddity kind, uint64_t line, const char *format, ...)
+{
+    va_list arguments;
+
+    if (odd->kind || !(t->search->kinds & kind))
+        return;
+    odd->kind = kind;
+    odd->line = line;
+    va_start(arguments, format);
+    (void)vsnprintf(odd->text, sizeof odd->text, format, arguments);
+    va_end(arguments);
+}
+
+static void keep_text(char kept[WK_SHOWN_MAX + 1], const wk_cell *cell)
+{
+    const size_t length = cell->length < WK_SHOWN_MAX ? cell->length : WK_SHOWN_MAX;
+
+    memcpy(kept, cell->text, length);
+    kept[length] = '\0';
+}
+
+static wk_cell cell_of(const char *text)
+{
+    return (wk_cell){WK_CELL_BARE, text, strlen(text)};
+}
+
+static void describe_row(table *t, wk_record *record)
+{
+    const wk_input *input = t->search->input;
+    row *r = &t->row;
+
+    r->line = record->line;
+    r->filled = r->typed = r->quoted = r->first = 0;
+    r->has_hole = false;
+    for (uint32_t i = 0; i < t->seen; i++) {
+        wk_cell *cell = &r->cells[i];
+        *cell = cell_of("");
+        if (i < record->kept)
+            cell->text = wk_csv_text(&input->lexer, record, i, &cell->length);
+        if (i < record->kept && record->fields[i].flags & WK_FIELD_QUOTED)
+            cell->kind = WK_CELL_QUOTED;
+        r->forms[i] = wk_form_of(&input->dialect->spelling, cell);
+        if (wk_is_null_token(input->dialect->null_token, cell->text, cell->length))
+            r->forms[i] = WK_NO_VALUE;
+        if (r->forms[i] != WK_NO_VALUE && r->filled++ == 0)
+            r->first = i;
+        r->typed += r->forms[i] > WK_FORM_TEXT;
+        r->quoted += cell->kind == WK_CELL_QUOTED;
+        r->has_hole |= r->forms[i] == WK_NO_VALUE && t->summed >= TERMS_MIN && t->columns[i].values == t->summed;
+        for (int n = 0; n < NOTATIONS; n++)
+            r->amounts[i][n] = r->forms[i] == WK_FORM_NUMBER ? read_amount(cell, ".,"[n]) : 0;
+    }
+}
+
+static void add_to_columns(table *t)
+{
+    const row *r = &t->row;
+
+    t->summed++;
+    t->lone += r->filled == 1;
+    t->valued += r->typed > 0;
+    const bool is_below_words = t->valued > 0 || t->rows > WORDY_ROWS;
+    for (uint32_t i = 0; i < t->seen; i++) {
+        column *c = &t->columns[i];
+        c->values += r->forms[i] != WK_NO_VALUE;
+        c->marked += is_marked(&r->cells[i]);
+        c->questions += is_question(&r->cells[i]);
+        c->terms += r->forms[i] == WK_FORM_NUMBER;
+        c->typed += r->forms[i] > WK_FORM_TEXT;
+        c->untyped += r->forms[i] == WK_FORM_TEXT && is_below_words;
+        for (int n = 0; n < NOTATIONS; n++) {
+            c->sums[n] += r->amounts[i][n];
+            c->magnitudes[n] += fabs(r->amounts[i][n]);
+        }
+    }
+}
+
+static bool is_typed(const column *c)
+{
+    return c->typed >= TERMS_MIN && c->untyped == 0;
+}
+
+/* ---- the top ---- */
+
+/* A spreadsheet that has opened a file with the wrong delimiter saves each line as one cell, or with empty cells after it. */
+static void check_saving(table *t, const wk_record *record)
+{
+    const char *name = t->columns[t->seen - 1].name, delimiter = t->search->input->dialect->delimiter;
+    const char *inner = strchr(name, delimiter);
+    const wk_cell *last = &t->row.cells[t->seen - 1];
+
+    if (t->width == 1 && inner && inner[1] != ' ' && memchr(last->text, delimiter, last->length))
+        set_odd(t, &t->top, WK_ODD_TOP, t->header_line,
+                "each line is one value in quotes, but that value has delimiters; remove the quotes around the lines");
+    if (name[0] && name[strlen(name) - 1] == ';' && last->length > 0 && last->text[last->length - 1] == ';' &&
+        record->count == t->seen)
+        set_odd(t, &t->top, WK_ODD_TOP, t->header_line,
+                "the lines end with semicolons, which would be part of the last column; remove them");
+}
+
+static void check_first_row(table *t)
+{
+    const row *r = &t->row;
+    uint32_t rules = 0, types = 0, usual = 0;
+
+    for (uint32_t i = 0; i < t->seen && r->typed == 0; i++) {
+        const wk_cell *cell = &r->cells[i];
+        if (r->forms[i] == WK_NO_VALUE)
+            continue;
+        keep_text(t->columns[i].word, cell);
+        rules += is_rule(cell);
+        types += wk_is_one_of(cell->text, cell->length, TYPE_WORDS);
+        usual += wk_is_usual_name(cell->text, cell->length);
+    }
+    if (rules > 0 && rules == r->filled)
+        set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row is only a rule below the header row; remove it");
+    if (types > 2 && types == r->filled)
+        set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row names the types of the columns; remove it");
+    if (usual > 1 && usual * 2 > r->filled && !t->has_usual_name)
+        set_odd(t, &t->top, WK_ODD_TITLE, t->header_line,
+                "this row may be a title, since the next looks like a header row; remove it if it is one");
+}
+
+/* Is the column's first value unlike all below it? That is a word above numbers or dates, a tag such as #org above plain text, a question above its answers, or the
+ * name that pandas gives to the index on a line of its own. */
+static bool has_odd_word(const table *t, uint32_t number, uint32_t words)
+{
+    const column *c = &t->columns[number];
+    const bool names_index = number == 0 && !c->name[0] && words == 1 && t->lone == 1 && t->rows > TERMS_MIN;
+    const bool is_tag = strchr("#<", c->word[0]) && c->marked == 1 && c->values > TERMS_MIN;
+    const wk_cell word = cell_of(c->word);
+    const bool heads_answers = is_question(&word) && c->questions == 1 && c->values > TERMS_MIN;
+
+    return is_typed(c) || names_index || is_tag || heads_answers;
+}
+
+/* One word beside a name is rather a placeholder, as in Ida,unknown,unknown, unless it is a usual unit or has brackets. */
+static void check_units(table *t)
+{
+    const column *first = NULL;
+    bool has_name = false, is_one_plain_word = true;
+    uint32_t words = 0;
+    char shown[2][WK_SHOWN_ROOM];
+
+    for (uint32_t i = 0; i < t->seen; i++)
+        words += t->columns[i].word[0] != '\0';
+    for (uint32_t i = 0; i < t->seen; i++) {
+        const column *c = &t->columns[i];
+        if (!c->word[0])
+            continue;
+        if (!has_odd_word(t, i, words)) {
+            has_name = true;
+            continue;
+        }
+        if (!first)
+            first = c;
+        const bool is_unit = strpbrk(c->word, "([") || wk_is_one_of(c->word, strlen(c->word), UNITS);
+        is_one_plain_word &= strcmp(c->word, first->word) == 0 && !is_unit;
+    }
+    if (first && !(has_name && is_one_plain_word))
+        set_odd(t, &t->top, WK_ODD_WORDS, t->top_line,
+                "this row may hold units or more names, since it has only words, such as %s above the values of "
+                "column %s; remove it if it does",
+                wk_shown(first->word, strlen(first->word), shown[0]),
+                wk_shown(first->name, strlen(first->name), shown[1]));
+}
+
+/* ---- totals ---- */
+
+/* A spreadsheet saves numbers as it shows them, so each may be rounded by up to a half. A sample can only rule a sum out. */
+static bool is_sum(const table *t, const column *c, const double amounts[NOTATIONS], double tolerance)
+{
+    for (int n = 0; n < NOTATIONS && c->terms >= TERMS_MIN; n++) {
+        const double size = fabs(amounts[n]);
+        if (size > 0 && t->is_sample && (tolerance > EXACT || size >= c->magnitudes[n]))
+            return true;
+        if (size > 0 && fabs(c->sums[n] - amounts[n]) <= fmin(size * tolerance, (double)c->terms / 2))
+            return true;
+    }
+    return false;
+}
+
+static bool is_mean(const column *c, const double amounts[NOTATIONS])
+{
+    for (int n = 0; n < NOTATIONS && c->terms > TERMS_MIN; n++)
+        if (fabs(c->sums[n] / (double)c->terms - amounts[n]) < fmin(fabs(amounts[n]) * ROUNDING * 10, 0.5))
+            return true;
+    return false;
+}
+
+static bool is_called_total(const row *r)
+{
+    return begins_with(&r->cells[r->first], TOTAL_WORDS) && ends_with(&r->cells[r->first], TOTAL_WORDS);
+}
+
+/* The first column in which the current row has the sum of the rows above; NULL. A word such as Total, or the lack of any name, makes
+ * one sum enough. Otherwise half of the numbers must be exact sums, and one too long for a coincidence. */
+static const column *find_sum(const table *t)
+{
+    const row *r = &t->row;
+    const wk_cell *name = &r->cells[r->first];
+    bool is_announced = begins_with(name, TOTAL_WORDS) || (begins_with(name, "all") && t->summed > TERMS_MIN);
+    const column *found = NULL;
+    uint32_t numbers = 0, sums = 0;
+
+    for (uint32_t i = 0; i < r->first; i++)
+        is_announced |= t->columns[i].values == t->summed;
+    for (uint32_t i = 0; i < t->seen; i++) {
+        const column *c = &t->columns[i];
+        if (r->forms[i] != WK_FORM_NUMBER)
+            continue;
+        numbers++;
+        if (is_announced && is_sum(t, c, r->amounts[i], ROUNDING))
+            return c;
+        if (!is_sum(t, c, r->amounts[i], EXACT))
+            continue;
+        sums++;
+        if (!found && c->terms > TERMS_MIN && count_significant_digits(&r->cells[i]) + r->has_hole > 2)
+            found = c;
+    }
+    return sums * 2 >= numbers ? found : NULL;
+}
+
+static bool has_mean(const table *t)
+{
+    for (uint32_t i = 0; i < t->seen; i++)
+        if (t->row.forms[i] == WK_FORM_NUMBER && (t->is_sample || is_mean(&t->columns[i], t->row.amounts[i])))
+            return true;
+    return false;
+}
+
+static void report_sum(table *t, uint64_t line, const char *role, const column *c)
+{
+    char shown[WK_SHOWN_ROOM];
+
+    set_odd(t, &t->footer, WK_ODD_FOOTER, line,
+            "this row may be %s, since it has the sum of column %s; remove it if it is one", role,
+            wk_shown(c->name, strlen(c->name), shown));
+}
+
+/* ---- notes ---- */
+
+/* As psql and sqlcmd end their output: (3 rows) */
+static bool counts_rows(const wk_cell *cell)
+{
+    return cell->length > 2 && cell->text[0] == '(' && isdigit((uint8_t)cell->text[1]) &&
+           memmem(cell->text, cell->length, " row", 4);
+}
+
+/* A note is usually the only value of its row, and differs from the values above it by a mark, a gap or its type. */
+static bool is_note(const table *t)
+{
+    const row *r = &t->row;
+    const wk_cell *cell = &r->cells[r->first];
+    const column *c = &t->columns[r->first];
+    const size_t word = measure_word(cell->text, cell->length);
+    const bool is_labelled = word < cell->length && cell->text[word] == ':' && begins_with(cell, NOTE_WORDS);
+
+    if (r->forms[r->first] != WK_FORM_TEXT || t->rows == 1)
+        return false;
+    if (t->width == 1)
+        return counts_rows(cell) && c->marked == 0;
+    if (r->filled > 1)
+        return r->follows_gap && (is_labelled || begins_with(cell, STAMP_WORDS));
+    const bool is_prose = memchr(cell->text, ' ', cell->length) && (is_typed(c) || begins_with(cell, STAMP_WORDS));
+    const bool stands_out = r->follows_gap || is_prose || is_rule(cell) || (is_marked(cell) && c->marked == 0);
+    return is_labelled || (stands_out && t->lone == 0);
+}
+
+/* After a gap or a note, it has words in all columns of numbers or dates. */
+static bool heads_other_table(const table *t)
+{
+    uint32_t typed = 0;
+
+    if (t->row.typed > 0 || t->row.filled < t->seen || !(t->row.follows_gap || t->footer.kind))
+        return false;
+    for (uint32_t i = 0; i < t->seen; i++)
+        typed += is_typed(&t->columns[i]);
+    return typed > 0 && t->seen > 1;
+}
+
+/* A footer begins with a total or a note, and goes on only with more of those, or with rows of at most one value. */
+static void follow_footer(table *t)
+{
+    const row *r = &t->row;
+    const wk_cell *last = &r->cells[t->seen - 1];
+    const column *summed = t->width > 1 ? find_sum(t) : NULL;
+    const char *cause = NULL;
+
+    t->has_other_table |= heads_other_table(t);
+    if (summed)
+        report_sum(t, r->line, "a footer", summed);
+    else if (is_called_total(r) && (r->has_hole || has_mean(t)))
+        cause = "it is named like a total, and is unlike the rows above";
+    else if (is_note(t))
+        cause = "it has only a note";
+    else if (t->has_other_table)
+        cause = "it looks like the header row of another table";
+    else if (r->filled == 0 && r->quoted == t->seen && t->seen > 1 && t->rows > 1)
+        cause = "it has only empty values";
+    else if (last->length > 0 && last->text[last->length - 1] == '\x1A')
+        cause = "it ends with the character that marks the end of a file in DOS";
+    else if ((r->filled > 1 || t->width == 1) && !is_called_total(r))
+        t->footer.kind = 0;
+    if (cause)
+        set_odd(t, &t->footer, WK_ODD_FOOTER, r->line, "this row may be a footer, since %s; remove it if it is one",
+                cause);
+}
+
+/* ---- reading ---- */
+
+static void take_header(table *t, wk_record *record)
+{
+    t->width = record->count;
+    t->seen = record->kept;
+    t->header_line = record->line;
+    describe_row(t, record);
+    for (uint32_t i = 0; i < t->seen; i++) {
+        const wk_cell *cell = &t->row.cells[i];
+        if (t->search->has_header)
+            keep_text(t->columns[i].name, cell);
+        else
+            (void)snprintf(t->columns[i].name, sizeof t->columns[i].name, "column%u", i + 1);
+        t->has_usual_name |= wk_is_usual_name(cell->text, cell->length);
+    }
+}
+
+static void take_row(table *t, wk_record *record, bool follows_empty_line)
+{
+    const row *r = &t->row;
+
+    describe_row(t, record);
+    t->gaps += follows_empty_line;
+    t->row.follows_gap = follows_empty_line && t->gaps * 2 <= t->rows;
+    if (++t->rows == 1)
+        t->top_line = r->line;
+    if (t->rows == 1 && t->search->has_header) {
+        check_saving(t, record);
+        check_first_row(t);
+    }
+    for (uint32_t i = 0; t->rows == 1 && is_called_total(r) && i < t->seen; i++)
+        memcpy(t->columns[i].top, r->amounts[i], sizeof r->amounts[i]);
+    follow_footer(t);
+    const wk_cell *name = &r->cells[r->first];
+    const bool is_subtotal = ends_with(name, TOTAL_WORDS) || (r->has_hole && begins_with(name, TOTAL_WORDS));
+    if (!is_subtotal)
+        add_to_columns(t);
+}
+
+static void take_record(table *t, wk_record *record)
+{
+    const wk_dialect *dialect = t->search->input->dialect;
+    const bool is_first = t->width == 0, is_short = record->count < t->width && dialect->short_rows;
+    const bool follows_empty_line = !is_first && record->offset > t->end && !dialect->comment;
+
+    t->end = record->offset + record->length;
+    if (record->length > t->longest)
+        t->longest = record->length;
+    if (is_first)
+        take_header(t, record);
+    if ((!is_first || !t->search->has_header) && !record->unclosed && (record->count == t->width || is_short))
+        take_row(t, record, follows_empty_line);
+}
+
+/* From `offset` on. With `may_skip`, it stops after the first rows, and sets is_sample, if more than the tail is left. From the middle of
+ * a file, the first record is a part of one. */
+static sluice_status read_rows(table *t, uint64_t offset, bool may_skip, sluice_error *err)
+{
+    const wk_odd_search *search = t->search;
+    const wk_csv_start start = {.offset = offset, .line = 1, .piece = PIECE_BYTES, .fields = COLUMNS_SEEN};
+    const bool is_tail = t->is_sample;
+    wk_record *record = NULL;
+    wk_csv *csv = NULL;
+    sluice_status status = wk_csv_open(&search->input->lexer, &search->input->source, &start, &csv, err);
+
+    for (uint64_t count = 1; status == SLUICE_OK; count++) {
+        status = wk_csv_next(csv, &record, err);
+        if (status != SLUICE_OK || !record)
+            break;
+        if (is_tail && count == 1)
+            continue;
+        take_record(t, record);
+        if (may_skip && count == HEAD_ROWS &&
+            search->input->source.size > t->end + TAIL_BYTES + TAIL_ROWS * t->longest) {
+            t->is_sample = true;
+            break;
+        }
+        if (count % CHECK_IN_ROWS == 0 && search->check_in)
+            status = search->check_in(search->context, err);
+    }
+    wk_csv_close(csv);
+    return status;
+}
+
+static sluice_status read_table(table *t, const wk_odd_search *search, bool may_skip, sluice_error *err)
+{
+    memset(t, 0, sizeof *t);
+    t->search = search;
+    PF_TRY(read_rows(t, search->input->mark, may_skip, err));
+    if (t->is_sample)
+        PF_TRY(read_rows(t, search->input->source.size - TAIL_BYTES - TAIL_ROWS * t->longest, false, err));
+    check_units(t);
+    for (const column *c = t->columns; c < t->columns + t->seen; c++)
+        if (is_sum(t, c, c->top, ROUNDING))
+            report_sum(t, t->top_line, "a total", c);
+    return SLUICE_OK;
+}
+
+sluice_status wk_find_odd_row(const wk_odd_search *search, wk_odd_row *ret_row, sluice_error *err)
+{
+    table *t = malloc(sizeof *t);
+    sluice_error cause = {0};
+
+    if (!t)
+        return pf_fail_memory(err);
+    const bool has_gaps = search->input->dialect->skip_blank_rows; /* any of which may be above another table */
+    sluice_status status = read_table(t, search, !has_gaps, &cause);
+    if (status == SLUICE_OK && t->is_sample && t->footer.kind && !t->top.kind)
+        status = read_table(t, search, false, &cause);
+    *ret_row = t->top.kind ? t->top : t->footer;
+    free(t);
+    if (status == SLUICE_RESOURCE_LIMIT) { /* of a record, which the caller's reader reports by its line */
+        ret_row->kind = 0;
+        return SLUICE_OK;
+    }
+    if (status != SLUICE_OK && err)
+        *err = cause;
+    return status;
+}
