@@ -66,20 +66,12 @@ static bool applies_readings(const imp_job *job)
     return !imp_option(job, "no-as-before")->given && !job->entries && !job->exported;
 }
 
-static bool is_pipe(const co_load_input *input)
-{
-    if (!input->scratch && !pf_input_is_given(input->path))
-        return !pf_path_is_input(input->path, input->path);
-    /* Of a copy, or of what a client has sent, only the name tells. */
-    return strcmp(pf_input_name_of(input->path), pf_input_name_of("-")) == 0 || strncmp(input->path, "/dev/", 5) == 0;
-}
-
 /* See co_load_supplied. An export has the names of the dumps, but also the properties that they never gave. */
 static uint64_t find_origin(imp_job *job, const co_load_input *input)
 {
     if (input->is_exported || !applies_readings(job))
         return 0;
-    if (is_pipe(input) || (input->scratch && input->format && !input->source))
+    if (imp_is_pipe(input) || (input->scratch && input->format && !input->source))
         return CO_LOAD_FROM_STREAM;
     return imp_file_hash(job, input->path);
 }
@@ -163,7 +155,7 @@ static const imp_reading *find_reading_for_load(imp_job *job, const co_load_inpu
     const uint64_t file = imp_file_hash(job, input->path);
     const imp_reading *reading = find_by_name(&job->recall->record, is_for, imp_without_type_prefix(input->type), file);
 
-    if (!reading || reading->file != file || input->dialect || input->is_exported || is_pipe(input))
+    if (!reading || reading->file != file || input->dialect || input->is_exported || imp_is_pipe(input))
         return NULL;
     return strcmp(imp_implied_format(input), reading->format) == 0 ? reading : NULL;
 }
