@@ -2,6 +2,7 @@
  * Loads as the command line calls them: inputs are opened and everything that is wrong with the request itself is said
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
+#include "adapters/load/load_followed.h"
 #include "adapters/load/load_review.h"
 #include "adapters/load/sync/load_sync.h"
 #include "adapters/registry.h"
@@ -290,6 +291,8 @@ static sluice_status choose_scratch(st_snapshot *snapshot, const st_type_def *ty
 
     PF_TRY(st_snapshot_count(snapshot, type, &rows, err));
     input->scratch = rows > 0 && !(options->where && wk_type_has_key(type));
+    if (!type->edge && !wk_type_has_key(type) && load_has_links(options)) /* it may replace them (load_sync_links.c) */
+        input->scratch = false;
     return SLUICE_OK;
 }
 
@@ -568,6 +571,8 @@ sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_res
     } else {
         pf_output_discard(rejects);
         (void)load_report_refused(graph, spec, &(sluice_error){0}); /* the job's error names the first warning */
+        const sluice_status unread = load_followed_read(spec, &error);
+        status = unread == SLUICE_OK ? status : unread;
     }
     if (status == SLUICE_OK && !answer.job.receipt.committed && !ret_result->declined)
         status = make_empty_branch(graph, spec, &answer, &error);

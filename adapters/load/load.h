@@ -58,7 +58,14 @@ typedef struct co_load_input {
     bool may_be_empty;    /* it stands for rows that a file no longer has (load_limit.h) */
     bool only_adds;       /* a sync or an overwrite covers no stored row of its type */
     bool is_derived;      /* its rows follow a column, whose loss is reported instead of theirs */
+    bool
+        is_link; /* its edges come from the rows of their sources, so a sync covers those of the nodes that it covers */
+    bool is_followed; /* other inputs are derived from its nodes (load_followed.h) */
 } co_load_input;
+
+typedef struct co_load_skipped { /* a row of a followed input */
+    uint64_t input, record, line;
+} co_load_skipped;
 
 typedef struct co_load_scope { /* rows that a sync or an overwrite replaces */
     const char *name;          /* of a source (store/labels/source.h); NULL: the rows with `labels` */
@@ -74,7 +81,7 @@ typedef struct co_load_limit {
     uint64_t value;
 } co_load_limit;
 
-/* Edges that a strict upsert deletes, because the input gives their nodes other ones (load_moved.c). The input's rows of these
+/* Edges that an upsert deletes, because the input gives their nodes other ones (load_moved.c). The input's rows of these
  * types are all new, so the types need no key. */
 typedef struct co_load_moved {
     const char *type;
@@ -147,6 +154,7 @@ typedef struct co_load_options {
     bool overwrites; /* the sync stands for an overwrite of the scopes, so it keeps no value */
     const co_load_moved *moved;
     uint32_t moved_count;
+    pf_buffer *skipped; /* co_load_skipped, in order; a failed load may replace them. NULL: no input is followed */
     const co_load_reads *reads;    /* NULL: the inputs do not depend on the graph */
     const co_load_reads *coverage; /* NULL: nor does the choice of their types */
     co_load_annotate_fn *annotate; /* NULL: the notes stay */
@@ -173,6 +181,14 @@ static inline wk_dialect co_load_dialect(const co_load_options *options, const c
     if (input->defaults && !input->dialect)
         dialect.stated_types = options->dialect.stated_types;
     return dialect;
+}
+
+static inline bool load_has_links(const co_load_options *options)
+{
+    for (uint32_t i = 0; options->inputs && i < options->input_count; i++)
+        if (options->inputs[i].is_link)
+            return true;
+    return false;
 }
 
 #define CO_LOAD_RESPELLED_BYTES 1536u

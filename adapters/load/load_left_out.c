@@ -223,6 +223,8 @@ static sluice_status note_bare(const load_spec *spec, load_outcome *inputs, co_l
         const load_outcome *input = &inputs[i];
         if (input->rows > 0 || input->rejected == 0 || input->repeats)
             continue;
+        if (spec->options->moved_count > 0 && spec->options->inputs[i].is_link) /* it has only the edges that change */
+            continue;
         struct co_load_bare *bare = &result->bare[result->bare_count++];
         bare->rejected = input->rejected;
         bare->line = input->line;

@@ -1,5 +1,5 @@
 /*
- * The edges that a strict upsert deletes because their nodes get other ones (co_load_moved).
+ * The edges that an upsert deletes because their nodes get other ones (co_load_moved).
  *
  * The caller has compared the input with the edges of one state, and passes only the differences. Its reads (co_load_reads) say
  * whether they still hold. A plan that deletes edges by their ids is never redone in part.
@@ -46,6 +46,14 @@ sluice_status load_moved_get(load_job *job, const st_type_def *type, const st_ro
         *kept = places;
     }
     *ret_places = *kept;
+    return SLUICE_OK;
+}
+
+sluice_status load_moved_hide(load_job *job, sluice_error *err)
+{
+    for (wk_probe *probe = job->plan.probes; probe < job->plan.probes + job->plan.probe_count; probe++)
+        if (probe->rule == WK_RULE_COUNTS)
+            PF_TRY(load_moved_get(job, probe->type, &probe->removed, err));
     return SLUICE_OK;
 }
 

@@ -402,9 +402,11 @@ sluice_status load_redo_note(load_job *job, const co_write *write, bool reusable
 
     if (!job->spec->mode->redo)
         return SLUICE_OK;
+    const co_load_options *options = job->spec->options;
     struct load_last_pass *last = &((load_upsert_state *)job->plan.state)->last;
     last->declared = true;
-    last->reusable = reusable;
+    last->reusable =
+        reusable && !options->skipped && !job->names.wanted && !(options->where && load_has_links(options));
     last->base = (st_reach){base->incarnation, base->generation, base->index};
     return load_discard_note(job, write, err);
 }

@@ -5,6 +5,7 @@
  * What is left out depends on the input and on what the load read of its base, and nothing of that changed up to its
  * commit. So it can be found again from the state before the commit, as long as that is kept.
  */
+#include "adapters/load/load_followed.h"
 #include "adapters/load/load_mode.h"
 #include "coord/stages/commit_outcome.h"
 #include "platform/reason.h"
@@ -90,13 +91,19 @@ static sluice_status check_damage(load_job *job, sluice_error *err)
 
 /* ---- the run ---- */
 
+/* Until the followed rows are confirmed, the count may include what was derived from skipped ones. */
+static sluice_status check_ceiling_early(load_job *job, sluice_error *err)
+{
+    return job->spec->options->skipped ? SLUICE_OK : check_ceiling(job, err);
+}
+
 static sluice_status run_rule(load_job *job, wk_rule rule, sluice_error *err)
 {
     PF_TRY(load_probes_run(job, &load_rule_phases[rule], rule, err));
     if (job->spec->mode->rules)
         PF_TRY(job->spec->mode->rules->settle(job, rule, err));
     PF_TRY(load_dead_get(job, (wk_rule)(rule + 1), err));
-    return check_ceiling(job, err);
+    return check_ceiling_early(job, err);
 }
 
 static sluice_status note_stranded(void *context, const wk_event *event, sluice_error *err)
@@ -180,10 +187,12 @@ sluice_status load_skip_run(load_job *job, sluice_error *err)
     if (job->spec->mode->before)
         PF_TRY(job->spec->mode->before(job, err));
     PF_TRY(load_dead_get(job, WK_RULE_KEY, err));
-    PF_TRY(check_ceiling(job, err));
+    PF_TRY(check_ceiling_early(job, err));
     PF_TRY(PF_FAILPOINT(LOAD_BEFORE_KEY_CHECK, err));
     for (wk_rule rule = WK_RULE_KEY; rule < WK_RULE_STRANDED; rule++)
         PF_TRY(run_rule(job, rule, err));
+    PF_TRY(load_followed_check(job, err));
+    PF_TRY(check_ceiling(job, err));
     PF_TRY(check_stranded(job, err));
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_KEY_CHECK, err));
     job->plan.rejected = count_all(job);

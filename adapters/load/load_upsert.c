@@ -107,10 +107,10 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
 
     PF_TRY(load_chunk_request(job, task->index, &names, &request, err));
     PF_TRY(load_borrow_has_matched(job, task->index, &matched, &all_new, err));
-    if (job->spec->mode->match)
+    if (job->spec->mode->match && !staged->add.first_row_given)
         PF_TRY(st_snapshot_count(request.base, request.type, &stored, err));
-    else if (!wk_type_has_key(request.type)) /* moved edges */
-        known = false;
+    else if (!wk_type_has_key(request.type)) /* moved edges, or nodes that a sync replaces */
+        known = request.dead != NULL;
     else if (matched)
         known = !all_new || slices == 1 || request.dead;
     else if (slices > 1 && request.dead == NULL && request.if_same_count == 0)
@@ -302,10 +302,7 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
         if (!load_is_key_probe(&job->plan.probes[i]))
             job->plan.probes[kept++] = job->plan.probes[i];
     job->plan.probe_count = kept;
-    for (wk_probe *probe = job->plan.probes; probe < job->plan.probes + kept; probe++)
-        if (probe->rule == WK_RULE_COUNTS)
-            PF_TRY(load_moved_get(job, probe->type, &probe->removed, err));
-    return SLUICE_OK;
+    return load_moved_hide(job, err);
 }
 
 const load_mode load_upsert = {.refuse_keyless = load_upsert_refuse_keyless,

@@ -73,6 +73,7 @@ sluice_status load_slice_match(load_job *job, uint32_t item, wk_complete *slice,
 bool load_moves(const co_load_options *options, const st_type_def *type);
 /* The places in the base of the edges that the load deletes; NULL if it moves none of this type. They belong to the plan. */
 sluice_status load_moved_get(load_job *job, const st_type_def *type, const st_row_set **ret_places, sluice_error *err);
+sluice_status load_moved_hide(load_job *job, sluice_error *err); /* from the probes that count edges */
 /* The leader, before any task: fails if the edges are no longer those that the caller has seen. */
 sluice_status load_moved_check(load_job *job, sluice_error *err);
 /* The `after` of an upsert: counts the edges, and reads their tables. */

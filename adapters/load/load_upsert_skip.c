@@ -100,12 +100,13 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
         probe->rule = WK_RULE_KEY; /* also of edges: which row counts comes before what it collides with */
         probe->alone = probe->last_counts = true;
     }
-    return SLUICE_OK;
+    return load_moved_hide(job, err);
 }
 
 static sluice_status run_whole(load_job *job, sluice_error *err)
 {
     job->runner.attempt.litter = true;
+    PF_TRY(load_moved_check(job, err));
     PF_TRY(load_fold_run(job, err));
     PF_TRY(load_complete_prepare(job, err));
     PF_TRY(co_phase_run(&job->runner, &whole_phase, job->catalogue.count, err));
@@ -430,7 +431,7 @@ static sluice_status add_dead(load_job *job, wk_rule rule, sluice_error *err)
 
 static sluice_status complete_survivors(load_job *job, co_write *write, sluice_error *err)
 {
-    (void)write;
+    PF_TRY(load_moved_declare(job, write, err));
     return load_complete_run(job, err);
 }
 

@@ -332,6 +332,21 @@ static sluice_status read_graph_again(import_run *run, sluice_error *err)
     return job->graph ? st_bucket_refresh(st_graph_volume(job->graph), err) : SLUICE_OK;
 }
 
+/* The load has named the rows that it skips, from which the attempt may have made edges. */
+static bool skips_other_rows(const import_run *run)
+{
+    return pf_error_is(&run->failure, PF_REASON_STALE_INPUT) && run->job->options.skipped;
+}
+
+/* A retry cannot tell which inputs the last attempt had, so the receipt gets the digest of the files. */
+static sluice_status leave_out_skipped_rows(import_run *run, sluice_error *err)
+{
+    PF_TRY(imp_take_skipped_rows(run->job, err));
+    if (!run->job->repeats)
+        PF_TRY(imp_digest_inputs(run->job, err));
+    return read_graph_again(run, err);
+}
+
 /* Another import may have chosen other names or column types, or inserted a resource that is only an endpoint here. */
 static bool meets_other_triples(const import_run *run)
 {
@@ -356,9 +371,8 @@ static const struct restart {
     bool (*applies)(const import_run *run);
     step_fn *prepare;
 } restarts[] = {
-    {contradicts_sample, read_all_rows},
-    {meets_new_graph, enter_new_graph},
-    {meets_other_triples, read_schema_again},
+    {contradicts_sample, read_all_rows},      {meets_new_graph, enter_new_graph},
+    {meets_other_triples, read_schema_again}, {skips_other_rows, leave_out_skipped_rows},
     {has_stale_reads, read_graph_again},
 };
 
@@ -410,6 +424,8 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
 
 sluice_status op_load_planned(imp_job *job, co_load_result *result, sluice_error *err)
 {
+    if (job->options.skip_bad_rows) /* see leave_out_skipped_rows */
+        PF_TRY(imp_identify(job, err));
     return run_attempts(&(import_run){job, result, .kind = PLANNED}, err);
 }
 

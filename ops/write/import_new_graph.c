@@ -22,7 +22,9 @@ static sluice_status create_and_load(imp_job *job, const char *path, co_load_res
     pf_id id;
 
     options.graph_path = path;
-    PF_TRY(st_graph_init(path, job->schema, ST_MODE_OPTIMISTIC, &id, err));
+    if (!job->has_made_graph)
+        PF_TRY(st_graph_init(path, job->schema, ST_MODE_OPTIMISTIC, &id, err));
+    job->has_made_graph = path == job->call->path;
     if (job->table_count > 0 && job->schema->type_count == 0) /* the export of a graph without types */
         return SLUICE_OK;
     sluice_status status = op_load_run(&call, &options, result, err);

@@ -1,6 +1,7 @@
 """Links: every load applies them, whatever identifies a node starts or ends one, and they travel with an export."""
 
 import contextlib
+import itertools
 import json
 import uuid
 from pathlib import Path
@@ -179,10 +180,20 @@ class Loads(Links):
                 said = self.refusal("CONSTRAINT_CHECK", command, files, "--mode sync --keep city")
                 self.assertIn(f"{place}: the linked column city is missing", said)
 
-    def test_options_that_cannot_follow_a_link_name_it(self) -> None:
+    def test_a_sync_of_some_rows_covers_their_edges(self) -> None:
         self.begin()
-        for words in "--mode sync --where id=1", "--mode upsert --on-error skip":
-            self.assertIn("the link of Shop.city", self.refusal("USAGE", "load", {"Shop=a.csv": SHOPS}, words))
+        for command, words in ("load", "--workers 3"), ("import", ""):
+            self.give("load", {"Shop=a.csv": "id,name,city\n1,Ann,1\n2,Bo,1\n3,Ann,2\n4,Ann,3\n"}, "--mode sync")
+            files = {"Shop=a.csv": "id,name,city\n1,Ann,2\n4,Ann,3\n5,Ann,1\n"}
+            result = self.give(command, files, f"--mode sync --where name=Ann {words}")
+            self.assertEqual((self.edges(), result["deleted"]), ([(1, 2), (2, 1), (4, 3), (5, 1)], 3))
+            self.assertIsNone(self.give(command, files, "--mode sync --where name=Ann")["commit"])
+
+    def test_a_column_that_a_sync_empties_loses_its_edges(self) -> None:
+        for self.at, words in ("allowed", "--allow values-removed"), ("lenient", "--no-strict"):
+            self.give("import", {"City.csv": CITIES, "Shop.csv": SHOPS + "3,Cy,\n"}, "--link Shop.city=City")
+            self.give("load", {"Shop=Shop.csv": "id,name\n1,Ann\n2,Bo\n"}, f"--mode sync {words}")
+            self.assertEqual(self.edges(), [])
 
     def test_a_second_load_of_the_same_edges_is_doubtful(self) -> None:
         self.begin()
@@ -203,6 +214,80 @@ class Loads(Links):
         self.assertIn("code is missing", said)
         self.give("load", {**cities, "Shop=Shop.csv": "id,city\n1,BER\n"}, "--mode sync --evolve --keep City.code")
         self.assertEqual(self.edges(), [(1, 3)])
+
+
+class SkippedRows(Links):
+    def setUp(self) -> None:
+        super().setUp()
+        files = {"City.csv": CITIES, "Shop.csv": "id,n,city\n1,1,1\n2,2,1\n"}
+        self.give("import", files, "--link Shop.city=City --open")
+        self.query("CREATE CONSTRAINT FOR (s:Shop) REQUIRE s.n IS UNIQUE")
+
+    def skip(self, command: str, files: dict[str, str], words: str = "") -> Any:
+        words = f"--on-error skip --rejects bad.jsonl --json {words}"
+        return json.loads(self.run_program(command, self.at, *self.put(files), *words.split()).out)
+
+    def test_only_the_stored_row_of_a_key_makes_an_edge(self) -> None:
+        rows = [(3, "x", 1), (3, 3, 2), (3, 4, 3), (1, 5, 3), (4, 2, 2)]
+        records = [json.dumps(dict(zip(("id", "n", "city"), row))) for row in rows]
+        texts = {
+            "a.csv": "id,n,city\n" + "".join("%s,%s,%s\n" % row for row in rows),
+            "a.jsonl": "\n".join(records),
+            "a.json": f"[{','.join(records)}]",
+        }
+        graph = self.enterContext(sluice.Graph.open(self.at))
+        for command, name in ("load", "a.csv"), ("load", "a.jsonl"), *(("import", name) for name in texts):
+            with self.subTest(command, name=name):
+                result = self.skip(command, {f"type:Shop={name}": texts[name]}, "--max-errors 4")
+                self.assertEqual((self.edges(), result["rejected"]), ([(1, 1), (2, 1), (3, 2)], 4))
+            graph.revert(3)
+
+    def test_an_upsert_moves_only_the_edges_of_stored_rows(self) -> None:
+        files = {"Shop=a.csv": "id,n,city\n1,1,2\n1,x,3\n2,1,3\n3,3,3\n4,4,9\n"}
+        words = f"--mode upsert --op-id {uuid.uuid4()}"
+        first, again = self.skip("load", files, words), self.skip("load", files, words)
+        self.assertEqual((self.edges(), first["rejected"]), ([(1, 2), (2, 1), (3, 3)], 3))
+        self.assertEqual(first["commit"], again["commit"])
+
+    def test_a_skipped_target_gives_no_value_to_refer_to(self) -> None:
+        self.give("import", {"P.csv": "id,town\n1,OSL\n"}, "--link P.town=City.code")
+        files = {"City=a.csv": "id,code\n2,NEW\n5,RIG\n", "P=b.csv": "id,town\n2,NEW\n3,RIG\n"}
+        self.assertEqual(self.skip("load", files)["rejected"], 2)
+        self.assertEqual(self.skip("load", {"P=b.csv": "id,town\n1,NEW\n2,ROM\n"}, "--mode upsert")["rejected"], 1)
+        self.assertEqual(self.query("MATCH (p:P)-->(c) RETURN p.id, c.id"), [(2, 2), (3, 5)])
+
+    def test_a_first_import(self) -> None:
+        Path("empty").mkdir()
+        for self.at in "new", "empty":
+            files = {"City.csv": CITIES, "Shop.csv": "id,n:int64,city\n1,x,1\n1,1,2\n"}
+            result = self.skip("import", files, "--link Shop.city=City --key Shop=id")
+            self.assertEqual((self.edges(), result["rejected"]), ([(1, 2)], 1))
+
+
+class Defaults(Links):
+    def test_a_default_makes_its_edge(self) -> None:
+        self.begin()
+        schema = self.done("schema", "show", "G").document
+        schema["nodes"]["Shop"]["properties"]["city"] = {"type": "int64", "default": 3}
+        self.done("schema", "apply", "G", *self.put({"schema.json": json.dumps(schema)}))
+        names, cy = "id,name\n1,Al\n2,Bo\n3,Cy\n", '{"id":3,"name":"Cy"'
+        writes = [
+            ("a.csv", "id,name\n3,Cy\n", "", [1, 1, 3]),
+            ("a.csv", "id,name,city\n3,Cy,\n", "", [1, 1, 3]),
+            ("a.csv", names, "--mode upsert", [1, 1, 3]),
+            ("a.csv", names, "--mode sync --keep city", [1, 1, 3]),
+            ("a.csv", names, "--mode overwrite", [3, 3, 3]),
+            ("a.jsonl", cy + "}", "", [1, 1, 3]),
+            ("a.jsonl", '{"id":1,"city":2}\n{"id":2}\n' + cy + "}", "--mode upsert", [2, 1, 3]),
+            ("a.jsonl", cy + ',"city":2}\n' + cy + "}", "--mode upsert", [1, 1, 2]),
+        ]
+        graph = self.enterContext(sluice.Graph.open(self.at))
+        for command, (name, text, words, cities) in itertools.product(("load", "import"), writes):
+            with self.subTest(command, text=text, words=words):
+                self.give(command, {f"Shop={name}": text}, words)
+                self.assertEqual(self.edges(), list(enumerate(cities, 1)))
+                self.assertEqual(self.query("MATCH (s:Shop) RETURN s.id, s.city"), self.edges())
+            graph.revert(3)
 
 
 class LaterNights(Links):
@@ -288,8 +373,20 @@ class Identities(Links):
         self.assertEqual(self.homes(), [(1, "Peru"), (2, "Fiji"), (3, "Fiji")])
         self.give("import", {"Match.csv": MATCHES.replace("Fiji,Peru", "Peru,Peru")}, "--mode overwrite")
         self.assertEqual(self.homes(), [(1, "Peru"), (2, "Peru")])
-        said = self.refusal("USAGE", "import", {"Match.csv": MATCHES}, "--mode sync")
-        self.assertIn("give the node type a key, or use --mode overwrite", said)
+        for command in "import", "load":
+            self.give(command, {"Match=Match.csv": MATCHES}, "--mode sync")
+            self.assertEqual(self.homes(), [(1, "Peru"), (2, "Fiji")])
+        self.give("load", {"Match=Match.csv": "day,home,away\n05/02/2020,Fiji,Peru\n"}, "--mode sync --where home=Fiji")
+        self.assertEqual(self.homes(), [(1, "Peru"), (5, "Fiji")])
+        self.assertEqual(self.query("MATCH (m:Match) RETURN count(m)"), [(2,)])
+
+    def test_a_sync_replaces_no_rows_that_others_have_added_to(self) -> None:
+        files = {"City.csv": CITIES, "M.csv": "w,city\n0.5,1\n0.5,2\n"}
+        self.give("import", files, "--key M= --link M.city=City --open")
+        self.query("MATCH (m:M {city: 1}) SET m.note = 'x'")
+        self.assertIn("values-removed", self.refusal("CONSTRAINT_CHECK", "import", files, "--mode sync"))
+        self.query("MATCH (m:M {city: 1}), (c:City {id: 3}) REMOVE m.note CREATE (c)-[:LIKES]->(m)")
+        self.assertIn("LIKES", self.refusal("USAGE", "import", files, "--mode sync --detach"))
 
     def test_a_dropped_duplicate_makes_no_edge(self) -> None:
         files = {"M.csv": "w,h\n0.5,a\n0.5,a\n0.7,a\n"}

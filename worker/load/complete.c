@@ -379,7 +379,8 @@ sluice_status wk_complete_match(const wk_complete *request, sluice_error *err)
     uint64_t count = 0;
 
     memset(request->places, 0xff, (request->high - request->low) * sizeof *request->places);
-    PF_TRY(wk_match_rows(&keys, request->places, &count, err));
+    if (wk_type_has_key(request->type)) /* else the rows are edges that move, which are all new */
+        PF_TRY(wk_match_rows(&keys, request->places, &count, err));
     for (uint64_t position = request->low; request->dead && position < request->high; position++)
         if (st_row_set_contains(request->dead, position))
             request->places[position - request->low] = PASSED;

@@ -551,7 +551,7 @@ static sluice_status run_row_ids(checking *c, sluice_error *err)
                 else
                     PF_TRY(st_table_find_key(reader, key.columns, key.count, key.row, &found, &stored.fragment,
                                              &stored.position, err));
-                if (found && c->probe->removed)
+                if (found && c->probe->removed && !c->probe->node_named)
                     found = !st_row_set_contains(c->probe->removed, wk_row_code(stored.fragment, stored.position));
                 first = false;
             }

@@ -130,7 +130,8 @@ static sluice_status open_all(making *m, sluice_error *err)
     m->bases = malloc((room + 1) * sizeof *m->bases);
     if (m->places == NULL || m->bases == NULL)
         return pf_fail_memory(err);
-    PF_TRY(wk_match_rows(&match, NULL, &found, err));
+    if (wk_type_has_key(request->type)) /* else the rows are edges that move, which are all new */
+        PF_TRY(wk_match_rows(&match, NULL, &found, err));
     m->known = found > 0;
     m->rewritten = m->known && request->type->unique_count > 0;
     PF_TRY(wk_events_begin(request->spool, request->weak, &m->weak, err));

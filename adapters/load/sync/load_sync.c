@@ -69,7 +69,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
         sync->first_slice = state->slices;
         if (!load_is_named(job, type))
             continue;
-        if (job->spec->options->where && !load_only_adds(job, type))
+        if (job->spec->options->where && !load_only_adds(job, type) && !load_sync_has_only_links(job, type))
             PF_TRY(load_sync_open_filter(job, type, sync, err));
         PF_TRY(load_sync_open_keep(job, &state->listed, &state->notes, type, &job->plan.arena, &sync->keep, err));
         sync->diff = (wk_diff){.spool = &job->runner.spool,
@@ -89,6 +89,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
         PF_TRY(wk_diff_open(&sync->diff, err));
         state->slices += sync->diff.slice_count;
     }
+    PF_TRY(load_sync_cover_links(job, err));
     return list_tallied(job, err);
 }
 
@@ -189,6 +190,8 @@ static sluice_status read_slices(load_job *job, sluice_error *err)
             PF_TRY(co_result_copy(&job->runner, &fingerprint_phase, sync->first_slice + i, &sync->diff.slices[i],
                                   sizeof *sync->diff.slices, err));
         sync->covered = wk_diff_selected(&sync->diff, &sync->diff.stored);
+        if (sync->linked && !sync->diff.type->edge)
+            sync->covered = st_row_set_count(sync->linked);
         sync->first_join = state->joins;
         state->joins += wk_diff_joins(&sync->diff);
     }
@@ -465,6 +468,7 @@ static void drop(load_job *job)
         pf_buffer_free(&state->types[i].premises);
         st_row_set_free(state->types[i].vanished);
         st_row_set_free(state->types[i].nothing);
+        st_row_set_free(state->types[i].linked);
         st_row_set_free(state->types[i].removed);
     }
     free(state->types);
@@ -506,21 +510,11 @@ static sluice_status state_get(load_job *job, enum step step, sluice_error *err)
     return status;
 }
 
-/* Rows that are found again keep their ids, so ids that were staged for names would be wrong. */
-static sluice_status refuse_names(const load_job *job, sluice_error *err)
-{
-    if (!job->names.wanted)
-        return SLUICE_OK;
-    (void)pf_fail(err, SLUICE_USAGE, "--mode sync cannot match edges whose endpoints are temporary names of nodes");
-    pf_hint(err, "give the node type a key, or use --mode overwrite");
-    return SLUICE_USAGE;
-}
-
 static sluice_status find_changes(load_job *job, sluice_error *err)
 {
     const load_sync_state *state = job->plan.state;
 
-    PF_TRY(refuse_names(job, err));
+    PF_TRY(load_sync_check_names(job, err));
     job->runner.attempt.litter = true; /* the staged rows */
     PF_TRY(state_get(job, TYPES, err));
     PF_TRY(co_phase_run(&job->runner, &members_phase, (uint32_t)state->tallied.count, err));
@@ -536,7 +530,8 @@ static sluice_status find_changes(load_job *job, sluice_error *err)
     PF_TRY(pair_edges(job, err));
     PF_TRY(state_get(job, PAIRED, err));
     PF_TRY(co_phase_run(&job->runner, &orphans_phase, orphan_tasks(job), err));
-    return load_complete_run(job, err);
+    PF_TRY(load_complete_run(job, err));
+    return load_sync_check_ids(job, err);
 }
 
 static sluice_status make_probes(load_job *job, sluice_error *err)

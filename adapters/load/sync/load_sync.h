@@ -21,6 +21,7 @@ typedef struct load_sync_type {
     uint64_t covered; /* stored rows that meet the filter */
     /* Places in the base: */
     st_row_set *nothing;  /* diff.covered, if the input only adds rows */
+    st_row_set *linked;   /* the covered edges of a link, or the replaced nodes (load_sync_links.c); NULL */
     st_row_set *vanished; /* of the rows that the input lacks */
     st_row_set *removed;  /* of those, and of the edges of vanished nodes */
 } load_sync_type;
@@ -69,6 +70,16 @@ sluice_status load_sync_pair_edges(load_job *job, const load_sync_type *sync, sl
 /* Notes the properties that vanish with replaced rows, once the added ones are complete. */
 sluice_status load_sync_note_replaced(load_job *job, const load_sync_type *sync, wk_emptied *emptied,
                                       sluice_error *err);
+
+/* ---- load_sync_links.c ---- */
+
+bool load_sync_has_only_links(const load_job *job, const st_type_def *type); /* as its inputs */
+/* Once all types are open: sets `linked` and diff.covered. Replaced nodes count as vanished. */
+sluice_status load_sync_cover_links(const load_job *job, sluice_error *err);
+/* USAGE if edges use temporary names of nodes that the sync cannot replace. */
+sluice_status load_sync_check_names(const load_job *job, sluice_error *err);
+sluice_status load_sync_check_ids(const load_job *job,
+                                  sluice_error *err); /* or whose completed rows have lost their ids */
 
 /* ---- load_sync_filter.c ---- */
 

@@ -217,7 +217,8 @@ typedef struct edge_writer {
     const imp_table *table;
     imp_key_columns from;
     uint32_t to;
-    bool needs_reference; /* as in imp_mapping */
+    bool needs_reference;     /* as in imp_mapping */
+    const st_property *usual; /* the linked property, if it has a default; else NULL */
     imp_stream *stream;
     uint64_t line; /* the last one written */
 } edge_writer;
@@ -290,6 +291,9 @@ static sluice_status write_row(void *context, imp_table *table, sluice_error *er
 
     if (writer->needs_reference && cell->kind == WK_CELL_ABSENT)
         return imp_refuse_kept_reference(table, table->line, writer->link->column, err);
+    if (writer->usual && (cell->kind == WK_CELL_ABSENT || (cell->kind == WK_CELL_NULL && !writer->usual->nullable)))
+        return refuse_link(table, writer->link, "so a default makes no edge", "give each row a value in its column",
+                           err);
     if (!items.form)
         items.form = cell->kind == WK_CELL_LIST ? IMP_FORM_LIST : IMP_FORM_ONE;
     return imp_each_item(&items, cell, NULL, err);
@@ -328,7 +332,7 @@ static bool would_strand_edges(const imp_job *job, const imp_bound_link *link)
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         if (has_rows_of(job, table, link->ends[0]) && imp_match_column(table, link->column) != IMP_NONE)
             return true;
-    return op_allows(job->call, OP_WARN_VALUES_REMOVED) ||
+    return !op_refuses(job->call, OP_WARN_VALUES_REMOVED) ||
            (link->edges && imp_count_recalled_links(job, link->edges->name) > 1);
 }
 
@@ -348,10 +352,13 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
     if (strchr(link->column, ','))
         return refuse_link(table, link, "so it cannot have several columns", NULL, err);
     writer.to = imp_match_column(table, link->column);
-    if (writer.to == IMP_NONE && !link->is_stated && !would_strand_edges(job, link))
+    const int property = st_type_find_property(link->ends[0], link->column);
+    if (property >= 0 && imp_has_default(&link->ends[0]->properties[property]))
+        writer.usual = &link->ends[0]->properties[property];
+    if (writer.to == IMP_NONE && !link->is_stated && !writer.usual && !would_strand_edges(job, link))
         return SLUICE_OK;
     if (writer.to == IMP_NONE)
-        return refuse_link(table, link, "the file lacks its column", NULL, err);
+        return refuse_link(table, link, "the file lacks its column", "add it", err);
     if (!link->ends[1])
         return refuse_link(table, link, "the graph has no such targets", "load those nodes first", err);
     const st_rule *identity = find_identity(&writer);

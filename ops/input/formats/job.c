@@ -129,6 +129,7 @@ void imp_close(imp_job *job)
     imp_keys_clear(job);
     load_spec_close(&job->spec);
     imp_streams_close(job);
+    pf_buffer_free(&job->skipped);
     st_snapshot_close(job->seen);
     pf_s3_files_close(&job->s3);
     for (size_t i = 0; i < job->copies.count; i++)

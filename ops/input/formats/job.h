@@ -95,6 +95,7 @@ typedef struct imp_table {
     uint32_t count, room;
     struct imp_partition *partitions;
     uint32_t partition_columns; /* CSV: so many of the last columns are not in the file */
+    uint32_t absent_columns;    /* so many follow the `count` others; see imp_add_absent_column */
     struct imp_mapping *mappings;
     uint32_t mapping_count;
     const struct imp_bound_link
@@ -156,9 +157,13 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     const char *to_column; /* of the target, that they refer to; NULL: its key */
     bool omits_dangling;   /* a reference to no node makes no edge, and is no error */
     struct imp_lookup *lookup;
-    uint32_t skipped_sources; /* the set of stored nodes, if their rows are skipped and so get no edges; else 0 */
-    uint32_t link_rows;       /* in an upsert, the set of the rows with this link (link_upsert.c); 0: it is none */
-    imp_stream *stream;       /* NULL: the loader reads the table itself */
+    bool follows_node;                 /* it is a link, so a row whose node is skipped makes no edge */
+    struct imp_link_default *defaults; /* of the linked properties (link_rows.c) */
+    const char **properties;           /* those, if the table lacks one of them; else NULL */
+    bool has_only_defaults;            /* it lacks all */
+    PF_ARRAY(uint64_t) rows;           /* the row of each extracted record; see imp_note_extracted */
+    uint32_t link_rows; /* in an upsert, the set of the rows with this link (link_upsert.c); 0: it is none */
+    imp_stream *stream; /* NULL: the loader reads the table itself */
 } imp_mapping;
 
 /* An entry of a set of keys. Its user may keep anything in the last three members, which by default describe the first row. */
@@ -214,6 +219,7 @@ struct imp_job {
     bool lists_directory;      /* a directory without a type has supplied some inputs */
     bool sampled;              /* the plan rests on the first rows of some table */
     bool binds_edges;          /* links and endpoints are found by unique values (bind/chosen_edges.c) */
+    bool has_made_graph;       /* an earlier attempt has created it in place */
     bool retypes;              /* a column without values may get another type */
     bool remapped;             /* a load without the plan would read the files differently */
     st_schema *base;           /* of the graph; NULL: there is none */
@@ -242,6 +248,8 @@ struct imp_job {
     const st_node **entries;     /* of a given plan, per table */
 
     pf_buffer request, inputs, key;
+    pf_buffer skipped;                             /* for co_load_options.skipped */
+    PF_ARRAY(struct imp_skipped_row) skipped_rows; /* the same as rows of the tables (import/link_rows.c) */
     pf_s3_files s3;
     PF_ARRAY(pf_scratch *) copies; /* of streams whose head was needed before they were opened */
     load_spec spec;

@@ -22,10 +22,8 @@ typedef struct reference_counts { /* of the links that omit dangling ones */
 typedef struct splitter {
     imp_job *job;
     imp_extraction *all;
-    uint32_t row_sets;    /* plus the type's number: its distinct rows */
-    uint32_t made_sets;   /* likewise: the keys of the nodes that are made from endpoints */
-    uint32_t source_sets; /* likewise: the keys of the rows with links, under --on-error skip */
-    bool is_skipped;      /* the loader will skip the node of the current row, so its link makes no edge */
+    uint32_t row_sets;  /* plus the type's number: its distinct rows */
+    uint32_t made_sets; /* likewise: the keys of the nodes that are made from endpoints */
     struct sought {
         uint64_t row;
         uint32_t column;
@@ -182,6 +180,13 @@ static sluice_status put_numbered(splitter *s, const imp_table *table, const imp
                          true, err);
 }
 
+/* Appends job->key to the mapping's stream. */
+static sluice_status put_record(imp_job *job, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
+{
+    PF_TRY(imp_note_extracted(job, table, &table->mappings[mapping - table->mappings], err));
+    return imp_stream_put(mapping->stream, job->key.data, job->key.length, err);
+}
+
 /* The row is built in job->key, where it can be looked up among the distinct rows. */
 static sluice_status end_row(imp_job *job, const imp_table *table, const imp_mapping *mapping, bool marks_absent,
                              sluice_error *err)
@@ -195,7 +200,7 @@ static sluice_status end_row(imp_job *job, const imp_table *table, const imp_map
         if (table->cells[mapping->sources[i]].kind == WK_CELL_ABSENT)
             PF_TRY(pf_buffer_append(&job->key, text, 1 + st_format_u64(i, digits), err));
     PF_TRY(pf_buffer_append(&job->key, "\n", 1, err));
-    return imp_stream_put(mapping->stream, job->key.data, job->key.length, err);
+    return put_record(job, table, mapping, err);
 }
 
 /* A list may repeat an item, but a type with a key has one edge for each pair. Nodes from endpoints are distinct anyway. */
@@ -291,12 +296,11 @@ static sluice_status extract_row(splitter *s, const imp_table *table, const imp_
     s->counts[table->number].missing_nodes += mapping->if_missing;
     /* A retry stores nothing, and a receipt of 0.3.0 has the load's digest, of unmarked rows (retry.c). */
     const bool marks_absent = !job->repeats;
-    return is_first && !s->is_skipped ? end_row(job, table, mapping, marks_absent, err) : SLUICE_OK;
+    return is_first ? end_row(job, table, mapping, marks_absent, err) : SLUICE_OK;
 }
 
-/* Has the loader reject the current record, so that it counts and is reported like any other bad row. */
-static sluice_status put_rejected(imp_job *job, const imp_table *table, const imp_mapping *mapping,
-                                  const wk_fault *fault, sluice_status code, sluice_error *err)
+sluice_status imp_put_rejected(imp_job *job, const imp_table *table, const imp_mapping *mapping, const wk_fault *fault,
+                               sluice_status code, sluice_error *err)
 {
     pf_buffer *row = &job->key;
 
@@ -309,7 +313,7 @@ static sluice_status put_rejected(imp_job *job, const imp_table *table, const im
     if (code != SLUICE_INPUT_SYNTAX)
         PF_TRY(pf_buffer_append_format(row, err, ":%d", (int)code));
     PF_TRY(pf_buffer_append(row, "\n", 1, err));
-    return imp_stream_put(mapping->stream, row->data, row->length, err);
+    return put_record(job, table, mapping, err);
 }
 
 typedef struct linked_row {
@@ -333,31 +337,12 @@ static sluice_status extract_target(void *context, const wk_cell *key, const wk_
     if (!fault)
         return SLUICE_OK;
     if (job->options.skip_bad_rows)
-        return put_rejected(job, row->table, row->mapping, fault, fault->code, err);
+        return imp_put_rejected(job, row->table, row->mapping, fault, fault->code, err);
     return imp_fail(row->table, row->table->line, fault->code,
                     job->options.mode == CO_LOAD_SYNC
                         ? "correct the reference or the nodes"
                         : "correct the reference or the nodes, or add --on-error skip to skip such edges",
                     err, "%s", fault->text);
-}
-
-/* Has the graph or an earlier row the key at which the edges of a link start? */
-static sluice_status has_repeated_source(splitter *s, const imp_table *table, const imp_mapping *link, bool *ret_has,
-                                         sluice_error *err)
-{
-    imp_job *job = s->job;
-    const imp_key *stored;
-    bool is_first;
-
-    *ret_has = false;
-    if (!imp_has_link_source(table, link))
-        return SLUICE_OK;
-    PF_TRY(imp_key_of_row(job, table, &job->schema->types[link->type->from], &link->members[0], err));
-    PF_TRY(imp_key_seek(job, link->skipped_sources, &stored, err));
-    const imp_key source = imp_key_digest(job, s->source_sets + link->type->from);
-    PF_TRY(imp_rank_mention(job, table, source, 1, &is_first, err));
-    *ret_has = stored || !is_first;
-    return SLUICE_OK;
 }
 
 static sluice_status extract(splitter *s, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
@@ -382,7 +367,7 @@ static sluice_status extract_malformed(splitter *s, const imp_table *table, slui
             return SLUICE_OK;
     if ((first->type->edge || first->if_missing) != s->second_pass)
         return SLUICE_OK;
-    return put_rejected(s->job, table, first, table->fault, SLUICE_INPUT_SYNTAX, err);
+    return imp_put_rejected(s->job, table, first, table->fault, SLUICE_INPUT_SYNTAX, err);
 }
 
 bool imp_selects(const imp_job *job, const imp_table *table, const imp_mapping *mapping)
@@ -460,7 +445,7 @@ static bool is_in_pass(const splitter *s, const imp_mapping *mapping)
 /* Does a rehearsal need its rows? */
 static bool mentions_keys(const splitter *s, const imp_mapping *mapping)
 {
-    return is_distinct(mapping) || mapping->skipped_sources || s->all->key_sets[imp_type_number(s->job, mapping->type)];
+    return is_distinct(mapping) || s->all->key_sets[imp_type_number(s->job, mapping->type)];
 }
 
 static sluice_status require_reference(const imp_table *table, const imp_mapping *link, sluice_error *err)
@@ -473,6 +458,14 @@ static sluice_status require_reference(const imp_table *table, const imp_mapping
     return SLUICE_OK;
 }
 
+/* The edges of a link do, and so do the targets that it creates. */
+static bool follows_skipped_node(const imp_job *job, const imp_table *table, const imp_mapping *mapping)
+{
+    if (mapping->if_missing)
+        return imp_is_skipped(job, table, NULL);
+    return mapping->follows_node && imp_is_skipped(job, table, &job->schema->types[mapping->type->from]);
+}
+
 static sluice_status split_row(void *context, imp_table *table, sluice_error *err)
 {
     splitter *s = context;
@@ -483,22 +476,19 @@ static sluice_status split_row(void *context, imp_table *table, sluice_error *er
     if (table->fault)
         return extract_malformed(s, table, err);
     s->all->rows++;
-    const st_type_def *judged = NULL; /* the node type for which is_repeated holds */
-    bool is_repeated = false;
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         int found = 0;
-        if (m->skipped_sources && s->second_pass && judged != &s->job->schema->types[m->type->from]) {
-            judged = &s->job->schema->types[m->type->from];
-            PF_TRY(has_repeated_source(s, table, m, &is_repeated, err));
-        }
-        s->is_skipped = m->skipped_sources && is_repeated;
-        if (m->needs_reference)
+        if (m->defaults && is_in_pass(s, m))
+            PF_TRY(imp_fill_defaults(s->job, table, m, &(bool){0}, err));
+        if (m->needs_reference && is_in_pass(s, m))
             PF_TRY(require_reference(table, m, err));
         if (lacks_source(s, m) || !imp_selects(s->job, table, m))
             continue;
         selected = true;
         imp_mark_used(table, m, s->all->rows);
         if (!is_in_pass(s, m) || (imp_is_rehearsal(s->job) && !mentions_keys(s, m) && !m->by_endpoints))
+            continue;
+        if (follows_skipped_node(s->job, table, m))
             continue;
         PF_TRY(m->by_endpoints ? count_endpoints(s, table, m, &found, err) : extract(s, table, m, err));
         if (best && found == 2 && most == 2)
@@ -610,7 +600,7 @@ static sluice_status run_pass(splitter *s, sluice_error *err)
 
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
-            pass.combiner.ranks |= is_in_pass(s, m) && (m->if_missing || is_distinct(m) || m->skipped_sources);
+            pass.combiner.ranks |= is_in_pass(s, m) && (m->if_missing || is_distinct(m));
     PF_TRY(imp_pass_run(job, &pass, err));
     for (uint32_t i = 0; i < job->table_count; i++) {
         if (s->counts[i].duplicates)
@@ -645,10 +635,9 @@ sluice_status imp_extract(imp_extraction *extraction, sluice_error *err)
 {
     imp_job *job = extraction->job;
     const uint32_t types = job->schema->type_count;
-    splitter s = {job, extraction, job->sets + 1, .made_sets = job->sets + 1 + types,
-                  .source_sets = job->sets + 1 + 2 * types};
+    splitter s = {job, extraction, job->sets + 1, .made_sets = job->sets + 1 + types};
 
-    job->sets += 3 * types;
+    job->sets += 2 * types;
     IMP_NEW(job, s.sought, types);
     IMP_NEW(job, s.references, types);
     IMP_NEW(job, s.counts, job->table_count);

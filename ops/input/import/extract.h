@@ -34,5 +34,8 @@ sluice_status imp_check_used(const imp_extraction *extraction, const imp_table *
                              sluice_error *err);
 /* Also sets job->missing_nodes and job->dangling. */
 sluice_status imp_extract(imp_extraction *extraction, sluice_error *err);
+/* Has the loader reject the current record, so that it counts and is reported like any other bad row. It changes job->key. */
+sluice_status imp_put_rejected(imp_job *job, const imp_table *table, const imp_mapping *mapping, const wk_fault *fault,
+                               sluice_status code, sluice_error *err);
 
 #endif

@@ -116,6 +116,10 @@ uint32_t imp_list_linked(imp_job *job, const imp_table *table, const imp_mapping
 
     if (!type->edge || to->count == 0)
         return 0;
+    if (edges->properties) {
+        memcpy(ret_names, edges->properties, to->count * sizeof *ret_names);
+        return to->count;
+    }
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         uint32_t found = 0;
         if (m->type != &job->schema->types[type->from] || !starts_at_rows_of(edges, m))
@@ -264,7 +268,7 @@ static sluice_status meet_column(imp_job *job, imp_table *table, const imp_store
 {
     const uint32_t at = (uint32_t)(property - type->properties);
     const bool is_emptied = job->options.mode == CO_LOAD_OVERWRITE ||
-                            (job->options.mode == CO_LOAD_SYNC && op_allows(job->call, OP_WARN_VALUES_REMOVED));
+                            (job->options.mode == CO_LOAD_SYNC && !op_refuses(job->call, OP_WARN_VALUES_REMOVED));
 
     if (!imp_names_rows_of(job, table->number, type) || is_compared(job, property))
         return SLUICE_OK;
@@ -272,7 +276,8 @@ static sluice_status meet_column(imp_job *job, imp_table *table, const imp_store
         if (wk_is_loosely(&(wk_name){part->name, strlen(part->name)}, property->name))
             return refuse(table, link, "a directory gives that value", "import these files instead", err);
     PF_TRY(imp_list_members(job, table, err));
-    if (!is_emptied && find_column(table, type, at) == IMP_NONE)
+    const bool gives_default = property == link->column && imp_has_default(property) && job->options.if_same_count == 0;
+    if (!is_emptied && !gives_default && find_column(table, type, at) == IMP_NONE)
         return SLUICE_OK;
     if (job->options.if_same_count > 0 && st_type_key_has(type, at))
         return SLUICE_OK;
@@ -345,14 +350,13 @@ static bool omits_dangling(const imp_record *record, const imp_stored_link *link
     return false;
 }
 
-/* Has an import made the link's missing targets? A sync or an overwrite of those would also delete the unreferenced ones. */
+/* Has an import made the link's missing targets? */
 static bool creates_targets(const imp_job *job, const imp_stored_link *link)
 {
     const imp_record *record = imp_recalled_record(job);
     const st_type_def *target = target_of(record, link);
 
-    if (link->target || target->key_count != 1 || st_has_generated_key(target) || job->options.mode == CO_LOAD_SYNC ||
-        job->options.mode == CO_LOAD_OVERWRITE)
+    if (link->target || target->key_count != 1 || st_has_generated_key(target))
         return false;
     for (const imp_reading *reading = record->readings.items; reading < record->readings.items + record->readings.count;
          reading++)
@@ -437,12 +441,16 @@ static sluice_status apply_link(imp_job *job, imp_table *table, uint32_t source,
     const imp_stored_link *members[ST_KEY_MEMBERS_MAX];
     const imp_mapping *nodes = &table->mappings[source];
     imp_key_columns to = {.count = imp_list_link_members(imp_recalled_record(job), link, members)};
-    bool has_all = true, has_some = false;
+    bool has_all = true, has_some = false, lacks_any = false;
+    const char **names;
 
+    IMP_NEW(job, names, to.count + 1);
     for (uint32_t i = 0; i < to.count; i++) {
         const st_property *column = members[i]->column;
         to.columns[i] = imp_source_of(nodes, column->name);
-        has_all &= to.columns[i] != IMP_NONE;
+        names[i] = column->name;
+        lacks_any |= to.columns[i] == IMP_NONE;
+        has_all &= to.columns[i] != IMP_NONE || imp_has_default(column);
         has_some |=
             to.columns[i] != IMP_NONE && !st_type_key_has(link->node, (uint32_t)(column - link->node->properties));
     }
@@ -452,7 +460,14 @@ static sluice_status apply_link(imp_job *job, imp_table *table, uint32_t source,
         return SLUICE_OK;
     if (nodes->members[0].count != nodes->type->key_count)
         return refuse(table, link, "the file lacks the key at which they start", "add its columns", err);
-    return add_mapping(job, table, source, link, &to, err);
+    for (uint32_t i = 0; i < to.count; i++)
+        if (to.columns[i] == IMP_NONE)
+            PF_TRY(imp_add_absent_column(job, table, names[i], &to.columns[i], err));
+    const uint32_t added = table->mapping_count;
+    PF_TRY(add_mapping(job, table, source, link, &to, err));
+    table->mappings[added].properties = lacks_any ? names : NULL;
+    table->mappings[added].has_only_defaults = lacks_any && !has_some;
+    return SLUICE_OK;
 }
 
 static bool is_mapped(imp_job *job, const imp_stored_link *link)
@@ -477,12 +492,30 @@ static bool is_end_of_link(const imp_record *record, const st_type_def *type)
     return false;
 }
 
-static sluice_status apply_to_tables(imp_job *job, const imp_stored_link *link, sluice_error *err)
+/* Does some table make the link's edges from a column that it has? */
+static bool replaces_edges_of(imp_job *job, const imp_stored_link *link)
 {
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+            if (strcmp(m->type->name, link->edges->name) == 0 && !m->has_only_defaults &&
+                imp_linked_property(job, table, m))
+                return true;
+    return false;
+}
+
+/* If the plan has the link already, only a table that lacks its column may need it, for the default. */
+static sluice_status apply_to_tables(imp_job *job, const imp_stored_link *link, bool is_missing, sluice_error *err)
+{
+    if (!is_missing && (link->member > 0 || !imp_has_default(link->column) || !replaces_edges_of(job, link)))
+        return SLUICE_OK;
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        for (uint32_t i = 0; i < table->mapping_count; i++)
-            if (!table->mappings[i].if_missing && strcmp(table->mappings[i].type->name, link->node->name) == 0)
+        for (uint32_t i = 0; i < table->mapping_count; i++) {
+            const imp_mapping *nodes = &table->mappings[i];
+            if (nodes->if_missing || strcmp(nodes->type->name, link->node->name) != 0)
+                continue;
+            if (is_missing || (nodes->headings && imp_source_of(nodes, link->column->name) == IMP_NONE))
                 PF_TRY(apply_link(job, table, i, link, err));
+        }
     return SLUICE_OK;
 }
 
@@ -505,8 +538,7 @@ sluice_status imp_add_link_mappings(imp_job *job, sluice_error *err)
             if (m->as_is && is_end_of_link(record, m->type))
                 PF_TRY(describe_as_is(job, table, m, err));
     for (size_t i = 0; i < record->links.count; i++)
-        if (is_missing[i])
-            PF_TRY(apply_to_tables(job, &record->links.items[i], err));
+        PF_TRY(apply_to_tables(job, &record->links.items[i], is_missing[i], err));
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 
@@ -529,15 +561,6 @@ sluice_status imp_refuse_kept_reference(const imp_table *table, uint64_t line, c
 {
     return imp_fail(table, line, SLUICE_CONSTRAINT_CHECK, "add the column, even where it has no value", err,
                     "the linked column %s is missing, so the sync would keep its value but delete its edges", column);
-}
-
-static bool replaces_edges_of(imp_job *job, const imp_stored_link *link)
-{
-    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
-            if (strcmp(m->type->name, link->edges->name) == 0 && imp_linked_property(job, table, m))
-                return true;
-    return false;
 }
 
 static sluice_status require_column(imp_job *job, imp_table *table, const imp_mapping *nodes,

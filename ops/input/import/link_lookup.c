@@ -117,7 +117,7 @@ static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         const uint32_t column = source_of(m, f->lookup);
-        if (column == IMP_NONE || !imp_selects(f->job, table, m))
+        if (column == IMP_NONE || !imp_selects(f->job, table, m) || imp_is_skipped(f->job, table, m->type))
             continue;
         if (f->lookup->composite)
             PF_TRY(add_with_members(f->job, f->lookup, table, m, &table->cells[column], err));
@@ -185,9 +185,11 @@ sluice_status imp_lookups_open(imp_job *job, sluice_error *err)
 {
     job->lookups = NULL;
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+        for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
             if (m->to_column || m->omits_dangling)
                 PF_TRY(open_lookup(job, m, err));
+            PF_TRY(imp_open_defaults(job, table, m, err));
+        }
     return SLUICE_OK;
 }
 

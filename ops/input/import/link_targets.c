@@ -57,7 +57,9 @@ static sluice_status add_target(const target_check *check, const imp_table *tabl
 
 static bool has_sources(const target_check *check, const imp_mapping *mapping)
 {
-    return mapping->type == check->edges && mapping->keys[1] != IMP_NONE && mapping->members[0].count > 0 &&
+    if (mapping->type != check->edges || mapping->has_only_defaults)
+        return false;
+    return mapping->keys[1] != IMP_NONE && mapping->members[0].count > 0 &&
            mapping->members[0].count == check->node->key_count;
 }
 
@@ -68,9 +70,10 @@ static sluice_status read_row(void *context, imp_table *table, sluice_error *err
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         if (!imp_has_values(table, &m->members[0]))
             continue;
-        if (find_values(check, m) != IMP_NONE)
+        if (find_values(check, m) != IMP_NONE && !imp_is_skipped(check->job, table, check->target))
             PF_TRY(add_target(check, table, m, err));
-        if (!has_sources(check, m) || table->cells[m->keys[1]].kind == WK_CELL_ABSENT)
+        if (!has_sources(check, m) || table->cells[m->keys[1]].kind == WK_CELL_ABSENT ||
+            imp_is_skipped(check->job, table, check->node))
             continue;
         PF_TRY(imp_key_of_row(check->job, table, check->node, &m->members[0], err));
         PF_TRY(imp_collect(check->job, &(imp_mention){.key = imp_key_digest(check->job, check->sources)}, err));
@@ -139,7 +142,7 @@ static bool may_strand_edges(const target_check *check)
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
             has_values |= find_values(check, m) != IMP_NONE;
-            has_edges |= m->type == check->edges;
+            has_edges |= m->type == check->edges && !m->has_only_defaults;
         }
     return has_values && !(has_edges && imp_replaces_types(job));
 }

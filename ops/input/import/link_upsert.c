@@ -5,7 +5,7 @@
  * For each edge type that links fill, the inputs' rows go into a set, and their edges into another that counts them. A stored
  * edge is stale if its source is among those rows, and the inputs have fewer such edges than the graph.
  */
-#include "ops/input/import/links.h"
+#include "ops/input/import/extract.h"
 #include "ops/input/import/recall.h"
 
 #define IDS_STEP 4096u
@@ -13,7 +13,14 @@
 /* The last row of a key wins an upsert. So every pass after ADD_ALL_ROWS skips the rows whose key occurs again later. */
 typedef enum link_pass { ADD_ALL_ROWS, ADD_LAST_ROWS, PROBE_SOURCES, WRITE_NEW_EDGES } link_pass;
 
-typedef enum mention_kind { SOURCE, LINKED_ROW, EDGE, SINGLE_EDGE, STORED_EDGE } mention_kind; /* a mention's tag */
+typedef enum mention_kind {
+    SOURCE,
+    DEFAULT_SOURCE,
+    LINKED_ROW,
+    EDGE,
+    SINGLE_EDGE,
+    STORED_EDGE
+} mention_kind; /* a mention's tag */
 
 typedef struct link_check {
     imp_job *job;
@@ -127,6 +134,8 @@ static sluice_status combine(imp_job *job, void *context, imp_key *entry, bool i
     case SOURCE:
         *entry = mention->key;
         break;
+    case DEFAULT_SOURCE: /* it omits the column, so it replaces no earlier row */
+        break;
     case EDGE:
         entry->row_hash++;
         break;
@@ -179,8 +188,9 @@ static sluice_status add_edge(void *context, const wk_cell *key, const wk_fault 
 {
     link_check *check = context;
 
-    (void)fault;
-    if (!key) /* imp_split has rejected or counted it */
+    if (fault && check->pass == WRITE_NEW_EDGES) /* as imp_split has, into the stream that this one replaces */
+        return imp_put_rejected(check->job, check->table, check->mapping, fault, fault->code, err);
+    if (!key)
         return SLUICE_OK;
     PF_TRY(set_target_key(check, key, err));
     check->targets += imp_key_digest(check->job, 0).hash | 1;
@@ -226,14 +236,14 @@ static sluice_status add_edges(link_check *check, sluice_error *err)
 }
 
 /* The files of one link share a set, so that a row in two of them is compared with itself. */
-static sluice_status add_linked_row(link_check *check, sluice_error *err)
+static sluice_status add_linked_row(link_check *check, mention_kind kind, sluice_error *err)
 {
     imp_mention mention = imp_mention_of(check->job, check->table, check->sources);
 
     if (!check->stored.is_probed)
         PF_TRY(imp_stored_seek(check->job, &check->stored, err));
     PF_TRY(add_edges(check, err));
-    mention.tag = SOURCE;
+    mention.tag = kind;
     mention.key.row_hash = mention.row;
     PF_TRY(imp_collect(check->job, &mention, err));
     mention.tag = LINKED_ROW;
@@ -250,7 +260,11 @@ static sluice_status read_row(void *context, imp_table *table, sluice_error *err
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         if (m->type != check->type || !m->link_rows || !imp_has_link_source(table, m))
             continue;
+        if (imp_is_skipped(check->job, table, &check->job->schema->types[check->type->from]))
+            continue;
         uint32_t absent, given;
+        bool takes_default;
+        PF_TRY(imp_fill_defaults(check->job, table, m, &takes_default, err));
         count_references(table, m, &absent, &given);
         if (absent > 0 && given > 0)
             return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, "add the others", err,
@@ -260,7 +274,7 @@ static sluice_status read_row(void *context, imp_table *table, sluice_error *err
         check->mapping = m;
         PF_TRY(imp_key_of_row(check->job, table, &check->job->schema->types[check->type->from], &m->members[0], err));
         if (check->pass == ADD_ALL_ROWS) {
-            PF_TRY(add_linked_row(check, err));
+            PF_TRY(add_linked_row(check, takes_default ? DEFAULT_SOURCE : SOURCE, err));
             continue;
         }
         const imp_key *last = imp_key_find(check->job, check->sources);
@@ -285,6 +299,7 @@ static sluice_status read_piece(void *context, imp_piece *piece, sluice_error *e
 {
     piece->scan.each = read_row;
     piece->scan.context = context;
+    piece->scan.shows_records = ((const link_check *)context)->job->options.skip_bad_rows;
     return imp_scan_run(&piece->scan, err);
 }
 
@@ -312,23 +327,24 @@ static bool has_only_endpoints(const imp_mapping *m)
     return m->count == m->members[0].count + m->members[1].count;
 }
 
-/* Does each row of the inputs say what all its edges of this type are? Not if it may be skipped, or if another column or file
- * also fills the type. */
+/* Does each row of the inputs say what all its edges of this type are? Not if another column or file also fills the type. */
 static bool can_move(imp_job *job, const st_type_def *type)
 {
     const uint32_t recorded = imp_count_recalled_links(job, type->name);
     bool has_links = false;
 
-    if (!job->recall || job->options.skip_bad_rows || !st_schema_find(job->base, type->name))
+    if (!job->recall || !st_schema_find(job->base, type->name))
         return false;
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         uint32_t links = 0;
+        bool may_omit = table->json; /* a column, in some row */
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
             if (m->type == type && !(is_comparable_link(job, table, m) && has_only_endpoints(m)))
                 return false;
             links += m->type == type;
+            may_omit |= m->type == type && m->properties;
         }
-        if (links > 0 && (links < recorded || (table->json && links > 1)))
+        if (links > 0 && (links < recorded || (may_omit && links > 1)))
             return false;
         has_links |= links > 0;
     }
@@ -437,29 +453,10 @@ static sluice_status check_type(imp_job *job, const st_type_def *type, co_load_m
     return status;
 }
 
-/* The loader takes the edges of a link like any others, so it would fail with a message about a type that the user did not name. */
-static sluice_status check_options(imp_job *job, const imp_table *table, const imp_mapping *link, sluice_error *err)
-{
-    const char *name =
-        imp_format(job, "%s.%s", job->schema->types[link->type->from].name, imp_linked_property(job, table, link));
-
-    if (job->options.where && has_only_endpoints(link))
-        return imp_fail(table, 0, SLUICE_USAGE, "sync all rows; or upsert these, and delete the others", err,
-                        "a sync of some rows cannot follow the link of %s", name);
-    if (job->options.mode == CO_LOAD_UPSERT && job->options.skip_bad_rows && link->type->identity != ST_EDGE_KEYED)
-        return imp_fail(table, 0, SLUICE_USAGE, "remove the bad rows first, or omit the column", err,
-                        "an upsert that skips rows cannot follow the link of %s", name);
-    return SLUICE_OK;
-}
-
 sluice_status imp_check_links(imp_job *job, sluice_error *err)
 {
     co_load_moved *moved;
 
-    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
-            if (imp_linked_property(job, table, m))
-                PF_TRY(check_options(job, table, m, err));
     PF_TRY(imp_check_link_targets(job, err));
     if (job->options.mode != CO_LOAD_UPSERT)
         return SLUICE_OK;

@@ -7,6 +7,7 @@
  *   link_inputs.c  which mappings are links, and those that the record adds to a load or a plan
  *   link_items.c   a cell -> its references
  *   link_lookup.c  a reference -> the key of its node
+ *   link_rows.c    the rows that the load skips, and the defaults that it stores
  *   link_targets.c refuses a change of a referenced value that would leave other rows with wrong edges
  *   link_hints.c   explains a failure that its edges have caused
  *   link_upsert.c  moves the edges of an upsert's rows, or refuses one that would leave the edge of a former reference
@@ -112,7 +113,7 @@ sluice_status imp_lookup_combine(imp_job *job, void *context, imp_key *entry, bo
                                  sluice_error *err);
 sluice_status imp_lookup_add_stored(imp_job *job, imp_lookup *lookup, sluice_error *err); /* after the inputs' rows */
 
-/* Gives each mapping that needs one its lookup, which is valid until imp_keys_clear. */
+/* Gives each mapping that needs one its lookup and its defaults, which are valid until imp_keys_clear. */
 sluice_status imp_lookups_open(imp_job *job, sluice_error *err);
 
 /* `key` is NULL if the reference fits no single node, and `fault` then says why, unless the mapping omits such references. */
@@ -120,6 +121,26 @@ typedef sluice_status imp_target_fn(void *context, const wk_cell *key, const wk_
 /* Each node that the current row refers to under a mapping, which has a target column. It may change job->key. */
 sluice_status imp_each_target(imp_job *job, const imp_table *table, const imp_mapping *mapping, imp_target_fn *each,
                               void *context, sluice_error *err);
+
+/* ---- link_rows.c ---- */
+
+bool imp_is_followed(imp_job *job, const imp_mapping *nodes); /* see co_load_input */
+sluice_status imp_note_extracted(imp_job *job, const imp_table *table, imp_mapping *mapping,
+                                 sluice_error *err); /* for each record in its stream */
+/* After a load has replaced job->skipped, and while the mappings are those of its inputs. */
+sluice_status imp_take_skipped_rows(imp_job *job, sluice_error *err);
+/* Does the load skip the node of this type that the current row has? NULL: of any type. */
+bool imp_is_skipped(const imp_job *job, const imp_table *table, const st_type_def *node);
+
+bool imp_has_default(const st_property *property); /* other than null */
+/* Adds a column that no row has. Only a mapping that names it sees it. */
+sluice_status imp_add_absent_column(imp_job *job, imp_table *table, const char *name, uint32_t *ret_column,
+                                    sluice_error *err);
+sluice_status imp_open_defaults(imp_job *job, const imp_table *table, imp_mapping *link,
+                                sluice_error *err); /* valid until imp_keys_clear */
+/* In the current row. *ret_was_absent: it has filled a cell that the row omits. It may change job->key. */
+sluice_status imp_fill_defaults(imp_job *job, imp_table *table, const imp_mapping *link, bool *ret_was_absent,
+                                sluice_error *err);
 
 /* ---- link_upsert.c ---- */
 

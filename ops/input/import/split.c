@@ -120,29 +120,19 @@ static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table
 }
 
 /* Nodes from endpoints and the edges of links have no properties, whatever their file gives to other types. */
-static void describe_source(imp_job *job, const imp_table *table, const imp_mapping *mapping, co_load_input *input)
+static void describe_source(imp_job *job, const imp_table *table, imp_mapping *mapping, co_load_input *input)
 {
-    const bool has_properties = !mapping->if_missing && !imp_linked_property(job, table, mapping);
+    input->is_link = mapping->follows_node = imp_linked_property(job, table, mapping) != NULL;
+    const bool has_properties = !mapping->if_missing && !input->is_link;
 
+    input->is_followed = imp_is_followed(job, mapping);
+    if (input->is_followed)
+        job->options.skipped = &job->skipped;
     input->supplied = has_properties ? table->given.supplied : (co_load_supplied){.is_known = true};
     input->only_adds = mapping->if_missing && only_gains_nodes(job, mapping->type);
     input->is_sparse = has_properties && (table->json || table->given.is_sparse);
     input->remap.is_sparse = input->is_sparse && input->remap.extracted;
     input->has_guessed_key = has_properties && imp_has_guessed_key(job, mapping->type);
-}
-
-/* Under --on-error skip, an insert skips the row of a key that exists. The edges of its links would start at the other node. */
-static sluice_status need_skipped_sources(imp_job *job, const imp_table *table, imp_mapping *mapping, sluice_error *err)
-{
-    mapping->skipped_sources = 0;
-    if (!job->options.skip_bad_rows || job->options.mode == CO_LOAD_UPSERT || mapping->from_row ||
-        !imp_linked_property(job, table, mapping))
-        return SLUICE_OK;
-    mapping->skipped_sources = ++job->sets;
-    if (imp_replaces_types(job))
-        return SLUICE_OK;
-    return imp_include_stored_keys(job, mapping->skipped_sources, job->schema->types[mapping->type->from].name,
-                                   IMP_ON_SOUGHT, err);
 }
 
 static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping *mapping, sluice_error *err)
@@ -183,12 +173,14 @@ static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping 
         job->remapped = true;
     }
     describe_source(job, table, mapping, &input);
+    if (mapping->has_only_defaults && !mapping->from_row && job->options.mode == CO_LOAD_SYNC)
+        PF_TRY(imp_keeps_absent(job, table, &job->schema->types[mapping->type->from], mapping->properties[0],
+                                &input.only_adds, err));
     input.remap.partitions = mapping->if_missing ? NULL : table->given.remap.partitions;
     if (mapping->if_missing && job->options.mode == CO_LOAD_SYNC)
         PF_TRY(check_synced_endpoints(job, table, mapping->type, err));
     if (mapping->if_missing)
         PF_TRY(need_keys(s, imp_type_number(job, mapping->type), IMP_LIKE_LOADER, err));
-    PF_TRY(need_skipped_sources(job, table, mapping, err));
     for (int end = 0; mapping->by_endpoints && end < 2; end++)
         PF_TRY(need_keys(s, end ? mapping->type->to : mapping->type->from, IMP_ON_SOUGHT, err));
     return pf_buffer_append(&job->inputs, &input, sizeof input, err);
@@ -256,7 +248,8 @@ static sluice_status add_emptied_links(imp_job *job, sluice_error *err)
         PF_TRY(co_load_keeps(&job->options, &source, record->schema, link->node, link->column->name, &is_kept, err));
         const char *path = imp_format(job, "the missing column %s of %s", link->column->name, table->given.path);
         if (!is_kept)
-            PF_TRY(add_empty_input(job, (co_load_input){link->edges->name, path, .is_derived = true}, err));
+            PF_TRY(add_empty_input(job, (co_load_input){link->edges->name, path, .is_derived = true, .is_link = true},
+                                   err));
     }
     return SLUICE_OK;
 }

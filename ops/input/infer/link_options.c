@@ -94,7 +94,8 @@ static sluice_status find_members(imp_job *job, imp_link *link, const char *name
             missing = name;
     }
     if (missing && has_some)
-        return refuse(link->option, imp_format(job, "%s has no column \"%s\"", link->source->name, missing), NULL, err);
+        return refuse(link->option, imp_format(job, "%s has no column \"%s\"", link->source->name, missing),
+                      "give all columns of the link, or none", err);
     if (!missing)
         link->property = link->members[0];
     return SLUICE_OK;
