@@ -7,6 +7,7 @@
  *   | type    | --where | is read                                                                           |
  *   | keyed   | no      | every row                                                                         |
  *   | keyed   | yes     | the keys of the input and of removed rows; of all others, the filter's properties |
+ *   | keyed   |         | if its input only adds rows: every insert                                         |
  *   | keyless |         | the table, since its inserts are in no change set                                 |
  *
  * It also reads the nodes that the filter names. What it changes is declared by key, so it disturbs only writers of the rows that differ.
@@ -166,6 +167,12 @@ static sluice_status read_all_rows(const st_type_def *type, uint64_t property, c
     return co_read_set_add(&write->reads, &read, err);
 }
 
+/* Meets every insert. The staged input has no runs, so its keys cannot be read one by one. */
+static sluice_status read_new_keys(const st_type_def *type, co_write *write, sluice_error *err)
+{
+    return co_read_set_add(&write->reads, &(co_read){CO_READ_KEY_ABSENT, {.table = type->table, .whole = true}}, err);
+}
+
 static sluice_status read_filtered(const load_sync_type *sync, co_write *write, sluice_error *err)
 {
     const st_type_def *type = sync->diff.type;
@@ -174,8 +181,7 @@ static sluice_status read_filtered(const load_sync_type *sync, co_write *write, 
 
     PF_TRY(PF_NEW(needed, endpoints + type->property_count, err));
     st_filter_mark(sync->filter, needed);
-    sluice_status status =
-        co_read_set_add(&write->reads, &(co_read){CO_READ_KEY_ABSENT, {.table = type->table, .whole = true}}, err);
+    sluice_status status = read_new_keys(type, write, err);
     for (uint32_t i = 0; i < type->property_count && status == SLUICE_OK; i++)
         if (needed[endpoints + i])
             status = read_all_rows(type, type->properties[i].id, write, err);
@@ -189,7 +195,7 @@ static sluice_status read_covered(const load_sync_type *sync, co_write *write, s
 
     PF_TRY(ad_gate_table(write, type->table, false, err));
     if (sync->nothing)
-        return SLUICE_OK;
+        return read_new_keys(type, write, err);
     if (!wk_type_has_key(type))
         return ad_commit_read_table(write, CO_READ_WHOLE_TABLE, type->table, err);
     return sync->filter ? read_filtered(sync, write, err) : read_all_rows(type, 0, write, err);
