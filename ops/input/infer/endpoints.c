@@ -4,6 +4,7 @@
  * A column such as source_type must not contradict that type. Before an endpoint counts as missing, references.c looks for another
  * column that it refers to.
  */
+#include "ops/input/import/record.h"
 #include "ops/input/infer/questions.h"
 #include "ops/input/infer/type_list.h"
 
@@ -637,6 +638,22 @@ static bool needs_probe(const imp_job *job, const imp_group *group)
     return !job->sampled && (checked || imp_creates_nodes(group->source->table, NULL));
 }
 
+/* Known edges can refer to nothing else in nodes that are only the keys of earlier endpoints. So the extraction finds the missing
+ * ones, which spares a large file one pass. */
+static void imply_bare_nodes(const imp_job *job, const imp_group *group)
+{
+    if (job->sampled || !has_candidates(group) || is_open(group) || !group->type->known || group->rows < COUNTED_ROWS)
+        return;
+    for (int end = 0; end < 2; end++) {
+        const imp_type *node = group->endpoints[end].candidates->node;
+        if (!node->known || node->first || node->known->property_count != 1 || node->key_count != 1 ||
+            st_has_generated_key(node->known) ||
+            !imp_stored_types_have(&group->source->table->choices.earlier->implied, node->name))
+            return;
+    }
+    group->endpoints[0].candidates->node->implied = group->endpoints[1].candidates->node->implied = true;
+}
+
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
 {
     bool probing = false;
@@ -656,6 +673,7 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
         /* Files of several labels are often sorted by them, so their first rows say little about the types. */
         if (is_open(group) && group->source->table->sampled && group->source->layout.labels[1] != IMP_NONE)
             PF_TRY(imp_need_all_rows(in->job, err));
+        imply_bare_nodes(in->job, group);
         probing |= needs_probe(in->job, group);
     }
     if (probing)
