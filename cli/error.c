@@ -126,6 +126,8 @@ static const char *safe_hint(const sluice_error *error)
         return hint_of_server(error);
     if (pf_error_is(error, PF_REASON_STRICT))
         return "remove the cause of the warning; or, if the data is as you intend, accept its code with --allow";
+    if (pf_error_is(error, PF_REASON_MAX_DELETED))
+        return "check that the input is complete; if it is, allow the deletions with --max-deleted";
     if (error->code == SLUICE_MERGE_CONFLICT && error->hint[0]) /* fixed text, chosen by the kind of conflict */
         return error->hint;
     if (pf_has_detail(error, "holder_pid", NULL) && error->hint[0]) /* fixed text about an open transaction */

@@ -33,6 +33,7 @@
     X(BAD_ROW, "bad_row")                                                                                              \
     X(KEY_EXISTS, "key_exists")                                                                                        \
     X(NO_ENDPOINT, "no_endpoint")                                                                                      \
+    X(MAX_DELETED, "max_deleted")                                                                                      \
     X(UNFIT_PROPERTY, "unfit_property")                                                                                \
     X(STRICT, "strict")                                                                                                \
     X(VALIDATION, "validation")                                                                                        \

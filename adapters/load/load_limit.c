@@ -1,6 +1,7 @@
 /* See load_limit.h. */
 #include "adapters/load/load_limit.h"
 #include "adapters/load/load_carried.h"
+#include "platform/reason.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
 
@@ -43,13 +44,13 @@ static sluice_status check_default(load_loss loss, sluice_error *err)
                           "the sync would delete %" PRIu64 " of %" PRIu64 " rows of %s, which is over half", lost,
                           loss.covered, loss.name);
     pf_hint(err, "check that the input is complete; if it is, add: --max-deleted 100%%");
-    return SLUICE_CONSTRAINT_CHECK;
+    return pf_with_reason(SLUICE_CONSTRAINT_CHECK, PF_REASON_MAX_DELETED, err);
 }
 
 static sluice_status hint_at_limit(sluice_error *err)
 {
     pf_hint(err, "check that the input is complete; if it is, raise --max-deleted");
-    return SLUICE_CONSTRAINT_CHECK;
+    return pf_with_reason(SLUICE_CONSTRAINT_CHECK, PF_REASON_MAX_DELETED, err);
 }
 
 sluice_status load_limit_check_share(const co_load_options *options, load_loss loss, sluice_error *err)
@@ -139,5 +140,5 @@ sluice_status load_limit_check_empty(const load_job *job, uint32_t input, uint64
                           file_has_rows(job, input) ? "makes no rows of this type" : "has no rows",
                           name_of_mode(options), deleted, job->files[input].columns.type->name);
     pf_hint(err, "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%%");
-    return SLUICE_CONSTRAINT_CHECK;
+    return pf_with_reason(SLUICE_CONSTRAINT_CHECK, PF_REASON_MAX_DELETED, err);
 }
