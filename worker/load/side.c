@@ -357,16 +357,17 @@ static sluice_status read_column(wk_side *side, uint32_t fragment, uint32_t batc
 {
     const open_fragment *at = &side->open[fragment];
     st_fragment *readers = NULL;
-    const bool is_thin = !side->reader && (wk_is_thin(&side->catalogue->items[side->items[fragment]]) ||
-                                           st_fragment_columns(at->fragment) <= column);
+    const bool is_thin = !side->reader && wk_is_thin(&side->catalogue->items[side->items[fragment]]);
     int found = at->is_copy || is_thin ? st_layout_find(side->type, at->fragment, column) : -1;
 
     if (found >= 0)
         return st_fragment_column(at->fragment, batch, (uint32_t)found, ret_column, err);
     if (is_thin)
         return read_initial(side, column, ret_column, err);
-    if (side->reader == NULL) /* of this load: by the layout */
+    if (side->reader == NULL) { /* a staged fragment that is not thin has all columns of the layout */
+        PF_ALWAYS(column < st_fragment_columns(at->fragment));
         return st_fragment_column(at->fragment, batch, column, ret_column, err);
+    }
     PF_TRY(st_table_reader_fragment(side->reader, fragment, &readers, err));
     return st_reader_cell(side->reader, (st_row_at){readers, batch, row}, column, ret_column, is_sparse, err);
 }
