@@ -22,6 +22,8 @@
 
 typedef PF_ARRAY(const char *) load_name_list;
 
+extern const char co_load_labels_name[]; /* under which co_load_supplied lists a column of labels */
+
 bool co_load_is_columns_note(const st_note *note, uint64_t table); /* is it such a note of this type? */
 
 /* Appends what the earlier versions of an input gave to its type. The arena gets the list and its names. */

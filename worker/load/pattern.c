@@ -17,7 +17,7 @@ sluice_status wk_pattern_take(wk_pattern *pattern, const st_properties *row, con
 
     pattern->names.length = 0;
     for (uint32_t i = 0, column = type->edge ? 2 : 0; i < type->property_count; i++, column++) {
-        if (!st_bit(absent, column) && (int)column != row->extra_column && !st_type_key_has(type, i))
+        if (!st_bit(absent, column) && (int)column != st_properties_holder(row).column && !st_type_key_has(type, i))
             PF_TRY(add_name(pattern, type->properties[i].name, err));
     }
     for (const st_node *member = row->extra.first; member; member = member->next)

@@ -11,6 +11,8 @@
 #include "store/labels/extra_scan.h"
 #include "store/schema/property_rules.h"
 
+const char co_load_labels_name[] = ST_PROPERTY_LABELS;
+
 /* The commit of a load in parts has no record of imports, but only the loader's notes. */
 sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_notes *notes,
                                   const st_type_def *type, pf_arena *arena, wk_keep *ret_keep, sluice_error *err)

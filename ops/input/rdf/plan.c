@@ -5,6 +5,7 @@
  * does. RDF has no schema that a new file could contradict. So the type of the nodes gains properties and labels without --evolve,
  * but no column changes: what does not fit one goes to `_extra`.
  */
+#include "adapters/load/load_supplied.h"
 #include "coord/pool/memory.h"
 #include "ops/input/import/import.h"
 #include "ops/input/passes/stored.h"
@@ -280,7 +281,7 @@ static sluice_status list_supplied(const rdf_import *import, co_load_supplied *r
         }
     }
     if (has_classes)
-        names[count++] = ST_PROPERTY_LABELS;
+        names[count++] = co_load_labels_name;
     *ret_supplied = (co_load_supplied){true, names, .count = count};
     return SLUICE_OK;
 }
