@@ -32,6 +32,7 @@ FILES = {
     "edges.csv": "from,to\n" + "".join("%d,%d\n" % edge for edge in sorted(NEW_EDGES)),
     "bad.csv": "id,name\n" + "".join("%d,%s\n" % item for item in NEWCOMERS.items()) + "nobody,x\n",
     "up.csv": "id,name\n" + "".join("%d,%s\n" % item for item in CHANGED.items()),
+    "up-keys.csv": "id\n" + "".join("%d\n" % key for key in CHANGED),
     "same.csv": "id,name,note\n1,other,\n2,stale,differs\n50,fifty,\n",
     "same-taken.csv": "id,name,note\n1,n2,\n",
     "upk.csv": "from,to\n1,2\n50,1\n",
@@ -253,6 +254,9 @@ WRITERS = [
            **loading("P=up.csv")),
     Writer("upsert-borrowing", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            env=BORROWING, route={"load.after_thin_fragment": 1}, **loading("P=up.csv")),
+    # The last rows have no name, so their chunk is written again with the names of the earlier ones.
+    Writer("upsert-folding", ("load", "G", "P=up.csv", "P=up-keys.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert,
+           pool=True, **loading("P=up.csv")),
     Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            **loading(":P=up.csv")),
     Writer("upsert-if-same", ("load", "G", "P=same.csv", "--mode", "upsert", "--if-same", "note"), upsert_if_same, pool=True,
