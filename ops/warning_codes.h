@@ -58,7 +58,6 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(EDGES_UNITED, "edges-united", UNITED, "An upsert makes one edge of different rows, because only their endpoints identify them.") \
     /* Stored rows */ \
     X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \
-    X(ROWS_SPARED, "rows-spared", ADVICE, "A sync does not cover some stored rows.") \
     /* Merges, undos, reverts and changes of schema */ \
     X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added equal rows, or rows that could not be searched for twins.") \
     X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \
@@ -82,7 +81,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
 /* No write raises these any more, but programs still pass them to --allow. */
 #define OP_RETIRED_WARNINGS \
     "filter-mixed", "identity-doubtful", "link-stale", "name-ambiguous", "name-resolved", "patterns-united", \
-    "values-follow", "values-remain"
+    "rows-spared", "values-follow", "values-remain"
 /* clang-format on */
 
 #define OP_WARNING_ENUM(identifier, ...) OP_WARN_##identifier,

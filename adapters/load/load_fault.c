@@ -206,6 +206,7 @@ static void say_of_key(const load_job *job, const wk_event *event, const char *s
     } else if (event->other_in_base) {
         wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s already exists%s%s", subject, in_type, type);
         hint_existing(job, fault);
+        fault->repeats = true;
     } else {
         wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s is already on %s", subject, other);
     }
@@ -222,6 +223,7 @@ static void say_of_unique(const load_job *job, const wk_event *event, const char
     }
     wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s already exists%s%s", subject, type->shared ? "" : " in type ",
                  type->shared ? "" : type->name);
+    fault->repeats = st_has_generated_key(type); /* then such a value identifies the row */
     if (job->spec->options->where)
         wk_hint(fault,
                 "if that row is outside the filter, widen --where to cover it, or first move it with --mode upsert");

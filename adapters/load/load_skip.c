@@ -138,8 +138,7 @@ static sluice_status on_first(void *context, const wk_fault *fault, const pf_buf
     load_outcome *input = (load_outcome *)context + fault->argument;
 
     (void)record, (void)err;
-    input->repeats |= fault->code == SLUICE_KEY_CONFLICT || fault->code == SLUICE_CONSTRAINT_UNIQUE ||
-                      fault->code == SLUICE_CONSTRAINT_CARDINALITY;
+    input->repeats |= fault->repeats;
     *ret_enough = input->repeats;
     if (input->text[0] == '\0') {
         input->line = fault->line;

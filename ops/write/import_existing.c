@@ -62,15 +62,10 @@ sluice_status imp_load_with_schema(imp_job *job, co_load_result *result, sluice_
 
 sluice_status imp_load_existing_graph(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    const char *spared = NULL;
-    sluice_status status;
-
-    PF_TRY(imp_check_labels(job, &spared, err));
-    status = imp_load_with_schema(job, result, err);
+    PF_TRY(imp_check_labels(job, err));
+    const sluice_status status = imp_load_with_schema(job, result, err);
     if (status == SLUICE_CONSTRAINT_ENDPOINT)
         offer_to_create_nodes(job, err);
-    if (status == SLUICE_OK && spared)
-        op_warn(job->call, OP_WARN_ROWS_SPARED, "warning: %s", spared);
     if (status == SLUICE_KEY_CONFLICT && job->options.checks_repeats && err && err->hint[0])
         pf_hint(err, "%s", imp_format(job, "%s; --mode sync makes the types equal to a newer dump", err->hint));
     return status;

@@ -27,6 +27,16 @@ class Base(ProgramTest):
     def refusal(self, command: str, *words: str) -> str:
         return self.refused(4, command, "G", *words).err
 
+    def race(self, file: str, statement: str, mode: str = "sync") -> Result:
+        """Commits the statement between the import's first plan and its commit."""
+        switches = {"SLUICE_FAILPOINT": "prepare.after_plan=stop@1", "SLUICE_CHECK_READS": "1"}
+        process = self.start("import", "G", file, "--mode", mode, env=switches)
+        self.addCleanup(process.kill)
+        stopped = self.stopped_process(process)
+        self.assertEqual(self.finish(self.start("query", "G", statement)).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        return self.finish(process)
+
     def commits(self) -> str:
         return self.done("log", "G", "--json").out
 
@@ -150,6 +160,27 @@ class Syncs(Base):
             self.assertEqual(self.ask("MATCH (a)-->(b) RETURN a.id, b.id"), [f"a,{new}"])
         self.clean()
 
+    def test_a_node_that_is_created_meanwhile_stays(self) -> None:
+        self.imports(self.put("E.csv", "from,to", "1,2"))
+        for mode, endpoint, created in ("sync", 3, 4), ("overwrite", 5, 6), ("sync", 7, 7):
+            result = self.race(self.put("E.csv", "from,to", f"1,{endpoint}"), f"CREATE (:Node {{id: {created}}})", mode)
+            self.assertEqual(result.code, 0, result.err)
+            self.assertEqual(self.ask("MATCH (n) RETURN n.id"), [str(i + 1) for i in range(created)])
+            self.assertEqual(self.ask("MATCH (a)-->(b) RETURN a.id, b.id"), [f"1,{endpoint}"])
+        self.clean()
+
+    def test_rows_of_shared_types_go_with_the_last_of_their_label(self) -> None:
+        nodes, edges = ["id:ID,:LABEL", "1,A", "2,B", "3,C"], [":START_ID,:END_ID,:TYPE", "1,2,R", "1,2,S", "1,3,T"]
+        others = self.put("m.csv", nodes[0], "4,D"), self.put("f.csv", edges[0], "1,4,U")
+        self.imports(self.put("n.csv", *nodes), self.put("e.csv", *edges), *others, "--shared-types")
+        self.sync(self.put("n.csv", *nodes[:3]), self.put("e.csv", *edges[:2]))
+        self.assertEqual(self.ask("MATCH (n) RETURN n.id"), ["1", "2", "4"])
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN type(r)"), ["R", "U"])
+        self.ask("MATCH (a:A), (b:B) CREATE (a)-[:S]->(b)")
+        self.sync("n.csv", "e.csv")
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN type(r)"), ["R", "S", "U"])
+        self.clean()
+
     def test_an_edge_list_is_read_whole_only_for_a_new_endpoint(self) -> None:
         rows = [f"{i % 50},{i % 70},{i}" for i in range(12_000)]
         self.imports(self.put("E.csv", "from,to,w", *rows))
@@ -195,17 +226,9 @@ class Syncs(Base):
         self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p:S"), ["1,false", "2,true"])
 
     def test_a_sync_spares_a_node_that_loses_its_label_meanwhile(self) -> None:
-        self.environment["SLUICE_CHECK_READS"] = "1"
         self.import_shops("Shop.csv", "id,city", "1,Oslo", "2,Rome")
-        self.sync("Shop.csv")
         self.put("Shop.csv", "id,city", "1,Bonn")
-        pause = {"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"}
-        sync = self.start("import", "G", "Shop.csv", "--mode", "sync", env=pause)
-        self.addCleanup(sync.kill)
-        stopped = self.stopped_process(sync)
-        self.assertEqual(self.finish(self.start("query", "G", "MATCH (s:Shop {id: 2}) REMOVE s:Shop")).code, 0)
-        os.kill(stopped, signal.SIGCONT)
-        self.assertIn("have lost that label", self.finish(sync).err)
+        self.assertIn("have lost that label", self.race("Shop.csv", "MATCH (s:Shop {id: 2}) REMOVE s:Shop").err)
         self.sync("Shop.csv")
         self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.id, s.city"), ["1,Bonn", "2,Rome"])
 
@@ -215,6 +238,16 @@ class Syncs(Base):
         refusal = self.refusal("import", "Shop=" + self.put("late.csv", "id,city", "1,Rome", "2,"), "--mode", "sync")
         self.assertIn("Shop.staff", refusal)
         self.assertNotIn("Shop.rating", refusal)
+
+    def test_usual_columns_make_a_renamed_file_only_with_stored_rows(self) -> None:
+        self.imports(self.put("City.csv", "id,name", "1,Oslo", "2,Rome"), self.put("ROAD.csv", "from,to", "1,2"))
+        self.put("towns.csv", "id,name", "1,Oslo", "2,Bonn", "3,Bern")
+        self.put("streets.csv", "from,to", "1,2", "2,2")
+        for name in "towns.csv", "streets.csv":
+            self.assertIn("file-unknown", self.refusal("import", name, "--mode", "sync"))
+        self.sync(self.put("RAIL.csv", "from,to", "2,1"))
+        self.sync(self.put("Land.csv", "id,name", "1,Norway", "2,Italy"))
+        self.assertEqual(self.ask("MATCH (n:Land) RETURN n.name"), ["Italy", "Norway"])
 
     def test_a_changed_edge_without_a_key_keeps_its_properties(self) -> None:
         self.imports(self.put("PAID.csv", "from,to,amount", "a,b,10", "b,a,20", "b,a,30"), "--open")
@@ -260,6 +293,18 @@ class Limits(Base):
         self.sync(self.put("E.csv", "from,to,w", *(f"a,b,{i}" for i in range(100, 140))))
         self.put("E.csv", "from,to,w", *(f"a,b,{i}" for i in range(19)))
         self.assertIn("21 of 40", self.refusal("import", "E.csv", "--mode", "sync"))
+
+    def test_the_limit_holds_for_rows_that_arrive_meanwhile(self) -> None:
+        self.imports(self.put("P.csv", "id,n", "1,x"))
+        result = self.race(self.put("P.csv", "id,n", "1,y"), "UNWIND range(2, 30) AS i CREATE (:P {id: i, n: 'z'})")
+        self.assertIn("29 of 30 rows", result.err)
+        self.assertEqual(self.ask("MATCH (p:P) RETURN count(p), min(p.n)"), ["30,x"])
+
+    def test_the_error_for_programs_names_the_option(self) -> None:
+        self.imports(self.put("P.csv", "id,n", *(f"{i},x" for i in range(30))), "--open")
+        for name in "P", ":P":
+            words = [f"{name}=" + self.put("P.csv", "id,n", "1,x"), "--mode", "sync", "--json"]
+            self.assertIn("--max-deleted", self.refused(4, "load", "G", *words).error["hint"])
 
     def test_an_overwrite_needs_rows(self) -> None:
         self.imports(self.rows_of(3), "--open")
@@ -390,6 +435,7 @@ class Repeats(Base):
         for name in "P.csv", ":P=P.csv":
             self.imports(name, "--on-error", "skip")
         self.assertEqual(self.ask("MATCH (p) RETURN p.id"), ["1", "2"])
+        self.imports("P.csv", self.put("K.csv", "from,to", "1,2"), "--on-error", "skip")
         self.assertIn("file-empty", self.refusal("load", "P=" + self.put("P.csv", "id,n", "3"), "--on-error", "skip"))
 
     def test_nor_nodes_without_a_key(self) -> None:

@@ -20,6 +20,12 @@ FILES = {
     "Doc-2.jsonl": '{"id": 1}\n{"id": 2}\n',
     "n.csv": "id:ID,:LABEL\na,Town;New\nb,Town\n",
     "n-2.csv": "id:ID,:LABEL\na,Town\nb,Town\n",
+    "Pet.csv": "id,kind\n1,cat\n",
+    "Pet-2.csv": "id\n1\n",
+    "m.csv": "id:ID,:LABEL\n1,A\n2,B\n",
+    "m-2.csv": "id:ID,:LABEL\n1,A\n",
+    "e.csv": ":START_ID,:END_ID,:TYPE\n1,1,R\n1,2,S\n",
+    "e-2.csv": ":START_ID,:END_ID,:TYPE\n1,1,R\n",
     "PAID.csv": "from,to,amount\n1,2,10\n",
     "PAID-2.csv": "from,to,amount\n2,1,10\n2,1,20\n",
 }
@@ -27,6 +33,8 @@ STEPS = (
     "import G Shop.csv Doc.jsonl n.csv --open",
     "import G Doc.jsonl --mode sync --keep rank",
     "import G PAID.csv --endpoints PAID=Shop,Shop --mode upsert",
+    "load G Pet=Pet.csv --evolve",
+    "import H m.csv e.csv --shared-types",
 )
 COMMANDS = {
     "import G Shop-2.csv --mode sync --strict": 4,
@@ -34,6 +42,9 @@ COMMANDS = {
     "scan G Doc --columns id,rank,seen": 0,
     "count G :New": 0,
     "count G :Own": 0,
+    "load G Pet=Pet-2.csv --mode sync --evolve": 4,
+    "import H m-2.csv e-2.csv --mode sync": 0,
+    "count H :B": 0,
     "import G PAID-2.csv --mode upsert --strict": 4,
 }
 
@@ -45,14 +56,15 @@ class Freezer(Session):  # type: ignore[misc]
         for words in STEPS:
             self.done(*words.split())
         self.done("query", "G", "MATCH (d:Doc), (t:Town) SET d.seen = true, t:Own")
-        self.done("gc", "G", "--keep", "1")
+        for graph in "G", "H":
+            self.done("gc", graph, "--keep", "1")
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")
         with open(release / "commands.jsonl", "w") as file:
             for command, status in COMMANDS.items():
                 result = self.observe(command)
                 self.assertEqual(result["exit"], status, (command, result))
-                if command.startswith("import "):
+                if command.startswith(("import ", "load ")):
                     del result["output"]  # other recordings have its shape
                 print(json.dumps({"group": "supplied", "command": command, "result": result}), file=file)
 

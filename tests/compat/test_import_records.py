@@ -40,6 +40,12 @@ class ImportRecords(Session):  # type: ignore[misc]
         self.assertEqual(self.content(), expected)
         self.assertEqual(self.rows("roads"), [{"from": 8, "to": 7}])
 
+    def test_a_record_without_columns_shows_a_vanished_one(self) -> None:
+        self.unpack(RELEASES / "0.6.0" / "notes")
+        self.write("staff-2.csv", "id;lands\n1;IT\n2;NO\n")
+        refusal = self.refused(4, "import", "G", "staff-2.csv", "--mode", "sync", "--evolve").err
+        self.assertIn("values-removed", refusal)
+
 
 if __name__ == "__main__":
     main()

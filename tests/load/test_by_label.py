@@ -285,7 +285,7 @@ class Imports(ProgramTest):
         log = self.done("log", "G").out
         self.take(nodes, file, "--mode", "sync")
         self.assertEqual(self.done("log", "G").out, log)
-        self.take(header + "1,A;Y,5\n3,C,x\n", "--mode", "sync", "--evolve")
+        self.done("import", "G", self.write("some.csv", header + "1,A;Y,5\n3,C,x\n"), "--mode", "sync", "--evolve")
         self.assertEqual(
             self.ask("MATCH (n) RETURN labels(n), n.v ORDER BY n.id"), [[["A", "Y"], 5], [["B", "X"], 2], [["C"], "x"]]
         )

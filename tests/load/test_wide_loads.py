@@ -76,8 +76,8 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
 
     def test_only_a_file_without_any_good_row_gets_a_warning(self) -> None:
         rows: list[dict[str, object]] = [{"from.k": k, "to.k": 1, "_id": k} for k in range(1, 5)]  # a table each
-        self.load(self.source("S", rows[:1]), self.source("T", rows[2:]))
-        notes = self.done("load", "G", self.source("S", rows[:2]), self.source("T", rows[:1:-1]),
+        bad = [{**row, "to.k": -1} for row in rows]
+        notes = self.done("load", "G", self.source("S", [bad[0], rows[1]]), self.source("T", bad[:1:-1]),
                           "--on-error", "skip", "--allow", "file-empty").err
         self.assertEqual(notes.count("no row of"), 1, notes)
         self.assertIn("all 2 are bad; the first is T.jsonl:1", notes)

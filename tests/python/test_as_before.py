@@ -144,7 +144,7 @@ class NextNight(Nights):
                 "MATCH (t:T) RETURN t.id",
                 [(2,)],
             ),
-            ({"E.csv": "from,to\n1,2\n"}, {}, {"E.csv": "from,to\n2,3\n"}, "MATCH (n) RETURN n.id", [(2,), (3,)]),
+            ({"E.csv": "from,to\n1,2\n"}, {}, {"E.csv": "from,to\n2,3\n"}, "MATCH (n) RETURN n.id", [(1,), (2,), (3,)]),
             (
                 {**nodes, "E.csv": "from,to\n1,4\n"},
                 {"create_nodes": True},
@@ -230,7 +230,7 @@ class NextNight(Nights):
             link="Pet.owner=Person",
         )
         self.assertEqual((self.edges(), self.edges("Pet_owner"), self.warnings), ([(1, 3)], [(1, 1)], ""))
-        self.night({"crew.csv": "id,name\n9,Di\n"}, allow="file-unknown")
+        self.night({"crew.csv": "id,name\n1,Ann\n9,Di\n"}, allow="file-unknown")
         self.assertRegex(self.warnings, "crew.csv: no earlier import has read a file of this name; .*=crew.csv")
         self.night({"Pet=staff.csv": "id,owner\n2,1\n"})
         with self.assertRaisesRegex(sluice.SluiceError, "imported as both"):

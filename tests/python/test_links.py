@@ -116,7 +116,7 @@ class Links(ProgramTest):
     def test_the_nights_after_a_link_to_another_column(self):
         link = "regions.country=countries"
         self.imported({"countries.csv": COUNTRIES})
-        self.assertEqual(self.again({"regions.csv": REGIONS}, link, mode="upsert", allow="file-unknown"),
+        self.assertEqual(self.again({"regions.csv": REGIONS}, link, mode="upsert"),
                          "1 71, 2 72, 3 73")
         self.assertEqual(self.again({"regions.csv": REGIONS.replace("NO", "IT")}, link, mode="sync"),
                          "1 72, 2 72, 3 73")

@@ -108,6 +108,17 @@ class Local(Sync, ProgramTest):
             other = outcome(self.commit, parts, operation=operation, **{**options, name: None})
             self.assertEqual(other, "IDEMPOTENCY_CONFLICT", name)
 
+    def test_a_vanished_column_is_refused_until_it_is_kept(self):
+        def part(*columns, day=0):
+            return [{"P": self.csv(columns, [{"id": i, "day": day, "note": "n", "tag": "t"} for i in range(6)])}]
+
+        self.graph.load(part("id", "day", "note", "tag")[0], mode="sync")
+        self.assertRaisesRegex(sluice.SluiceError, "lacks P.tag", self.commit, part("id", "day", "note"))
+        self.commit(part("id", "day", "note", day=1), keep="tag")
+        self.commit(part("id", "day", "note", day=2))
+        self.assertRaisesRegex(sluice.SluiceError, "lacks P.note", self.commit, part("id", "day"))
+        self.assertEqual(self.graph.to_arrow("P")["tag"].to_pylist(), ["t"] * 6)
+
     def test_dask(self):
         import dask.bag
         import sluice.dask

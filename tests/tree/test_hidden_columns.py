@@ -20,7 +20,7 @@ USE_NAMES = """
     store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
     store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/input/import/plan.c worker/ingest/echo.c
-    ops/input/import/supplied.c ops/input/import/value_formats.c ops/input/rdf/plan.c
+    ops/input/import/value_formats.c
 """
 CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(extra|labels)_column)\b"
 CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
@@ -34,7 +34,7 @@ USE_CELLS = """
     store/rules/rule_check.c store/labels/rule_values.c store/labels/source_shapes.c store/schema/extra.h
     store/schema/scope.c store/schema/scope.h store/search/search.c store/search/values.c store/search/vector_search.c
     worker/ingest/check.c worker/ingest/rows.c worker/load/upsert.c store/schema/row_properties.c
-    store/schema/row_properties.h ops/input/bind/shares.c worker/load/fold.c worker/load/pattern.c
+    store/schema/row_properties.h ops/input/bind/shares.c worker/load/fold.c
 """
 
 

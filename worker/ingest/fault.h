@@ -18,6 +18,7 @@
 
 typedef struct wk_fault {
     bool present;
+    bool repeats;      /* the row is valid, but a stored one has its key */
     uint8_t reason;    /* a pf_reason */
     uint32_t argument; /* number of the input in the command */
     uint64_t record;   /* in the file, the header counted */

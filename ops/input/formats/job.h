@@ -102,6 +102,7 @@ typedef struct imp_table {
         *bound_link; /* it is no input, but has the edges of this link (bind/chosen_edges.c); NULL */
     const struct imp_stored_endpoints *bound_ends; /* that file has marked these columns as its endpoints; NULL */
     bool shared;                                   /* inference takes its labelled edges for one group (sharing.c) */
+    PF_ARRAY(const char *) shared_labels;          /* of those edges */
     uint32_t ends[2];                   /* if they differ: the columns that mark its edges (endpoint_columns.c) */
     bool quotes_every_field;            /* see imp_find_quoted_nulls */
     const char *why_nodes;              /* although columns are named like endpoints (false_edges.c); NULL */

@@ -1,13 +1,13 @@
 /*
- * Importing into types that already have rows: what the inputs imply for stored rows that they do not list.
+ * A sync of labelled rows covers the types that its labels name, and those that its file had before (split.c). A file without
+ * rows has no label, and nothing shows that it is the same file. It would seem to succeed, although all rows stay.
  */
 #ifndef OPS_INPUT_IMPORT_AGAIN_H
 #define OPS_INPUT_IMPORT_AGAIN_H
 
 #include "ops/input/import/survey.h"
 
-/* A sync of labelled rows covers only the types that their labels name. Refuses a file without rows if that spares
- * stored rows. It follows imp_split, for a graph that exists. *ret_warning names such rows, or is NULL; the job owns it. */
-sluice_status imp_check_labels(imp_job *job, const char **ret_warning, sluice_error *err);
+/* Refuses such a file if it could stand for stored rows. It follows imp_split, for a graph that exists. */
+sluice_status imp_check_labels(imp_job *job, sluice_error *err);
 
 #endif

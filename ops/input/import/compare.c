@@ -4,6 +4,7 @@
  */
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/passes/stored.h"
 
 typedef struct comparison {
     imp_inference *in;
@@ -180,20 +181,120 @@ static sluice_status compare_source(const comparison *c, sluice_error *err)
 
 /* ---- a file without a record ---- */
 
-/* How well the file fits the reading of another name; 0 if it is no renamed file. Unrelated files often share a few columns, and
- * a new type may have all those of another. So most columns must be the same, and either the mode expects stored rows, or the
- * file's name contains the type's. */
-static uint32_t rate_fit(const comparison *c, const imp_reading *reading)
+#define SAMPLED_ROWS    200u
+#define GENERIC_COLUMNS 3u /* so many are often the same in unrelated files, such as id, name and url */
+
+typedef struct row_sample { /* the columns by which the first rows of a file are sought in a stored type */
+    imp_job *job;
+    const char *property; /* beside the key of nodes; or NULL */
+    uint32_t columns[ST_KEY_MEMBERS_MAX + 1], count;
+    st_type types[ST_KEY_MEMBERS_MAX + 1];
+    uint32_t set;
+    uint64_t rows, stored;
+} row_sample;
+
+static bool add_column(row_sample *sample, uint32_t column, const st_property *property)
+{
+    if (column == IMP_NONE || st_property_is_hidden(property))
+        return false;
+    sample->columns[sample->count] = column;
+    sample->types[sample->count++] = property->type;
+    return true;
+}
+
+/* Chooses the endpoints of edges, or the key of nodes. Unrelated types often have the same integer keys, so those get a second
+ * column, if possible one of text. False if the file lacks such columns. */
+static bool choose_columns(const comparison *c, const st_type_def *type, row_sample *sample)
+{
+    const st_type_def *types = imp_recalled_record(c->job)->schema->types;
+    const st_property *second = NULL;
+
+    for (int end = 0; type->edge && end < 2; end++) {
+        const st_type_def *node = &types[end ? type->to : type->from];
+        if (node->key_count != 1 ||
+            !add_column(sample, c->source->groups[0]->ends[end], &node->properties[node->key[0]]))
+            return false;
+    }
+    for (uint32_t i = 0; !type->edge && i < type->key_count; i++) {
+        const st_property *member = &type->properties[type->key[i]];
+        if (!add_column(sample, imp_match_column(c->table, member->name), member))
+            return false;
+    }
+    if (type->edge || type->key_count != 1 || sample->types[0] == ST_STRING)
+        return sample->count > 0;
+    for (const st_property *own = type->properties; own < type->properties + type->property_count; own++) {
+        const bool is_better =
+            own->type == ST_STRING ? !second || second->type != ST_STRING : !second && own->type == ST_INT64;
+        if (is_better && own != &type->properties[type->key[0]] && imp_match_column(c->table, own->name) != IMP_NONE)
+            second = own;
+    }
+    if (second && add_column(sample, imp_match_column(c->table, second->name), second))
+        sample->property = second->name;
+    return true;
+}
+
+static sluice_status collect_stored(imp_job *job, void *sample, const imp_stored_row *row, sluice_error *err)
+{
+    for (uint32_t i = 0; i < row->count; i++)
+        if (st_column_is_null(&row->columns[i], row->row))
+            return SLUICE_OK;
+    PF_TRY(imp_key_of_stored(job, row->columns, row->count, row->row, err));
+    return imp_collect(job, &(imp_mention){.key = imp_key_digest(job, ((const row_sample *)sample)->set)}, err);
+}
+
+static sluice_status seek_row(void *context, imp_table *table, sluice_error *err)
+{
+    row_sample *sample = context;
+
+    sample->job->key.length = 0;
+    for (uint32_t i = 0; i < sample->count; i++) {
+        if (!imp_has_value(table, sample->columns[i]))
+            return SLUICE_OK;
+        PF_TRY(imp_key_append(sample->job, &table->cells[sample->columns[i]], sample->types[i], err));
+    }
+    sample->rows++;
+    sample->stored += imp_key_find(sample->job, sample->set) != NULL;
+    return SLUICE_OK;
+}
+
+/* Does the type have a quarter of the file's first rows? The answer is also yes if they cannot be compared. */
+static sluice_status may_have_rows(const comparison *c, const st_type_def *type, bool *ret_may, sluice_error *err)
+{
+    imp_job *job = c->job;
+    row_sample sample = {job, .set = ++job->sets};
+
+    *ret_may = true;
+    if (!type || !choose_columns(c, type, &sample))
+        return SLUICE_OK;
+    imp_stored stored = {type->name, sample.property, IMP_FOR_ADVICE, collect_stored, .combiner.context = &sample};
+    PF_TRY(imp_stored_open(job, &stored, err));
+    stored.is_probed = false;
+    PF_TRY(imp_stored_scan(job, &stored, err));
+    PF_TRY(imp_scan_run(&(imp_scan){job, c->source->table, SAMPLED_ROWS, seek_row, .context = &sample}, err));
+    *ret_may = 4 * sample.stored >= sample.rows;
+    return SLUICE_OK;
+}
+
+/* How well the file fits the reading of another name; 0 if it is no renamed file. Most of its columns must be the same, and either
+ * the mode expects stored rows, or the file's name contains the type's. Unrelated files show that too. So it must also have
+ * stored rows, unless all its columns are the same, and they or its name are specific. */
+static sluice_status rate_fit(const comparison *c, const imp_reading *reading, uint32_t *ret_fit, sluice_error *err)
 {
     const char *name = imp_reading_name(reading);
-    const bool has_name = name && strcasestr(c->table->stem, name + (name[0] == ':'));
+    const bool has_name = strcasestr(c->table->stem, name + (name[0] == ':'));
     uint32_t shared = 0;
 
+    *ret_fit = 0;
     for (uint32_t i = 0; i < c->table->count; i++)
         shared += imp_is_remembered_column(c->job, reading, c->table, i);
     if (2 * shared <= c->table->count || (!has_name && c->job->options.mode == CO_LOAD_INSERT))
-        return 0;
-    return 2 * shared + has_name;
+        return SLUICE_OK;
+    bool is_renamed = shared == c->table->count && (has_name || shared > GENERIC_COLUMNS);
+    if (!is_renamed)
+        PF_TRY(may_have_rows(c, reading->type, &is_renamed, err));
+    if (is_renamed)
+        *ret_fit = 2 * shared + has_name;
+    return SLUICE_OK;
 }
 
 /* A renamed file would become a new type, while the old one keeps its rows. */
@@ -215,8 +316,9 @@ static sluice_status check_new_name(const comparison *c, sluice_error *err)
     for (const imp_reading *idle = record->readings.items; idle < record->readings.items + record->readings.count;
          idle++) {
         const bool is_same_kind = !idle->type || idle->type->edge == first->edge;
-        const uint32_t fit =
-            is_same_kind && imp_reading_name(idle) && !imp_is_reading_in_use(job, idle) ? rate_fit(c, idle) : 0;
+        uint32_t fit = 0;
+        if (is_same_kind && imp_reading_name(idle) && !imp_is_reading_in_use(job, idle))
+            PF_TRY(rate_fit(c, idle, &fit, err));
         if (fit > best_fit) {
             best = idle;
             best_fit = fit;

@@ -73,6 +73,7 @@ static const char *label_of(imp_job *job, const imp_group *group)
 
 static sluice_status share_table(imp_job *job, const imp_source *source, bool too_many, sluice_error *err)
 {
+    imp_table *table = source->table;
     const char *own = NULL, *shared = NULL;
 
     for (uint32_t i = 0; i < source->group_count; i++) {
@@ -83,13 +84,15 @@ static sluice_status share_table(imp_job *job, const imp_source *source, bool to
             shared = group->type->name;
     }
     if (own && shared && job->options.mode != CO_LOAD_INSERT)
-        return imp_fail(source->table, 0, SLUICE_USAGE, "put them into separate files", err,
+        return imp_fail(table, 0, SLUICE_USAGE, "put them into separate files", err,
                         "the graph has %s in types of its own, but %s in shared types", own, shared);
     for (uint32_t i = 0; !own && (shared || too_many) && i < source->group_count; i++)
         if (is_labelled(source->groups[i])) {
             PF_TRY(imp_need_all_rows(job, err));
             PF_TRY(st_labels_add(&job->shared_labels, label_of(job, source->groups[i]), err));
-            source->table->shared = true;
+            PF_TRY(PF_ARENA_RESERVE(&job->arena, &table->shared_labels, 1, err));
+            table->shared_labels.items[table->shared_labels.count++] = label_of(job, source->groups[i]);
+            table->shared = true;
         }
     return SLUICE_OK;
 }

@@ -1,5 +1,6 @@
 /* See supplied.h. */
 #include "ops/input/import/supplied.h"
+#include "adapters/load/load_supplied.h"
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/survey.h"
@@ -46,7 +47,7 @@ static sluice_status add_property(imp_job *job, const char *prefix, wk_heading h
     wk_name name = heading.name;
 
     if (imp_has_word(&heading, "LABEL"))
-        name = (wk_name){ST_PROPERTY_LABELS, strlen(ST_PROPERTY_LABELS)};
+        name = (wk_name){co_load_labels_name, strlen(co_load_labels_name)};
     if (name.length == 0 || imp_has_word(&heading, "IGNORE START_ID END_ID TYPE"))
         return SLUICE_OK;
     return add_text(job, &reading->supplied, imp_format(job, "%s%.*s", prefix, (int)name.length, name.text), err);
@@ -103,14 +104,14 @@ done:
 /* The labels under which inference has put rows of the file into shared types. */
 static sluice_status add_shared(imp_job *job, const imp_source *source, imp_reading *reading, sluice_error *err)
 {
-    const st_labels *const shared[] = {&job->shared_nodes, &job->shared_labels};
-
+    for (size_t i = 0; i < source->table->shared_labels.count; i++)
+        PF_TRY(add_text(job, &reading->shared[1], source->table->shared_labels.items[i], err));
     for (uint32_t i = 0; i < source->group_count && !source->type; i++) {
         const imp_group *group = source->groups[i];
         const wk_name first = imp_first_label(&group->label);
         const char *label = imp_format(job, "%.*s", (int)first.length, first.text);
-        if (st_labels_has(shared[group->edge], label))
-            PF_TRY(add_text(job, &reading->shared[group->edge], label, err));
+        if (!group->edge && st_labels_has(&job->shared_nodes, label))
+            PF_TRY(add_text(job, &reading->shared[0], label, err));
     }
     return SLUICE_OK;
 }
