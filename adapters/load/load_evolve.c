@@ -16,6 +16,7 @@
 #include "adapters/load/load_job.h"
 #include "store/format/json.h"
 #include "store/schema/grow.h"
+#include "store/schema/guess.h"
 #include "store/schema/points.h"
 #include "store/schema/rules.h"
 #include "worker/ingest/widen.h"
@@ -46,7 +47,7 @@ static sluice_status loosen_type(const co_load_options *options, const st_type_d
 {
     for (uint32_t i = 0; !before && options->mode != CO_LOAD_UPSERT && i < type->property_count; i++)
         if (st_type_find_property(wanted, type->properties[i].name) < 0)
-            PF_TRY(wk_loosen(type, i, type->properties[i].type, !type->properties[i].default_value.present, err));
+            wk_loosen(type, i, type->properties[i].type, !type->properties[i].default_value.present);
     for (uint32_t i = 0; i < wanted->property_count; i++) {
         const st_property *property = &wanted->properties[i];
         const int old = before ? st_type_find_property(before, property->name) : -1;
@@ -58,7 +59,7 @@ static sluice_status loosen_type(const co_load_options *options, const st_type_d
             st_property_may_retype(schema, type, (uint32_t)at, property->type)) /* it had no value */
             PF_TRY(st_schema_retype_property(schema, type->table, (uint32_t)at, property->type, err));
         else if (at >= 0)
-            PF_TRY(wk_loosen(type, (uint32_t)at, retyped ? property->type : type->properties[at].type, nullable, err));
+            wk_loosen(type, (uint32_t)at, retyped ? property->type : type->properties[at].type, nullable);
         else if ((retyped || nullable) && (property->nullable || !st_property_is_hidden(property)))
             PF_TRY(st_schema_add_property(schema, type->table, property->name, property->type, &(uint32_t){0}, err));
     }
@@ -166,6 +167,8 @@ sluice_status load_evolve(const co_load_options *options, const st_schema *base,
     PF_GOTO(status, done, show(options, loosened, &text, err));
     PF_GOTO(status, done, st_schema_parse((const char *)text.data, text.length, "the evolved schema", ret_schema, err));
     mark_inferred(options, base, *ret_schema);
+    st_schema_copy_guesses(options->evolved, *ret_schema);
+    st_schema_copy_guesses(loosened, *ret_schema);
     status = st_schema_evolve(base, *ret_schema, ret_steps, err);
 done:
     pf_buffer_free(&text);

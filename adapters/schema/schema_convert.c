@@ -45,7 +45,7 @@ static sluice_status append_value(const span *at, uint64_t owner, const char *na
 
     if (st_column_is_null(column, row))
         return st_append_null(builder, err);
-    if (st_type_reads_as(column->type, builder->type))
+    if (st_type_keeps_values(column->type, builder->type))
         return st_append_from(builder, column, row, err);
     PF_TRY(
         st_datum_convert(&conversion->values, column->type, st_column_datum(column, row), builder->type, &value, err));
@@ -127,7 +127,7 @@ static sluice_status append_column(const span *at, const char *name, const st_co
 {
     if (strcmp(name, ST_PROPERTY_EXTRA) == 0)
         return append_members(at, builder, err);
-    if (st_type_reads_as(column->type, builder->type))
+    if (st_type_keeps_values(column->type, builder->type))
         return st_append_slice(builder, column, at->first, at->rows, err);
     for (uint64_t row = at->first; row < at->first + at->rows; row++)
         PF_TRY(append_value(at, row, name, column, row, builder, err));

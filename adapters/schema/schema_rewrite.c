@@ -337,7 +337,7 @@ static bool is_stored(const st_type_def *before, const st_type_def *after, const
     bool stored = true;
     for (uint32_t i = 0; stored && i < count; i++) {
         const int at = st_type_find_property_id(before, after->properties[members[i]].id);
-        stored = at >= 0 && st_type_reads_as(before->properties[at].type, after->properties[members[i]].type);
+        stored = at >= 0 && st_type_keeps_values(before->properties[at].type, after->properties[members[i]].type);
     }
     return stored;
 }

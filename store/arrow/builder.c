@@ -340,7 +340,7 @@ sluice_status st_append_slice(st_column_builder *builder, const st_column *from,
     uint64_t start = builder->length;
     uint64_t nulls = from->validity ? count - st_bits_count(from->validity, first, count) : 0;
 
-    if (st_type_widens(from->type, builder->type))
+    if (from->type != builder->type && st_type_reads_as(from->type, builder->type))
         return append_widened(builder, from, first, count, err);
     PF_ASSERT(builder->type == from->type && first <= from->length && count <= from->length - first);
     if (!count)

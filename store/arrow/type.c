@@ -80,10 +80,15 @@ int st_type_widens(st_type from, st_type to)
 {
     if (st_type_kind(from) == ST_DECIMAL && st_type_kind(to) == ST_DECIMAL)
         return st_decimal_scale(from) == st_decimal_scale(to) && st_decimal_precision(from) < st_decimal_precision(to);
-    return (from == ST_INT32 && to == ST_INT64) || (from == ST_FLOAT32 && to == ST_FLOAT64);
+    return from == ST_INT32 && to == ST_INT64;
+}
+
+int st_type_keeps_values(st_type from, st_type to)
+{
+    return from == to || st_type_widens(from, to);
 }
 
 int st_type_reads_as(st_type stored, st_type wanted)
 {
-    return stored == wanted || st_type_widens(stored, wanted);
+    return st_type_keeps_values(stored, wanted) || (stored == ST_FLOAT32 && wanted == ST_FLOAT64);
 }

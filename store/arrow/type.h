@@ -111,9 +111,12 @@ static inline size_t st_type_width(st_type type)
 const char *st_type_format(st_type type, char room[ST_TYPE_TEXT]);
 #define st_type_name(type) st_type_format((type), (char[ST_TYPE_TEXT]){0})
 int st_type_parse(const char *name, st_type *ret_type); /* 1 when `name` is a property type within the limits */
-/* Does `to` hold every value of `from`, so that fragments need no rewriting? int32 to int64, float32 to float64, a
- * decimal to more digits at the same scale. */
+/* Does `to` hold every value of `from`, so that fragments need no rewriting? int32 to int64, or a
+ * decimal to more digits at the same scale. A float32 does not keep its digits as a float64. */
 int st_type_widens(st_type from, st_type to);
-int st_type_reads_as(st_type stored, st_type wanted); /* the same, or wider as it is read */
+int st_type_keeps_values(st_type from, st_type to); /* it is the same, or widens */
+/* May a file have the first type for a property of the second? Releases up to 0.6.0 also widened float32 without a rewrite, and
+ * such a file is read as its exact values. */
+int st_type_reads_as(st_type stored, st_type wanted);
 
 #endif

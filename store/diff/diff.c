@@ -240,13 +240,12 @@ static sluice_status compare_values(diff *diff_, const st_column *before, uint64
                                     uint64_t row_after, bool converts, bool *ret_same, sluice_error *err)
 {
     st_datum converted;
-    if (before->type == after->type || st_column_is_null(before, row_before) || st_column_is_null(after, row_after) ||
-        st_type_widens(before->type, after->type) || st_type_widens(after->type, before->type)) {
-        *ret_same = st_value_same(before, row_before, after, row_after);
-        return SLUICE_OK;
-    }
-    *ret_same = false;
-    if (!converts)
+    const bool are_comparable = st_column_is_null(before, row_before) || st_column_is_null(after, row_after) ||
+                                st_type_reads_as(before->type, after->type) ||
+                                st_type_reads_as(after->type, before->type);
+    *ret_same = are_comparable && st_value_same(before, row_before, after, row_after);
+    if (*ret_same || !converts || before->type == after->type || st_column_is_null(before, row_before) ||
+        st_column_is_null(after, row_after))
         return SLUICE_OK;
     const st_datum value = st_column_datum(after, row_after);
     PF_TRY(st_datum_convert(&diff_->converter, before->type, st_column_datum(before, row_before), after->type,
@@ -270,8 +269,9 @@ static sluice_status compare_rows(diff *diff_, const pair *rows, uint32_t *ret_c
                    ? st_reader_absent(diff_->to.reader, (diff_->to.type->edge ? 2 : 0) + i, &before, err)
                    : value_at(&diff_->from, &rows->from, (uint32_t)diff_->older[i], &before, &row_before, err));
         PF_TRY(value_at(&diff_->to, &rows->to, i, &after, &row_after, err));
-        const bool converts = !diff_->conversions && diff_->older[i] >= 0 &&
-                              diff_->from.type->properties[diff_->older[i]].id == diff_->to.type->properties[i].id;
+        const st_property *older = diff_->older[i] < 0 ? NULL : &diff_->from.type->properties[diff_->older[i]];
+        const bool converts = !diff_->conversions && older && older->id == diff_->to.type->properties[i].id &&
+                              !(older->type == ST_FLOAT64 && type == ST_FLOAT64); /* see st_type_reads_as */
         bool same = false;
         PF_TRY(compare_values(diff_, &before, row_before, &after, row_after, converts, &same, err));
         if (!same && !(diff_->without_twins && strcmp(diff_->to.type->properties[i].name, ST_PROPERTY_TWINS) == 0))

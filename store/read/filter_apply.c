@@ -159,7 +159,7 @@ static __attribute__((noinline)) void test_comparison(const filter_node *node, c
                                                       size_t count, uint8_t *restrict keep)
 {
     uint8_t hits[BLOCK_ROWS];
-    if (st_type_width(column->type) == 4 && st_type_widens(column->type, node->type)) {
+    if (st_type_width(column->type) == 4 && column->type != node->type && st_type_reads_as(column->type, node->type)) {
         uint64_t room[BLOCK_ROWS];
         const st_column wide = widen_block(column, first, count, room);
         test_values(node, &wide, 0, count, keep, hits);

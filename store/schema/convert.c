@@ -44,6 +44,15 @@ static double float_of(st_type type, st_datum value)
     return (double)narrow;
 }
 
+double st_widen_float(float narrow)
+{
+    char text[ST_SCALAR_TEXT_MAX];
+    double wide;
+    if (!isfinite(narrow) || st_parse_f64(text, st_format_f32(narrow, text), &wide) != ST_PARSE_OK)
+        return (double)narrow;
+    return wide;
+}
+
 /* The shortest text of a large float is not its value, so an integer is compared with all of its digits. */
 static sluice_status put_text(st_type type, st_datum value, st_type other, pf_buffer *text, sluice_error *err)
 {
@@ -94,14 +103,18 @@ static st_datum keep(st_converter *c, const void *bytes, size_t length)
     return (st_datum){c->room.fixed, length};
 }
 
-static st_datum convert_float(st_converter *c, double wide, st_type to, bool rounds)
+static st_datum convert_float(st_converter *c, st_type from, st_datum value, st_type to, bool rounds)
 {
-    if (to == ST_FLOAT64)
+    double wide = float_of(from, value);
+    if (to == ST_FLOAT64) {
+        wide = from == ST_FLOAT32 ? st_widen_float((float)wide) : wide;
         return keep(c, &wide, sizeof wide);
+    }
     if (isfinite(wide) && fabs(wide) > 0x1.fffffep127)
         return (st_datum){0};
     const float narrow = (float)wide;
-    return rounds || (double)narrow == wide || isnan(wide) ? keep(c, &narrow, sizeof narrow) : (st_datum){0};
+    const bool fits = rounds || (double)narrow == wide || isnan(wide) || st_widen_float(narrow) == wide;
+    return fits ? keep(c, &narrow, sizeof narrow) : (st_datum){0};
 }
 
 static st_datum convert_timestamp(st_converter *c, st_datum value)
@@ -120,7 +133,7 @@ static sluice_status convert_one(st_converter *c, st_type from, st_datum value, 
     PF_ERROR(cause);
     *ret_value = (st_datum){0};
     if ((is_float(from) && is_float(to)) || (from == ST_TIMESTAMP && to == ST_DATE)) {
-        *ret_value = is_float(to) ? convert_float(c, float_of(from, value), to, rounds) : convert_timestamp(c, value);
+        *ret_value = is_float(to) ? convert_float(c, from, value, to, rounds) : convert_timestamp(c, value);
         return SLUICE_OK;
     }
     c->text.length = 0;
@@ -198,7 +211,7 @@ bool st_type_keeps_files(const st_schema *a, const st_type_def *stored, const st
         const st_property *property = &wanted->properties[i];
         const bool in_place = i < stored->property_count && stored->properties[i].id == property->id;
         const int at = in_place ? (int)i : st_type_find_property_id(stored, property->id);
-        keeps = at < 0 || st_type_reads_as(stored->properties[at].type, property->type);
+        keeps = at < 0 || st_type_keeps_values(stored->properties[at].type, property->type);
     }
     return keeps;
 }

@@ -2,7 +2,7 @@
  * Exact conversion of values between property types, and whether stored rows need it.
  *
  * A value converts as it would through an export and a load, by its text, but only if nothing is lost: no digit is
- * rounded away, a timestamp keeps its time of day, and a string that becomes a number has no leading zero. The one
+ * rounded away, the float32 7.1 stays 7.1, a timestamp keeps its time of day, and a string that becomes a number has no leading zero. The one
  * exception is a vector, which has no wider type: its items are rounded to float32, as in a load.
  */
 #ifndef STORE_SCHEMA_CONVERT_H
@@ -17,6 +17,7 @@ typedef struct st_converter { /* scratch memory; zero it first */
 } st_converter;
 void st_converter_free(st_converter *converter);
 
+double st_widen_float(float narrow); /* the float64 with the same shortest text */
 /* `value` is not null. *ret_value is valid until the converter's next use, and null if the value does not convert. */
 sluice_status st_datum_convert(st_converter *converter, st_type from, st_datum value, st_type to, st_datum *ret_value,
                                sluice_error *err);

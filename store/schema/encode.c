@@ -9,6 +9,7 @@
 #include "store/schema/analyzers.h"
 #include "store/schema/constant.h"
 #include "store/schema/copy.h"
+#include "store/schema/guess.h"
 #include "store/schema/index_forms.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/rule_forms.h"
@@ -69,7 +70,7 @@ void st_schema_write_checks(st_json *json, const st_property *property, const st
     }
 }
 
-static void write_property(st_json *json, const st_property *property, bool ids, pf_buffer *scratch)
+static void write_property(st_json *json, const st_property *property, bool ids, bool with_guess, pf_buffer *scratch)
 {
     st_json_object(json);
     if (ids) {
@@ -89,6 +90,10 @@ static void write_property(st_json *json, const st_property *property, bool ids,
     if (ids && property->initial.present) {
         st_json_name(json, "initial");
         write_constant(json, &property->initial, scratch);
+    }
+    if (with_guess && property->guess) {
+        st_json_name(json, "guessed");
+        st_json_u64(json, st_guessed_decimals(property));
     }
     st_schema_write_checks(json, property, &(st_check_form){write_constant, st_json_u64}, scratch);
     st_json_object_end(json);
@@ -184,7 +189,7 @@ static void write_type(st_json *json, const st_schema *schema, const st_type_def
     st_json_name(json, "properties");
     st_json_array(json);
     for (uint32_t i = 0; i < type->property_count; i++)
-        write_property(json, &type->properties[i], ids, scratch);
+        write_property(json, &type->properties[i], ids, ids && indexes, scratch);
     st_json_array_end(json);
     if (type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0) {
         st_json_name(json, "key");

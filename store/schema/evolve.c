@@ -5,6 +5,7 @@
 #include "store/schema/evolve.h"
 #include "platform/check.h"
 #include "store/schema/constant.h"
+#include "store/schema/convert.h"
 #include "store/schema/grow.h"
 #include "store/schema/points.h"
 #include "store/schema/property_rules.h"
@@ -173,7 +174,7 @@ static sluice_status copy_constant(const st_value *from, st_value *ret_to, sluic
 /* The older initial value in the type that the property has now. */
 static sluice_status take_initial(const st_property *older, st_property *property, sluice_error *err)
 {
-    if (!st_type_reads_as(older->type, property->type)) /* its bytes mean nothing in the new type */
+    if (!st_type_keeps_values(older->type, property->type)) /* its bytes mean nothing in the new type */
         return SLUICE_OK;
     PF_TRY(copy_constant(&older->initial, &property->initial, err));
     if (!property->initial.present)
@@ -196,6 +197,8 @@ static sluice_status pair_properties(comparison *c, const st_type_def *older, st
         if (st_type_find_property_id(type, older->properties[at].id) >= 0)
             return misfit(c, "two properties of %s are renamed from \"%s\"", type->name, older->properties[at].name);
         property->id = older->properties[at].id;
+        if (property->type == older->properties[at].type)
+            property->guess = older->properties[at].guess;
         PF_TRY(take_initial(&older->properties[at], property, c->err));
     }
     return SLUICE_OK;
@@ -235,13 +238,19 @@ static bool comparable(st_type a, st_type b)
     return st_type_reads_as(a, b) || st_type_reads_as(b, a);
 }
 
+static st_value widen_constant(const st_value *constant, st_type other)
+{
+    st_value wide = *constant;
+    if (wide.type == ST_FLOAT32 && other == ST_FLOAT64)
+        wide.f64 = st_widen_float((float)wide.f64);
+    if (st_type_reads_as(wide.type, other))
+        wide.type = other;
+    return wide;
+}
+
 static int compare_constants(const st_value *a, const st_value *b)
 {
-    st_value left = *a, right = *b;
-    if (st_type_widens(left.type, right.type))
-        left.type = right.type;
-    else if (st_type_widens(right.type, left.type))
-        right.type = left.type;
+    const st_value left = widen_constant(a, b->type), right = widen_constant(b, a->type);
     return st_constant_compare(&left, &right);
 }
 

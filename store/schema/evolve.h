@@ -12,7 +12,7 @@
  * | add a property                      | metadata; refused when rows would be null that may not           |
  * | rename a property; order            | metadata                                                         |
  * | drop a property                     | metadata; loses data when a row has a value; of a key: refused   |
- * | int32 to int64, float32 to float64  | metadata: values are made wider as they are read                 |
+ * | int32 to int64, a longer decimal    | metadata: values are made wider as they are read                 |
  * | another type                        | the rows are rewritten                                           |
  * | may be null from now on; default    | metadata                                                         |
  * | may not be null any more            | the rows are checked                                             |

@@ -201,6 +201,7 @@ sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint3
     PF_TRY(st_rules_before_retype(schema, def, index, type, err));
     property->id = derive_property_id(schema, table, type, property->name);
     property->type = type;
+    property->guess = 0;
     PF_TRY(st_schema_retire(schema, old, err));
     return st_rules_derive(schema, def, err);
 }

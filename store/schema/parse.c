@@ -6,6 +6,7 @@
  */
 #include "store/schema/parse.h"
 #include "platform/check.h"
+#include "store/schema/guess.h"
 #include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
@@ -524,6 +525,7 @@ static sluice_status parse_root(const st_schema_parser *parser, const st_node *r
                                           "merge_rules",
                                           "points",
                                           "text_marks" /* describes an export's files */,
+                                          "guessed",
                                           "imports" /* the record that an export carries */,
                                           NULL};
     void *array = NULL;
@@ -551,6 +553,7 @@ static sluice_status parse_root(const st_schema_parser *parser, const st_node *r
         PF_TRY(st_schema_declare_shared(schema, parser->err));
     PF_TRY(parse_label_list(parser, st_node_member(root, "shared_labels"), &schema->shared_labels));
     PF_TRY(st_property_rules_parse(parser, st_node_member(root, "merge_rules"), &schema->merge_rules));
+    PF_TRY(st_guesses_parse(parser, st_node_member(root, "guessed"), schema));
     PF_TRY(parse_points(parser, st_node_member(root, "points"), schema));
     PF_TRY(st_rules_parse(parser, st_node_member(root, "rules"), schema));
     return st_rules_settle(schema, parser->err);

@@ -43,6 +43,7 @@ typedef struct st_property {
     st_type type;
     bool nullable;
     bool inferred;          /* only before acceptance: it is to get a derived id (st_property_is_inferred) */
+    uint8_t guess;          /* guess.h; 0: there is none */
     st_value default_value; /* of rows that are written without a value */
     st_value initial;       /* of rows that were written before the property was added; frozen then. Absent: null */
     char *renamed_from;     /* NULL when absent; not part of the identity */

@@ -174,10 +174,9 @@ class Conflicts(ProgramTest):
         self.apply("main", v="string?", x="float32?")
         self.done("merge", "G", "main", "--into", "b")
         self.apply("b", v="string?", x="float64?")
-        self.write("m.jsonl", {"op": "update", "node": "P", "key": 1, "set": {"x": 0.1}})
-        for branch in "main", "b":
-            self.done("mutate", "G", "m.jsonl", "--branch", branch)
-        self.assertEqual(self.values(), {1: {"base": None, "ours": 0.10000000149011612, "theirs": 0.1}})
+        self.update("main", x=0.1)
+        self.update("b", x=0.2)
+        self.assertEqual(self.values(), {1: {"base": None, "ours": 0.1, "theirs": 0.2}})
 
     def test_writes_to_a_dropped_property_are_discarded_only_on_request(self):
         self.apply("main")

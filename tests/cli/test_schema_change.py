@@ -113,7 +113,7 @@ class SchemaChange(ProgramTest):
 
     def test_a_wider_type_reads_old_values_wide(self):
         self.person["properties"].update({"age": "int64?", "size": "float64?"})
-        self.assertEqual([step[0] for step in self.steps()], ["widen-property"] * 2)
+        self.assertEqual([step[0] for step in self.steps()], ["widen-property", "change-type"])
         self.apply()
         self.write("more.csv", "id,name,age,size\n4,Dan,9000000000,1e300\n")
         self.load("Person=more.csv")
@@ -133,11 +133,11 @@ class SchemaChange(ProgramTest):
         self.apply()
         self.person["properties"].update({"age": {"type": "int64?", "default": 7}, "size": "float64?"})
         self.person["checks"]["size"]["enum"].pop()
-        self.assertEqual([step[0] for step in self.steps()], ["widen-property", "widen-property", "tighten-checks"])
+        self.assertEqual([step[0] for step in self.steps()], ["widen-property", "change-type", "tighten-checks"])
         self.person["checks"]["age"]["max"] = 200
         self.person["properties"]["age"]["default"] = 8
-        self.person["checks"]["size"]["enum"].append(0.10000000149011612)
-        self.assertEqual([step[0] for step in self.steps()], ["widen-property", "change-default", "loosen-checks", "widen-property"])
+        self.person["checks"]["size"]["enum"].append(0.1)
+        self.assertEqual([step[0] for step in self.steps()], ["widen-property", "change-default", "loosen-checks", "change-type"])
 
     def mutate(self, *records, branch="main"):
         self.write("records.jsonl", "".join(json.dumps(record) + "\n" for record in records))

@@ -5,7 +5,6 @@ import concurrent.futures
 import datetime
 import json
 import os
-import struct
 import subprocess
 import unittest
 import zoneinfo
@@ -96,7 +95,7 @@ class Timestamps(Case):
 
 
 class Widening(Case):
-    WIDE = struct.unpack("f", struct.pack("f", 7.1))[0]
+    WIDE = 7.1
 
     def schema(self, kind: str) -> dict[str, Any]:
         properties = {"id": "int64", "f": kind, "u": kind, "z": "int64?"}
@@ -117,7 +116,7 @@ class Widening(Case):
         ):
             step()
             self.assertEqual(self.column("MATCH (n:P {id: 7}) RETURN n.f"), [self.WIDE])
-            for where in ("f = $x", "u = $x", "f >= $x AND n.f < 7.1"):
+            for where in ("f = $x", "u = $x", "f >= $x AND n.f < 7.100000001"):
                 self.assertEqual(self.column(f"MATCH (n:P) WHERE n.{where} RETURN n.id", x=self.WIDE), [7])
             self.assertEqual(self.command("get", "graph", "P", "7")[0]["f"], self.WIDE)
             self.assertEqual(self.command("scan", "graph", "P", "--where", f"f = {self.WIDE}")[0]["f"], self.WIDE)

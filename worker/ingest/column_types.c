@@ -144,26 +144,6 @@ static void apply_item(const wk_dialect *dialect, const st_type_def *type, const
     wk_hint(fault, "change the property's type first");
 }
 
-typedef bool note_fn(const wk_input *input, const wk_record *record, void *signs); /* false ends the search */
-
-/* Shows it the first rows. A malformed one ends the search: the load reports that in its proper order. */
-static sluice_status examine_rows(const wk_input *input, uint32_t count, note_fn *note, void *signs, sluice_error *err)
-{
-    const wk_csv_start start = {
-        .offset = input->mark, .line = 1, .piece = 65536, .fields = count, .record_max = UINT64_C(1) << 20};
-    wk_record *record = NULL;
-    wk_csv *csv = NULL;
-
-    PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
-    for (uint32_t row = 0; row < EXAMINED_ROWS && wk_csv_next(csv, &record, NULL) == SLUICE_OK && record; row++) {
-        const bool is_header = row == 0 && !input->dialect->no_header && !input->dialect->header_first_only;
-        if (!is_header && !note(input, record, signs))
-            break;
-    }
-    wk_csv_close(csv);
-    return SLUICE_OK;
-}
-
 static wk_cell cell_of(const wk_record *record, uint32_t i)
 {
     return (wk_cell){WK_CELL_BARE, (const char *)record->text + record->fields[i].start, record->fields[i].length};
@@ -176,12 +156,10 @@ typedef struct point_signs { /* of a column of floats */
 } point_signs;
 
 /* Returns whether some column is still open. */
-static bool note_points(const wk_input *input, const wk_record *record, void *context)
+static bool note_points(const wk_record *record, point_signs *signs)
 {
-    point_signs *signs = context;
     bool is_open = false;
 
-    (void)input;
     for (uint32_t i = 0; i < record->kept; i++) {
         const wk_cell cell = cell_of(record, i);
         const bool is_fraction = signs[i].is_open && memchr(cell.text, '.', cell.length) &&
@@ -195,6 +173,24 @@ static bool note_points(const wk_input *input, const wk_record *record, void *co
         is_open |= signs[i].is_open;
     }
     return is_open;
+}
+
+/* Notes the first rows. A malformed one ends the search: the load reports that in its proper order. */
+static sluice_status examine_rows(const wk_input *input, uint32_t count, point_signs *signs, sluice_error *err)
+{
+    const wk_csv_start start = {
+        .offset = input->mark, .line = 1, .piece = 65536, .fields = count, .record_max = UINT64_C(1) << 20};
+    wk_record *record = NULL;
+    wk_csv *csv = NULL;
+
+    PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
+    for (uint32_t row = 0; row < EXAMINED_ROWS && wk_csv_next(csv, &record, NULL) == SLUICE_OK && record; row++) {
+        const bool is_header = row == 0 && !input->dialect->no_header && !input->dialect->header_first_only;
+        if (!is_header && !note_points(record, signs))
+            break;
+    }
+    wk_csv_close(csv);
+    return SLUICE_OK;
 }
 
 /* Between semicolons, 1.251 is as likely an integer as a fraction. An import has settled that itself. */
@@ -215,8 +211,7 @@ static sluice_status check_points(const wk_input *input, const wk_columns *colum
                            !wk_find_column_type(input->dialect, columns->type->name, property->name).item.text;
         is_open |= signs[i].is_open;
     }
-    const sluice_status status =
-        is_open ? examine_rows(input, mapping->field_count, note_points, signs, err) : SLUICE_OK;
+    const sluice_status status = is_open ? examine_rows(input, mapping->field_count, signs, err) : SLUICE_OK;
     for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
         if (!signs[i].is_open || signs[i].line == 0)
             continue;
@@ -230,143 +225,58 @@ static sluice_status check_points(const wk_input *input, const wk_columns *colum
     return status;
 }
 
-/* Versions and the ids of papers have up to five decimals. A column with more holds measurements. */
-bool wk_may_be_versions(uint32_t decimals)
+/* The spelling that reads some of the same texts otherwise: with the other order of day and month, or the other decimal mark. */
+static wk_spelling make_rival(const wk_spelling *found, char format[WK_KIND_MAX])
 {
-    const unsigned most_decimals = 5;
-
-    return __builtin_popcount(decimals) > 1 && decimals >> (most_decimals + 1) == 0;
+    if (!found->date_format)
+        return (wk_spelling){.decimal_comma = found->thousands, .thousands = found->decimal_comma};
+    (void)snprintf(format, WK_KIND_MAX, "%s", found->date_format);
+    char *day = strstr(format, "%d"), *month = strstr(format, "%m");
+    if (day && month) {
+        day[1] = 'm';
+        month[1] = 'd';
+    }
+    return (wk_spelling){.date_format = format};
 }
 
-typedef struct zero_signs {      /* of a column of floats */
-    const wk_spelling *spelling; /* NULL: it is not examined */
-    uint32_t decimals;           /* as in wk_nature */
-    uint64_t line;               /* of the first value such as 1.10; 0: there is none */
-    char shown[WK_SHOWN_ROOM];
-} zero_signs;
-
-static bool note_zeros(const wk_input *input, const wk_record *record, void *context)
+sluice_status wk_check_found_format(const wk_target *target, st_type type, wk_name value, sluice_error *err)
 {
-    zero_signs *signs = context;
+    char format[WK_KIND_MAX], shown[WK_SHOWN_ROOM];
+    st_datum_room room = {0};
+    st_datum parsed;
 
-    for (uint32_t i = 0; i < record->kept; i++) {
-        const wk_cell cell = cell_of(record, i);
-        if (!signs[i].spelling || wk_is_null_token(input->dialect->null_token, cell.text, cell.length))
-            continue;
-        const wk_nature nature = wk_nature_of(signs[i].spelling, &cell);
-        signs[i].decimals |= nature.decimals;
-        if (nature.changes & 1u << WK_CHANGE_ZEROS && signs[i].line == 0) {
-            signs[i].line = record->line;
-            (void)wk_shown(cell.text, cell.length, signs[i].shown);
-        }
-    }
-    return true;
-}
-
-/* As in an import, a trailing zero is refused in a key, and among numbers with more or fewer decimals. */
-static sluice_status check_zeros(const wk_input *input, const wk_columns *columns, wk_fault *fault, sluice_error *err)
-{
-    const wk_mapping *mapping = &columns->mapping;
-    const st_type_def *type = columns->type;
-    zero_signs *signs;
-    bool has_floats = false;
-
-    PF_TRY(PF_NEW(signs, (size_t)mapping->field_count + 1, err));
-    for (uint32_t i = 0; i < mapping->field_count; i++) {
-        const wk_target *target = &mapping->targets[i];
-        const st_property *property = find_property(columns, target);
-        if (!property || property->type != ST_FLOAT64 || target->is_typed)
-            continue;
-        signs[i].spelling = target->spelled ? &target->spelling : &input->dialect->spelling;
-        has_floats = true;
-    }
+    if (!target->spelled || target->is_typed)
+        return SLUICE_OK;
+    const wk_spelling rival = make_rival(&target->spelling, format);
     const sluice_status status =
-        has_floats ? examine_rows(input, mapping->field_count, note_zeros, signs, err) : SLUICE_OK;
-    for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
-        const wk_target *target = &mapping->targets[i];
-        const bool is_key = signs[i].line > 0 && !type->edge && st_type_key_has(type, target->column);
-        if (signs[i].line == 0 || (!is_key && !wk_may_be_versions(signs[i].decimals)))
-            continue;
-        wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE,
-                     "column %s: %s loses its trailing zeros as a float, so different values may become equal",
-                     target->name, signs[i].shown);
-        fault->line = signs[i].line;
-        wk_hint(fault, "make the property a string with `schema apply`; if it holds floats, add --allow spelling-lost");
-    }
-    free(signs);
-    return status;
-}
-
-typedef struct date_signs {      /* of a column with a remembered format */
-    const wk_spelling *spelling; /* NULL: it is not examined */
-    uint64_t formats;            /* that fit all its dates */
-    uint64_t line;               /* of the first date that does not fit the remembered one; 0: there is none */
-} date_signs;
-
-static bool note_dates(const wk_input *input, const wk_record *record, void *context)
-{
-    date_signs *signs = context;
-    char read[WK_SPELLED_MAX];
-
-    (void)input;
-    for (uint32_t i = 0; i < record->kept; i++) {
-        const wk_cell cell = cell_of(record, i);
-        if (!signs[i].spelling || wk_nature_of(&(wk_spelling){0}, &cell).natural & ~(1u << ST_STRING))
-            continue;
-        const uint64_t formats = wk_find_date_formats(cell.text, cell.length, UINT64_MAX, &(bool){false});
-        if (formats == 0)
-            continue;
-        signs[i].formats &= formats;
-        if (signs[i].line == 0 && wk_respell(signs[i].spelling, ST_TIMESTAMP, cell.text, cell.length, read) == 0)
-            signs[i].line = record->line;
-    }
-    return true;
-}
-
-/* If day and month have changed places, skipping the rows that show it would leave the others misread. */
-static sluice_status check_dates(const wk_input *input, const wk_columns *columns, wk_fault *fault, sluice_error *err)
-{
-    const wk_mapping *mapping = &columns->mapping;
-    date_signs *signs;
-    bool has_dates = false;
-
-    PF_TRY(PF_NEW(signs, (size_t)mapping->field_count + 1, err));
-    for (uint32_t i = 0; i < mapping->field_count; i++) {
-        const wk_target *target = &mapping->targets[i];
-        if (!target->spelling.date_format || target->is_typed)
-            continue;
-        signs[i] = (date_signs){&target->spelling, .formats = UINT64_MAX};
-        has_dates = true;
-    }
-    const sluice_status status =
-        has_dates ? examine_rows(input, mapping->field_count, note_dates, signs, err) : SLUICE_OK;
-    for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
-        if (signs[i].line == 0 || signs[i].formats == 0)
-            continue;
-        wk_fault_set(
-            fault, SLUICE_CONSTRAINT_TYPE,
-            "column %s has another format than in earlier files, so the rows that are not skipped would be misread",
-            mapping->targets[i].name);
-        fault->line = signs[i].line;
-        wk_hint(fault, "%s", wk_date_formats_hint(signs[i].formats));
-    }
-    free(signs);
-    return status;
+        wk_parse_spelled(&rival, true, type, target->style, (st_datum){value.text, value.length}, &room, &parsed, NULL);
+    pf_buffer_free(&room.buffer);
+    if (status != SLUICE_OK)
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a column has another format than in earlier files",
+                    "column %s has another format than in earlier files, as in %s, so the rows that are not skipped "
+                    "would be misread",
+                    target->name, wk_shown(value.text, value.length, shown));
+    if (rival.date_format)
+        pf_hint(err, "add --date-format '%s', or to skip such rows --date-format '%s'", format,
+                target->spelling.date_format);
+    else
+        pf_hint(err, "state the column's format with --type, as float64 or float64{decimal:comma}");
+    return SLUICE_CONSTRAINT_TYPE;
 }
 
 sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, wk_fault *fault, sluice_error *err)
 {
     for (uint32_t i = 0; i < columns->mapping.field_count && !fault->present; i++) {
         wk_target *target = &columns->mapping.targets[i];
-        if (find_property(columns, target))
-            apply_item(input->dialect, columns->type, find_property(columns, target), target, fault);
+        const st_property *property = find_property(columns, target);
+        if (!property)
+            continue;
+        apply_item(input->dialect, columns->type, property, target, fault);
+        target->null_words |= input->remap.reads_guessed_nulls && property->guess && !target->is_typed;
     }
-    if (!fault->present && input->remap.guards_dates)
-        PF_TRY(check_dates(input, columns, fault, err));
     if (!fault->present)
         PF_TRY(check_points(input, columns, fault, err));
-    if (!fault->present && input->remap.guards_floats)
-        PF_TRY(check_zeros(input, columns, fault, err));
     if (fault->present)
         wk_mapping_free(&columns->mapping);
     return SLUICE_OK;

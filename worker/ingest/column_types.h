@@ -35,11 +35,12 @@ wk_column_type wk_find_column_type(const wk_dialect *dialect, const char *type, 
 /* May a column that is stated to have the first type fill a property of the second? */
 bool wk_stated_type_fits(st_type stated, st_type stored);
 
-/* May a trailing zero tell values apart, as in the versions 1.1 and 1.10? `decimals` is the union of their wk_nature.decimals. */
-bool wk_may_be_versions(uint32_t decimals);
+/* For a value that does not fit its target. Fails if it contradicts a format that was found, and so shows that the rows which do fit
+ * are misread. Skipping it would hide that. */
+sluice_status wk_check_found_format(const wk_target *target, st_type type, wk_name value, sluice_error *err);
 
 /* Applies the items to the mapping of a load of CSV. Sets the fault if one does not fit its property, or if the first rows leave
- * open whether a point separates thousands, or fail a guard of wk_remap. */
+ * open whether a point separates thousands. */
 sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, wk_fault *fault, sluice_error *err);
 
 #endif

@@ -20,7 +20,7 @@ typedef struct wk_input wk_input;
 
 typedef uint64_t wk_checks; /* of the values of a column (natural.h) */
 
-typedef enum wk_codes { /* what becomes of 007 in a column of numbers */
+typedef enum wk_codes { /* what becomes of 007 in a column of numbers that has no guess (guard.h) */
                         WK_CODES_CONVERTED,
                         WK_CODES_NEED_TYPE, /* it is refused, unless the heading or --type states a type */
                         WK_CODES_REFUSED
@@ -34,10 +34,12 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     const wk_checks *inferred; /* per column of the type; NULL: none has any */
     uint32_t null_words;       /* that the sample has as null (spelling.h) */
     wk_codes codes;
-    bool guards_dates; /* bad rows are skipped, which would hide that a remembered format no longer fits */
+    bool guards_formats; /* bad rows are skipped, which would hide that a remembered format no longer fits */
     const wk_partition *partitions;
     bool is_sparse;     /* extracted rows may mark values as absent */
-    bool guards_floats; /* nobody has declared them, and no survey has looked for 1.10 beside 1.1 (column_types.h) */
+    bool guards_floats; /* no survey has looked for 1.10 beside 1.1 (guard.h) */
+    bool
+        reads_guessed_nulls; /* NULL and \N are null in guessed text (store/schema/guess.h). An import sets the headings instead */
 } wk_remap;
 
 typedef enum wk_cell_kind {

@@ -5,7 +5,6 @@
 #include "store/arrow/list.h"
 #include "store/format/tokens.h"
 #include "store/value/scalar.h"
-#include "worker/ingest/column_types.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/padding.h"
 #include "worker/ingest/rows_build.h"
@@ -380,41 +379,6 @@ static bool is_doubtful_word(const wk_rows *rows, const wk_target *target, const
     return !wk_is_null_token(rows->input->dialect->null_token, text, field->length);
 }
 
-bool wk_has_leading_zero(const char *text, size_t length)
-{
-    if (length < 2 || (text[0] > '0' && text[0] <= '9'))
-        return false;
-    const wk_name bare = wk_strip_padding((wk_name){text, length});
-    const size_t sign = bare.length > 0 && (bare.text[0] == '-' || bare.text[0] == '+');
-    return bare.length >= sign + 2 && bare.text[sign] == '0' && is_digit(bare.text[sign + 1]);
-}
-
-static bool has_stated_type(const wk_rows *rows, const wk_target *target)
-{
-    const wk_column_type given = wk_find_column_type(rows->input->dialect, rows->columns->type->name, target->name);
-    return (target->is_typed && !target->spelled) || (given.item.text && !given.is_found);
-}
-
-void wk_check_code(const wk_rows *rows, const wk_target *target, st_type type, wk_name value, wk_fault *fault)
-{
-    const char *text = value.text;
-    const size_t length = value.length;
-    char shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
-
-    if (!wk_has_leading_zero(text, length) || fault->present || !st_type_is_number(type) ||
-        (rows->input->remap.codes != WK_CODES_REFUSED && has_stated_type(rows, target)))
-        return;
-    (void)snprintf(message, sizeof message, "%s would lose its leading zeros as %s", wk_shown(text, length, shown),
-                   st_type_name(type));
-    wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
-    if (rows->input->remap.codes == WK_CODES_REFUSED || target->column < rows->ends)
-        wk_hint(fault, "remove the zeros, or make the property a string in the schema");
-    else
-        wk_hint(fault, WK_HINT_LEADING_ZEROS, rows->columns->type->name, rows->specs[target->column].name,
-                st_type_name(type));
-    fault->reason = PF_REASON_UNFIT_PROPERTY;
-}
-
 /* Is this float beyond the range in which its type holds every integer? */
 static bool is_large(st_type type, st_datum value)
 {
@@ -529,8 +493,8 @@ void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
             continue;
         const wk_field *field = &record->fields[i];
         const char *text = (const char *)record->text + field->start;
-        if (checks & WK_NO_CODES)
-            wk_check_code(rows, target, type, (wk_name){text, field->length}, fault);
+        if (checks & WK_NO_CODES && wk_may_be_code(text, field->length))
+            wk_rows_guard(rows, target, &(wk_guard){.refuses_codes = true}, (wk_name){text, field->length}, fault);
         if (fault->present)
             return;
         if ((checks & WK_INFERRED && !is_like_sample(rows, target, checks, field, text)) ||

@@ -68,11 +68,6 @@ static inline bool wk_read_plain_number(const char *text, size_t length, wk_plai
 /* `cell` is text, or a JSON scalar or well-formed list. */
 wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell);
 unsigned wk_changes_of(st_type type); /* the bits of the changes that the type makes */
-#define WK_HINT_LEADING_ZEROS                                                                                          \
-    "make the property a string with `schema apply`; if it is a number, add --type '%s.%s=%s', or remove the zeros"
-bool wk_has_leading_zero(const char *text, size_t length); /* as 007 and -01.5 have */
-/* Sets the fault if such a text is read as a number, and no stated type permits that (wk_codes). */
-void wk_check_code(const wk_rows *rows, const wk_target *target, st_type type, wk_name value, wk_fault *fault);
 /* Is the text an integer whose digits this type of floats would change? */
 bool wk_float_rounds_integer(st_type type, const char *text, size_t length);
 void wk_refuse_rounded(const wk_target *target, st_type type, const char *text, size_t length, wk_fault *fault);

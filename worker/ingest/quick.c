@@ -3,8 +3,8 @@
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/read/snapshot.h"
+#include "store/schema/guess.h"
 #include "store/value/scalar.h"
-#include "worker/ingest/natural.h"
 #include <float.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,18 +24,42 @@ static unsigned flags_of(st_type type)
     return type == ST_BOOL ? WK_FIELD_QUOTED | WK_FIELD_WORD : WK_FIELD_QUOTED;
 }
 
-static wk_quick *quick_of_member(const wk_rows *rows, uint32_t end, uint32_t member)
+/* The property that a column fills, or for an endpoint that member of its node's key; NULL. */
+static const st_property *find_property(const wk_rows *rows, uint32_t column, uint32_t member)
 {
-    return &rows->quick[rows->count + end * ST_KEY_MEMBERS_MAX + member];
+    const st_type_def *type = rows->columns->type;
+
+    if (column >= rows->ends)
+        return &type->properties[column - rows->ends];
+    const st_type_def *node = &rows->columns->schema->types[column ? type->to : type->from];
+    return member < node->key_count ? &node->properties[node->key[member]] : NULL;
 }
 
-static wk_quick make_quick(const wk_rows *rows, const st_column_spec *spec, const wk_check *check,
-                           st_column_builder *builder)
+static wk_guard make_guard(const wk_rows *rows, const wk_target *target, st_type type)
 {
-    if (check->any || spec->child_count > 0 || st_type_is_nested(spec->type) ||
-        wk_spelling_applies(&rows->input->dialect->spelling, spec->type))
-        return (wk_quick){0};
-    return (wk_quick){builder, spec, spec->type, flags_of(spec->type)};
+    const wk_remap *remap = &rows->input->remap;
+    const st_property *property = find_property(rows, target->column, target->member);
+
+    if (!property || !st_type_is_number(type))
+        return (wk_guard){0};
+    const bool is_guessed = property->guess || remap->codes == WK_CODES_NEED_TYPE;
+    return (wk_guard){.refuses_codes = is_guessed || remap->codes == WK_CODES_REFUSED,
+                      .watches_floats =
+                          is_guessed && type == ST_FLOAT64 && remap->guards_floats && rows->input->format->has_header,
+                      .is_key = wk_rows_is_key(rows, target->column),
+                      .decimals = st_guessed_decimals(property)};
+}
+
+static void set_quick(wk_rows *rows, const wk_target *target)
+{
+    const wk_slot slot = wk_rows_slot(rows, target);
+    const st_type type = slot.spec->type;
+    wk_quick *quick = wk_quick_of(rows, target);
+
+    *quick = (wk_quick){NULL, slot.spec, type, flags_of(type), make_guard(rows, target, type)};
+    if (!slot.check->any && slot.spec->child_count == 0 && !st_type_is_nested(type) &&
+        !wk_spelling_applies(&rows->input->dialect->spelling, type))
+        quick->builder = slot.builder;
 }
 
 static uint8_t length_bit(size_t length)
@@ -59,14 +83,12 @@ void wk_quick_set(wk_rows *rows)
 
     memset(rows->null_lengths, 0, sizeof rows->null_lengths);
     add_null_words(rows, dialect->null_token);
-    add_null_words(rows, dialect->null_words ? "NULL\n\\N" : NULL);
-    for (uint32_t i = 0; i < rows->count; i++)
-        rows->quick[i] = make_quick(rows, &rows->specs[i], &rows->checks[i], rows->builders[i]);
-    for (uint32_t end = 0; end < rows->ends; end++)
-        for (uint32_t i = 0; i < rows->specs[end].child_count; i++)
-            *quick_of_member(rows, end, i) =
-                make_quick(rows, &rows->specs[end].children[i], &rows->member_checks[end][i],
-                           st_builder_child(rows->builders[end], i));
+    add_null_words(rows, "NULL\n\\N");
+    for (uint32_t i = 0; i < rows->count; i++) {
+        set_quick(rows, &(wk_target){WK_TARGET_COLUMN, .column = i});
+        for (uint32_t member = 0; i < rows->ends && member < rows->specs[i].child_count; member++)
+            set_quick(rows, &(wk_target){WK_TARGET_MEMBER, .column = i, .member = member});
+    }
 }
 
 /* ---- values ---- */
@@ -181,10 +203,16 @@ static bool append_value(const wk_quick *quick, const wk_target *target, const c
     }
 }
 
-static inline bool may_be_code(const wk_rows *rows, const wk_quick *quick, const char *text, size_t length)
+/* The quick path reads no exponent as an integer, so there a code begins with a zero or a sign. */
+static inline bool needs_guard(const wk_quick *quick, const char *text, size_t length)
 {
-    return text[0] <= '0' && rows->input->remap.codes != WK_CODES_CONVERTED && quick->flags & WK_FIELD_NUMBER &&
-           wk_has_leading_zero(text, length);
+    const wk_guard *guard = &quick->guard;
+
+    if (!guard->refuses_codes)
+        return false;
+    if ((text[0] <= '0' || quick->type == ST_FLOAT64) && wk_may_be_code(text, length))
+        return true;
+    return guard->watches_floats && !wk_guard_knows_float(guard, text, length);
 }
 
 uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t first)
@@ -194,17 +222,13 @@ uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t fir
     uint32_t i = first;
 
     for (uint32_t count = record->kept; i < count; i++) {
-        const wk_quick *quick = NULL;
-        if (targets[i].kind == WK_TARGET_COLUMN)
-            quick = &rows->quick[targets[i].column];
-        else if (targets[i].kind == WK_TARGET_MEMBER)
-            quick = quick_of_member(rows, targets[i].column, targets[i].member);
-        else
+        if (targets[i].kind != WK_TARGET_COLUMN && targets[i].kind != WK_TARGET_MEMBER)
             break;
+        const wk_quick *quick = wk_quick_of(rows, &targets[i]);
         size_t length = fields[i].length;
         const char *text = (const char *)record->text + fields[i].start;
         if (!quick->builder || targets[i].spelled || (fields[i].flags & ~quick->flags) || length == 0 ||
-            rows->null_lengths[(uint8_t)text[0]] & length_bit(length) || may_be_code(rows, quick, text, length) ||
+            rows->null_lengths[(uint8_t)text[0]] & length_bit(length) || needs_guard(quick, text, length) ||
             !append_value(quick, &targets[i], text, length))
             break;
     }

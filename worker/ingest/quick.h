@@ -10,6 +10,14 @@
 
 #include "worker/ingest/rows_build.h"
 
+/* For a column, or a member of an endpoint. */
+static inline wk_quick *wk_quick_of(const wk_rows *rows, const wk_target *target)
+{
+    if (target->kind == WK_TARGET_MEMBER)
+        return &rows->quick[rows->count + target->column * ST_KEY_MEMBERS_MAX + target->member];
+    return &rows->quick[target->column];
+}
+
 /* Fills rows->quick. */
 void wk_quick_set(wk_rows *rows);
 /* Appends the values of a record from field `first` on; returns the first field that it has not taken. WK_LEX_SLACK

@@ -10,6 +10,7 @@
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
 #include "store/schema/extra.h"
+#include "worker/ingest/column_types.h"
 #include "worker/ingest/echo.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
@@ -385,6 +386,25 @@ static sluice_status watch_rounding(wk_rows *rows, const wk_target *target, cons
     return wk_rounding_note(rows, target, exact, err);
 }
 
+void wk_rows_guard(const wk_rows *rows, const wk_target *target, wk_guard *guard, wk_name value, wk_fault *fault)
+{
+    const wk_dialect *dialect = rows->input->dialect;
+    const st_column_spec *spec = wk_rows_slot(rows, target).spec;
+    const char *type = rows->columns->type->name;
+    const bool is_export = rows->input->remap.codes == WK_CODES_REFUSED;
+    const wk_guarded number = {target->name, is_export || target->column < rows->ends ? NULL : type,   spec->name,
+                               spec->type,   target->spelled ? &target->spelling : &dialect->spelling, value.text,
+                               value.length};
+
+    if (fault->present || !st_type_is_number(spec->type) || (target->is_typed && !target->spelled && !is_export))
+        return;
+    wk_guard_number(guard, &number, fault);
+    if (!fault->present || is_export)
+        return;
+    const wk_column_type given = wk_find_column_type(dialect, type, target->name);
+    fault->present = !given.item.text || given.is_found;
+}
+
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
                            sluice_error *err)
 {
@@ -408,8 +428,8 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
         wk_refuse_rounded(target, slot.spec->type, text, length, fault);
         return SLUICE_OK;
     }
-    if (rows->input->remap.codes != WK_CODES_CONVERTED)
-        wk_check_code(rows, target, slot.spec->type, (wk_name){text, length}, fault);
+    if (wk_quick_of(rows, target)->guard.refuses_codes)
+        wk_rows_guard(rows, target, &wk_quick_of(rows, target)->guard, (wk_name){text, length}, fault);
     if (fault->present)
         return SLUICE_OK;
     if (slot.spec->type == ST_STRUCT) {
@@ -422,6 +442,8 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
         PF_TRY(wk_rows_datum(rows, target, &slot, value, fault, err));
         return st_vector_length(slot.spec->type) ? watch_rounding(rows, target, text, length, err) : SLUICE_OK;
     }
+    if (rows->input->remap.guards_formats)
+        PF_TRY(wk_check_found_format(target, slot.spec->type, (wk_name){text, length}, err));
     PF_TRY(wk_rows_reject(target, &error, fault, err));
     hint_at_text(rows, target, slot.spec->type, text, length, fault);
     return SLUICE_OK;

@@ -5,6 +5,7 @@
 #ifndef WORKER_INGEST_ROWS_BUILD_H
 #define WORKER_INGEST_ROWS_BUILD_H
 
+#include "worker/ingest/guard.h"
 #include "worker/ingest/rows.h"
 
 typedef struct wk_quick {       /* a column that takes any value of its type (quick.h) */
@@ -12,6 +13,7 @@ typedef struct wk_quick {       /* a column that takes any value of its type (qu
     const st_column_spec *spec;
     st_type type;
     unsigned flags; /* that a field for it may have */
+    wk_guard guard; /* of every column, with or without a builder */
 } wk_quick;
 
 struct wk_rows {
@@ -53,6 +55,8 @@ sluice_status wk_rows_reject(const wk_target *target, const sluice_error *cause,
 /* A value from text, for a column or a member of an end. */
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
                            sluice_error *err);
+/* Sets the fault if the guard refuses the text for a number, and no stated type permits it (wk_codes). */
+void wk_rows_guard(const wk_rows *rows, const wk_target *target, wk_guard *guard, wk_name value, wk_fault *fault);
 /* Field `field` of a record as CSV has it, for a target of any kind. The cell is bare, quoted, absent, or null for an empty field. */
 sluice_status wk_rows_cell(wk_rows *rows, const wk_target *target, uint32_t field, const wk_cell *cell, wk_fault *fault,
                            sluice_error *err);

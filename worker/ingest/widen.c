@@ -1,8 +1,6 @@
 /* See widen.h. */
 #include "worker/ingest/widen.h"
-#include "platform/array.h"
 #include "store/value/scalar.h"
-#include <math.h>
 
 static unsigned integer_digits(st_type decimal)
 {
@@ -14,7 +12,8 @@ bool wk_type_may_become(st_type from, st_type to)
     if (st_type_kind(from) == ST_DECIMAL && st_type_kind(to) == ST_DECIMAL)
         return from != to && st_decimal_scale(from) <= st_decimal_scale(to) &&
                integer_digits(from) <= integer_digits(to);
-    return st_type_widens(from, to) || (from >= ST_INT32 && from <= ST_UINT64 && to == ST_FLOAT64) ||
+    return st_type_widens(from, to) ||
+           (((from >= ST_INT32 && from <= ST_UINT64) || from == ST_FLOAT32) && to == ST_FLOAT64) ||
            (from == ST_DATE && to == ST_TIMESTAMP);
 }
 
@@ -26,34 +25,7 @@ static st_type join_decimals(st_type a, st_type b)
     return before + scale <= ST_DECIMAL_DIGITS_MAX ? ST_DECIMAL_OF(before + scale, scale) : a;
 }
 
-/* Makes a float32 constant the float64 of the same digits, and returns its exact value, which stored rows have. */
-static double widen_constant(st_value *constant)
-{
-    char text[ST_SCALAR_TEXT_MAX];
-    const double exact = constant->f64;
-    if (constant->present && !constant->is_null &&
-        st_parse_f64(text, st_format_f32((float)exact, text), &constant->f64) == ST_PARSE_OK)
-        constant->type = ST_FLOAT64;
-    return exact;
-}
-
-/* The checks must admit the stored rows, and new rows with the same digits. */
-static sluice_status widen_checks(st_property *property, sluice_error *err)
-{
-    const double least = widen_constant(&property->minimum), most = widen_constant(&property->maximum);
-    property->minimum.f64 = fmin(property->minimum.f64, least);
-    property->maximum.f64 = fmax(property->maximum.f64, most);
-    for (uint32_t i = 0, count = property->enumeration_count; i < count; i++) {
-        const st_value exact = {.present = true, .type = ST_FLOAT64, .f64 = widen_constant(&property->enumeration[i])};
-        if (!islessgreater(exact.f64, property->enumeration[i].f64))
-            continue;
-        PF_TRY(PF_RESIZE(property->enumeration, (size_t)property->enumeration_count + 1, err));
-        property->enumeration[property->enumeration_count++] = exact;
-    }
-    return SLUICE_OK;
-}
-
-sluice_status wk_loosen(st_type_def *type, uint32_t index, st_type wanted, bool nullable, sluice_error *err)
+void wk_loosen(st_type_def *type, uint32_t index, st_type wanted, bool nullable)
 {
     st_property *property = &type->properties[index];
     const bool is_key = st_type_key_has(type, index);
@@ -61,12 +33,8 @@ sluice_status wk_loosen(st_type_def *type, uint32_t index, st_type wanted, bool 
     property->nullable |= nullable && !is_key;
     if (st_type_kind(property->type) == ST_DECIMAL && st_type_kind(wanted) == ST_DECIMAL)
         wanted = join_decimals(property->type, wanted);
-    if (!wk_type_may_become(property->type, wanted) || (is_key && wanted != ST_INT64))
-        return SLUICE_OK;
-    if (property->type == ST_FLOAT32)
-        PF_TRY(widen_checks(property, err));
-    property->type = wanted;
-    return SLUICE_OK;
+    if (wk_type_may_become(property->type, wanted) && (!is_key || wanted == ST_INT64))
+        property->type = wanted;
 }
 
 typedef struct value {

@@ -15,7 +15,7 @@
 
 bool wk_type_may_become(st_type from, st_type to); /* by this table, in one or more steps */
 /* Widens a property to hold `wanted` too, if it can, and may allow nulls. A key stays required, and stays an integer. */
-sluice_status wk_loosen(st_type_def *type, uint32_t index, st_type wanted, bool nullable, sluice_error *err);
+void wk_loosen(st_type_def *type, uint32_t index, st_type wanted, bool nullable);
 /* The narrowest type that holds the text. `type` itself if it does, and also if none does. */
 st_type wk_widened_type(const wk_spelling *spelling, st_type type, const char *text, size_t length,
                         st_converter *scratch);

@@ -165,7 +165,7 @@ static sluice_status put_row(unstaging *u, load_origin origin, const st_column *
     PF_TRY(select_stream(u, origin.input, err));
     for (uint32_t i = 0; i < out->count; i++) {
         const st_column *column = &columns[out->sources[i]];
-        if (column->type != out->specs[i].type && !st_type_widens(column->type, out->specs[i].type))
+        if (!st_type_reads_as(column->type, out->specs[i].type))
             return load_parts_blame_result(SLUICE_CORRUPT, err);
         PF_TRY(st_append_from(out->builders[i], column, row, err));
     }

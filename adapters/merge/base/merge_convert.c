@@ -1,13 +1,26 @@
 /* The values of a side whose files have an older type (merge_convert.h). */
 #include "adapters/merge/base/merge_convert.h"
 
+bool mrg_reads_as(const mrg_job *job, uint64_t table, const st_property *merged, st_type stored)
+{
+    if (stored != ST_FLOAT32 || merged->type != ST_FLOAT64)
+        return st_type_reads_as(stored, merged->type);
+    for (uint32_t side = 0; job && mrg_stored_side(job, side); side++) {
+        const st_type_def *own = st_schema_find_table(st_snapshot_view(mrg_stored_side(job, side))->schema, table);
+        const int at = own ? st_type_find_property_id(own, merged->id) : -1;
+        if (at >= 0 && own->properties[at].type == ST_FLOAT32)
+            return false;
+    }
+    return true;
+}
+
 sluice_status mrg_convert_cell(st_converter *converter, const st_column *column, uint64_t row, st_type type,
                                st_type *ret_type, st_datum *ret_value, sluice_error *err)
 {
     st_datum converted;
     *ret_type = column->type;
     *ret_value = st_column_datum(column, row);
-    if (st_type_reads_as(column->type, type))
+    if (st_type_keeps_values(column->type, type))
         return SLUICE_OK;
     PF_TRY(st_datum_convert(converter, column->type, *ret_value, type, &converted, err));
     if (converted.bytes) {
@@ -22,8 +35,6 @@ sluice_status mrg_append_converted(st_converter *converter, st_column_builder *b
 {
     st_type type;
     st_datum value;
-    if (column->type == builder->type || st_type_widens(column->type, builder->type))
-        return st_append_from(builder, column, row, err);
     if (st_column_is_null(column, row))
         return st_append_null(builder, err);
     PF_TRY(mrg_convert_cell(converter, column, row, builder->type, &type, &value, err));
@@ -72,15 +83,17 @@ static sluice_status put_cell(const mrg_table *table, mrg_converted_row *row, ui
     return SLUICE_OK;
 }
 
-sluice_status mrg_convert_row(st_converter *converter, const mrg_table *table, const st_row_cursor *stored,
-                              mrg_converted_row *row, const st_row_cursor **values, sluice_error *err)
+sluice_status mrg_convert_row(const mrg_job *job, st_converter *converter, const mrg_table *table,
+                              const st_row_cursor *stored, mrg_converted_row *row, const st_row_cursor **values,
+                              sluice_error *err)
 {
     for (uint32_t i = 0; i < table->count; i++) {
         const st_column *column = &stored->columns[i];
         st_type type;
         st_datum value;
         values[i] = stored;
-        if (i < table->ends || column->type == table->specs[i].type || st_column_is_null(column, stored->row))
+        if (column->type == table->specs[i].type || st_column_is_null(column, stored->row) ||
+            mrg_reads_column(job, table, i, column->type))
             continue;
         PF_TRY(mrg_convert_cell(converter, column, stored->row, table->specs[i].type, &type, &value, err));
         if (type == column->type)

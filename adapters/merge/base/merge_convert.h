@@ -17,11 +17,21 @@
 #include "adapters/merge/base/merge_job.h"
 #include "store/schema/convert.h"
 
+/* May a cell of the type `stored` be read as it is, for this property of the merged schema? A float32 under a float64 must be
+ * converted, unless an earlier release has widened it on all sides (st_type_reads_as). Without a job, that is assumed. */
+bool mrg_reads_as(const mrg_job *job, uint64_t table, const st_property *merged, st_type stored);
+
+static inline bool mrg_reads_column(const mrg_job *job, const mrg_table *table, uint32_t column, st_type stored)
+{
+    return column < table->ends ||
+           mrg_reads_as(job, table->type->table, &table->type->properties[column - table->ends], stored);
+}
+
 /* The cell is not null. Its value in `type` if that is exact, and else as it is stored. *ret_value is valid until the
  * converter's next use. */
 sluice_status mrg_convert_cell(st_converter *converter, const st_column *column, uint64_t row, st_type type,
                                st_type *ret_type, st_datum *ret_value, sluice_error *err);
-/* CONSTRAINT_TYPE if the value does not convert. */
+/* For a cell that is not read as it is. CONSTRAINT_TYPE if the value does not convert. */
 sluice_status mrg_append_converted(st_converter *converter, st_column_builder *builder, const st_column *column,
                                    uint64_t row, sluice_error *err);
 /* st_value_same, after a conversion of the second cell to the type of the first. */
@@ -33,8 +43,9 @@ typedef struct mrg_converted_row { /* zeroed at first */
     uint32_t count;
 } mrg_converted_row;
 /* Points each of `values` at the cursor that has its column: `stored`, or `row` until its next use. */
-sluice_status mrg_convert_row(st_converter *converter, const mrg_table *table, const st_row_cursor *stored,
-                              mrg_converted_row *row, const st_row_cursor **values, sluice_error *err);
+sluice_status mrg_convert_row(const mrg_job *job, st_converter *converter, const mrg_table *table,
+                              const st_row_cursor *stored, mrg_converted_row *row, const st_row_cursor **values,
+                              sluice_error *err);
 void mrg_converted_row_free(mrg_converted_row *row);
 
 #endif

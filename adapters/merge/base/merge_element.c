@@ -125,7 +125,7 @@ static sluice_status add_members(mrg_room *room, mrg_element *element, const st_
     return status;
 }
 
-static sluice_status add_property(mrg_room *room, mrg_element *element, const st_property *property,
+static sluice_status add_property(mrg_room *room, mrg_element *element, uint64_t table, const st_property *property,
                                   const st_row_key *cell, sluice_error *err)
 {
     const st_column *column = cell->columns[0];
@@ -136,7 +136,7 @@ static sluice_status add_property(mrg_room *room, mrg_element *element, const st
     } wide;
     if (st_type_widens(item.type, property->type) && st_type_kind(item.type) == ST_DECIMAL) {
         item.type = property->type; /* the digits stay */
-    } else if (st_type_widens(item.type, property->type)) {
+    } else if (item.type != property->type && mrg_reads_as(room->job, table, property, item.type)) {
         if (item.type == ST_INT32)
             wide.integer = ((const int32_t *)column->values)[cell->row];
         else
@@ -149,12 +149,12 @@ static sluice_status add_property(mrg_room *room, mrg_element *element, const st
     return add(room, element, item, err);
 }
 
-static sluice_status add_cell(mrg_room *room, mrg_element *element, const st_property *property, const st_row_key *cell,
-                              sluice_error *err)
+static sluice_status add_cell(mrg_room *room, mrg_element *element, uint64_t table, const st_property *property,
+                              const st_row_key *cell, sluice_error *err)
 {
     st_datum rest = st_column_datum(cell->columns[0], cell->row);
     if (!st_property_is_hidden(property))
-        return add_property(room, element, property, cell, err);
+        return add_property(room, element, table, property, cell, err);
     if (strcmp(property->name, ST_PROPERTY_LABEL) == 0)
         return add(room, element, (mrg_item){.kind = MRG_LABEL, .name = rest}, err);
     mrg_item item = {.kind = strcmp(property->name, ST_PROPERTY_LABELS) == 0 ? MRG_LABEL : MRG_TWIN};
@@ -203,7 +203,7 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
             shown.type = type->properties[i].type;
         PF_TRY(strcmp(shown.name, ST_PROPERTY_EXTRA) == 0
                    ? add_members(room, ret_element, reader->schema, stored, &cell, err)
-                   : add_cell(room, ret_element, &shown, &cell, err));
+                   : add_cell(room, ret_element, type->table, &shown, &cell, err));
     }
     for (uint32_t i = 0; i < st_type_label_count(type) && ret_element->exists && !has_labels; i++)
         PF_TRY(add(room, ret_element, (mrg_item){.kind = MRG_LABEL, .name = text_of(st_type_label(type, i))}, err));
@@ -217,7 +217,7 @@ sluice_status mrg_element_add_stored(mrg_room *room, st_table_reader *stored, ui
     PF_TRY(mrg_read_cell(stored, place, (stored->type->edge ? 2 : 0) + property, &cell, err));
     if (st_column_is_null(cell.columns[0], cell.row))
         return SLUICE_OK;
-    return add_property(room, element, &stored->type->properties[property], &cell, err);
+    return add_property(room, element, stored->type->table, &stored->type->properties[property], &cell, err);
 }
 
 sluice_status mrg_row_spills(st_table_reader *reader, uint64_t place, bool *ret_spills, sluice_error *err)

@@ -38,6 +38,7 @@ typedef struct mrg_room { /* zeroed at first */
     st_datum_room datum;
     st_converter converter;
     pf_buffer text, cells[MRG_TWIN + 1];
+    const mrg_job *job;      /* for mrg_reads_as; may be NULL */
     bool hides_remains;      /* mrg_element_read skips the columns that `stored` has dropped */
     const mrg_job *aligning; /* if set, it also skips those that this merge drops from the target and adds again */
 } mrg_room;

@@ -107,7 +107,7 @@ static sluice_status copy_row(copier *copy, const mrg_change *change, sluice_err
             blend = blend->next;
         if (blend)
             PF_TRY(st_append_datum(copy->builders[i], blend->value, err));
-        else if (i < table->ends)
+        else if (mrg_reads_column(copy->job, table, i, from->columns[i].type))
             PF_TRY(st_append_from(copy->builders[i], &from->columns[i], from->row, err));
         else
             PF_TRY(mrg_append_converted(&copy->converter, copy->builders[i], &from->columns[i], from->row, err));

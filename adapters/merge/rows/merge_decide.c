@@ -70,7 +70,7 @@ static sluice_status read_row(comparing *with, uint32_t side, uint64_t place, ro
     if (!ret_row->exists)
         return SLUICE_OK;
     PF_TRY(st_row_cursor_move(&with->cursors[side], place, err));
-    return mrg_convert_row(&with->room.converter, with->table, &with->cursors[side], &with->converted[side],
+    return mrg_convert_row(with->job, &with->room.converter, with->table, &with->cursors[side], &with->converted[side],
                            ret_row->values, err);
 }
 
@@ -85,8 +85,7 @@ static bool same_value(uint32_t column, const row *a, const row *b)
         return false;
     const st_row_cursor *one = a->values[column], *two = b->values[column];
     const st_column *left = &one->columns[column], *right = &two->columns[column];
-    const bool are_comparable =
-        left->type == right->type || st_type_widens(left->type, right->type) || st_type_widens(right->type, left->type);
+    const bool are_comparable = st_type_reads_as(left->type, right->type) || st_type_reads_as(right->type, left->type);
     if (!are_comparable) /* a null, or a value that does not convert */
         return st_column_is_null(left, one->row) && st_column_is_null(right, two->row);
     return st_value_same(left, one->row, right, two->row);
@@ -683,6 +682,7 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
     const mrg_table *table = block->table;
     comparing with = {
         .job = job, .block = block, .table = table, .cursors = {{.reader = table->source}, {.reader = table->target}}};
+    with.room.job = job;
     with.has_extra = st_type_spills(table->type);
     with.has_elements = mrg_pairs_rows(job, table->type) || with.has_extra ||
                         (!table->type->edge && st_type_stores_labels(table->type));

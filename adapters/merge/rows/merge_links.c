@@ -143,7 +143,7 @@ static sluice_status pair_edge(following *all, uint32_t side, st_element edge, u
     uint64_t hash = 0;
     sluice_status status = st_row_cursor_move(&at, edge.place, err);
     if (status == SLUICE_OK)
-        status = mrg_hash_values(all->table, &at, &all->text, &hash, err);
+        status = mrg_hash_values(all->job, all->table, &at, &all->text, &hash, err);
     st_row_cursor_close(&at);
     PF_TRY(status);
     const size_t equal = pf_number_map_find(&all->added, hash);

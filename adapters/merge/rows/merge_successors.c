@@ -109,12 +109,12 @@ static sluice_status add_row(matching *all, const st_row_cursor *at, changed_row
     if (all->table->ends)
         row.group = mrg_hash_endpoints(at);
     else
-        PF_TRY(mrg_hash_values(all->table, at, &all->text, &row.group, err));
+        PF_TRY(mrg_hash_values(all->job, all->table, at, &all->text, &row.group, err));
     if ((row.group >> 32) % all->parts != all->part)
         return SLUICE_OK;
     if (all->table->ends) {
         PF_TRY(mrg_digest_endpoints(at->columns, at->row, &all->text, &row.endpoints, err));
-        PF_TRY(mrg_hash_values(all->table, at, &all->text, &row.values, err));
+        PF_TRY(mrg_hash_values(all->job, all->table, at, &all->text, &row.values, err));
     }
     PF_TRY(st_place_row_id(at->reader, row.place, &row.id, err));
     if (st_row_set_contains(all->editor.ids[ST_UPDATED], row.id))

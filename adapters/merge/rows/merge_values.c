@@ -97,11 +97,15 @@ static sluice_status put_converted(const st_column *column, uint64_t row, st_typ
 {
     st_converter converter = {0};
     st_datum value;
+    float narrow;
+    double wide;
     sluice_status status;
     PF_GOTO(status, done, mrg_convert_cell(&converter, column, row, type, &type, &value, err));
-    if (type == ST_FLOAT32) {
+    if (type == ST_FLOAT32) { /* as mrg_hash_values writes one */
+        memcpy(&narrow, value.bytes, sizeof narrow);
+        wide = (double)narrow;
         type = ST_FLOAT64;
-        PF_GOTO(status, done, st_datum_convert(&converter, ST_FLOAT32, value, type, &value, err));
+        value = (st_datum){&wide, sizeof wide};
     }
     status = st_datum_json(type, value, json, err);
 done:
@@ -109,15 +113,15 @@ done:
     return status;
 }
 
-sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch, uint64_t *ret_hash,
-                              sluice_error *err)
+sluice_status mrg_hash_values(const mrg_job *job, const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch,
+                              uint64_t *ret_hash, sluice_error *err)
 {
     scratch->length = 0;
     for (uint32_t i = 0; i < table->count; i++) {
         const st_column *column = &at->columns[i];
         if (column->type == ST_LIST_OF(ST_INT64) && strcmp(table->specs[i].name, ST_PROPERTY_TWINS) == 0)
             continue;
-        const bool is_narrow = column->type == ST_FLOAT32 && st_type_reads_as(ST_FLOAT32, table->specs[i].type);
+        const bool is_narrow = column->type == ST_FLOAT32 && mrg_reads_column(job, table, i, ST_FLOAT32);
         if (is_narrow && !st_column_is_null(column, at->row)) { /* a newer fragment may be wider */
             const double wide = (double)((const float *)column->values)[at->row];
             PF_TRY(st_datum_json(ST_FLOAT64, (st_datum){&wide, sizeof wide}, scratch, err));
@@ -137,7 +141,7 @@ static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t pl
 {
     uint64_t hash = all->table->ends ? mrg_hash_endpoints(at) : 0, values = 0;
     if (all->by_row || is_in_part(all, hash))
-        PF_TRY(mrg_hash_values(all->table, at, &all->text, &values, err));
+        PF_TRY(mrg_hash_values(all->job, all->table, at, &all->text, &values, err));
     hash = all->by_row ? values : hash;
     if (!is_in_part(all, hash))
         return SLUICE_OK;
@@ -230,7 +234,7 @@ static sluice_status note_taken(void *context, uint32_t fragment, uint64_t posit
         if (place >= taken->at.end)
             st_row_cursor_close(&taken->at);
         PF_TRY(st_row_cursor_move(&taken->at, place, err));
-        PF_TRY(mrg_hash_values(all->table, &taken->at, &all->text, &hash, err));
+        PF_TRY(mrg_hash_values(all->job, all->table, &taken->at, &all->text, &hash, err));
     }
     const group *found = find_slot(all, hash, NULL);
     if (found->reader && all->table->ends) {

@@ -96,7 +96,7 @@ static int find_kept_column(const mrg_job *job, const mrg_move *move, uint32_t p
     int at = mrg_rival(mrg_schema(job), type, property, schema);
     if (at < 0)
         at = st_type_find_property_id(own, type->properties[property].id);
-    return at >= 0 && !st_type_reads_as(own->properties[at].type, type->properties[property].type) ? at : -1;
+    return at >= 0 && !st_type_keeps_values(own->properties[at].type, type->properties[property].type) ? at : -1;
 }
 
 static sluice_status open_stored(const mrg_job *job, uint32_t side, const mrg_move *move, st_table_reader **ret_reader,
@@ -332,7 +332,7 @@ static sluice_status fit_row(writer *out, mrg_move *move, sluice_error *err)
 
 static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
-    writer out = {.job = job, .room = {.hides_remains = job->revives, .aligning = job}};
+    writer out = {.job = job, .room = {.job = job, .hides_remains = job->revives, .aligning = job}};
     sluice_status status = SLUICE_OK;
     for (size_t i = 0; i < moves->count; i++) {
         mrg_move *move = &moves->items[i];

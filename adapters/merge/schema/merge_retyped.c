@@ -23,7 +23,7 @@ static const st_property *find_outdated(const mrg_job *job, uint32_t side, const
     const st_property *merged = &type->properties[index];
     const st_property *own =
         mrg_find_property(st_snapshot_view(mrg_stored_side(job, side))->schema, type->table, merged->id);
-    return own && !st_type_reads_as(own->type, merged->type) ? own : NULL;
+    return own && !st_type_keeps_values(own->type, merged->type) ? own : NULL;
 }
 
 static sluice_status report(mrg_job *job, const st_type_def *type, const char *property, const char *text,

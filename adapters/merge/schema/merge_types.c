@@ -175,8 +175,7 @@ static sluice_status choose_after_two_changes(const contest *of, st_type *ret_ty
     }
     if (joined.type == ST_STRING)
         joined.type = of->sides[MRG_SOURCE]->type;
-    PF_TRY(wk_loosen(&(st_type_def){.properties = &joined, .property_count = 1}, 0, of->sides[MRG_SOURCE]->type, false,
-                     err));
+    wk_loosen(&(st_type_def){.properties = &joined, .property_count = 1}, 0, of->sides[MRG_SOURCE]->type, false);
     *ret_type = joined.type;
     for (uint32_t side = 0; side < MRG_ANCESTORS && *ret_found; side++)
         if (of->sides[side]->type != joined.type)

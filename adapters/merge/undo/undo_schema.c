@@ -44,7 +44,7 @@ static bool is_of_rewritten_property(const st_step *step)
     const st_property *before = &step->before->properties[step->property_before];
     const st_type type = step->after->properties[step->property_after].type;
     const bool was_provisional = before->type == ST_STRING && st_property_is_inferred(before);
-    return !st_type_reads_as(before->type, type) && (was_provisional || wk_type_may_become(before->type, type));
+    return !st_type_keeps_values(before->type, type) && (was_provisional || wk_type_may_become(before->type, type));
 }
 
 static bool is_growth(const st_schema *older, const st_schema *newer, const st_step *step)

@@ -25,6 +25,7 @@
 #include "store/schema/families.h"
 #include "store/schema/grow.h"
 #include "store/schema/row_properties.h"
+#include "worker/ingest/guard.h"
 
 #define BIND_NO_TYPE UINT16_MAX /* instead of a position in the schema */
 #define BIND_NO_RULE 0xFFFFFu   /* likewise; the largest that an entry holds */
@@ -89,7 +90,6 @@ typedef struct bind_field { /* a column of an input */
     bool reads_null_words;         /* it is text, in which NULL and \N are null */
     bool reads_quoted_nulls;       /* likewise "" */
     bool is_key;                   /* of a constraint, so a word such as None is text */
-    bool refuses_codes;            /* an import has made its property a number, which 007 is not */
     bool needs_binder;             /* the loader alone would read it otherwise */
     bool identifies;               /* it belongs to a unique constraint or a key */
     bool uniform;                  /* all stored values are in columns of the scanned type */
@@ -97,6 +97,7 @@ typedef struct bind_field { /* a column of an input */
     bool unread;                   /* the survey found its values irrelevant, by the schema at the start of the load */
     bool warned;                   /* in this task */
     bool is_omitted;               /* by the current row of a delete, which then matches any value */
+    wk_guard guard;                /* of a guessed number that is not loose */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */
     const wk_target *options;      /* of its heading; NULL if it has none, or they do not fit `type` */
@@ -374,7 +375,6 @@ typedef enum bind_fact {
     BIND_IN_SOURCE,       /* rows with some labels */
     BIND_GROUP_EXAMINED,  /* parallel relationships */
     BIND_TABLE_OF_VALUES, /* among those */
-    BIND_HAS_NULL_WORD,   /* a property in a source */
     BIND_COVERING_NAME    /* of rows with some labels */
 } bind_fact;
 
@@ -540,8 +540,11 @@ sluice_status bind_check_type_items(bind_state *binder, sluice_error *err); /* o
 /* Does the column get the type of the stored values, since its own is of another kind? */
 bool bind_keeps_usual_type(const bind_field *field);
 sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err);
-sluice_status bind_choose_null_words(bind_state *binder, uint32_t column, sluice_error *err); /* once it has a type */
-void bind_doubt_values(const bind_state *binder);                                             /* of all columns */
+void bind_apply_guess(const bind_state *binder, uint32_t column);                        /* once it has a type */
+sluice_status bind_guard_number(bind_state *binder, uint32_t column, sluice_error *err); /* may refuse the row */
+uint8_t bind_make_guess(const bind_input *input, const bind_field *field,
+                        st_type column);          /* for a column that it adds */
+void bind_doubt_values(const bind_state *binder); /* of all columns */
 
 /* ---- stored_values.c ---- */
 

@@ -380,6 +380,8 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
         return put_cell(&own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL}, err);
     if (value->type == ST_STRING || value->type == ST_JSON)
         PF_TRY(bind_check_near_point(binder, column, err));
+    if (field->guard.refuses_codes)
+        PF_TRY(bind_guard_number(binder, column, err));
     if (!bind_has_usual_kind(field))
         PF_TRY(bind_check_kind(binder, column, err));
     if (!place->is_open)

@@ -2,8 +2,8 @@
  * How a load by label reads a column, beyond what its heading says (import/value_formats.h). A stated type or a format that is
  * found becomes part of the field's heading.
  *
- * A load remembers nothing. So in a text property that nobody has declared, the stored values tell what NULL and \N are: text if
- * it holds such a text, and null if it is new or some element lacks it. Otherwise they stay text, and raise a doubt.
+ * A load has no record, so it leaves a guess with each column that it adds (store/schema/guess.h). NULL and \N are null in text that is
+ * new or guessed. Other stored text keeps those words.
  */
 #include "ops/input/bind/leader.h"
 #include "ops/input/import/value_formats.h"
@@ -38,6 +38,30 @@ static bool is_unique_or_key(const bind_state *binder, const char *name)
             if (strcmp(rule->properties[i], name) == 0 && st_scopes_shared(&rule->scope, &binder->input->source->scope))
                 return true;
     return false;
+}
+
+/* The union of the guesses of the label's columns for the field's property, if they are of its kind. */
+static uint8_t find_guess(const bind_state *binder, const bind_field *field)
+{
+    const st_source *source = binder->input->source;
+    uint8_t guess = 0;
+
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        const st_type_def *type = source->parts[i].type;
+        const int at = st_type_find_property(type, field->name);
+        if (at >= 0 && bind_is_same_kind(field->type, type->properties[at].type))
+            guess |= type->properties[at].guess;
+    }
+    return guess;
+}
+
+uint8_t bind_make_guess(const bind_input *input, const bind_field *field, st_type column)
+{
+    if (column == ST_STRING)
+        return field->reads_null_words ? ST_GUESSED : 0;
+    const bool is_stated = field->parts.typed && !field->is_respelled;
+    return st_type_is_number(column) && !is_stated && !input->as_stored ? st_make_guess(field->values.digits.decimals)
+                                                                        : 0;
 }
 
 sluice_status bind_take_stated_type(bind_state *binder, uint32_t column, sluice_error *err)
@@ -166,80 +190,66 @@ void bind_remember_formats(const bind_state *binder)
     }
 }
 
-/* ---- words for null ---- */
+/* ---- guessed properties ---- */
 
-typedef struct word_search {
-    bool with_empty; /* the empty text counts too */
-    bool is_found;
-    uint64_t values; /* that were seen */
-} word_search;
-
-typedef enum word_evidence { WORDS_ARE_NULL, WORDS_ARE_TEXT, WORDS_ARE_OPEN } word_evidence;
-
-static sluice_status find_word(void *context, st_element row, st_datum value, sluice_error *err)
-{
-    word_search *search = context;
-    const st_datum text = st_canonical_content(value);
-
-    (void)row, (void)err;
-    search->values++;
-    search->is_found = st_canonical_is_string(st_canonical_kind(value)) &&
-                       (wk_is_sure_null(text.bytes, text.length) || (search->with_empty && text.length == 0));
-    return search->is_found ? SLUICE_CANCELLED : SLUICE_OK; /* which ends the scan */
-}
-
-static sluice_status find_evidence(bind_state *binder, const char *name, word_evidence *ret_evidence, sluice_error *err)
-{
-    word_search search = {.with_empty = binder->input->table->quotes_every_field};
-    st_source *source = binder->input->source;
-    const st_rule rule = {.kind = ST_RULE_UNIQUE, .scope = source->scope, .properties = &name, .count = 1};
-    const uint64_t question =
-        bind_question(BIND_HAS_NULL_WORD, (uintptr_t)source, pf_xxh64_of(name, strlen(name)) + search.with_empty);
-    const size_t known = pf_number_map_find(&binder->facts, question);
-    uint64_t elements = 0;
-
-    if (known != PF_NO_POSITION) {
-        *ret_evidence = (word_evidence)known;
-        return SLUICE_OK;
-    }
-    for (uint32_t i = 0; i < source->part_count && !search.is_found; i++) {
-        st_table_reader *reader = NULL;
-        PF_TRY(imp_check_in(binder->job, err));
-        PF_TRY(st_table_reader_get(binder->snapshot, source->parts[i].type->table, &reader, err));
-        const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, find_word, &search, err);
-        if (!search.is_found)
-            PF_TRY(status);
-    }
-    *ret_evidence = search.is_found ? WORDS_ARE_TEXT : WORDS_ARE_NULL;
-    if (!search.is_found && search.values > 0) {
-        PF_TRY(st_source_count(source, &elements, err));
-        if (search.values >= elements)
-            *ret_evidence = WORDS_ARE_OPEN;
-    }
-    return pf_number_map_add(&binder->facts, question, *ret_evidence, err);
-}
-
-sluice_status bind_choose_null_words(bind_state *binder, uint32_t column, sluice_error *err)
+static void choose_null_words(const bind_state *binder, uint32_t column)
 {
     const bind_input *input = binder->input;
     bind_field *field = &input->fields.items[column];
-    word_evidence evidence = WORDS_ARE_TEXT;
-
-    if (!is_foreign_csv(input) || field->type != ST_STRING || field->parts.typed || field->is_key)
-        return SLUICE_OK;
-    field->reads_null_words =
+    const bool is_recorded =
         input->table->dialect.null_words || strstr(find_column_type(binder, column).heading, "{null:words}");
-    const bool has_quoted_nulls = input->table->quotes_every_field && field->values.empty > 0;
-    if (field->reads_null_words || !field->loose || (field->values.sure_nulls == 0 && !has_quoted_nulls))
+
+    field->reads_null_words = is_recorded || find_guess(binder, field) || (field->loose && !field->has_stored_values);
+    if (is_recorded || !field->reads_null_words)
+        return;
+    field->reads_quoted_nulls = input->table->quotes_every_field;
+    field->needs_binder |= field->values.sure_nulls > 0 || (field->reads_quoted_nulls && field->values.empty > 0);
+}
+
+/* The values of a loose field are judged by its survey instead. */
+static void set_guard(const bind_state *binder, bind_field *field)
+{
+    const imp_table *table = binder->input->table;
+    const uint8_t guess = find_guess(binder, field);
+
+    if (!guess && !imp_was_inferred(binder->job, binder->input->declared))
+        return;
+    field->guard = (wk_guard){.refuses_codes = true,
+                              .watches_floats = field->type == ST_FLOAT64 && table->format == WK_FORMAT_CSV &&
+                                                imp_guards_floats(binder->job),
+                              .is_key = field->identifies,
+                              .decimals = guess & ~ST_GUESSED};
+}
+
+void bind_apply_guess(const bind_state *binder, uint32_t column)
+{
+    bind_field *field = &binder->input->fields.items[column];
+
+    field->guard = (wk_guard){0};
+    if (field->parts.typed && !field->is_respelled)
+        return;
+    if (field->type == ST_STRING && is_foreign_csv(binder->input) && !field->is_key)
+        choose_null_words(binder, column);
+    else if (field->type != WK_UNTYPED && st_type_is_number(field->type) && !field->loose)
+        set_guard(binder, field);
+}
+
+sluice_status bind_guard_number(bind_state *binder, uint32_t column, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    bind_field *field = &input->fields.items[column];
+    const wk_cell *cell = &input->table->cells[column];
+    const wk_spelling *spelling = field->options ? &field->options->spelling : &input->table->dialect.spelling;
+    const char *owner = input->declared ? input->declared->name : input->name;
+    wk_fault fault;
+
+    fault.present = false;
+    wk_guard_number(&field->guard,
+                    &(wk_guarded){field->name, owner, field->name, field->type, spelling, cell->text, cell->length},
+                    &fault);
+    if (!fault.present)
         return SLUICE_OK;
-    PF_TRY(find_evidence(binder, field->name, &evidence, err));
-    field->reads_null_words = evidence == WORDS_ARE_NULL;
-    field->reads_quoted_nulls = evidence != WORDS_ARE_TEXT && has_quoted_nulls;
-    field->needs_binder |= evidence != WORDS_ARE_TEXT;
-    if (evidence == WORDS_ARE_OPEN && field->values.sure_nulls > 0 && binder->mode != CO_LOAD_DELETE)
-        warn(binder, imp_doubt_first_null(binder->job, input->table, input->name, field->name,
-                                          field->values.words & WK_WORDS_SURE));
-    return SLUICE_OK;
+    return BIND_REFUSE(binder, fault.code, imp_format(binder->job, "%s", fault.hint), "%s", fault.text);
 }
 
 /* ---- doubts ---- */
@@ -274,7 +284,8 @@ void bind_doubt_values(const bind_state *binder)
         const bool may_be_scanned =
             field->scanned && field->scanned->type != ST_INT64 && !field->uniform && !field->is_key;
         const imp_floats floats = {field->stored_type, field->is_key,
-                                   field->is_respelled ? strrchr(field->heading, '{') : NULL};
+                                   field->is_respelled ? strrchr(field->heading, '{') : NULL,
+                                   find_guess(binder, field) & ~ST_GUESSED};
         if ((field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64)) && !may_be_scanned)
             warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, floats));
         else if (field->type == ST_STRING && field->usual_type == ST_STRING)

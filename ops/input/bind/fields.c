@@ -374,12 +374,11 @@ static sluice_status infer_type(bind_state *binder, uint32_t column, bind_field 
 static sluice_status choose_type(bind_state *binder, uint32_t column, bind_field *field, sluice_error *err)
 {
     PF_TRY(bind_take_stated_type(binder, column, err));
-    field->refuses_codes = !field->loose && !field->parts.typed && field->type != WK_UNTYPED &&
-                           st_type_is_number(field->type) && imp_was_inferred(binder->job, binder->input->declared);
     PF_TRY(bind_find_spelling(binder, column, err));
     if (field->type == WK_UNTYPED && !wk_heading_type(&field->parts, &field->type))
         PF_TRY(infer_type(binder, column, field, err));
-    return bind_choose_null_words(binder, column, err);
+    bind_apply_guess(binder, column);
+    return SLUICE_OK;
 }
 
 static sluice_status open_property(bind_state *binder, uint32_t column, bind_field *field, sluice_error *err)

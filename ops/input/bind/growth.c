@@ -5,6 +5,7 @@
  */
 #include "ops/input/bind/leader.h"
 #include "store/format/mix.h"
+#include "store/schema/copy.h"
 
 static sluice_status apply_fit(bind_state *binder, uint64_t table, const st_offer *offer, st_fit fit, sluice_error *err)
 {
@@ -17,7 +18,7 @@ static sluice_status apply_fit(bind_state *binder, uint64_t table, const st_offe
     return st_fit_grow(st_snapshot_view(binder->snapshot), leader->schema, table, offer, fit, err);
 }
 
-/* Adds the column, or retypes a provisional one. */
+/* Adds the column, or retypes a provisional one, and gives it its guess. */
 static sluice_status settle_column(bind_state *binder, const bind_input *input, uint64_t table, const bind_wish *wish,
                                    pf_number_map *settled, sluice_error *err)
 {
@@ -35,8 +36,16 @@ static sluice_status settle_column(bind_state *binder, const bind_input *input, 
         PF_TRY(bind_is_provisional(binder, input, type, offer.property, &is_provisional, err));
     offer.is_settled = !is_provisional;
     const st_fit fit = st_fit_decide(&input->policy, schema, type, &offer);
-    return fit.kind == ST_FIT_NEW_COLUMN || fit.kind == ST_FIT_RETYPE ? apply_fit(binder, table, &offer, fit, err)
-                                                                      : SLUICE_OK;
+    if (fit.kind == ST_FIT_NEW_COLUMN || fit.kind == ST_FIT_RETYPE)
+        PF_TRY(apply_fit(binder, table, &offer, fit, err));
+    else if (!is_provisional || fit.kind != ST_FIT_COLUMN || !field->reads_null_words)
+        return SLUICE_OK;
+    st_type_def *grown;
+    PF_TRY(st_schema_own_type(binder->leader->schema, table, &grown, err));
+    const int at = st_type_find_property(grown, field->name);
+    if (at >= 0)
+        grown->properties[at].guess = bind_make_guess(input, field, grown->properties[at].type);
+    return SLUICE_OK;
 }
 
 /* A vector converts only some values of another type, so any of those may spill. */

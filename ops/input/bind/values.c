@@ -79,7 +79,7 @@ static bool keeps_codes(const bind_state *binder, const bind_field *field)
         for (size_t i = 0; i < input->rules.count && input->rules.items[0]->kind != ST_RULE_KEY; i++)
             for (uint32_t k = 0; k < input->rules.items[i]->count; k++)
                 keeps |= strcmp(input->rules.items[i]->properties[k], field->name) == 0;
-    return imp_evolves(binder->job) || field->refuses_codes ||
+    return imp_evolves(binder->job) || field->guard.refuses_codes ||
            (keeps && field->loose && !wk_heading_type(&field->parts, &(st_type){0}));
 }
 
@@ -294,12 +294,6 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
     const st_type type = field->value.type;
     char shown[WK_SHOWN_ROOM];
 
-    if (field->refuses_codes && wk_has_leading_zero(cell->text, cell->length))
-        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE,
-                           imp_format(binder->job, WK_HINT_LEADING_ZEROS, input->declared->name, field->name,
-                                      st_type_name(field->type)),
-                           "column %s: %s would lose its leading zeros as %s", field->name,
-                           wk_shown(cell->text, cell->length, shown), st_type_name(field->type));
     if (type == ST_STRING && !field->warned && is_quoted_like_scan(field))
         warn_of_quotes(binder, field);
     if (!field->loose || field->value.kept || table->format != WK_FORMAT_CSV || field->parts.typed ||

@@ -154,7 +154,8 @@ static sluice_status fit_cell(imp_inference *in, const imp_group *group, const t
     if (wanted == property->type && !allows_null)
         return SLUICE_OK;
     PF_TRY(imp_require_caller(in->job, err));
-    return wk_loosen(to->type, (uint32_t)to->properties[column], wanted, allows_null, err);
+    wk_loosen(to->type, (uint32_t)to->properties[column], wanted, allows_null);
+    return SLUICE_OK;
 }
 
 static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *err)
@@ -196,19 +197,17 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
     }
     for (uint32_t i = 0; i < known && group->rows > 0; i++)
         if (!given[i] && !wk_partition_find(table->given.remap.partitions, type->properties[i].name))
-            PF_TRY(wk_loosen(type, i, type->properties[i].type,
-                             needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}),
-                             err));
+            wk_loosen(type, i, type->properties[i].type,
+                      needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}));
     return SLUICE_OK;
 }
 
 /* The nodes that --create-nodes makes have only their key. */
-static sluice_status allow_bare_nodes(const imp_job *job, st_type_def *type, sluice_error *err)
+static void allow_bare_nodes(const imp_job *job, st_type_def *type)
 {
     for (uint32_t i = 0; imp_evolves(job) && i < type->property_count; i++)
         if (!st_type_key_has(type, i) && !type->properties[i].default_value.present)
-            PF_TRY(wk_loosen(type, i, type->properties[i].type, true, err));
-    return SLUICE_OK;
+            wk_loosen(type, i, type->properties[i].type, true);
 }
 
 static bool has_changed(const st_type_def *before, const st_type_def *after)
@@ -242,7 +241,7 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
     }
     IMP_EACH (const imp_type, node, in->types)
         if (node->known && node->implied)
-            PF_TRY(allow_bare_nodes(job, find_type(job->grown, node->name), err));
+            allow_bare_nodes(job, find_type(job->grown, node->name));
     sluice_status status = imp_scan_groups(in, in->limit, &(imp_group_pass){.each = fit_row}, err);
     st_converter_free(&scratch);
     for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)
@@ -276,7 +275,8 @@ static sluice_status take_property(imp_job *job, st_schema *schema, st_type_def 
         return SLUICE_OK;
     if (at < 0)
         return add_property(schema, type, node->name, wanted, err);
-    return wk_loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL, err);
+    wk_loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL);
+    return SLUICE_OK;
 }
 
 sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error *err)
@@ -330,6 +330,8 @@ static sluice_status guard_input(imp_job *job, const st_schema *schema, co_load_
     if (job->as_loaded) /* an earlier attempt had the same inputs */
         input->remap.inferred = NULL;
     input->remap.codes = imp_choose_codes(job, known);
+    if (job->as_loaded)
+        imp_guard_unsurveyed(job, input);
     const bool keeps_declared = known && !imp_evolves(job); /* only its inferred columns are guarded */
     if (!type || (keeps_declared && (!job->base->open || job->exported)))
         return SLUICE_OK;

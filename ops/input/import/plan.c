@@ -2,7 +2,7 @@
  * Reads a plan (docs/guides/importing.md): the options of its inputs, its schema and its mappings. Unknown members are errors.
  */
 #include "ops/input/import/links.h"
-#include "ops/input/import/survey.h"
+#include "ops/input/import/value_formats.h"
 #include "platform/files/decode.h"
 #include "platform/files/path.h"
 #include "store/schema/extra.h"
@@ -614,6 +614,7 @@ sluice_status imp_plan_bind(imp_job *job, sluice_error *err)
     const st_node *root = st_tree_root(job->tree);
     PF_TRY(make_schema(job, op_member(root, "schema"), err));
     mark_inferred(job, op_member(root, "schema"));
+    imp_mark_guesses(job);
     const bool shares = imp_option(job, "shared-types")->given;
     if (shares)
         PF_TRY(st_schema_declare_shared(job->schema, err));

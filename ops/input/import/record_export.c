@@ -2,9 +2,10 @@
  * The record of imports travels with an export, so that a graph made from that takes the same dumps.
  *
  * The export's schema gets a list of the notes (record.h). The new graph gives its types and properties other ids, so these notes
- * have names instead. The list is sorted, so equal graphs have equal exports.
+ * have names instead. The list is sorted, so equal graphs have equal exports. The guesses of its properties travel too.
  */
 #include "ops/input/import/record.h"
+#include "store/schema/guess.h"
 
 /* ---- exporting ---- */
 
@@ -61,7 +62,7 @@ static sluice_status list_notes(const imp_record *record, lines *all, sluice_err
     return SLUICE_OK;
 }
 
-static sluice_status append_member(const lines *all, pf_buffer *text, sluice_error *err)
+static sluice_status begin_member(pf_buffer *text, const char *name, sluice_error *err)
 {
     while (text->data[text->length - 1] == '\n')
         text->length--;
@@ -69,7 +70,20 @@ static sluice_status append_member(const lines *all, pf_buffer *text, sluice_err
     text->length--;
     while (text->data[text->length - 1] == '\n')
         text->length--;
-    PF_TRY(pf_buffer_append_text(text, ",\n  \"" IMP_EXPORTED_RECORD "\": [", err));
+    return pf_buffer_append_format(text, err, ",\n  \"%s\": ", name);
+}
+
+static sluice_status append_guesses(const st_schema *schema, pf_buffer *text, sluice_error *err)
+{
+    PF_TRY(begin_member(text, "guessed", err));
+    PF_TRY(st_guesses_write(schema, text, err));
+    return pf_buffer_append_text(text, "\n}\n", err);
+}
+
+static sluice_status append_member(const lines *all, pf_buffer *text, sluice_error *err)
+{
+    PF_TRY(begin_member(text, IMP_EXPORTED_RECORD, err));
+    PF_TRY(pf_buffer_append_text(text, "[", err));
     for (size_t i = 0; i < all->count; i++)
         PF_TRY(pf_buffer_append_format(text, err, "%s\n    %s", i ? "," : "", all->items[i]));
     return pf_buffer_append_text(text, "\n  ]\n}\n", err);
@@ -82,6 +96,8 @@ sluice_status imp_record_export(const st_view *view, pf_buffer *schema_text, slu
     lines all = {0};
     sluice_status status;
 
+    if (st_schema_has_guesses(view->schema))
+        PF_TRY(append_guesses(view->schema, schema_text, err));
     PF_GOTO(status, done, imp_record_read(view, &record, err));
     record.has_names = true;
     PF_GOTO(status, done, list_notes(&record, &all, err));

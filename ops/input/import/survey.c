@@ -411,7 +411,7 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
     }
     if (!declared && stored != WK_UNTYPED && !(declared = st_type_is_extended(type = stored)))
         imp_values_declare(&property->values, stored);
-    if (declared && (!property->declared || widened || st_type_widens(property->type, type) ||
+    if (declared && (!property->declared || widened || st_type_reads_as(property->type, type) ||
                      (property->type == ST_DATE && type == ST_TIMESTAMP)))
         property->type = type;
     if (imp_has_word(&heading, "point") && !property->declared && !imp_is_label_name(group->type->name))

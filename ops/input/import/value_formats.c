@@ -124,6 +124,18 @@ wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type)
     return imp_was_inferred(job, type) ? WK_CODES_NEED_TYPE : WK_CODES_CONVERTED;
 }
 
+bool imp_guards_floats(const imp_job *job)
+{
+    return op_refuses(job->call, OP_WARN_SPELLING_LOST) && op_refuses(job->call, OP_WARN_VALUE_ROUNDED);
+}
+
+void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
+{
+    input->remap.guards_formats = job->options.skip_bad_rows;
+    input->remap.guards_floats = imp_guards_floats(job);
+    input->remap.reads_guessed_nulls = !input->is_exported && !input->defaults;
+}
+
 sluice_status imp_guard_load(imp_job *job, sluice_error *err)
 {
     co_load_input *inputs = (void *)job->inputs.data;
@@ -135,11 +147,9 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err)
     for (co_load_input *input = inputs; input < inputs + job->options.input_count; input++) {
         const char *name = imp_without_type_prefix(input->type);
         const st_type_def *type = st_schema_find(job->base, name + (name[0] == ':'));
-        input->remap.guards_dates = job->options.skip_bad_rows;
         input->remap.codes = input->is_exported ? WK_CODES_REFUSED : imp_choose_codes(job, type);
-        input->remap.guards_floats = input->remap.codes == WK_CODES_NEED_TYPE && job->options.mode != CO_LOAD_DELETE &&
-                                     op_refuses(job->call, OP_WARN_SPELLING_LOST);
-        input->reads_null_words = !input->is_exported && !input->defaults && reads_null_words(job, type);
+        imp_guard_unsurveyed(job, input);
+        input->reads_null_words = input->remap.reads_guessed_nulls && reads_null_words(job, type);
         for (uint32_t i = 0; type && i < type->property_count; i++) {
             const wk_column_type given = wk_find_column_type(&job->options.dialect, name, type->properties[i].name);
             imp_mark_type_item(job, &given, used);
@@ -345,7 +355,8 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
         cause = "has more digits than a float holds";
     } else if (digits->changes & BIT(change = WK_CHANGE_SHORTENED) && !digits->has_fraction && stored != ST_FLOAT64) {
         cause = "looks like an integer that a spreadsheet has rounded";
-    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && wk_may_be_versions(digits->decimals)) {
+    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) &&
+               wk_may_be_versions(digits->decimals | floats.decimals)) {
         cause = "loses its trailing zeros as a float, although other values have more or fewer decimals";
         code = OP_WARN_SPELLING_LOST;
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && floats.is_key) {
@@ -363,8 +374,8 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
                          as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
 }
 
-static imp_finding_note doubt_word(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                   uint32_t words, const char *cause)
+imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                 uint32_t words)
 {
     char quoted[PF_WORD_BYTES];
 
@@ -378,22 +389,10 @@ static imp_finding_note doubt_word(imp_job *job, const imp_table *table, const c
     }
     return (imp_finding_note){OP_WARN_WORD_AS_NULL,
                               imp_format(job,
-                                         "%s: column %s: %s is read as text, but %s; if it is "
+                                         "%s: column %s: %s is read as text, but as null in other columns; if it is "
                                          "null, add%s --null %s, and otherwise %s",
-                                         table->given.path, column, word, cause, flags, pf_word(quoted, word),
+                                         table->given.path, column, word, flags, pf_word(quoted, word),
                                          imp_type_flag(job, type, column, "string"))};
-}
-
-imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                 uint32_t words)
-{
-    return doubt_word(job, table, type, column, words, "as null in other columns");
-}
-
-imp_finding_note imp_doubt_first_null(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                      uint32_t words)
-{
-    return doubt_word(job, table, type, column, words, "may be the property's first null");
 }
 
 /* ---- files that quote every field ---- */

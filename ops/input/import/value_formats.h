@@ -14,7 +14,9 @@
 #define OPS_INPUT_IMPORT_VALUE_FORMATS_H
 
 #include "ops/input/import/survey.h"
+#include "store/schema/guess.h"
 #include "worker/ingest/column_types.h"
+#include "worker/ingest/guard.h"
 
 /* ---- --type ---- */
 
@@ -33,9 +35,13 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
 
 /* ---- types that nobody has declared ---- */
 
-/* Has an import chosen the types of its properties? The record shows that. `type` may be NULL. */
+/* Does the record show that an import has chosen the types of its properties? Those of a plan or of an earlier release have no guess
+ * (store/schema/guess.h). `type` may be NULL. */
 bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
+bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
+void imp_guard_unsurveyed(const imp_job *job,
+                          co_load_input *input); /* has the loader judge its values (worker/ingest/guard.h) */
 /* For a load, before its tables are opened: sets that and the words for null for each input, and refuses an item of --type that fits none. */
 sluice_status imp_guard_load(imp_job *job, sluice_error *err);
 
@@ -80,6 +86,7 @@ typedef struct imp_floats { /* a property whose values become floats */
     st_type stored;         /* WK_UNTYPED: it is new */
     bool is_key;
     const char *options; /* of its spelling; NULL */
+    uint32_t decimals;   /* of its first file (store/schema/guess.h) */
 } imp_floats;
 
 imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
@@ -87,19 +94,17 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);
-/* Of one that has such `words` for a stored property that has never been null. */
-imp_finding_note imp_doubt_first_null(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                      uint32_t words);
 
 /* ---- files that quote every field ---- */
 
 /* Such a file cannot write a bare null, so this sets quoted_nulls, unless the graph has read such files otherwise. Under a label
- * the stored values decide that for each column, so it only sets table->quotes_every_field. */
+ * the property decides that for each column, so it only sets table->quotes_every_field. */
 void imp_find_quoted_nulls(imp_job *job, imp_table *table);
 
 /* ---- infer/column_formats.c ---- */
 
 void imp_forget_formats(imp_job *job); /* that an earlier round of inference has found */
 sluice_status imp_settle_formats(imp_inference *in, sluice_error *err);
+void imp_mark_guesses(imp_job *job); /* gives the new properties of job->schema theirs */
 
 #endif

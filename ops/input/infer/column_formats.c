@@ -68,7 +68,7 @@ static sluice_status check_digits(imp_inference *in, const imp_type *type, const
     const st_type stated = find_stated_type(given);
     const bool is_accepted = property->declared && !(stated >= ST_INT32 && stated <= ST_UINT64);
     const imp_floats floats = {stored ? stored->type : WK_UNTYPED, !type->edge && is_key(in->job, type, property),
-                               property->spelling->options};
+                               property->spelling->options, stored ? st_guessed_decimals(stored) : 0};
 
     if (is_accepted || !(may_widen || (of == ST_FLOAT64 && property->is_guessed)))
         return SLUICE_OK;
@@ -111,8 +111,8 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
 
     IMP_NEW(job, found, 1);
     property->spelling = found;
-    property->is_guessed =
-        !property->declared && (!stored || st_property_is_inferred(stored) || imp_was_inferred(job, home));
+    property->is_guessed = !property->declared &&
+                           (!stored || stored->guess || st_property_is_inferred(stored) || imp_was_inferred(job, home));
     if (given.is_stated && stored && !wk_stated_type_fits(find_stated_type(&given), stored->type))
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
     if (property->declared || job->schema_only || !imp_is_stored(property))
@@ -191,8 +191,8 @@ static void apply_null_words(imp_job *job, const imp_group *group, uint32_t colu
         return;
     }
     const wk_column_type given = imp_find_column_type(job, table, column, group->type->name, property->name);
-    const bool has_option = !table->dialect.null_words &&
-                            (strstr(given.heading, option) || !find_stored(job, group->type, property, &home));
+    const st_property *stored = find_stored(job, group->type, property, &home);
+    const bool has_option = !table->dialect.null_words && (!stored || stored->guess || strstr(given.heading, option));
     if (has_option) {
         field->suffix = imp_format(job, ":string%s", option);
         remember(job, group, property, option);
@@ -285,4 +285,38 @@ sluice_status imp_settle_formats(imp_inference *in, sluice_error *err)
             PF_TRY(check_null_words(in, source->groups[g], err));
     }
     return imp_check_type_items(job, used, err);
+}
+
+/* ---- what the schema keeps ---- */
+
+/* A relationship type may have become several types, one for each pair of endpoints. */
+static void mark_guess(imp_job *job, const imp_type *inferred, const imp_property *property)
+{
+    for (st_type_def *type = job->schema->types; type < job->schema->types + job->schema->type_count; type++) {
+        const char *name = type->edge && !type->shared ? st_type_label(type, 0) : type->name;
+        const int at = strcmp(inferred->name, name) == 0 ? st_type_find_property(type, property->name) : -1;
+        if (at < 0 || type->properties[at].type != property->type || st_property_is_hidden(&type->properties[at]))
+            continue;
+        const st_type_def *known = job->base ? st_schema_find(job->base, type->name) : NULL;
+        const int stored = known ? st_type_find_property(known, property->name) : -1;
+        const bool is_text = property->type == ST_STRING;
+        if (stored < 0 || (known->properties[stored].type == ST_STRING && !is_text))
+            type->properties[at].guess = st_make_guess(is_text ? 0 : property->values.digits.decimals);
+    }
+}
+
+void imp_mark_guesses(imp_job *job)
+{
+    if (job->exported)
+        st_schema_copy_guesses(job->exported, job->schema);
+    if (!job->inference)
+        return;
+    IMP_EACH (const imp_type, type, job->inference->types)
+        IMP_EACH (const imp_property, property, type->properties)
+            if (!property->declared && st_type_is_number(property->type))
+                mark_guess(job, type, property);
+    IMP_EACH (const imp_group, group, job->inference->groups)
+        for (uint32_t i = 0; i < group->source->table->count; i++)
+            if (group->fields[i].reads_null_words)
+                mark_guess(job, group->type, group->fields[i].property);
 }

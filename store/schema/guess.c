@@ -1,0 +1,84 @@
+/* See guess.h. */
+#include "store/schema/guess.h"
+#include "store/format/json.h"
+#include "store/value/scalar.h"
+
+void st_schema_copy_guesses(const st_schema *from, st_schema *to)
+{
+    for (st_type_def *type = to->types; type < to->types + to->type_count; type++) {
+        const st_type_def *other = st_schema_find(from, type->name);
+        for (uint32_t i = 0; other && i < other->property_count; i++) {
+            const st_property *guessed = &other->properties[i];
+            const int at = guessed->guess ? st_type_find_property(type, guessed->name) : -1;
+            if (at >= 0 && type->properties[at].type == guessed->type)
+                type->properties[at].guess = guessed->guess;
+        }
+    }
+}
+
+static bool has_guess(const st_type_def *type)
+{
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (type->properties[i].guess)
+            return true;
+    return false;
+}
+
+bool st_schema_has_guesses(const st_schema *schema)
+{
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (has_guess(&schema->types[i]))
+            return true;
+    return false;
+}
+
+sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_error *err)
+{
+    st_json json;
+
+    st_json_begin(&json, text);
+    st_json_object(&json);
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        if (!has_guess(type))
+            continue;
+        st_json_name(&json, type->name);
+        st_json_object(&json);
+        for (const st_property *each = type->properties; each < type->properties + type->property_count; each++) {
+            if (!each->guess)
+                continue;
+            st_json_name(&json, each->name);
+            st_json_unsigned(&json, st_guessed_decimals(each));
+        }
+        st_json_object_end(&json);
+    }
+    st_json_object_end(&json);
+    return st_json_end(&json, false, err);
+}
+
+static sluice_status parse_type(const st_schema_parser *parser, const st_node *node, st_type_def *type)
+{
+    PF_TRY(st_schema_expect(parser, node, ST_NODE_OBJECT));
+    for (const st_node *member = node->first; member; member = member->next) {
+        const int at = st_type_find_property(type, member->name);
+        uint64_t decimals;
+        PF_TRY(st_schema_expect(parser, member, ST_NODE_NUMBER));
+        if (st_parse_u64(member->text, member->length, &decimals) != ST_PARSE_OK || decimals >= ST_GUESSED)
+            return st_schema_fault(parser, member, SLUICE_INPUT_SYNTAX, "an integer below %u was expected", ST_GUESSED);
+        if (at >= 0)
+            type->properties[at].guess = st_make_guess((uint32_t)decimals);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_guesses_parse(const st_schema_parser *parser, const st_node *node, st_schema *schema)
+{
+    if (!node)
+        return SLUICE_OK;
+    PF_TRY(st_schema_expect(parser, node, ST_NODE_OBJECT));
+    for (const st_node *member = node->first; member; member = member->next) {
+        const st_type_def *type = st_schema_find(schema, member->name);
+        if (type)
+            PF_TRY(parse_type(parser, member, &schema->types[type - schema->types]));
+    }
+    return SLUICE_OK;
+}

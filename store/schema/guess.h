@@ -1,0 +1,42 @@
+/*
+ * What a property remembers of the file from which its type was *guessed*, by an import or a load. Later files are read by it.
+ *
+ *   | a guessed property of | means                                                                                   |
+ *   | numbers               | 007 is refused, since it may be a code. So is 1.10, if the first file had 1.1 or 950    |
+ *   | text                  | NULL and \N without quotes are null                                                     |
+ *
+ * A property that a user has declared, or that an earlier release has made, has no guess. A guess is no step of an evolution
+ * (evolve.h): a property keeps it while it keeps its type, and loses it when a schema file changes that.
+ */
+#ifndef STORE_SCHEMA_GUESS_H
+#define STORE_SCHEMA_GUESS_H
+
+#include "store/schema/parse.h"
+
+/* The bits of st_property.guess. Below the first, bit n means that some number had n decimals. */
+#define ST_GUESSED       0x80u
+#define ST_MANY_DECIMALS 6u /* this bit stands for more, too */
+
+/* `decimals` has bit n for n decimals. */
+static inline uint8_t st_make_guess(uint32_t decimals)
+{
+    const uint32_t many = UINT32_C(1) << ST_MANY_DECIMALS;
+
+    return (uint8_t)(ST_GUESSED | (decimals & (many - 1)) | (decimals >= many ? many : 0));
+}
+
+static inline uint32_t st_guessed_decimals(const st_property *property)
+{
+    return property->guess & ~ST_GUESSED;
+}
+
+/* Gives each property of `to` the guess of the one in `from` that has its name, its type and a guess. */
+void st_schema_copy_guesses(const st_schema *from, st_schema *to);
+
+/* The member "guessed" of an export's schema file, which `schema show` omits: {TYPE: {PROPERTY: DECIMALS}}. */
+bool st_schema_has_guesses(const st_schema *schema);
+sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_error *err);
+/* `node` may be NULL. Unknown names are allowed, so that the file can be edited without this member. */
+sluice_status st_guesses_parse(const st_schema_parser *parser, const st_node *node, st_schema *schema);
+
+#endif
