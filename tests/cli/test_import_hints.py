@@ -236,6 +236,14 @@ class ImportHints(ProgramTest):
         save("NA", f"Total,,{sum(range(3001))}\n", last="")
         self.done(*night)
 
+    def test_a_blank_row_in_the_middle_makes_no_node(self):
+        rows = "".join(f"x,{i % 7}\n" for i in range(20000))
+        self.write("t.csv", f"name,n\n{rows},\r\n{rows}")
+        self.done("init", "G", "--open")
+        self.assertIn("t.csv:20002: this row has no values", self.refused(4, "load", "G", ":L=t.csv").err)
+        self.assertIn("t.csv:20002: this row has no values", self.refused(4, "import", "H", "t.csv").err)
+        self.done("load", "G", ":L=t.csv", "--allow", "header-doubtful")
+
     def test_columns_that_share_a_note_have_one(self):
         self.write("t.csv", "id,x,y\n1,2026-01-31T10:00+02:00,2026-01-31T11:00+01:00\n")
         [note] = re.findall(".*offset.*", self.done("import", "G", "t.csv").err)

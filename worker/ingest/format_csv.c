@@ -201,6 +201,13 @@ static void unquote_nulls(const wk_dialect *dialect, wk_record *record)
     }
 }
 
+/* Detection sees only the ends of a file, so it misses such a row in the middle. A type decides for itself whether it takes one. */
+static bool is_unexpected_blank(const csv_reader *r, const wk_record *record)
+{
+    return record->length <= record->count + 1 && record->count > 1 && r->doubts_header && !r->columns->type &&
+           trim_record(record).length + 1 == record->count;
+}
+
 static sluice_status next(void *reader, wk_record **ret_record, sluice_error *err)
 {
     csv_reader *r = reader;
@@ -216,7 +223,7 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     }
     if (r->dialect->quoted_nulls)
         unquote_nulls(r->dialect, record);
-    if (wk_is_header_row(&r->header, record))
+    if (wk_is_header_row(&r->header, record) || is_unexpected_blank(r, record))
         record->fields[0].flags |= WK_FIELD_HEADING;
     else if (record->open_quote >= record->offset && r->doubts_quotes)
         mark_stray_quotes(r, record);
@@ -266,7 +273,10 @@ static void refuse_field(const wk_input *input, const wk_record *record, uint32_
     const wk_field *field = &record->fields[i];
     const char *name = target->name[0] ? target->name : "without a name";
 
-    if (field->flags & WK_FIELD_HEADING) {
+    if (field->flags & WK_FIELD_HEADING && trim_record(record).length + 1 == record->count) {
+        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row has no values");
+        wk_hint(fault, "remove it; if it is data, add --allow header-doubtful");
+    } else if (field->flags & WK_FIELD_HEADING) {
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row repeats the header row, or begins another table");
         wk_hint(fault, "remove it, or give the parts as separate files; if it is data, add --allow header-doubtful");
     } else if (field->flags & WK_FIELD_HOLDS_ROWS) {

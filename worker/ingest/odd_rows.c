@@ -12,8 +12,8 @@
 #include <string.h>
 
 #define COLUMNS_SEEN  64u
-#define HEAD_ROWS     16u
-#define TAIL_BYTES    1024u /* beside room for TAIL_ROWS */
+#define HEAD_ROWS     12u
+#define TAIL_BYTES    512u /* beside room for TAIL_ROWS */
 #define TAIL_ROWS     4u
 #define PIECE_BYTES   4096u
 #define CHECK_IN_ROWS 4096u
@@ -32,6 +32,17 @@
 
 /* ---- values ---- */
 
+/* Of a sign of a currency or a space between thousands, beyond ASCII; else 0. */
+static size_t measure_sign(const char *text, size_t length)
+{
+    static const char *const signs[] = {"€", "£", "¥", "\u00A0", "\u202F"};
+
+    for (size_t i = 0; (uint8_t)text[0] > 0x7F && i < sizeof signs / sizeof *signs; i++)
+        if (length >= strlen(signs[i]) && memcmp(text, signs[i], strlen(signs[i])) == 0)
+            return strlen(signs[i]);
+    return 0;
+}
+
 /* Of text that has digits and no letters. Two hyphens or slashes between digits make a date. */
 static wk_form form_of_figures(const wk_cell *cell)
 {
@@ -39,8 +50,11 @@ static wk_form form_of_figures(const wk_cell *cell)
 
     for (size_t i = 0; i < cell->length; i++) {
         const char c = cell->text[i];
+        const size_t sign = measure_sign(cell->text + i, cell->length - i);
         if (c >= '0' && c <= '9')
             digits++;
+        else if (sign > 0)
+            i += sign - 1;
         else if (c == '/' || c == '-')
             separators += digits > 0;
         else if (!strchr(digits > 0 ? " .,:'$%" : " .+$", c))
@@ -109,7 +123,9 @@ static size_t measure_word(const char *text, size_t length)
 
 static bool begins_with(const wk_cell *cell, const char *words)
 {
-    return wk_is_one_of(cell->text, measure_word(cell->text, cell->length), words);
+    const size_t size = measure_word(cell->text, cell->length);
+
+    return (size == cell->length || !isdigit((uint8_t)cell->text[size])) && wk_is_one_of(cell->text, size, words);
 }
 
 static bool ends_with(const wk_cell *cell, const char *words)
@@ -121,7 +137,7 @@ static bool ends_with(const wk_cell *cell, const char *words)
     size_t start = end;
     while (start > 0 && cell->text[start - 1] != ' ')
         start--;
-    return wk_is_one_of(cell->text + start, end - start, words);
+    return start < end && isalpha((uint8_t)cell->text[end - 1]) && wk_is_one_of(cell->text + start, end - start, words);
 }
 
 static bool is_marked(const wk_cell *cell)
@@ -158,6 +174,8 @@ typedef struct row {
     uint32_t first;                 /* that is filled; 0 if none is */
     bool follows_gap;               /* an empty line, which is rare in this file */
     bool has_hole;                  /* it lacks a value that all rows above have */
+    bool begins_total, ends_total;  /* its first value has a word such as Total there */
+    bool is_nameless;               /* it has only numbers, and none in a first column that all rows above fill */
 } row;
 
 typedef struct column {
@@ -182,6 +200,8 @@ typedef struct table {
     size_t longest;                 /* record */
     bool is_sample;                 /* rows in the middle were passed over */
     bool has_usual_name;
+    bool numbers_columns; /* the first row is 1,2,3 and so on */
+    uint32_t fewest;      /* values in a row that is data */
     bool has_other_table; /* so the footer goes on to the end */
     wk_odd_row top, footer;
 } table;
@@ -242,6 +262,12 @@ static void describe_row(table *t, wk_record *record)
         for (int n = 0; n < NOTATIONS; n++)
             r->amounts[i][n] = r->forms[i] == WK_FORM_NUMBER ? read_amount(cell, ".,"[n]) : 0;
     }
+    const bool has_name = r->forms[r->first] == WK_FORM_TEXT;
+    r->begins_total = has_name && begins_with(&r->cells[r->first], TOTAL_WORDS);
+    r->ends_total = has_name && ends_with(&r->cells[r->first], TOTAL_WORDS);
+    r->is_nameless = false;
+    for (uint32_t i = 0; i < r->first && r->typed == r->filled && r->has_hole; i++)
+        r->is_nameless |= t->columns[i].values == t->summed;
 }
 
 static void add_to_columns(table *t)
@@ -304,6 +330,9 @@ static void check_first_row(table *t)
         types += wk_is_one_of(cell->text, cell->length, TYPE_WORDS);
         usual += wk_is_usual_name(cell->text, cell->length);
     }
+    t->numbers_columns = t->seen > 2;
+    for (uint32_t i = 0; i < t->seen; i++)
+        t->numbers_columns &= r->amounts[i][POINT_IS_DECIMAL] == i + 1;
     if (rules > 0 && rules == r->filled)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row is only a rule below the header row; remove it");
     if (types > 2 && types == r->filled)
@@ -319,7 +348,7 @@ static bool has_odd_word(const table *t, uint32_t number, uint32_t words)
 {
     const column *c = &t->columns[number];
     const bool names_index = number == 0 && !c->name[0] && words == 1 && t->lone == 1 && t->rows > TERMS_MIN;
-    const bool is_tag = strchr("#<", c->word[0]) && c->marked == 1 && c->values > TERMS_MIN;
+    const bool is_tag = words > 1 && strchr("#<", c->word[0]) && c->marked == 1 && c->values > TERMS_MIN;
     const wk_cell word = cell_of(c->word);
     const bool heads_answers = is_question(&word) && c->questions == 1 && c->values > TERMS_MIN;
 
@@ -338,6 +367,8 @@ static void check_units(table *t)
         words += t->columns[i].word[0] != '\0';
     for (uint32_t i = 0; i < t->seen; i++) {
         const column *c = &t->columns[i];
+        if (t->numbers_columns && c->typed == 1 && c->untyped >= TERMS_MIN)
+            set_odd(t, &t->top, WK_ODD_TOP, t->top_line, "this row only numbers the columns; remove it");
         if (!c->word[0])
             continue;
         if (!has_odd_word(t, i, words)) {
@@ -380,23 +411,16 @@ static bool is_mean(const column *c, const double amounts[NOTATIONS])
     return false;
 }
 
-static bool is_called_total(const row *r)
-{
-    return begins_with(&r->cells[r->first], TOTAL_WORDS) && ends_with(&r->cells[r->first], TOTAL_WORDS);
-}
-
 /* The first column in which the current row has the sum of the rows above; NULL. A word such as Total, or the lack of any name, makes
  * one sum enough. Otherwise half of the numbers must be exact sums, and one too long for a coincidence. */
 static const column *find_sum(const table *t)
 {
     const row *r = &t->row;
-    const wk_cell *name = &r->cells[r->first];
-    bool is_announced = begins_with(name, TOTAL_WORDS) || (begins_with(name, "all") && t->summed > TERMS_MIN);
+    const bool is_all = begins_with(&r->cells[r->first], "all") && t->summed > TERMS_MIN; /* or a category */
+    const bool is_announced = r->begins_total || r->ends_total || r->is_nameless || is_all;
     const column *found = NULL;
     uint32_t numbers = 0, sums = 0;
 
-    for (uint32_t i = 0; i < r->first; i++)
-        is_announced |= t->columns[i].values == t->summed;
     for (uint32_t i = 0; i < t->seen; i++) {
         const column *c = &t->columns[i];
         if (r->forms[i] != WK_FORM_NUMBER)
@@ -413,12 +437,17 @@ static const column *find_sum(const table *t)
     return sums * 2 >= numbers ? found : NULL;
 }
 
-static bool has_mean(const table *t)
+/* Average may also be a category, and then occurs earlier too, or has the mean of only a year or the like. */
+static bool has_means(const table *t)
 {
+    uint32_t numbers = 0, means = 0;
+
     for (uint32_t i = 0; i < t->seen; i++)
-        if (t->row.forms[i] == WK_FORM_NUMBER && (t->is_sample || is_mean(&t->columns[i], t->row.amounts[i])))
-            return true;
-    return false;
+        if (t->row.forms[i] == WK_FORM_NUMBER) {
+            numbers++;
+            means += t->is_sample || is_mean(&t->columns[i], t->row.amounts[i]);
+        }
+    return means * 2 > numbers && t->summed + 1 == t->rows;
 }
 
 static void report_sum(table *t, uint64_t line, const char *role, const column *c)
@@ -439,7 +468,7 @@ static bool counts_rows(const wk_cell *cell)
            memmem(cell->text, cell->length, " row", 4);
 }
 
-/* A note is usually the only value of its row, and differs from the values above it by a mark, a gap or its type. */
+/* A note usually has fewer values than a row, and differs from the values above it by a mark, a gap or its type. */
 static bool is_note(const table *t)
 {
     const row *r = &t->row;
@@ -452,6 +481,8 @@ static bool is_note(const table *t)
         return false;
     if (t->width == 1)
         return counts_rows(cell) && c->marked == 0;
+    if (r->has_hole && (is_labelled || r->follows_gap))
+        return true;
     if (r->filled > 1)
         return r->follows_gap && (is_labelled || begins_with(cell, STAMP_WORDS));
     const bool is_prose = memchr(cell->text, ' ', cell->length) && (is_typed(c) || begins_with(cell, STAMP_WORDS));
@@ -471,7 +502,7 @@ static bool heads_other_table(const table *t)
     return typed > 0 && t->seen > 1;
 }
 
-/* A footer begins with a total or a note, and goes on only with more of those, or with rows of at most one value. */
+/* A footer begins with a total or a note, and goes on only with more of those, or with rows of fewer values than any above it. */
 static void follow_footer(table *t)
 {
     const row *r = &t->row;
@@ -482,7 +513,7 @@ static void follow_footer(table *t)
     t->has_other_table |= heads_other_table(t);
     if (summed)
         report_sum(t, r->line, "a footer", summed);
-    else if (is_called_total(r) && (r->has_hole || has_mean(t)))
+    else if (r->ends_total && (r->has_hole || has_means(t)))
         cause = "it is named like a total, and is unlike the rows above";
     else if (is_note(t))
         cause = "it has only a note";
@@ -492,7 +523,7 @@ static void follow_footer(table *t)
         cause = "it has only empty values";
     else if (last->length > 0 && last->text[last->length - 1] == '\x1A')
         cause = "it ends with the character that marks the end of a file in DOS";
-    else if ((r->filled > 1 || t->width == 1) && !is_called_total(r))
+    else if ((t->width == 1 || (r->filled > 1 && r->filled >= t->fewest)) && !r->ends_total)
         t->footer.kind = 0;
     if (cause)
         set_odd(t, &t->footer, WK_ODD_FOOTER, r->line, "this row may be a footer, since %s; remove it if it is one",
@@ -530,11 +561,12 @@ static void take_row(table *t, wk_record *record, bool follows_empty_line)
         check_saving(t, record);
         check_first_row(t);
     }
-    for (uint32_t i = 0; t->rows == 1 && is_called_total(r) && i < t->seen; i++)
+    for (uint32_t i = 0; t->rows == 1 && r->ends_total && i < t->seen; i++)
         memcpy(t->columns[i].top, r->amounts[i], sizeof r->amounts[i]);
     follow_footer(t);
-    const wk_cell *name = &r->cells[r->first];
-    const bool is_subtotal = ends_with(name, TOTAL_WORDS) || (r->has_hole && begins_with(name, TOTAL_WORDS));
+    if (!t->footer.kind && (t->fewest == 0 || r->filled < t->fewest))
+        t->fewest = r->filled;
+    const bool is_subtotal = r->ends_total || r->is_nameless || (r->begins_total && r->has_hole);
     if (!is_subtotal)
         add_to_columns(t);
 }
