@@ -34,7 +34,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(UNCOUNTED, "uncounted", ADVICE, "A count of the result is missing.") \
     /* The record of earlier imports */ \
     X(READING_CHANGED, "reading-changed", MISREAD, "A file is read otherwise than by an earlier import.") \
-    X(READING_DOUBTFUL, "reading-doubtful", MISREAD, "A first import would read a file otherwise than the record does.") \
+    X(READING_DOUBTFUL, "reading-doubtful", MISREAD, "A file has a total or a note, or no longer fits its record.") \
     X(FILE_UNKNOWN, "file-unknown", MISREAD, "A file has a new name, while a remembered type has no input.") \
     X(FILE_MISSING, "file-missing", ADVICE, "A directory lacks a file that an earlier import has read, so its rows stay.") \
     X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", MISREAD, "An earlier release did not record which member of JSON is which endpoint.") \
