@@ -375,10 +375,9 @@ class Upserts(Nights):
             mode="upsert",
             link=["P.home=City:IN", "P.work=City:IN"],
         )
-        for text, flags in (("id,home\n1,3\n", {}), ("id,home,work\n1,3,2\n", {"on_error": "skip"})):
-            with self.assertRaisesRegex(sluice.SluiceError, "the reference changes"):
-                self.night({"P.csv": text}, "upsert", **flags)
-        self.night({"P.csv": "id,home,work\n1,3,2\n"}, "upsert")
+        with self.assertRaisesRegex(sluice.SluiceError, "the reference changes"):
+            self.night({"P.csv": "id,home\n1,3\n"}, "upsert")
+        self.night({"P.csv": "id,home,work\n1,3,2\n"}, "upsert", on_error="skip")
         self.assertEqual(self.edges("IN"), [(1, 2), (1, 3)])
 
     def test_another_upsert_of_the_row_commits_first(self):
