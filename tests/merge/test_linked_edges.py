@@ -82,6 +82,21 @@ class Linked(ProgramTest):
         self.says("merge", "g", "b")
         self.assertEqual(self.cities(), {1: 3, 2: 1})
 
+    def test_a_new_reference_to_a_value_that_the_other_side_has_moved(self):
+        def night(cities, shops, branch):
+            files = self.write("City.csv", "id,name\n" + cities), self.write("Shop.csv", "id,city\n" + shops)
+            self.says("import", "g", *files, "--link", "Shop.city=City.name:IN", "--mode", "sync", "--branch", branch)
+
+        night("1,Oslo\n2,Rome\n3,Bern\n", "1,Oslo\n", "main")
+        for branch in "swapped", "other":
+            self.says("branch", "create", "g", branch)
+        night("1,Rome\n2,Oslo\n3,Bern\n", "1,Oslo\n", "swapped")
+        night("1,Oslo\n2,Rome\n3,Bern\n", "1,Oslo\n2,Rome\n", "main")
+        night("1,Oslo\n2,Rome\n3,Bern\n", "1,Oslo\n2,Bern\n", "other")
+        for source, target in ("swapped", "main"), ("main", "swapped"):
+            self.assertIn("link-mixed", self.says("merge", "g", source, "--into", target, status=4))
+        self.says("merge", "g", "swapped", "--into", "other")
+
     def test_lists(self):
         self.begin({1: ("1;2", 0)}, "Shop.city=City[;]:IN")
         self.night({1: ("1;3", 0)}, "upsert")

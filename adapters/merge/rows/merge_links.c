@@ -11,6 +11,9 @@
  *
  * All other changes merge as usual, so an update of an edge is never discarded here. Only the nodes that both sides have
  * touched are judged. If several columns fill one edge type, their values count as one.
+ *
+ * A link may refer to a column other than the key. A side's new edge to a node whose value the other side has changed gets the
+ * warning too.
  */
 #include "adapters/merge/rows/merge_links.h"
 #include "adapters/merge/base/merge_ruled.h"
@@ -25,16 +28,30 @@
 
 /* ---- the links ---- */
 
-static sluice_status read_edge_type(const st_schema *schema, const st_note *note, const st_type_def **ret_edges,
-                                    sluice_error *err)
+static uint64_t read_id(const st_node *root, const char *member)
+{
+    const st_node *id = st_node_member(root, member);
+    uint64_t value = 0;
+    return id && id->kind == ST_NODE_NUMBER && st_json_text_is_u64(id->text, &value) ? value : 0;
+}
+
+/* Sets `edges` and `referenced`. A property that was converted has a new id, but keeps its name. */
+static sluice_status read_note(const st_schema *schema, const st_note *note, mrg_link *link, sluice_error *err)
 {
     st_tree *tree = NULL;
     const char *problem = NULL;
-    uint64_t line = 0, table = 0;
+    uint64_t line = 0;
     PF_TRY(st_tree_parse(note->text, strlen(note->text), UINT32_MAX, &tree, &problem, &line, err));
-    const st_node *root = st_tree_root(tree), *id = root->kind == ST_NODE_OBJECT ? st_node_member(root, "edges") : NULL;
-    const bool has_id = id && id->kind == ST_NODE_NUMBER && st_json_text_is_u64(id->text, &table);
-    *ret_edges = has_id ? st_schema_find_table(schema, table) : NULL;
+    const st_node *root = st_tree_root(tree);
+    if (root->kind == ST_NODE_OBJECT)
+        link->edges = st_schema_find_table(schema, read_id(root, "edges"));
+    if (link->edges && link->edges->edge) {
+        const st_type_def *target = &schema->types[link->edges->to];
+        const st_node *name = st_node_member(root, "target_name");
+        link->referenced = st_type_find_property_id(target, read_id(root, "target"));
+        if (link->referenced < 0 && name && name->kind == ST_NODE_STRING)
+            link->referenced = st_type_find_property(target, name->text);
+    }
     st_tree_free(tree);
     return SLUICE_OK;
 }
@@ -59,7 +76,7 @@ static sluice_status add_link(const mrg_job *job, const st_note *note, mrg_links
     const st_schema *schema = mrg_schema(job);
     mrg_link link = {.node = st_schema_find_table(schema, note->table)};
     unsigned sides = 0;
-    PF_TRY(read_edge_type(schema, note, &link.edges, err));
+    PF_TRY(read_note(schema, note, &link, err));
     if (!link.edges || !link.edges->edge || &schema->types[link.edges->from] != link.node)
         return SLUICE_OK;
     if (job->rewritten && (job->rewritten[link.edges->from] || job->rewritten[link.edges - schema->types]))
@@ -286,4 +303,104 @@ sluice_status mrg_settle_links(mrg_job *job, const mrg_links *links, mrg_table *
     PF_ARRAY_FREE(&all.added_ids);
     pf_buffer_free(&all.text);
     return status;
+}
+
+/* ---- referenced values ---- */
+
+typedef struct reference_check {
+    following all;
+    const mrg_link *link;
+    st_snapshot *side;
+    st_table_reader *edges; /* of that side */
+    bool is_mixed;
+} reference_check;
+
+static sluice_status find_target(const reference_check *check, st_snapshot *snapshot, st_element edge,
+                                 st_element *ret_node, sluice_error *err)
+{
+    const st_type_def *type = &mrg_schema(check->all.job)->types[check->link->edges->to];
+    PF_TRY(st_table_reader_get(snapshot, type->table, &ret_node->reader, err));
+    return st_join_first(&(st_join_side){.reader = edge.reader, .use = ST_RUN_TO}, edge.place,
+                         &(st_join_side){.reader = ret_node->reader, .use = ST_RUN_KEY}, &ret_node->place, err);
+}
+
+/* An edge is wrong if its node keeps the side's reference, and its target does not keep the side's value. */
+static sluice_status check_new_edge(reference_check *check, st_element edge, sluice_error *err)
+{
+    st_snapshot *const states[] = {check->side, check->all.job->merged};
+    st_element nodes[2], targets[2];
+    st_row_key values[2];
+    bool is_same = false;
+    for (unsigned i = 0; i < 2; i++) {
+        PF_TRY(find_node(&check->all, states[i], edge, &nodes[i], err));
+        PF_TRY(find_target(check, states[i], edge, &targets[i], err));
+    }
+    PF_TRY(compare_references(&check->all, nodes[0], nodes[1], &is_same, err));
+    if (!is_same || targets[1].place == ST_NOWHERE)
+        return SLUICE_OK;
+    for (unsigned i = 0; i < 2; i++)
+        PF_TRY(mrg_read_cell(targets[i].reader, targets[i].place, (uint32_t)check->link->referenced, &values[i], err));
+    PF_TRY(mrg_same_converted(&values[0], &values[1], &is_same, err));
+    check->is_mixed |= !is_same;
+    return SLUICE_OK;
+}
+
+/* Looks at the side's new edges to the nodes that the other side may have changed. */
+static sluice_status check_side(reference_check *check, st_snapshot *base, uint32_t side, sluice_error *err)
+{
+    mrg_job *job = check->all.job;
+    const uint64_t edges = check->link->edges->table, targets = mrg_schema(job)->types[check->link->edges->to].table;
+    st_snapshot *other = mrg_shown_side(job, side == MRG_TARGET ? MRG_SOURCE : MRG_TARGET);
+    st_diff_rows changed = {0}, candidates = {0}, changes = {0};
+    st_join_side nodes = {.use = ST_RUN_KEY};
+    st_row_set *suspects = NULL;
+    sluice_status status;
+    check->side = mrg_shown_side(job, side);
+    PF_GOTO(status, done, st_diff_candidates(base, other, targets, &changed, err));
+    PF_GOTO(status, done, st_diff_candidates(base, check->side, edges, &candidates, err));
+    if (st_row_set_count(changed.from) == 0 || st_row_set_count(changed.to) == 0 ||
+        st_row_set_count(candidates.to) == 0)
+        goto done;
+    nodes.rows = changed.to;
+    PF_GOTO(status, done, st_table_reader_get(other, targets, &nodes.reader, err));
+    PF_GOTO(status, done, st_table_reader_get(check->side, edges, &check->edges, err));
+    PF_GOTO(status, done, new_sets(&changes, err));
+    const st_diff_options options = {
+        .from_rows = candidates.from, .to_rows = candidates.to, .watch = job->options->watch};
+    PF_GOTO(status, done, st_diff_table_with(base, check->side, edges, &options, note_change, &changes, err));
+    PF_GOTO(status, done, st_row_set_new(&suspects, err));
+    PF_GOTO(status, done,
+            mrg_semi_join(job, (st_join_side){check->edges, changes.to, .use = ST_RUN_TO}, nodes, suspects, err));
+    st_row_iterator rows = {.set = suspects};
+    for (uint64_t place, step = 0; !check->is_mixed && st_row_next(&rows, &place); step++) {
+        PF_GOTO(status, done, check_new_edge(check, (st_element){check->edges, place}, err));
+        PF_GOTO(status, done, mrg_step(job, step, err));
+    }
+done:
+    st_row_set_free(suspects);
+    st_diff_rows_free(&changed);
+    st_diff_rows_free(&candidates);
+    st_diff_rows_free(&changes);
+    return status;
+}
+
+sluice_status mrg_check_referenced(mrg_job *job, const mrg_links *links, sluice_error *err)
+{
+    const st_type_def *types = mrg_schema(job)->types;
+    for (size_t i = 0; i < links->count && job->result->conflicts_found == 0; i++) {
+        const mrg_link *link = &links->items[i];
+        reference_check check = {{job, links, &job->tables[link->edges - types], .node = link->node}, .link = link};
+        if (link->referenced < 0 || (job->rewritten && job->rewritten[link->edges->to]))
+            continue;
+        for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)
+            for (uint32_t base = 0; base < job->base_count; base++)
+                PF_TRY(check_side(&check, mrg_rows(&job->bases[base]), side, err));
+        if (check.is_mixed)
+            PF_TRY(ad_warn(&job->result->remaining, AD_WARN_LINK_MIXED, err,
+                           "one side has made edges %s by values of %s.%s that the other has changed, so they may be "
+                           "wrong; `sluice import --mode sync` with the rows of %s repairs them",
+                           link->edges->name, types[link->edges->to].name,
+                           types[link->edges->to].properties[link->referenced].name, link->node->name));
+    }
+    return SLUICE_OK;
 }
