@@ -16,6 +16,7 @@ void bind_leader_free(bind_leader *leader)
     free(leader->logs.items);
     st_schema_free(leader->schema);
     free(leader->retyped.items);
+    free(leader->unfilled.items);
     free(leader);
 }
 

@@ -18,6 +18,13 @@ typedef struct bind_log { /* of a task's sought values */
     bool must_exist; /* otherwise only another run of the task may have written one */
 } bind_log;
 
+typedef struct
+    bind_unfilled { /* a table with an input's relationship type, but between other kinds of nodes than its rows */
+    uint32_t input;
+    uint64_t table;
+    uint64_t filled; /* the table of the input's first row */
+} bind_unfilled;
+
 typedef struct bind_leader {
     bind_summary total;
     int64_t *remaining; /* per input */
@@ -27,7 +34,8 @@ typedef struct bind_leader {
     PF_ARRAY(bind_log) logs;
     st_schema *schema;          /* private, and growing */
     PF_ARRAY(uint64_t) retyped; /* tables whose column was found empty */
-    bool is_complete;           /* every row was bound */
+    PF_ARRAY(bind_unfilled) unfilled;
+    bool is_complete; /* every row was bound */
 } bind_leader;
 
 /* A layout (adapters/load/load_bound.h) is a sequence of these items: a bind_layout_head, the grown schema, the routes, their chunks,
@@ -57,6 +65,10 @@ void bind_remember_formats(const bind_state *binder);
 /* growth.c: grows leader->schema for the offers of a segment, whose table is known. */
 sluice_status bind_grow_columns(bind_state *binder, const bind_segment *segment, co_result wishes,
                                 pf_number_map *settled, sluice_error *err);
+
+/* names.c: USAGE if the input has a bare name, and that table has rows of its label. */
+sluice_status bind_check_unfilled(const bind_state *binder, const bind_unfilled *unfilled, st_snapshot *base,
+                                  sluice_error *err);
 
 /* routes.c: after all phases. */
 sluice_status bind_write_layout(bind_state *binder, pf_buffer *layout, sluice_error *err);

@@ -6,8 +6,9 @@
  *
  * The table `Person` can have fewer nodes than the label. Somebody who syncs `Person` may have only that table in mind, so the
  * load is refused rather than deleting the others. The test needs no row of the input.
+ * A relationship type may have no table of its name. The input then names the tables between the labels that its rows connect.
  */
-#include "ops/input/bind/binder.h"
+#include "ops/input/bind/leader.h"
 #include "ops/write/inputs.h"
 
 const char *bind_name_of(const imp_job *job, uint32_t input)
@@ -111,6 +112,15 @@ static bool is_own_table(const imp_job *job, const st_source *label, const st_ty
     return bind_is_divided(job, label) ? st_type_is_declared(type) : strcmp(type->name, label->scope.labels[0]) == 0;
 }
 
+static sluice_status is_table_covered(const imp_job *job, const st_source *label, const st_type_def *type,
+                                      bind_need need, bool *ret_is, sluice_error *err)
+{
+    *ret_is = is_own_table(job, label, type) || is_named(job, type);
+    if (*ret_is || need != BIND_ALWAYS)
+        return SLUICE_OK;
+    return is_named_by_labels(job, label->schema, type, ret_is, err);
+}
+
 /* Finds a table that has rows of the label, although it has another name and no input names it. NULL if there is none. */
 static sluice_status find_unnamed_table(const imp_job *job, st_snapshot *snapshot, const st_source *label,
                                         bind_need need, const st_type_def **ret_type, sluice_error *err)
@@ -119,9 +129,8 @@ static sluice_status find_unnamed_table(const imp_job *job, st_snapshot *snapsho
     for (uint32_t i = 0; i < label->part_count && !*ret_type; i++) {
         const st_type_def *type = label->parts[i].type;
         uint64_t rows = 0;
-        bool is_covered = is_own_table(job, label, type) || is_named(job, type);
-        if (!is_covered && need == BIND_ALWAYS)
-            PF_TRY(is_named_by_labels(job, label->schema, type, &is_covered, err));
+        bool is_covered = false;
+        PF_TRY(is_table_covered(job, label, type, need, &is_covered, err));
         if (!is_covered)
             PF_TRY(count_part(snapshot, label, type, &rows, err));
         if (rows > 0)
@@ -279,6 +288,31 @@ sluice_status bind_check_covered(const imp_job *job, st_snapshot *base, bind_nee
         if (starts_name(job, i))
             PF_TRY(check_name(job, base, bind_name_of(job, i), need, err));
     return SLUICE_OK;
+}
+
+sluice_status bind_check_unfilled(const bind_state *binder, const bind_unfilled *unfilled, st_snapshot *base,
+                                  sluice_error *err)
+{
+    const imp_job *job = binder->request->job;
+    const bind_input *input = &binder->inputs[unfilled->input];
+    const st_source *label = input->source;
+    const st_type_def *type = st_schema_find_table(binder->base, unfilled->table);
+    const bool is_bare_label = !imp_is_label_name(input->name) && !input->only && !label->type && !label->alias;
+    bool is_covered = false;
+    uint64_t rows = 0;
+
+    if (!is_bare_label || !must_cover_labels(job, binder->base) || job->options.where)
+        return SLUICE_OK;
+    PF_TRY(is_table_covered(job, label, type, BIND_ALWAYS, &is_covered, err));
+    if (!is_covered)
+        PF_TRY(count_part(base, label, type, &rows, err));
+    if (rows == 0)
+        return SLUICE_OK;
+    const st_type_def *filled = st_schema_find_table(binder->base, unfilled->filled);
+    (void)refuse_name(job, input->name, label, type, BIND_ALWAYS, err);
+    pf_hint(err, "write [:%s]=FILE to delete those rows; to keep them, %s", input->name,
+            filled ? imp_format(binder->job, "write %s=FILE", filled->name) : "choose another name");
+    return SLUICE_USAGE;
 }
 
 sluice_status bind_check_names(imp_job *job, bind_need need, sluice_error *err)

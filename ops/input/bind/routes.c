@@ -116,16 +116,49 @@ static sluice_status take_task(route_list *all, uint32_t task, pf_buffer *buffer
     return imp_check_in(binder->job, err);
 }
 
+static bool may_share_label(const st_type_def *a, const st_type_def *b)
+{
+    for (uint32_t i = 0; i < st_type_label_count(a); i++)
+        if (st_type_may_have_label(b, st_type_label(a, i)))
+            return true;
+    for (uint32_t i = 0; i < st_type_label_count(b); i++)
+        if (st_type_may_have_label(a, st_type_label(b, i)))
+            return true;
+    return a == b;
+}
+
+/* Has the input an edge whose endpoints each share a label with those of this table? */
+static bool has_rows_like(const route_list *all, uint32_t input, uint64_t table)
+{
+    const st_schema *schema = all->binder->leader->schema;
+    const st_type_def *types = schema->types, *edges = st_schema_find_table(schema, table);
+
+    for (const open_route *own = all->routes.items; own < all->routes.items + all->routes.count; own++) {
+        if (own->route.input != input || !own->route.table || own->route.rows == 0)
+            continue;
+        const st_type_def *filled = st_schema_find_table(schema, own->route.table);
+        if (may_share_label(&types[filled->from], &types[edges->from]) &&
+            may_share_label(&types[filled->to], &types[edges->to]))
+            return true;
+    }
+    return false;
+}
+
 /* One route covers a table, but a sync checks each table of an empty input. */
 static sluice_status add_empty_routes(route_list *all, uint32_t number, sluice_error *err)
 {
     const st_source *source = all->binder->inputs[number].source;
     const open_route *first = find_route(all, number, 0);
-    const bool is_empty = !first || !first->route.table;
+    const uint64_t filled = first ? first->route.table : 0;
 
-    for (uint32_t i = 0; i < source->part_count && (bind_replaces(all->binder) || (is_empty && first && i == 0)); i++)
-        if (is_empty || pf_number_map_find(&all->tables, source->parts[i].type->table) == PF_NO_POSITION)
-            PF_TRY(get_route(all, number, source->parts[i].type->table, &(open_route *){0}, err));
+    for (uint32_t i = 0; i < source->part_count && (bind_replaces(all->binder) || (!filled && first && i == 0)); i++) {
+        const uint64_t table = source->parts[i].type->table;
+        if (filled && pf_number_map_find(&all->tables, table) != PF_NO_POSITION)
+            continue;
+        if (filled && source->scope.edges && !has_rows_like(all, number, table))
+            PF_TRY(PF_ARRAY_PUSH(&all->binder->leader->unfilled, err, (bind_unfilled){number, table, filled}));
+        PF_TRY(get_route(all, number, table, &(open_route *){0}, err));
+    }
     return SLUICE_OK;
 }
 
