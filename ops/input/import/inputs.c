@@ -319,9 +319,14 @@ static int by_position(const void *a, const void *b)
     return (left->position > right->position) - (left->position < right->position);
 }
 
+static int by_identity(const candidate *left, const candidate *right)
+{
+    return memcmp(left->found.id, right->found.id, sizeof left->found.id);
+}
+
 static int by_file(const candidate *left, const candidate *right)
 {
-    const int order = memcmp(left->found.id, right->found.id, sizeof left->found.id);
+    const int order = by_identity(left, right);
     return order ? order : strcmp(left->type, right->type);
 }
 
@@ -337,12 +342,29 @@ static int by_preference(const void *a, const void *b)
     return order ? order : by_position(a, b);
 }
 
+/* `DIRECTORY NAME=DIRECTORY/FILE` gives one file of the directory another name. The files are sorted by identity. */
+static void skip_renamed(listing *list)
+{
+    candidate *files = list->files.items;
+
+    for (size_t first = 0, end = 0; first < list->files.count; first = end) {
+        const candidate *named = NULL;
+        for (; end < list->files.count && by_identity(&files[first], &files[end]) == 0; end++)
+            if (files[end].is_stated)
+                named = &files[end];
+        for (candidate *file = files + first; named && file < files + end; file++)
+            if (file->found.listed && !file->input.type[0] && file->found.id[1] != 0)
+                file->skipped = imp_format(list->job, "already read as %s", named->input.type);
+    }
+}
+
 /* One file in two partitions gives different rows, so it is read for each. */
 static void skip_repeats(listing *list)
 {
     const candidate *kept = NULL;
 
     PF_ARRAY_SORT(&list->files, by_preference);
+    skip_renamed(list);
     for (size_t i = 0; i < list->files.count; i++) {
         candidate *file = &list->files.items[i];
         if (file->skipped || file->found.id[1] == 0)

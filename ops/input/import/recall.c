@@ -104,6 +104,19 @@ static const imp_reading *find_by_name(const imp_record *record, fits_fn *fits, 
     return best;
 }
 
+/* [:R] reads a file as R did, until it has a reading of its own. */
+static const imp_reading *find_by_any_spelling(imp_job *job, const char *name, uint64_t file)
+{
+    const imp_record *record = &job->recall->record;
+    const imp_reading *own = find_by_name(record, is_for, name, file);
+
+    if (name[0] != '[' || !imp_is_label_name(name) || (own && own->file == file))
+        return own;
+    const char *label = imp_format(job, "%.*s", (int)strcspn(name + 2, "]"), name + 2);
+    const imp_reading *bare = find_by_name(record, is_for, label, file);
+    return bare && (!own || bare->file == file) ? bare : own;
+}
+
 /* A name like data.csv may have been imported as several types. */
 static sluice_status find_by_file(const imp_record *record, const co_load_input *input, uint64_t file,
                                   const imp_reading **ret_reading, sluice_error *err)
@@ -137,7 +150,7 @@ static sluice_status find_reading(imp_job *job, const co_load_input *input, cons
     const uint64_t file = imp_file_hash(job, input->path);
     const char *stem = imp_undated_stem(job, input->path);
 
-    *ret_reading = find_by_name(record, is_for, input->type[0] ? input->type : stem, file);
+    *ret_reading = find_by_any_spelling(job, input->type[0] ? input->type : stem, file);
     if (input->type[0] || (*ret_reading && (*ret_reading)->file == file))
         return SLUICE_OK;
     const imp_reading *of_name = *ret_reading;
@@ -153,7 +166,7 @@ static sluice_status find_reading(imp_job *job, const co_load_input *input, cons
 static const imp_reading *find_reading_for_load(imp_job *job, const co_load_input *input)
 {
     const uint64_t file = imp_file_hash(job, input->path);
-    const imp_reading *reading = find_by_name(&job->recall->record, is_for, imp_without_type_prefix(input->type), file);
+    const imp_reading *reading = find_by_any_spelling(job, imp_without_type_prefix(input->type), file);
 
     if (!reading || reading->file != file || input->dialect || input->is_exported || imp_is_pipe(input))
         return NULL;
@@ -461,6 +474,14 @@ bool imp_is_reading_in_use(const imp_job *job, const imp_reading *reading)
     return false;
 }
 
+static bool has_file_of(imp_job *job, const imp_reading *reading)
+{
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (imp_file_hash(job, table->given.path) == reading->file)
+            return true;
+    return false;
+}
+
 /* The record does not say in which directory a file was, so this is only advice. A directory without any remembered file is
  * another data set, and a file that was given as NAME=FILE did not come from such a listing. */
 static void warn_of_missing_files(imp_job *job)
@@ -473,7 +494,8 @@ static void warn_of_missing_files(imp_job *job)
         has_remembered_file |= recall->inputs[i].stored != NULL;
     for (size_t i = 0; has_remembered_file && i < recall->record.readings.count; i++) {
         const imp_reading *reading = &recall->record.readings.items[i];
-        if (reading->name_was_given || !imp_reading_name(reading) || imp_is_reading_in_use(job, reading))
+        if (reading->name_was_given || !imp_reading_name(reading) || imp_is_reading_in_use(job, reading) ||
+            has_file_of(job, reading))
             continue;
         op_warn(job->call, OP_WARN_FILE_MISSING,
                 "warning: the directory has no file for %s, so its rows stay as they are; if none will come again, run "
