@@ -731,8 +731,9 @@ const char *imp_reading_flags(const imp_record *record, const imp_reading *readi
 {
     const st_type_def *type = reading->type;
     const char *flags = "", *name = imp_reading_name(reading);
+    const bool has_key = type && !st_has_generated_key(type) && (!type->edge || type->identity == ST_EDGE_KEYED);
 
-    if (type && (!type->edge || type->identity == ST_EDGE_KEYED)) /* it is the schema's, but users look for it here */
+    if (has_key) /* it is the schema's, but users look for it here */
         flags = add_flag(record, flags, type->edge ? "edge-key" : "key", imp_key_choice(record, type));
     flags = add_dialect_flags(record, flags, &reading->dialect);
     flags = add_type_flags(record, flags, name, &reading->dialect);
