@@ -116,6 +116,8 @@ class ImportNights(ProgramTest):
         self.script.append(f"# night {night}: {', '.join(sorted(ways)) or 'clean'}")
         if ways & {"late", "late-order"}:
             self.import_late_file(dump, {"order"} if "late-order" in ways else set(), night)
+        if isinstance(dump, dumps.EdgeList):
+            dump.earlier_nodes = {row["id"] for row in self.done("scan", "G", "Node", "--json").lines}
         dump.change()
         if "column" in ways:
             dump.add_column()

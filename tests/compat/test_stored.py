@@ -34,6 +34,23 @@ def upgrade_step(release, step):
     return upgraded
 
 
+def delete_unconnected(graph, labels):
+    """A sync no longer deletes the nodes that were made from endpoints. This is the changelog's step for that."""
+    return {"command": f"query {graph} -- MATCH (n:{labels}) WHERE NOT (n)--() DELETE n", "result": {"exit": 0}}
+
+
+def upgrade_script(release, script):
+    for step in script:
+        upgraded, words = copy.deepcopy(upgrade_step(release, step)), step["command"].split()
+        if "stops-2.csv" in words:
+            upgraded["result"]["output"]["<contains>"][0]["deleted"] -= 1
+        yield upgraded
+        if "stops-2.csv" in words:
+            yield delete_unconnected("G", "Stop")
+        if "track-2.csv" in words and words[1] == "closed":
+            yield delete_unconnected("closed", "band|genre|halt")
+
+
 class Stored(Session):
     def test_commands_give_the_recorded_results(self):
         for release in releases("commands.jsonl"):
@@ -41,7 +58,7 @@ class Stored(Session):
                 named = re.findall(r"[\w.-]+", " ".join(step["command"] for step in script))
                 self.setUp()
                 self.unpack(release, *named, *loose_files(release / "graphs.tar.xz"))
-                self.replay(release, [upgrade_step(release, step) for step in script])
+                self.replay(release, upgrade_script(release, script))
 
     def test_the_host_reads_the_ledger_and_gives_the_recorded_replies(self):
         for release in releases("host.json"):

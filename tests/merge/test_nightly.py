@@ -64,7 +64,7 @@ class Imports(Case):
         nodes, header = "~id,~label,name\n1,P,a\n2,P,b\n", "~id,~from,~to,~label\n"
         said = self.imports(*SYNC, nodes=nodes, edges=header + "3,1,2,knows\n4,2,1,likes\n")
         self.assertNotIn("warning", said)
-        self.assertIn("has rows of knows, likes", self.imports(*SYNC, status=4, nodes=nodes, edges=header))
+        self.assertIn("has rows of knows", self.imports(*SYNC, status=4, nodes=nodes, edges=header))
         said = self.imports(*SYNC, nodes=nodes, edges=header + "3,1,2,knows\n")
         self.assertEqual((self.rows("likes", "from"), len(self.rows("knows", "from"))), ([], 1))
         self.assertIn("result: 0 nodes and 0 edges written, 1 row deleted", said)

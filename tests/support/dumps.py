@@ -157,12 +157,13 @@ class Payments(Dump):
 
 
 class EdgeList(Dump):
-    """Only edges, whose endpoints make the nodes."""
+    """Only edges, whose endpoints make the nodes. A node outlasts its edges."""
 
     def __init__(self, generator: random.Random) -> None:
         super().__init__(generator)
         draw = generator.choice([self.handle, self.number])
         nodes = [draw() for _ in range(14)]
+        self.earlier_nodes: set[Any] = set()  # that the graph had before the night
         endpoints = generator.choice([("source", "target"), ("from", "to"), ("src", "dst")])
         columns: dict[str, Callable[[], Any]] = dict.fromkeys(endpoints, lambda: generator.choice(nodes))
         self.add_table(Table("road", columns, endpoints=endpoints), 16)
@@ -172,7 +173,8 @@ class EdgeList(Dump):
 
     def rows(self) -> dict[str, list[Row]]:
         edges = super().rows()["road"]
-        return {"road": edges, "Node": [{"id": key} for key in {edge[end] for edge in edges for end in ("from", "to")}]}
+        endpoints = {edge[end] for edge in edges for end in ("from", "to")}
+        return {"road": edges, "Node": [{"id": key} for key in endpoints | self.earlier_nodes]}
 
 
 class Listing(Dump):
