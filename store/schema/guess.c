@@ -1,6 +1,7 @@
 /* See guess.h. */
 #include "store/schema/guess.h"
 #include "store/format/json.h"
+#include "store/schema/grow.h"
 #include "store/value/scalar.h"
 
 void st_schema_copy_guesses(const st_schema *from, st_schema *to)
@@ -10,8 +11,10 @@ void st_schema_copy_guesses(const st_schema *from, st_schema *to)
         for (uint32_t i = 0; other && i < other->property_count; i++) {
             const st_property *guessed = &other->properties[i];
             const int at = guessed->guess ? st_type_find_property(type, guessed->name) : -1;
-            if (at >= 0 && type->properties[at].type == guessed->type)
-                type->properties[at].guess = guessed->guess;
+            if (at < 0 || type->properties[at].type != guessed->type)
+                continue;
+            type->properties[at].guess = guessed->guess;
+            type->properties[at].inferred |= guessed->inferred && type->properties[at].id == 0;
         }
     }
 }
@@ -47,7 +50,10 @@ sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_
             if (!each->guess)
                 continue;
             st_json_name(&json, each->name);
-            st_json_unsigned(&json, st_guessed_decimals(each));
+            if (!schema->open && each->type == ST_STRING && st_property_is_inferred(each))
+                st_json_null(&json);
+            else
+                st_json_unsigned(&json, st_guessed_decimals(each));
         }
         st_json_object_end(&json);
     }
@@ -55,17 +61,26 @@ sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_
     return st_json_end(&json, false, err);
 }
 
+static sluice_status parse_decimals(const st_schema_parser *parser, const st_node *node, uint64_t *ret_decimals)
+{
+    PF_TRY(st_schema_expect(parser, node, ST_NODE_NUMBER));
+    if (st_parse_u64(node->text, node->length, ret_decimals) != ST_PARSE_OK || *ret_decimals >= ST_GUESSED)
+        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "an integer below %u was expected", ST_GUESSED);
+    return SLUICE_OK;
+}
+
 static sluice_status parse_type(const st_schema_parser *parser, const st_node *node, st_type_def *type)
 {
     PF_TRY(st_schema_expect(parser, node, ST_NODE_OBJECT));
     for (const st_node *member = node->first; member; member = member->next) {
         const int at = st_type_find_property(type, member->name);
-        uint64_t decimals;
-        PF_TRY(st_schema_expect(parser, member, ST_NODE_NUMBER));
-        if (st_parse_u64(member->text, member->length, &decimals) != ST_PARSE_OK || decimals >= ST_GUESSED)
-            return st_schema_fault(parser, member, SLUICE_INPUT_SYNTAX, "an integer below %u was expected", ST_GUESSED);
-        if (at >= 0)
-            type->properties[at].guess = st_make_guess((uint32_t)decimals);
+        uint64_t decimals = 0;
+        if (member->kind != ST_NODE_NULL)
+            PF_TRY(parse_decimals(parser, member, &decimals));
+        if (at < 0)
+            continue;
+        type->properties[at].guess = st_make_guess((uint32_t)decimals);
+        type->properties[at].inferred |= member->kind == ST_NODE_NULL;
     }
     return SLUICE_OK;
 }

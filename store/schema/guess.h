@@ -33,7 +33,8 @@ static inline uint32_t st_guessed_decimals(const st_property *property)
 /* Gives each property of `to` the guess of the one in `from` that has its name, its type and a guess. */
 void st_schema_copy_guesses(const st_schema *from, st_schema *to);
 
-/* The member "guessed" of an export's schema file, which `schema show` omits: {TYPE: {PROPERTY: DECIMALS}}. */
+/* The member "guessed" of an export's schema file, which `schema show` omits: {TYPE: {PROPERTY: DECIMALS}}.
+ * DECIMALS is null for a column of a closed graph that was empty in its first file, and may still get another type. */
 bool st_schema_has_guesses(const st_schema *schema);
 sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_error *err);
 /* `node` may be NULL. Unknown names are allowed, so that the file can be edited without this member. */
