@@ -129,7 +129,6 @@ static sluice_status plan_text(mut_input *input, co_write *write, mut_bound *bou
         return wk_fault_fail(&job->fault, display_name(input->options), err);
     }
     PF_TRY(mut_bind(job, text, bound, err));
-    input->point_map_line = bound->point_map_line;
     PF_TRY(bound->grown ? plan_with_growth(input, write, bound->grown, err) : plan_rows(input, write, err));
     for (; bound->reads.count > 0; bound->reads.count--) /* the write takes them over */
         PF_TRY(co_read_set_add(&write->reads, &bound->reads.reads[bound->reads.count - 1], err));
@@ -159,8 +158,8 @@ sluice_status mut_plan_text(co_write *write, sluice_error *err)
                        .is_guest = true,
                        .text = {.bytes = write->request->text, .length = write->request->text_length}};
     sluice_status status = mut_plan(&input, write, err);
-    if (status == SLUICE_OK && (input.job.skipped > 0 || input.point_map_line > 0))
-        status = pf_fail(err, SLUICE_USAGE, "a receipt cannot report skipped records or warnings");
+    if (status == SLUICE_OK && input.job.skipped > 0)
+        status = pf_fail(err, SLUICE_USAGE, "a receipt cannot report skipped records");
     mut_input_free(&input);
     return status;
 }
@@ -208,8 +207,7 @@ sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, 
                                          .inserted = own ? input.job.inserted : receipt.inserted,
                                          .updated = own ? input.job.updated : receipt.updated,
                                          .deleted = own ? input.job.deleted : receipt.deleted,
-                                         .skipped = input.job.skipped,
-                                         .point_map_line = input.point_map_line};
+                                         .skipped = input.job.skipped};
     }
     mut_input_free(&input);
     return status;

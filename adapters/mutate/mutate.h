@@ -29,7 +29,6 @@ typedef struct co_mutate_result {
     co_receipt receipt;
     uint64_t inserted, updated, deleted; /* objects; of a dry run what it would do */
     uint64_t skipped;                    /* records whose "if" did not hold */
-    uint32_t point_map_line;             /* the first that stores the tag of a point as a map in `_extra`, or 0 */
 } co_mutate_result;
 
 /* `graph` is open for writing. The text is borrowed. */

@@ -30,7 +30,7 @@ static sluice_status bind_record(mut_binder *binder, mut_draft *draft, sluice_er
         PF_TRY(mut_find_own_name(binder, draft, err));
     if (mut_failed(job))
         return SLUICE_OK;
-    binder->reads_points = given->points || st_schema_has_points(job->schema);
+    binder->reads_points = given->points || job->schema->open || st_schema_has_points(job->schema);
     draft->binding = (mut_binding){.table = draft->name->type ? draft->name->type->table : 0,
                                    .op = (uint8_t)given->op,
                                    .reads_points = binder->reads_points,
@@ -79,7 +79,6 @@ static sluice_status run_pass(mut_job *job, mut_text *text, mut_bound *bound, sl
         st_source_close(binder.names.items[i]->source);
     free(binder.names.items);
     pf_number_map_free(&binder.name_map);
-    pf_number_map_free(&binder.filled_vectors);
     pf_buffer_free(&binder.packing);
     mut_known_free(&binder.known);
     return status;
@@ -94,10 +93,7 @@ sluice_status mut_bind(mut_job *job, mut_text *text, mut_bound *bound, sluice_er
     PF_TRY(PF_ARENA_NEW(lasting, bound->records, (size_t)text->count + 1, err));
     if (text->length <= PARSED_ONCE_BYTES)
         PF_TRY(PF_ARENA_NEW(lasting, bound->parsed, (size_t)text->count + 1, err));
-    const sluice_status status = run_pass(job, text, bound, err);
-    if (bound->grown && st_schema_has_points(bound->grown))
-        bound->point_map_line = 0;
-    return status;
+    return run_pass(job, text, bound, err);
 }
 
 void mut_bound_free(mut_bound *bound)

@@ -50,13 +50,12 @@ typedef struct mut_binding {
     bool detach : 1, absent : 1, present : 1;
 } mut_binding;
 
-typedef struct mut_bound {   /* all but the last three members are in the write's arena */
-    mut_binding *records;    /* from 1 */
-    mut_written *parsed;     /* from 1, so that a small text is parsed only once; NULL for a large one */
-    wk_fault *fault;         /* of the last record, which then has no binding; or NULL */
-    uint32_t point_map_line; /* the first that spills the tag of a point as a map, or 0 */
-    pf_buffer identities;    /* for each record, its MUT_KEY_PARTS keys, packed */
-    st_schema *grown;        /* NULL: the base's schema will do */
+typedef struct mut_bound { /* all but the last three members are in the write's arena */
+    mut_binding *records;  /* from 1 */
+    mut_written *parsed;   /* from 1, so that a small text is parsed only once; NULL for a large one */
+    wk_fault *fault;       /* of the last record, which then has no binding; or NULL */
+    pf_buffer identities;  /* for each record, its MUT_KEY_PARTS keys, packed */
+    st_schema *grown;      /* NULL: the base's schema will do */
     co_read_set reads;
 } mut_bound;
 
@@ -90,15 +89,14 @@ typedef struct mut_known { /* mutate_known.c */
 typedef struct mut_binder {
     mut_job *job; /* its schema is the base's, and its record is the one at hand */
     mut_bound *bound;
-    const st_schema *schema;      /* as it has grown */
-    uint32_t growth;              /* the number of changes to it */
-    pf_arena *arena;              /* lasts for the record at hand, at least */
-    pf_buffer packing;            /* scratch for keys */
-    mut_name type_name;           /* of the record at hand, if it names a type */
-    PF_ARRAY(mut_name *) names;   /* all others */
-    pf_number_map name_map;       /* by the hash of the text */
-    bool reads_points;            /* as in the binding of the record at hand */
-    pf_number_map filled_vectors; /* the ids of vector columns that are known to have a value */
+    const st_schema *schema;    /* as it has grown */
+    uint32_t growth;            /* the number of changes to it */
+    pf_arena *arena;            /* lasts for the record at hand, at least */
+    pf_buffer packing;          /* scratch for keys */
+    mut_name type_name;         /* of the record at hand, if it names a type */
+    PF_ARRAY(mut_name *) names; /* all others */
+    pf_number_map name_map;     /* by the hash of the text */
+    bool reads_points;          /* as in the binding of the record at hand */
     mut_known known;
 } mut_binder;
 

@@ -11,8 +11,7 @@ typedef struct mut_input {
     mut_job job;
     const co_mutate_options *options;
     mut_text text;
-    uint32_t point_map_line; /* as in co_mutate_result */
-    bool is_guest;           /* of a commit queue */
+    bool is_guest; /* of a commit queue */
 } mut_input;
 void mut_input_free(mut_input *input); /* what plans have left in it */
 

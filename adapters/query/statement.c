@@ -6,6 +6,7 @@
 #include "platform/reason.h"
 #include "query/graph/graph_memory.h"
 #include "query/graph/graph_unique.h"
+#include "query/graph/point_maps.h"
 #include "query/run/memory_report.h"
 #include "query/run/row_local.h"
 #include "query/value/convert.h"
@@ -144,6 +145,7 @@ static sluice_status check_limits(void *context, sluice_error *err)
     return ad_limits_step(limits, 0, err);
 }
 
+/* In an open graph a tag is a point. It would silently differ from a stored map with that tag, so those refuse the statement. */
 static sluice_status choose_parameters(ad_run *run, qy_value *ret_parameters, sluice_error *err)
 {
     const qy_parameters *given = &run->statement->parameters;
@@ -152,6 +154,8 @@ static sluice_status choose_parameters(ad_run *run, qy_value *ret_parameters, sl
     *ret_parameters = given->with_points;
     if (st_schema_has_points(qy_graph_schema(run->graph)))
         return SLUICE_OK;
+    if (qy_graph_schema(run->graph)->open)
+        return name.kind == QY_NULL ? SLUICE_OK : qy_graph_refuse_point_maps(run->graph, err);
     *ret_parameters = given->without_points;
     if (name.kind == QY_NULL)
         return SLUICE_OK;

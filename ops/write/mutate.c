@@ -6,7 +6,6 @@
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
-#include "store/schema/points.h"
 
 #define HEAP_BLOCK_PART 16u
 
@@ -107,8 +106,6 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     call->skipped = result.skipped;
     if (!call->out && !call->each) /* sluice_commit reads only the receipt, and is a hot path */
         return SLUICE_OK;
-    if (result.point_map_line > 0)
-        op_note(call, "warning: line %u " ST_POINT_MAP_WARNING, (unsigned)result.point_map_line);
     return report(call, err);
 }
 

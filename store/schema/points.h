@@ -5,9 +5,8 @@
  * A schema gets points with the first point or point index that is written. It
  * records that among its retired ids, which every later schema inherits, also through a merge, a revert or an undo.
  *
- * The same rule holds for the tag in an input, unless the request declares its points in a way that those releases refused:
- * NAME:point for a parameter or a column, "points": true in a mutation's record, or --points for a load. A load by label needs
- * that only for the output of a scan.
+ * In an input, the tag is a point if the graph is open, and the write is refused beside stored maps. The rows of a type's own scan or
+ * export keep their maps instead, unless the load has --points. In a closed graph, a parameter must be named NAME:point.
  */
 #ifndef STORE_SCHEMA_POINTS_H
 #define STORE_SCHEMA_POINTS_H

@@ -29,18 +29,20 @@ class Points(ProgramTest):
         return [row[0] for row in self.done("query", graph, text, "--format", "typed", *words).lines[1:-1]]
 
     def has_points(self, graph="G"):
-        """Only then is an undeclared tag a point."""
-        return self.values(graph, "RETURN $p", "--params", json.dumps({"p": TAG})) == [TAG]
+        return json.loads(self.done("schema", "show", graph).out).get("points", False)
 
     def test_each_writer_stores_points(self):
         row = {"id": 1, "at": TAG}
         self.write("change.jsonl", json.dumps({"op": "insert", "node": ":P", "set": row, "points": True}))
+        self.write("plain.jsonl", json.dumps({"op": "insert", "node": "P", "set": row}))
         self.write("p.jsonl", json.dumps(row))
         self.write("p.csv", 'id,at:point{crs:WGS-84}\n1,"{x:12.5, y:55.7}"\n2,\n')
         writers = (
             ("query", "CREATE (:P {id: 1, at: $p})", "--param", f"p:point={TEXT}"),
             ("query", "CREATE (:P {id: $id, at: $at})", "--params", json.dumps({"id": 1, "at:point": TAG})),
+            ("query", "CREATE (:P {id: $id, at: $at})", "--params", json.dumps(row)),
             ("mutate", "change.jsonl"),
+            ("mutate", "plain.jsonl"),
             ("load", ":P=p.jsonl", "--points"),
             ("load", ":P=p.jsonl"),
             ("import", ":P=p.jsonl"),
@@ -62,46 +64,33 @@ class Points(ProgramTest):
                 self.assertEqual((self.values(graph), self.has_points(graph)), ([TAG], True))
                 self.clean(graph)
 
-    def test_a_written_tag_is_a_map_until_the_graph_has_points(self):
-        row = {"id": 1, "at": TAG}
-        self.write("p.jsonl", json.dumps(row))
-        for file, name in ("label.jsonl", ":P"), ("type.jsonl", "P"):
-            self.write(file, json.dumps({"op": "insert", "node": name, "set": row}))
-        spilling = ("mutate", "label.jsonl"), ("mutate", "type.jsonl")
-        by_type = (("load", "P=p.jsonl", "--tables", "--allow", "point-as-map"),)
-        for number, (command, *words) in enumerate(spilling + by_type):
-            with self.subTest(command, words=words):
-                self.create(graph := f"map{number}")
-                self.assertIn("$point", self.done(command, graph, *words).err)
-                self.done("query", graph, "MATCH (p:P) SET p.wait = duration('P2D')")
-                self.assertEqual((self.values(graph), self.has_points(graph)), ([{"$map": TAG}], False))
-                self.assertIn(TAG, [each["at"] for each in self.done("scan", graph, ":P", "--json").lines])
-                self.done("schema", "open", graph, "--points")
-                self.assertEqual(self.values(graph), [TAG if (command, *words) in spilling else {"$map": TAG}])
-                self.create(graph := f"point{number}")
-                self.done("schema", "open", graph, "--points")
-                self.assertNotIn("$point", self.done(command, graph, *words).err)
-                self.assertEqual((self.values(graph), self.has_points(graph)), ([TAG], True))
-
-    def test_a_tag_in_a_parameter_is_a_map_until_the_graph_has_points(self):
+    def test_a_load_by_type_keeps_a_tag_as_a_map_until_the_graph_has_points(self):
+        self.write("p.jsonl", json.dumps({"id": 1, "at": TAG}))
+        words = "P=p.jsonl", "--tables", "--allow", "point-as-map"
         self.create()
-        spelled = {"$point": "SRID=4326;POINT (12.50 55.7)"}
-        given = "--params", json.dumps({"p": [spelled], "p:point": TAG, "q:point": {"at": [TAG]}})
-        read = "query", "G", "RETURN $p[0] AS p, $q.at[0].x AS x", *given, "--json"
-        self.assertEqual(self.done(*read).lines, [{"p": spelled, "x": 12.5}])
-        self.assertEqual(self.values("G", "RETURN keys($`q:point`.at[0])", *given), [["$point"]])
-        raw = "--param", "p=" + json.dumps(TAG)
-        self.assertIn("schema open GRAPH --points", self.done("query", "G", "RETURN $p", *raw).err)
-        self.assertIn("--points", self.refused(4, "query", "G", "CREATE (:P {at: $p})", *raw).err)
-        self.assertEqual(self.done("query", "G", "RETURN $p", "--param", f"p:point={TEXT}").err, "")
-        self.done("schema", "open", "G", "--points")
-        self.assertEqual(self.done(*read).lines, [{"p": TEXT, "x": 12.5}])
-        self.assertIn("nothing to do", self.done("schema", "open", "G", "--points").out)
+        self.assertIn("$point", self.done("load", "G", *words).err)
+        self.assertEqual((self.values(), self.has_points()), ([{"$map": TAG}], False))
+        self.create("points")
+        self.done("schema", "open", "points", "--points")
+        self.assertNotIn("$point", self.done("load", "points", *words).err)
+        self.assertEqual(self.values("points"), [TAG])
+
+    def test_a_tag_in_a_parameter_is_a_point_unless_the_graph_is_closed_or_has_such_maps(self):
+        read = "RETURN valueType($p) AS t", "--params", json.dumps({"p": TAG})
+        self.create()
+        self.assertEqual(self.values("G", *read), ["POINT NOT NULL"])
+        self.store_map()
+        self.assertIn("P.at holds a map", self.refused(4, "query", "G", *read).err)
+        self.write("change.jsonl", json.dumps({"op": "insert", "node": "P", "set": {"id": 2, "at": TAG}}))
+        self.assertIn("P.at holds a map", self.refused(4, "mutate", "G", "change.jsonl").err)
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}, "closed")
+        self.assertEqual(self.values("closed", *read), ["MAP NOT NULL"])
+        self.assertIn("schema open GRAPH --points", self.done("query", "closed", *read).err)
 
     def test_a_returned_map_has_the_checksum_of_earlier_releases(self):
         """A retry compares its rows with the end of the commit id. The value is that of release 0.4.0."""
         self.create()
-        write = "query", "G", "CREATE (:P) RETURN $p", "--param", "p=" + json.dumps(TAG)
+        write = "query", "G", "CREATE (:P) RETURN $p", "--param", "p=" + json.dumps({"$map": TAG})
         for form in "table", "typed":
             result = self.done(*write, "--format", form)
             self.assertRegex(result.out + result.err, "-[0-9a-f]{4}856df93e")
@@ -264,10 +253,15 @@ class Points(ProgramTest):
         self.done("query", graph, "CREATE CONSTRAINT one_at FOR (p:P) REQUIRE p.at IS UNIQUE")
         return self.run_program(writer[0], graph, *writer[1:], "--json")
 
+    def store_two_maps(self):
+        maps = [{"id": 1, "_extra": {"at": TAG}}, {"id": 2, "_extra": {"at": RESPELLED}}]
+        self.load("P=" + self.write("maps.jsonl", "\n".join(map(json.dumps, maps))))
+        self.done("query", "G", "CREATE CONSTRAINT one_at FOR (p:P) REQUIRE p.at IS UNIQUE")
+
     def test_a_constraint_compares_maps_by_their_text(self):
         """As in release 0.4.0, whose graphs can have both."""
         self.create()
-        self.assertEqual(self.store_two_spellings("G", "mutate", "change.jsonl").code, 0)
+        self.store_two_maps()
         self.clean("G")
         for number, spelled in enumerate((TAG, RESPELLED), 1):
             self.assertEqual(self.done("get", "G", ":P", json.dumps({"at": spelled}), "--json").document["id"], number)
@@ -289,7 +283,7 @@ class Points(ProgramTest):
 
     def test_two_unique_maps_cannot_become_one_point(self):
         self.create()
-        self.store_two_spellings("G", "mutate", "change.jsonl")
+        self.store_two_maps()
         refusal = self.run_program("schema", "open", "G", "--points", "--json")
         self.assertEqual((refusal.error["code"], self.has_points()), ("CONSTRAINT_UNIQUE", False))
         self.done("query", "G", "MATCH (p:P {id: 1}) DELETE p")
@@ -299,7 +293,7 @@ class Points(ProgramTest):
 
     def test_restoring_two_unique_maps_as_one_point_is_refused(self):
         self.create()
-        self.store_two_spellings("G", "mutate", "change.jsonl")
+        self.store_two_maps()
         self.done("checkpoint", "create", "G", "both")
         self.done("query", "G", "MATCH (p:P {id: 1}) DELETE p")
         self.done("checkpoint", "create", "G", "one")
@@ -326,18 +320,17 @@ class Points(ProgramTest):
 
     def test_a_condition_compares_maps_by_their_text_and_points_by_their_coordinates(self):
         self.create()
-        self.write("insert.jsonl", json.dumps({"op": "insert", "node": ":P", "set": {"id": 1, "at": TAG}}))
         self.write("assert.jsonl", json.dumps({"op": "assert", "node": ":P", "key": 1, "equals": {"at": RESPELLED}}))
-        self.done("mutate", "G", "insert.jsonl")
+        self.store_map()
         self.assertEqual(self.run_program("mutate", "G", "assert.jsonl", "--json").error["code"], "WRITE_CONFLICT")
         self.done("schema", "open", "G", "--points")
         self.done("mutate", "G", "assert.jsonl")
 
     def test_an_open_handle_finds_a_map_that_has_become_a_point(self):
         self.create()
+        self.load("P=" + self.write("map.jsonl", json.dumps({"id": 1, "_extra": {"at": RESPELLED}})))
         self.done("query", "G", "CREATE CONSTRAINT FOR (p:P) REQUIRE p.at IS UNIQUE")
         with sluice.Graph.open(self.path("G")) as graph:
-            graph.mutate([{"op": "insert", "node": ":P", "set": {"id": 1, "at": RESPELLED}}])
             graph.optimize()
             find = "MATCH (p:P {at: $at}) RETURN p.id"
             self.assertEqual(list(graph.query(find, {"at": datetime.timedelta(1)})), [])
