@@ -26,13 +26,12 @@ void co_load_result_free(co_load_result *result)
     free(result->types);
     free(result->bare);
     free(result->unknown);
-    free(result->rounded);
     free(result->emptied);
     st_evolution_free(&result->steps);
     st_schema_free(result->older);
     st_schema_free(result->newer);
     result->older = result->newer = NULL;
-    result->unknown = result->rounded = result->emptied = NULL;
+    result->unknown = result->emptied = NULL;
     result->types = NULL;
     result->bare = NULL;
     result->type_count = result->bare_count = 0;

@@ -226,7 +226,6 @@ typedef struct co_load_result {
         char text[640]; /* of the first one */
     } * bare;
     char *unknown;   /* the columns that ignore_unknown skipped, one on each line; NULL: none */
-    char *rounded;   /* the lines of wk_rounding_list (worker/ingest/rounding.h); NULL: none */
     bool is_planned; /* from co_load_describe, so it has no counts */
     bool declined;   /* by the binder; nothing was loaded */
     bool compared;   /* with the stored rows, as in a sync; then even the receipt of a dry run has all counts */

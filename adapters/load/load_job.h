@@ -157,7 +157,7 @@ typedef struct load_answer {
     pf_sha256 request, older;
     uint32_t layout; /* of the leader's last plan */
     uint64_t superseded;
-    char unknown[WK_UNKNOWN_BYTES], rounded[WK_ROUNDED_BYTES];
+    char unknown[WK_UNKNOWN_BYTES];
     char respelled[CO_LOAD_RESPELLED_BYTES];
     co_load_doubt doubt;
 } load_answer;
@@ -222,8 +222,6 @@ bool load_is_named(const load_job *job, const st_type_def *type);  /* by an inpu
 bool load_only_adds(const load_job *job, const st_type_def *type); /* see co_load_input */
 /* May the records of the input differ in the properties that they give? */
 bool load_is_sparse(const load_job *job, uint32_t input);
-/* Appends the ids of the named types' vector columns that nobody has declared, and that have no value (worker/ingest/rounding.h). */
-sluice_status load_find_empty_vectors(const load_spec *spec, st_snapshot *base, pf_buffer *ids, sluice_error *err);
 /* Opens the payload of this schema: an earlier leader's, or a new one. */
 sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err);
 

@@ -6,7 +6,6 @@
 #include "adapters/load/load_carried.h"
 #include "adapters/load/load_mode.h"
 #include "store/graph/transaction.h"
-#include "store/labels/first_value.h"
 #include "store/read/table_compression.h"
 #include "store/schema/grow.h"
 #include "store/schema/open_hint.h"
@@ -146,13 +145,9 @@ static sluice_status read_schema(load_job *job, const co_result *bytes, sluice_e
 
 static sluice_status map_inputs(load_job *job, co_result *bytes, sluice_error *err)
 {
-    const co_result settings = co_take(bytes), ids = co_take(bytes);
-    const size_t id_count = ids.length / sizeof(uint64_t);
-    uint64_t *empty_vectors;
+    const co_result settings = co_take(bytes);
 
     PF_ALWAYS(settings.length == job->spec->input_count);
-    PF_TRY(PF_ARENA_NEW(&job->payload.arena, empty_vectors, id_count + 1, err));
-    memcpy(empty_vectors, ids.data, id_count * sizeof *empty_vectors);
     PF_TRY(load_places_get(job, err));
     PF_TRY(read_schema(job, bytes, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
@@ -162,9 +157,7 @@ static sluice_status map_inputs(load_job *job, co_result *bytes, sluice_error *e
                                              .type = st_schema_find(job->payload.schema, name),
                                              .ignore_unknown = job->spec->options->ignore_unknown,
                                              .needs_key = job->spec->mode->needs_key,
-                                             .partial = job->spec->mode->partial,
-                                             .empty_vectors = empty_vectors,
-                                             .empty_vector_count = id_count};
+                                             .partial = job->spec->mode->partial};
         if (!job->files[i].columns.type)
             return pf_fail_private(err, SLUICE_USAGE, "an input names an unknown type", "there is no type \"%s\"",
                                    name);
@@ -267,43 +260,6 @@ done:
     return status;
 }
 
-static sluice_status find_empty_vectors(st_snapshot *base, const st_type_def *type, pf_buffer *ids, sluice_error *err)
-{
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        const st_property *property = &type->properties[i];
-        bool is_empty = false;
-        if (st_vector_length(property->type) > 0)
-            PF_TRY(st_column_is_empty_vector(base, type->table, property->name, &is_empty, err));
-        if (is_empty)
-            PF_TRY(pf_buffer_append(ids, &property->id, sizeof property->id, err));
-    }
-    return SLUICE_OK;
-}
-
-sluice_status load_find_empty_vectors(const load_spec *spec, st_snapshot *base, pf_buffer *ids, sluice_error *err)
-{
-    const st_type_def *previous = NULL;
-
-    for (uint32_t i = 0; i < spec->input_count && spec->options->mode != CO_LOAD_DELETE; i++) {
-        const st_type_def *type = st_schema_find(st_snapshot_view(base)->schema, spec->inputs[i].type);
-        if (type && type != previous)
-            PF_TRY(find_empty_vectors(base, type, ids, err));
-        previous = type;
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status put_empty_vectors(const load_job *job, st_snapshot *base, pf_buffer *bytes, sluice_error *err)
-{
-    pf_buffer ids = {0};
-    sluice_status status = load_find_empty_vectors(job->spec, base, &ids, err);
-
-    if (status == SLUICE_OK)
-        status = co_put(bytes, ids.data, ids.length, err);
-    pf_buffer_free(&ids);
-    return status;
-}
-
 sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err)
 {
     const st_view *base = st_snapshot_view(snapshot);
@@ -315,7 +271,6 @@ sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_er
     if (job->given)
         PF_GOTO(status, done, co_put(&bytes, &layout, sizeof layout, err));
     PF_GOTO(status, done, put_compressions(job, snapshot, &bytes, err));
-    PF_GOTO(status, done, put_empty_vectors(job, snapshot, &bytes, err));
     PF_GOTO(status, done,
             job->spec->options->evolved
                 ? put_evolved(job, base, &bytes, err)

@@ -22,8 +22,6 @@ void load_answer_plan(const load_job *job, load_answer *answer)
     memcpy(answer->respelled, job->respelled, sizeof answer->respelled);
     for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
         wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
-    for (uint32_t i = 0; i < job->catalogue.count; i++)
-        wk_lines_add(answer->rounded, sizeof answer->rounded, job->catalogue.items[i].rounded);
 }
 
 sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, const load_answer *answer,
@@ -34,8 +32,6 @@ sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, con
     memcpy(result->respelled, answer->respelled, sizeof result->respelled);
     result->doubt = answer->doubt;
     if (answer->unknown[0] && !(result->unknown = strdup(answer->unknown)))
-        return pf_fail_memory(err);
-    if (answer->rounded[0] && !(result->rounded = strdup(answer->rounded)))
         return pf_fail_memory(err);
     if (options->mode == CO_LOAD_SYNC && !options->overwrites)
         PF_TRY(load_sync_read_emptied(spool, &answer->outcome, &result->emptied, err));

@@ -66,28 +66,14 @@ static sluice_status write_rejects(load_job *job, sluice_error *err)
     return status;
 }
 
-/* Only staging reports the numbers that it rounds. */
-static sluice_status may_round(const load_job *job, st_snapshot *base, bool *ret_may, sluice_error *err)
-{
-    pf_buffer ids = {0};
-    const sluice_status status = load_find_empty_vectors(job->spec, base, &ids, err);
-
-    *ret_may = ids.length > 0;
-    pf_buffer_free(&ids);
-    return status;
-}
-
 sluice_status load_wide_open(load_job *job, st_snapshot *base, sluice_error *err)
 {
     const co_load_options *options = job->spec->options;
     const st_schema *schema = load_schema(job->spec, base);
     const wk_executor *executor = job->runner.executor;
-    bool needs_staging = !takes_records(options, schema);
 
     PF_ASSERT(job->layout && !job->wide);
-    if (!needs_staging)
-        PF_TRY(may_round(job, base, &needs_staging, err));
-    if (needs_staging)
+    if (!takes_records(options, schema))
         return SLUICE_OK;
     PF_TRY(PF_NEW(job->wide, 1, err));
     load_wide *wide = job->wide;

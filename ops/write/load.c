@@ -109,25 +109,6 @@ static void warn_of_emptied(op_call *call, const char *line, bool is_committed)
     op_warn_with(call, OP_WARN_VALUES_REMOVED, "emptied", name, text);
 }
 
-/* `line` is one of co_load_result.rounded. The last may stand for further ones. */
-static void warn_of_rounded(op_call *call, const char *line, bool is_committed)
-{
-    const int type = (int)strcspn(line, "\t\n");
-
-    if (line[type] != '\t') {
-        op_warn(call, OP_WARN_VALUE_ROUNDED,
-                "warning: the load rounds the first vectors of further properties to float32");
-        return;
-    }
-    const char *name = line + type + 1;
-    const int length = (int)strcspn(name, "\n");
-    op_warn(call, OP_WARN_VALUE_ROUNDED,
-            "warning: the load %s the first vectors of %.*s.%.*s to float32, a type that nobody has declared; to keep "
-            "all digits, %sload after this statement: CALL sluice.moveValues('%.*s', '%.*s', 'list<float64>')",
-            is_committed ? "rounded" : "would round", type, line, length, name,
-            is_committed ? "undo it, and repeat the " : "", type, line, length, name);
-}
-
 static void warn_of_rows(op_call *call, const co_load_doubt *doubt)
 {
     if (doubt->kind == CO_LOAD_REPEATED)
@@ -158,8 +139,6 @@ static void warn(op_call *call, const co_load_result *result)
                     line);
         else
             op_warn(call, OP_WARN_COLUMN_IGNORED, "--ignore-unknown skipped further columns");
-    for (const char *line = result->rounded; line && *line; line = strchr(line, '\n') + 1)
-        warn_of_rounded(call, line, result->receipt.committed);
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
         warn_of_emptied(call, line, result->receipt.committed);
     warn_of_rows(call, &result->doubt);

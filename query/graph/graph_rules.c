@@ -228,12 +228,11 @@ static qy_name name_of(const char *text)
 
 static sluice_status want_columns(qy_graph *graph, const st_rule *rule, uint64_t id, sluice_error *err)
 {
-    const st_type type = rule->dimensions ? ST_VECTOR_OF(rule->dimensions) : ST_STRING;
+    const st_type type = rule->kind == ST_RULE_VECTOR ? ST_LIST_OF(ST_FLOAT64) : ST_STRING;
     qy_table *table = NULL;
     PF_TRY(qy_table_for(graph, id, &table, err));
     for (uint32_t i = 0; i < rule->count; i++)
-        PF_TRY(qy_want_column(graph, table, (qy_name[]){name_of(rule->properties[i])},
-                              rule->kind == ST_RULE_VECTOR && !rule->dimensions ? ST_LIST_OF(ST_FLOAT64) : type, err));
+        PF_TRY(qy_want_column(graph, table, (qy_name[]){name_of(rule->properties[i])}, type, err));
     return SLUICE_OK;
 }
 

@@ -94,17 +94,3 @@ sluice_status st_column_is_empty(st_snapshot *snapshot, uint64_t table, uint32_t
         PF_TRY(check_fragment_empty(reader, i, property + (reader->type->edge ? 2 : 0), ret_is, err));
     return SLUICE_OK;
 }
-
-sluice_status st_column_is_empty_vector(st_snapshot *snapshot, uint64_t table, const char *name, bool *ret_is,
-                                        sluice_error *err)
-{
-    const st_schema *schema = st_snapshot_view(snapshot)->schema;
-    const st_type_def *type = schema->open ? st_schema_find_table(schema, table) : NULL;
-    const int at = type ? st_type_find_property(type, name) : -1;
-
-    *ret_is = false;
-    if (at < 0 || st_vector_length(type->properties[at].type) == 0 || !st_property_is_inferred(&type->properties[at]) ||
-        !st_property_may_retype(schema, type, (uint32_t)at, ST_LIST_OF(ST_FLOAT64)))
-        return SLUICE_OK;
-    return st_column_is_empty(snapshot, table, (uint32_t)at, ret_is, err);
-}

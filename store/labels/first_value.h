@@ -21,8 +21,5 @@ sluice_status st_column_is_provisional(st_snapshot *snapshot, uint64_t table, co
 /* Is the column of this property null in all rows? Unlike the functions above, it ignores spilled values. */
 sluice_status st_column_is_empty(st_snapshot *snapshot, uint64_t table, uint32_t property, bool *ret_is,
                                  sluice_error *err);
-/* Is it such a column of an open graph, and a vector that nobody has declared or fixed? An index adds those. */
-sluice_status st_column_is_empty_vector(st_snapshot *snapshot, uint64_t table, const char *name, bool *ret_is,
-                                        sluice_error *err);
 
 #endif

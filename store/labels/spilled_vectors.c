@@ -82,28 +82,6 @@ bool st_number_needs_float64(double number)
     return isfinite(number) && !is_float32 && !reads_back_from_float32(number);
 }
 
-bool st_vector_needs_float64(const st_node *list)
-{
-    for (const st_node *item = list->first; item; item = item->next) {
-        double number = 0;
-        if (read_number(item, &number) && st_number_needs_float64(number))
-            return true;
-    }
-    return false;
-}
-
-bool st_items_need_float64(st_datum list)
-{
-    for (st_datum item; st_items_next(ST_EXACT_VECTORS, &list, &item);) {
-        double number = 0;
-        if (item.bytes)
-            memcpy(&number, item.bytes, sizeof number);
-        if (st_number_needs_float64(number))
-            return true;
-    }
-    return false;
-}
-
 /* ---- the survey ---- */
 
 typedef struct surveyor {

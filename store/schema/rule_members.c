@@ -144,7 +144,6 @@ sluice_status st_rules_derive(st_schema *schema, st_type_def *type, sluice_error
 
 static sluice_status inherit_index(st_schema *schema, st_type_def *type, const st_rule *rule, sluice_error *err)
 {
-    const st_type provisional = rule->dimensions ? ST_VECTOR_OF(rule->dimensions) : ST_STRING;
     for (uint32_t i = 0; i < rule->count; i++) {
         const int column = st_type_find_property(type, rule->properties[i]);
         if (column >= 0 && !st_index_accepts(st_rule_index_kind(rule->kind), type->properties[column].type))
@@ -152,8 +151,12 @@ static sluice_status inherit_index(st_schema *schema, st_type_def *type, const s
         if (column >= 0 || !st_type_takes_column(schema, type, rule->properties[i]))
             continue;
         uint32_t added = 0;
+        const bool is_fixed = !st_type_spills(type) && st_rule_has_fixed_vector(schema, rule);
+        st_type provisional = rule->dimensions ? ST_LIST_OF(ST_FLOAT64) : ST_STRING;
+        if (is_fixed)
+            provisional = ST_VECTOR_OF(rule->dimensions);
         PF_TRY(st_schema_add_property(schema, type->table, rule->properties[i], provisional, &added, err));
-        if (!st_type_spills(type) && st_rule_has_fixed_vector(schema, rule))
+        if (is_fixed)
             st_property_fix_vector(&type->properties[added]);
     }
     PF_TRY(st_rule_declare_index(rule, type, err));

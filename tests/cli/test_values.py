@@ -22,7 +22,6 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
     (",", ["1.251", "980"], [1.251, 980.0]),
     (",", ['"1,234"', "12"], [1234, 12]),
     (",", ['"1,2"', '"3,4"'], ["1,2", "3,4"]),
-    (",", ['"101,102"', "103", '"104,105,106"'], ["101,102", "103", "104,105,106"]),
     (",", ['"101,102"', '"99,000"'], [101102, 99000]),
     (",", ["31/01/2026", "01/02/2026"], [LAST, FIRST]),
     (",", ["31/01/2026", "2026-02-01"], [LAST, FIRST]),
@@ -115,9 +114,9 @@ class Values(ProgramTest):  # type: ignore[misc]
     def test_a_remembered_decimal_comma_does_not_apply_between_commas(self) -> None:
         self.save(["10,5"], ";")
         self.done("import", "G", "P.csv")
-        self.save(["1.250"])
+        self.save(["1.251"])
         self.done("import", "G", "P.csv", "--mode", "sync")
-        self.assertEqual(self.values(), [1.25])
+        self.assertEqual(self.values(), [1.251])
 
     def test_the_rows_after_the_sample_decide_too(self) -> None:
         self.save(["01/01/2026"] * 10_000 + ["01/31/2026"])
@@ -152,14 +151,16 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.save(["1.1", "1.10"])
         self.done("load", "D", "P=P.csv")
         load = ["load", "G", "P=P.csv", "--mode", "sync"]
-        self.assertIn("trailing zeros", self.refused(4, *load).err)
+        for flags in [], ["--evolve"]:
+            self.assertIn("trailing zeros", self.refused(4, *load, *flags).err)
         self.assertEqual(self.values(), [1.1])
         for flags in ["--type", "P.v=float64"], ["--allow", "spelling-lost"]:
             self.done(*load, *flags)
             self.assertEqual(self.values(), [1.1, 1.1])
         self.save(["47.30", "1.25"])
-        self.done(*load)
-        self.assertEqual(self.values(), [47.3, 1.25])
+        self.done("import", "prices", "P.csv")
+        self.done("load", "prices", *load[2:])
+        self.assertEqual(self.values("prices"), [47.3, 1.25])
 
     def test_a_leading_zero_is_refused_unless_somebody_has_declared_the_number(self) -> None:
         self.save(["10115"])
@@ -300,7 +301,8 @@ class Values(ProgramTest):  # type: ignore[misc]
         for words in ["import", "G", "P.csv"], ["load", "G", "P=P.csv"]:
             self.assertIn("another format", self.refused(4, *words, *skipping).err)
         self.save(["01/02/2026", "31/01/2026", "01/31/2026", "never"])
-        self.run_program("load", "G", "P=P.csv", *skipping)
+        self.assertIn("--date-format '%d/%m/%Y'", self.refused(4, "load", "G", "P=P.csv", *skipping).err)
+        self.run_program("load", "G", "P=P.csv", *skipping, "--date-format", "%d/%m/%Y")
         self.assertEqual(self.values(), [FIRST, LAST])
 
     def test_a_key_is_neither_shortened_nor_null(self) -> None:
@@ -325,16 +327,90 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.write("P.csv", '"id";"v";"w"\n"1";"10,5";""\n"2";"3";"x"\n')
         self.assertIn("nothing to do", self.done("load", "G", ":P=P.csv", "--mode", "sync").out)
 
-    def test_a_first_word_for_null_among_stored_text_is_questioned(self) -> None:
-        for graph, flags, wanted in ("N", ["--null", "NULL"], None), ("T", ["--type", "P.v=string"], "NULL"):
+    def test_stored_text_without_a_guess_keeps_words_for_null(self) -> None:
+        self.done("init", "G", "--open")
+        self.done("query", "G", "CREATE (:P {id: -1}), (:P {id: 0, v: 'Smith'})")
+        self.save(["NULL"])
+        self.done("load", "G", ":P=P.csv")
+        self.assertEqual(self.values(), [None, "Smith", "NULL"])
+
+    def guess(self, cells: list[str]) -> list[str]:
+        """Graphs with these values, whose types are guessed, but which have no record of an import."""
+        self.save(cells)
+        self.done("import", "forgotten", "P.csv")
+        self.done("imports", "forget", "forgotten", "P")
+        self.done("export", "forgotten", "out", "--format", "csv")
+        self.done("import", "exported", "out")
+        self.done("import", "opened", "P.csv", "--open")
+        self.done("imports", "forget", "opened", "P")
+        self.done("init", "inferred", "--infer", "P=P.csv")
+        self.done("load", "inferred", "P=P.csv")
+        self.write("shown.json", self.done("schema", "show", "inferred").out.replace('"v":', '"w": "bool?", "v":'))
+        self.done("schema", "apply", "inferred", "shown.json")
+        return ["forgotten", "exported", "opened", "inferred"]
+
+    def test_a_guessed_number_refuses_codes_and_versions_without_a_record(self) -> None:
+        graphs = self.guess(["1.1"])
+        refused = {"1,02134": "leading zeros", "001,5": "leading zeros", "1,1.10": "trailing zeros"}
+        refused |= {"12E3,5": "a code", "+1,5": "a code"}
+        for row, cause in refused.items():
+            self.write("later.csv", f"id,v\n{row}\n")
+            for graph in graphs:
+                for command in "import", "load":
+                    with self.subTest(command, graph=graph, row=row):
+                        self.assertIn(cause, self.refused(4, command, graph, "P=later.csv", "--mode", "upsert").err)
+        self.assertEqual([self.values(graph) for graph in graphs], [[1.1]] * len(graphs))
+
+    def test_a_schema_file_that_changes_a_type_declares_it(self) -> None:
+        self.save(["1"])
+        self.done("init", "G", "--infer", "P=P.csv")
+        self.write("s.json", self.done("schema", "show", "G").out.replace('"v": "int64"', '"v": "float64"'))
+        self.done("schema", "apply", "G", "s.json")
+        self.save(["01.10", "2"])
+        self.done("load", "G", "P=P.csv")
+        self.assertEqual(self.values(), [1.1, 2.0])
+
+    def test_guessed_text_reads_words_for_null_without_a_record(self) -> None:
+        self.save(["Smith", "NULL"])
+        for words in self.first_writes():
+            self.done(*words)
+        self.done("imports", "forget", "I1", "P")
+        self.write("later.csv", "id,v\n3,NULL\n")
+        for graph in "I1", "L1":
+            self.done("load", graph, "P=later.csv")
+            self.assertEqual(self.values(graph), ["Smith", None, None])
+
+    def test_a_label_remembers_the_decimals_of_its_first_file(self) -> None:
+        for graph, first, status in ("versions", "1.1", 4), ("prices", "1.25", 0):
             self.done("init", graph, "--open")
-            self.done("query", graph, "CREATE (:P {id: 0, v: 'Smith'})")
-            self.save(["NULL"])
-            self.assertIn("word-as-null", self.refused(4, "load", graph, ":P=P.csv").err)
-            self.done("load", graph, ":P=P.csv", *flags)
-            self.write("P.csv", "id,v\n2,NULL\n")
+            self.save([first])
             self.done("load", graph, ":P=P.csv")
-            self.assertEqual(self.values(graph), ["Smith", wanted, wanted])
+            self.save(["1.10"])
+            self.assertEqual(self.run_program("load", graph, ":P=P.csv").code, status)
+
+    def test_a_load_judges_each_float_however_late(self) -> None:
+        self.save(["1.25"])
+        self.done("import", "G", "P.csv")
+        for cells, cause in (
+            (["1.5"] * 12_000 + ["1.10"], "P.csv:12002: .*trailing zeros"),
+            (["1.10"] * 12_000 + ["1.1"], "P.csv:12002: .*trailing zeros"),
+            (["0.12345678901234567890123"], "rounded"),
+        ):
+            self.save(cells)
+            self.assertRegex(self.refused(4, "load", "G", "P=P.csv", "--mode", "sync").err, cause)
+
+    def test_a_widened_float32_keeps_its_digits(self) -> None:
+        properties = {"id": "int64", "v": "float32"}
+        self.init({"nodes": {"P": {"key": "id", "properties": properties, "checks": {"v": {"max": 7.1}}}}})
+        self.save(["7.1", "2.2"])
+        self.done("load", "G", "P=P.csv")
+        self.done("branch", "create", "G", "narrow")
+        self.done("query", "G", "MATCH (p:P {id: 2}) SET p.v = 2.7 CREATE (:P {id: 3, v: 5.1})", "--branch", "narrow")
+        self.write("wide.csv", "id,v\n4,0.123456789012\n")
+        self.done("load", "G", "P=wide.csv", "--evolve")
+        self.assertEqual(self.values(), [7.1, 2.2, 0.123456789012])
+        self.done("merge", "G", "narrow")
+        self.assertEqual(self.values(), [7.1, 2.7, 5.1, 0.123456789012])
 
     def test_quoted_nulls_that_were_found_are_examined_again(self) -> None:
         self.write("P.csv", '"id","v"\n"1",""\n')

@@ -218,15 +218,13 @@ class MovedVectors(ProgramTest):
             lambda vector: self.embed(vector, single_commit=True),
         ]
         for write in writers:
-            for vector, column in (WIDE, "list<float64>?"), (NARROW, "vector<2>?"):
+            for vector in WIDE, NARROW:
                 self.create(rows=2)
                 self.graph.query(index())
                 self.graph.add_property("Doc", "v_source", "string")
                 write(vector)
                 self.assertEqual(self.values()[-1], vector)
-                self.assertEqual(self.graph.schema()["nodes"]["Doc"]["properties"]["v"], column)
-        self.put(WIDE)  # a column with values keeps its type
-        self.assertEqual(self.values(), [[0.12345679, 1.5], NARROW])
+                self.assertEqual(self.graph.schema()["nodes"]["Doc"]["properties"]["v"], "list<float64>?")
 
     def load(self, vector: list[Any], item: Any = None, **options: Any) -> list[Any]:
         """Into the type, from Arrow if the items have a type, and else from CSV. Returns the warnings."""
@@ -236,18 +234,12 @@ class MovedVectors(ProgramTest):
             rows = self.path(self.write("rows.csv", f'id,v\n7,"{vector}"\n'))
         return list(self.graph.load({"type:Doc": rows}, **options).coded_warnings)
 
-    def test_a_first_load_by_type_warns_if_it_rounds(self) -> None:
+    def test_a_first_load_by_type_rounds_nothing(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_WIDE_TABLES="1"))
         for item, mode in (None, "insert"), (pyarrow.float64(), "insert"), (pyarrow.float64(), "upsert"):
             self.create(rows=1)
             self.graph.query(index())
-            with self.assertRaisesRegex(sluice.SluiceError, "value-rounded.* would round .* Doc.v"):
-                self.load(WIDE, item, mode=mode)
-            (warning,) = self.load(WIDE, item, mode=mode, allow="value-rounded")
-            self.assertEqual((warning.code, self.values()), ("value-rounded", [None, [0.12345679, 1.5]]))
-            self.graph.undo("head")
-            self.graph.query(warning.text[warning.text.index("CALL ") :])
-            self.assertEqual((self.load(WIDE, item, mode=mode, strict=True), self.values()), ([], [None, WIDE]))
+            self.assertEqual((self.load(WIDE, item, mode=mode), self.values()), ([], [None, WIDE]))
 
     def test_the_shortest_text_of_the_greatest_float32_is_not_rounded(self) -> None:
         greatest = [3.4028235e38, -3.4028235e38]  # as doubles, these lie beyond it
@@ -288,19 +280,8 @@ class MovedVectors(ProgramTest):
             evolve(narrow, [0, 1], [NARROW, [0.25, 1.5]], pyarrow.list_(pyarrow.float32(), 2))
             evolve(wide, [0, 2], [NARROW, WIDE], pyarrow.list_(pyarrow.float64()))
             self.graph.merge("b")
-            first = NARROW if wide == "main" else [0.10000000149011612, 1.5]
-            self.assertEqual(self.values(), [first, [0.25, 1.5], WIDE])
+            self.assertEqual(self.values(), [NARROW, [0.25, 1.5], WIDE])
             self.graph.verify()
-
-    def test_the_remedy_for_rounding_quotes_names(self) -> None:
-        name = "it's"
-        self.create(rows=1)
-        self.graph.query(index().replace("d.v", f"d.`{name}`"))
-        rows = {"type:Doc": [{"id": 7, "new": 1, name: WIDE}]}
-        (warning,) = self.graph.load(rows, dry_run=True, allow="value-rounded").coded_warnings
-        self.graph.query(warning.text[warning.text.index("CALL ") :])
-        self.graph.load(rows, strict=True)
-        self.assertEqual(self.column(name=name), [None, WIDE])
 
     def test_embed_refuses_another_length_than_the_index_has(self) -> None:
         self.create(rows=2)

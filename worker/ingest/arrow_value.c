@@ -7,7 +7,6 @@
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
-#include "worker/ingest/rounding.h"
 #include <math.h>
 #include <string.h>
 
@@ -398,21 +397,6 @@ static sluice_status from_list_with_nul(st_type type, const st_arrow_value *valu
     return SLUICE_OK;
 }
 
-/* Floats of at most 32 bits are never rounded, and are the usual input, so they are not read again. */
-static sluice_status watch_rounding(wk_rows *rows, const wk_target *target, const st_arrow_value *value,
-                                    sluice_error *err)
-{
-    st_datum exact;
-
-    if (value->class != ST_CLASS_LIST || !wk_rounding_is_watched(rows, target))
-        return SLUICE_OK;
-    const st_arrow_field *item = value->items->field;
-    if (item->kind == ST_ARROW_FLOATING_POINT && item->unit != ST_ARROW_DOUBLE)
-        return SLUICE_OK;
-    PF_TRY(wk_arrow_datum(ST_LIST_OF(ST_FLOAT64), &target->style, value, &rows->room, &exact, err));
-    return wk_rounding_note(rows, target, exact, err);
-}
-
 sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arrow_value *value, uint64_t *bytes,
                            wk_fault *fault, sluice_error *err)
 {
@@ -440,6 +424,5 @@ sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arro
     }
     if (type == ST_STRING || type == ST_BYTES || type == ST_JSON)
         *bytes += datum.length;
-    PF_TRY(wk_rows_datum(rows, target, &slot, datum, fault, err));
-    return st_vector_length(type) ? watch_rounding(rows, target, value, err) : SLUICE_OK;
+    return wk_rows_datum(rows, target, &slot, datum, fault, err);
 }

@@ -102,6 +102,11 @@ wk_column_type wk_find_column_type(const wk_dialect *dialect, const char *type, 
     return found;
 }
 
+bool wk_states_text(const wk_column_type *given)
+{
+    return strcmp(given->heading, ":string") == 0;
+}
+
 bool wk_stated_type_fits(st_type stated, st_type stored)
 {
     return stated == stored || (st_type_is_number(stated) && st_type_is_number(stored)) ||
@@ -128,6 +133,7 @@ static void apply_item(const wk_dialect *dialect, const st_type_def *type, const
     wk_target styled = {target->kind, target->names, target->column, .name = target->name};
     st_type stated = property->type;
 
+    target->keeps_quotes = styled.keeps_quotes = wk_states_text(&given);
     if (!given.item.text || (target->is_typed && !given.is_stated))
         return;
     (void)wk_heading_type(&kind, &stated);
@@ -263,6 +269,15 @@ sluice_status wk_check_found_format(const wk_target *target, st_type type, wk_na
     else
         pf_hint(err, "state the column's format with --type, as float64 or float64{decimal:comma}");
     return SLUICE_CONSTRAINT_TYPE;
+}
+
+void wk_apply_stated_types(const wk_dialect *dialect, const wk_columns *columns, wk_mapping *mapping, wk_fault *fault)
+{
+    for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
+        const st_property *property = find_property(columns, &mapping->targets[i]);
+        if (property && !wk_find_column_type(dialect, columns->type->name, property->name).is_found)
+            apply_item(dialect, columns->type, property, &mapping->targets[i], fault);
+    }
 }
 
 sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, wk_fault *fault, sluice_error *err)

@@ -32,6 +32,7 @@ const char *wk_drop_item_type(const char *item, const char *type); /* from its d
 wk_column_type wk_find_type_item(const char *items, const char *type, const char *column);
 /* By the order above, but for the column's own heading. */
 wk_column_type wk_find_column_type(const wk_dialect *dialect, const char *type, const char *column);
+bool wk_states_text(const wk_column_type *given); /* without options, so that no text is null */
 /* May a column that is stated to have the first type fill a property of the second? */
 bool wk_stated_type_fits(st_type stated, st_type stored);
 
@@ -39,6 +40,8 @@ bool wk_stated_type_fits(st_type stated, st_type stored);
  * are misread. Skipping it would hide that. */
 sluice_status wk_check_found_format(const wk_target *target, st_type type, wk_name value, sluice_error *err);
 
+/* For the members of JSON, to which no format that was found applies. Sets the fault if an item does not fit its property. */
+void wk_apply_stated_types(const wk_dialect *dialect, const wk_columns *columns, wk_mapping *mapping, wk_fault *fault);
 /* Applies the items to the mapping of a load of CSV. Sets the fault if one does not fit its property, or if the first rows leave
  * open whether a point separates thousands. */
 sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, wk_fault *fault, sluice_error *err);

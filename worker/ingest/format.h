@@ -71,14 +71,12 @@ typedef struct wk_columns { /* of an input, under a schema */
     bool ignore_unknown;
     bool partial; /* columns may be missing: the rows are completed from the base (worker/load/complete.h) */
     bool syncs;
-    bool lists_absent;             /* see wk_rows_absent; partial columns always do */
-    bool needs_key;                /* none is generated */
-    bool names_rows;               /* its rows have load-local names, */
-    bool named[2];                 /* its ends are load-local names, */
-    const char *spaces[3];         /* of the rows, of the ends: put before the names (NULL: nothing) */
-    wk_mapping mapping;            /* where all records have the same columns; else each record has its own */
-    const uint64_t *empty_vectors; /* ids of the properties to watch (rounding.h) */
-    size_t empty_vector_count;
+    bool lists_absent;     /* see wk_rows_absent; partial columns always do */
+    bool needs_key;        /* none is generated */
+    bool names_rows;       /* its rows have load-local names, */
+    bool named[2];         /* its ends are load-local names, */
+    const char *spaces[3]; /* of the rows, of the ends: put before the names (NULL: nothing) */
+    wk_mapping mapping;    /* where all records have the same columns; else each record has its own */
 } wk_columns;
 
 /* For wk_mapping_make. */

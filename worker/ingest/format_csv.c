@@ -195,6 +195,8 @@ static void unquote_nulls(const wk_dialect *dialect, wk_record *record)
 {
     for (wk_field *field = record->fields; field < record->fields + record->kept; field++) {
         const char *text = (const char *)record->text + field->start;
+        if (record->mapping->targets[field - record->fields].keeps_quotes)
+            continue;
         if (field->length == 0 || wk_is_null_word(text, field->length, false) ||
             wk_is_null_token(dialect->null_token, text, field->length))
             field->flags &= ~(unsigned)WK_FIELD_QUOTED;

@@ -6,6 +6,7 @@
  */
 #include "platform/digest.h"
 #include "store/format/tokens.h"
+#include "worker/ingest/column_types.h"
 #include "worker/ingest/jsonl.h"
 #include "worker/ingest/quick.h"
 #include "worker/ingest/rows_build.h"
@@ -27,6 +28,7 @@ typedef struct name_shape {
 
 typedef struct jsonl_reader {
     const wk_columns *columns;
+    const wk_dialect *dialect;
     const wk_partition *partitions;
     wk_csv *lines;
     wk_json_line line;
@@ -121,6 +123,8 @@ static sluice_status resolve(const jsonl_reader *r, uint32_t count, name_shape *
                                  &s->mapping, &s->fault, err);
     if (status == SLUICE_OK && !s->fault.present)
         wk_mapping_check_spaces(columns->schema, columns->type, &s->mapping, NULL, 0, &s->fault);
+    if (status == SLUICE_OK && !s->fault.present)
+        wk_apply_stated_types(r->dialect, columns, &s->mapping, &s->fault);
     /* What is missing in one record is a value, not a column of the file. */
     if (s->fault.present && s->fault.column == count)
         s->fault.code = SLUICE_CONSTRAINT_NULL;
@@ -174,6 +178,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     if (r == NULL)
         return pf_fail_memory(err);
     r->columns = view->columns;
+    r->dialect = view->input->dialect;
     r->line.allow_nul = view->input->dialect->allow_nul;
     r->partitions = view->input->remap.partitions;
     sluice_status status = wk_text_open(view, 1, &r->lines, err);
@@ -238,8 +243,10 @@ static const char *text_of(const wk_input *input, wk_record *record, uint32_t i,
 /* ---- values ---- */
 
 /* What a value of this kind is called, where a column of the type does not take it; NULL: it may. */
-static const char *misfit(unsigned flags, st_type type)
+static const char *misfit(const wk_target *target, unsigned flags, st_type type)
 {
+    if (target->is_typed && type == ST_STRING && flags & (WK_FIELD_NUMBER | WK_FIELD_WORD))
+        return NULL; /* it is stated to be text */
     if ((flags & WK_FIELD_NUMBER) && !st_type_accepts(type, ST_NODE_NUMBER))
         return "a number";
     if ((flags & WK_FIELD_WORD) && !st_type_accepts(type, ST_NODE_BOOL))
@@ -267,7 +274,7 @@ static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record
     wk_target plain = *target;
     if (flags & WK_FIELD_LIST)
         plain.style.separator = 0;
-    const char *kind = misfit(flags, target->spelling.epoch ? ST_INT64 : spec->type),
+    const char *kind = misfit(target, flags, target->spelling.epoch ? ST_INT64 : spec->type),
                *text = text_of(rows->input, record, i, &length);
     if (kind == NULL)
         return wk_rows_text(rows, &plain, text, length, fault, err);

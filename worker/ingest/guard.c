@@ -14,6 +14,8 @@ static bool has_leading_zero(const char *text, size_t length)
     if (length < 2 || (text[0] > '0' && text[0] <= '9'))
         return false;
     const wk_name bare = wk_strip_padding((wk_name){text, length});
+    if (bare.length >= 6 && memcmp(bare.text, "\xEF\xBC\x90\xEF\xBC", 5) == 0) /* in full-width digits */
+        return (unsigned char)bare.text[5] >= 0x90;
     const size_t sign = bare.length > 0 && (bare.text[0] == '-' || bare.text[0] == '+');
     return bare.length >= sign + 2 && bare.text[sign] == '0' && bare.text[sign + 1] >= '0' &&
            bare.text[sign + 1] <= '9';

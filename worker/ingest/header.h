@@ -42,6 +42,7 @@ typedef struct wk_target {
     bool empty_is_null;
     bool is_typed;     /* its heading or --type states a type */
     bool null_words;   /* as in wk_dialect */
+    bool keeps_quotes; /* --type states plain text, to which wk_dialect.quoted_nulls does not apply */
     bool is_respelled; /* its name matches only by wk_is_loosely */
     bool unknown;      /* ignored because of WK_MAP_UNKNOWN */
     char *name;        /* as the header has it, for messages (owned) */

@@ -485,6 +485,8 @@ void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
             continue;
         const wk_checks checks = inferred[target->column];
         const st_type type = rows->specs[target->column].type;
+        if (checks == WK_NO_CODES && record->fields && !st_type_has_items(type))
+            continue; /* its guard has judged it */
         const st_type item = st_type_has_items(type) ? st_type_item(type) : type;
         const bool may_round = checks & WK_NO_ROUNDING || (checks & WK_NO_CODES && (item != type || !record->fields));
         if ((item == ST_FLOAT64 || item == ST_FLOAT32) && may_round && target->column >= rows->ends)
@@ -493,8 +495,6 @@ void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
             continue;
         const wk_field *field = &record->fields[i];
         const char *text = (const char *)record->text + field->start;
-        if (checks & WK_NO_CODES && wk_may_be_code(text, field->length))
-            wk_rows_guard(rows, target, &(wk_guard){.refuses_codes = true}, (wk_name){text, field->length}, fault);
         if (fault->present)
             return;
         if ((checks & WK_INFERRED && !is_like_sample(rows, target, checks, field, text)) ||

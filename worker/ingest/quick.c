@@ -5,6 +5,7 @@
 #include "store/read/snapshot.h"
 #include "store/schema/guess.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/natural.h"
 #include <float.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +44,8 @@ static wk_guard make_guard(const wk_rows *rows, const wk_target *target, st_type
     if (!property || !st_type_is_number(type))
         return (wk_guard){0};
     const bool is_guessed = property->guess || remap->codes == WK_CODES_NEED_TYPE;
-    return (wk_guard){.refuses_codes = is_guessed || remap->codes == WK_CODES_REFUSED,
+    const bool is_checked = remap->inferred && remap->inferred[target->column] & WK_NO_CODES;
+    return (wk_guard){.refuses_codes = is_guessed || is_checked || remap->codes == WK_CODES_REFUSED,
                       .watches_floats =
                           is_guessed && type == ST_FLOAT64 && remap->guards_floats && rows->input->format->has_header,
                       .is_key = wk_rows_is_key(rows, target->column),

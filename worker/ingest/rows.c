@@ -15,7 +15,6 @@
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
 #include "worker/ingest/quick.h"
-#include "worker/ingest/rounding.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -204,7 +203,6 @@ void wk_rows_free(wk_rows *rows)
     for (unsigned i = 0; i < 3; i++)
         st_column_builder_free(rows->names[i]);
     free(rows->quick);
-    free(rows->has_rounded);
     pf_buffer_free(&rows->room.buffer);
     pf_buffer_free(&rows->absent);
     free(rows);
@@ -375,17 +373,6 @@ static void hint_at_text(const wk_rows *rows, const wk_target *target, st_type t
         wk_hint(fault, "%s; %s", own, flag);
 }
 
-static sluice_status watch_rounding(wk_rows *rows, const wk_target *target, const char *text, size_t length,
-                                    sluice_error *err)
-{
-    st_datum exact;
-
-    if (!wk_rounding_is_watched(rows, target))
-        return SLUICE_OK;
-    PF_TRY(parse_spelled(rows, target, ST_LIST_OF(ST_FLOAT64), text, length, &exact, err));
-    return wk_rounding_note(rows, target, exact, err);
-}
-
 void wk_rows_guard(const wk_rows *rows, const wk_target *target, wk_guard *guard, wk_name value, wk_fault *fault)
 {
     const wk_dialect *dialect = rows->input->dialect;
@@ -439,8 +426,7 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
         if (parse_list_with_nul(rows, text, length, &value, &error) == SLUICE_OK)
             return wk_rows_datum(rows, target, &slot, value, fault, err);
     } else if (parse_spelled(rows, target, slot.spec->type, text, length, &value, &error) == SLUICE_OK) {
-        PF_TRY(wk_rows_datum(rows, target, &slot, value, fault, err));
-        return st_vector_length(slot.spec->type) ? watch_rounding(rows, target, text, length, err) : SLUICE_OK;
+        return wk_rows_datum(rows, target, &slot, value, fault, err);
     }
     if (rows->input->remap.guards_formats)
         PF_TRY(wk_check_found_format(target, slot.spec->type, (wk_name){text, length}, err));

@@ -38,7 +38,6 @@ struct wk_rows {
     wk_quick *quick;             /* per column, then per member of from and to */
     uint8_t null_lengths[256];   /* by first byte: a bit for the length of each word for null, modulo 8 */
     pf_buffer absent;            /* of partial columns: per row, bits of the columns that no value came for */
-    bool *has_rounded;           /* per column (rounding.h); NULL: none has */
 };
 
 /* Where the values of a target go: for formats whose values have types. Each value is checked behind its append. */

@@ -204,13 +204,31 @@ static size_t translate(const wk_spelling *spelling, st_type type, char *text, s
     return wk_spelling_applies(spelling, type) ? by_marks(text, spelling->decimal_comma) : 0;
 }
 
+static bool is_spelled_type(st_type type)
+{
+    return st_type_is_number(type) || type == ST_BOOL || type == ST_DATE || type == ST_TIMESTAMP;
+}
+
 static wk_name drop_padding(st_type type, const char *text, size_t length)
 {
-    const bool is_text = !st_type_is_number(type) && type != ST_BOOL && type != ST_DATE && type != ST_TIMESTAMP;
-
-    if (is_text || !wk_is_padded(text, length))
+    if (!is_spelled_type(type) || !wk_is_padded(text, length))
         return (wk_name){text, length};
     return wk_strip_padding((wk_name){text, length});
+}
+
+/* Copies the text, with the full-width digits, signs and marks of East Asian input methods as their ASCII forms. */
+static size_t copy_narrow(wk_name text, char *out)
+{
+    const unsigned char *at = (const unsigned char *)text.text, *end = at + text.length;
+    size_t length = 0;
+
+    while (at < end) {
+        const bool is_wide = end - at >= 3 && at[0] == 0xEF && at[1] == 0xBC && at[2] >= 0x8B && at[2] <= 0x9A;
+        out[length++] = (char)(is_wide ? at[2] - 0x8B + '+' : at[0]);
+        at += is_wide ? 3 : 1;
+    }
+    out[length] = '\0';
+    return length;
 }
 
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX])
@@ -219,13 +237,11 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
 
     if (bare.length == 0 || bare.length >= WK_SPELLED_MAX || memchr(bare.text, 0, bare.length))
         return 0;
-    memcpy(out, bare.text, bare.length);
-    out[bare.length] = '\0';
-    const size_t size = translate(spelling, type, out, bare.length);
-    if (size > 0 || bare.length == length || (has_fraction(type) && wk_spelling_applies(spelling, type)))
+    const size_t narrow = copy_narrow(bare, out), size = translate(spelling, type, out, narrow);
+    if (size > 0 || narrow == length || !is_spelled_type(type) ||
+        (has_fraction(type) && wk_spelling_applies(spelling, type)))
         return size;
-    memcpy(out, bare.text, bare.length);
-    return bare.length;
+    return copy_narrow(bare, out);
 }
 
 /* A declared spelling goes first. Beside it, a number has no other form, and a date still has its standard one. */

@@ -19,7 +19,8 @@ typedef struct wk_spelling { /* what the user declared, or inference has found; 
 
 /* Does it replace the type's text form? */
 bool wk_spelling_applies(const wk_spelling *spelling, st_type type);
-/* Returns the length of the translation; 0 if there is none. It drops the padding around a number, a time or a bool. */
+/* Returns the length of the translation; 0 if there is none. It drops the padding around a number, a time or a bool, and
+ * narrows their full-width digits. */
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX]);
 /* Reads a value of a load or a mutation, as st_datum_parse does, but also in the spellings. `untyped`: the text is a cell of a format
  * such as CSV, which has no numbers and bools of its own. */

@@ -52,7 +52,6 @@ static const st_field staged_fields[] = {
     ST_FIELD_BOOL(wk_staged, updates, "updates"),
     ST_FIELD_TEXT(wk_staged, order, "order"),
     ST_FIELD_TEXT(wk_staged, unknown, "unknown", .presence = ST_OPTIONAL),
-    ST_FIELD_TEXT(wk_staged, rounded, "rounded", .presence = ST_OPTIONAL),
     ST_FIELD_BOOL(wk_staged, has_odd_keys, "odd_keys", .presence = ST_OPTIONAL),
     ST_FIELD_OBJECT(wk_staged, least, fault_fields, "least", .presence = ST_NULLABLE,
                     ST_FLAG(wk_staged, least.present)),
@@ -129,8 +128,9 @@ done:
     return status;
 }
 
-void wk_lines_add(char *list, size_t size, const char *lines)
+void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines)
 {
+    const size_t size = WK_UNKNOWN_BYTES;
     static const char more[] = "...\n";
 
     for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {

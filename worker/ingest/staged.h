@@ -11,7 +11,6 @@
 #include "worker/sink/spool.h"
 
 #define WK_UNKNOWN_BYTES 1024u
-#define WK_ROUNDED_BYTES 384u
 
 typedef struct wk_staged {
     uint64_t table;
@@ -29,7 +28,6 @@ typedef struct wk_staged {
     bool lines_listed;        /* some record does not begin on the line that its number says: the lines are in a file */
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
     char unknown[WK_UNKNOWN_BYTES]; /* the columns that --ignore-unknown skipped (wk_unknown_add) */
-    char rounded[WK_ROUNDED_BYTES]; /* the columns of wk_rounding_list */
     bool has_odd_keys;              /* worker/load/key_forms.h */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
@@ -43,11 +41,7 @@ sluice_status wk_staged_encode(const wk_staged *staged, pf_buffer *buffer, sluic
 sluice_status wk_staged_decode(const void *bytes, size_t length, wk_staged *ret_staged, sluice_error *err);
 
 /* Adds those of `lines` that `list` lacks; each line ends with a line feed. A full list ends with the line "...". */
-void wk_lines_add(char *list, size_t size, const char *lines);
-static inline void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines)
-{
-    wk_lines_add(list, WK_UNKNOWN_BYTES, lines);
-}
+void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines);
 
 /* The record in which row `position` of the fragment began, where they stand as they came (else: wk_catalogue_origin).
  */

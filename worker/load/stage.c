@@ -4,7 +4,6 @@
 #include "platform/check.h"
 #include "store/schema/rules.h"
 #include "worker/ingest/hints.h"
-#include "worker/ingest/rounding.h"
 #include "worker/ingest/text.h"
 #include "worker/load/key_forms.h"
 #include <stdio.h>
@@ -351,7 +350,6 @@ sluice_status wk_stage_chunk(const wk_stage *stage, wk_staged *ret_staged, sluic
     PF_GOTO(status, done, make_staging(&s, err));
     PF_GOTO(status, done, take_inputs(&s, err));
     PF_GOTO(status, done, flush_batch(&s, err));
-    PF_GOTO(status, done, wk_rounding_list(s.rows, ret_staged->rounded, err));
     if (s.absent_open) {
         s.absent_open = false;
         PF_GOTO(status, done, wk_spool_end(&s.absent, NULL, err));

@@ -24,7 +24,6 @@
 typedef struct target { /* a field in a segment */
     bool is_open;
     bool is_provisional; /* its column is */
-    bool is_watched;     /* the loader checks whether its column rounds values, and so needs their text */
     bool has_no_room;    /* the type has no column for it, and takes none */
     int at;              /* that column among the type's properties, or -1 */
     uint32_t wish;       /* its position plus 1; 0: there is none */
@@ -358,7 +357,6 @@ static sluice_status open_target(bind_state *binder, const bind_field *field, ta
     place->has_no_room = type && place->at < 0 && !st_type_takes_column(binder->verdicts->schema, type, field->name);
     if (!type || place->at < 0)
         return SLUICE_OK;
-    PF_TRY(st_column_is_empty_vector(binder->snapshot, type->table, field->name, &place->is_watched, err));
     return bind_is_provisional(binder, binder->input, type, place->at, &place->is_provisional, err);
 }
 
@@ -388,8 +386,7 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
         PF_TRY(open_target(binder, field, place, err));
     const bool has_column = place->at >= 0 && !place->is_provisional && !(value->tagged && value->type == ST_JSON);
     const st_type of = has_column ? type->properties[place->at].type : WK_UNTYPED;
-    const bool needs_text = place->is_watched && cell->length > 0;
-    if (of == value->type && is_final(binder, value) && !needs_text)
+    if (of == value->type && is_final(binder, value))
         return put_value(&own->pending, of, value->datum, err);
     PF_TRY(bind_print_floats(input, column, err));
     if (of == value->type)

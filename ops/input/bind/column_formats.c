@@ -150,7 +150,7 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
         given.is_found ? imp_recall_spelling(binder->job, &given) : find_spelling(binder, &field->values);
     if (given.is_found && found.spelling.date_format)
         PF_TRY(imp_check_recalled_spelling(binder->job, input->table, field->name, &field->values, &found, err));
-    if (found.is_doubtful) {
+    if (found.is_doubtful || (found.may_be_lists && stored == WK_UNTYPED)) {
         const char *hint,
             *text = imp_ask_of_spelling(binder->job, input->name, field->name, &field->values, &found, &hint);
         return imp_fail(input->table, field->values.untyped.line, SLUICE_INPUT_SYNTAX, hint, err, "%s", text);
@@ -280,6 +280,8 @@ void bind_doubt_values(const bind_state *binder)
     for (const bind_field *field = input->fields.items; field < end; field++) {
         if (field->role != BIND_PROPERTY || !field->loose || (field->parts.typed && !field->is_respelled))
             continue;
+        if (!field->has_stored_values)
+            warn(binder, imp_doubt_serials(binder->job, input->table, input->name, field->name, &field->values));
         /* A scan writes the integers among floats as floats, and such cells keep the stored values. */
         const bool may_be_scanned =
             field->scanned && field->scanned->type != ST_INT64 && !field->uniform && !field->is_key;

@@ -8,6 +8,7 @@
 #include "store/labels/source.h"
 #include "store/schema/extra.h"
 #include "worker/ingest/arrow_floats.h"
+#include "worker/ingest/column_types.h"
 #include "worker/ingest/echo.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
@@ -420,6 +421,15 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
     return imp_scan_deliver(r->scan, &r->fault, err);
 }
 
+static bool is_stated_text(const imp_table *table, uint32_t column)
+{
+    if (!table->dialect.quoted_nulls)
+        return false;
+    const char *type = table->given.type[0] ? table->given.type : table->stem;
+    const wk_column_type given = wk_find_column_type(&table->dialect, type, table->columns[column].name);
+    return wk_states_text(&given);
+}
+
 sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
 {
     imp_table *table = scan->table;
@@ -437,6 +447,7 @@ sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
         for (uint32_t i = 0; i < table->count; i++)
             columns.mapping.targets[i] =
                 (wk_target){table->columns[i].stored == WK_UNREADABLE ? WK_TARGET_IGNORE : WK_TARGET_COLUMN,
+                            .keeps_quotes = is_stated_text(table, i),
                             .name = (char *)(uintptr_t)table->columns[i].name}; /* borrowed */
         status = imp_each_record(scan, &columns, read_cells, &(cell_reader){.scan = scan}, err);
         free(columns.mapping.targets);

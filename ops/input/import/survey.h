@@ -33,6 +33,14 @@ typedef enum imp_marks {
     IMP_MARKS
 } imp_marks; /* other ways to write numbers */
 
+typedef enum imp_sign {                       /* what some value of a column is */
+                        IMP_SIGN_COMMAS = 1,  /* digits with commas, which may be a list */
+                        IMP_SIGN_AMOUNT = 2,  /* such as 1,050 or 1,200.5, which is no list of integers */
+                        IMP_SIGN_SERIAL = 4,  /* such as 45322, a spreadsheet's number for a day */
+                        IMP_SIGN_TIME = 8,    /* a date or a timestamp */
+                        IMP_SIGN_NO_TIME = 16 /* neither of these two */
+} imp_sign;
+
 typedef struct imp_values {         /* what the values of a column rule out; zero: no value yet */
     unsigned unnatural, impossible; /* bits by st_type; of lists, for their items */
     unsigned kinds;                 /* bits by wk_cell_kind */
@@ -54,6 +62,7 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     } marked[IMP_MARKS];
     uint64_t unfit_dates;    /* the formats that some value rules out */
     uint32_t lengths;        /* of the values with a digit: bit n for n bytes, modulo 32 */
+    unsigned signs;          /* bits by imp_sign */
     bool dates_differ;       /* two formats read some value differently */
     bool has_marks;          /* some number has a point or a comma */
     bool has_other_spelling; /* some text has a digit, but is no number or date in the standard form */

@@ -5,6 +5,7 @@
 #include "ops/input/import/record.h"
 #include "store/labels/declared.h"
 #include "store/labels/source.h"
+#include <ctype.h>
 
 #define BIT(n)        (1u << (n))
 #define EXAMINED_ROWS 10000u /* that must have quotes around every field */
@@ -187,14 +188,6 @@ static bool look_like_codes(const imp_values *values)
     return are_integers && __builtin_popcount(values->lengths) == 1 && values->lengths >= BIT(strlen("555 123 456"));
 }
 
-/* Amounts seldom all begin with a full group of three digits, as lists such as 101,102 do. */
-static bool look_like_lists(const imp_values *values)
-{
-    const uint32_t full_groups = 0x88888888u; /* the lengths 3, 7, 11 and so on */
-
-    return ~values->marked[IMP_THOUSANDS_COMMA].unnatural & BIT(ST_INT64) && !(values->lengths & ~full_groups);
-}
-
 /* Between commas, a comma is never a decimal mark. Only between semicolons may a point be something else. */
 static imp_spelling find_marks(const imp_table *table, const imp_values *values)
 {
@@ -206,11 +199,10 @@ static imp_spelling find_marks(const imp_table *table, const imp_values *values)
         return (imp_spelling){"{}", .is_doubtful = is_doubtful, .is_settled = !is_doubtful};
     if (!values->has_other_spelling || (!has_comma && !has_point) || look_like_codes(values))
         return (imp_spelling){0};
-    if (!has_comma && look_like_lists(values))
-        return (imp_spelling){0};
+    const bool may_be_lists = !has_comma && (values->signs & (IMP_SIGN_COMMAS | IMP_SIGN_AMOUNT)) == IMP_SIGN_COMMAS;
     return (imp_spelling){has_comma ? "{decimal:comma}" : "{thousands:comma}",
                           imp_spellings_of_marks[has_comma ? IMP_DECIMAL_COMMA : IMP_THOUSANDS_COMMA], is_doubtful,
-                          .is_settled = has_comma != has_point};
+                          .is_settled = has_comma != has_point, .may_be_lists = may_be_lists};
 }
 
 imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values)
@@ -325,6 +317,12 @@ const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *colu
         return imp_format(job, "column %s: all dates, such as %s, may begin with the day or with the month", column,
                           values->untyped.shown);
     }
+    if (found->may_be_lists) {
+        *ret_hint = imp_format(job, "for thousands, add %s; %s keeps the text",
+                               imp_type_flag(job, type, column, "int64{thousands:comma}"), as_text);
+        return imp_format(job, "column %s: the commas in %s may separate thousands, or the items of a list", column,
+                          values->untyped.shown);
+    }
     if (values->has_other_spelling) {
         *ret_hint = imp_format(job, "for a decimal comma, add %s; for thousands, add %s",
                                imp_type_flag(job, type, column, "float64{decimal:comma}"),
@@ -372,6 +370,35 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     return (imp_finding_note){
         code, imp_format(job, "%s %s; if %s.%s holds floats, add %s%s", values->changed[change], cause, type, column,
                          as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
+}
+
+/* As in `date`, `start_date` and `OrderDate`, but not in `update`. */
+static bool is_named_date(const char *name)
+{
+    for (const char *at = name; (at = strcasestr(at, "date")); at++) {
+        const bool begins_word =
+            at == name || !isalpha((unsigned char)at[-1]) || (at[0] == 'D' && islower((unsigned char)at[-1]));
+        if (begins_word && !isalpha((unsigned char)at[4]))
+            return true;
+    }
+    return false;
+}
+
+imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                   const imp_values *values)
+{
+    const bool has_times = values->signs & IMP_SIGN_TIME;
+
+    if (table->format != WK_FORMAT_CSV || values->has_word || (values->signs & ~IMP_SIGN_TIME) != IMP_SIGN_SERIAL ||
+        (!has_times && !is_named_date(column)))
+        return (imp_finding_note){0};
+    return (imp_finding_note){OP_WARN_VALUE_UNFIT,
+                              imp_format(job,
+                                         "%s: column %s has numbers of five digits, which a spreadsheet writes for "
+                                         "dates; format those cells as dates and save "
+                                         "the file again, or keep them with %s",
+                                         table->given.path, column,
+                                         imp_type_flag(job, type, column, st_type_name(imp_values_type(values))))};
 }
 
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,

@@ -6,6 +6,7 @@
  *   | all fit one spelling of numbers or dates          | is read in it                               |
  *   | fit several, and those give different values      | raises a question                           |
  *   | become floats that may unite different texts      | raises a doubt                              |
+ *   | may be a spreadsheet's numbers for dates          | raises a doubt                              |
  *   | are text, with a word that is null in other ones  | raises a doubt                              |
  *
  * None of this applies to a column whose type is stated. The callers never convert a key, or a property that holds text.
@@ -57,8 +58,9 @@ static inline bool imp_marks_fit(const imp_values *values, imp_marks marks)
 typedef struct imp_spelling {
     const char *options; /* of a heading, in braces; NULL: none was found */
     wk_spelling spelling;
-    bool is_doubtful; /* another fits too, and gives other values */
-    bool is_settled;  /* no other fits, so later files can rely on it */
+    bool is_doubtful;  /* another fits too, and gives other values */
+    bool is_settled;   /* no other fits, so later files can rely on it */
+    bool may_be_lists; /* of integers, as 1,200,300 may. That raises a question for a new property */
 } imp_spelling;
 
 imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values);
@@ -91,6 +93,9 @@ typedef struct imp_floats { /* a property whose values become floats */
 
 imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
                                   imp_floats floats);
+/* Of a new property. */
+imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                   const imp_values *values);
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);

@@ -90,6 +90,25 @@ static void merge_digits(imp_digits *digits, const imp_digits *more)
     digits->has_fraction |= more->has_fraction;
 }
 
+/* The serial numbers of five digits that it takes are the days from 1927 to 2064. */
+static unsigned find_signs(const wk_cell *cell, const wk_nature *nature)
+{
+    const char *text = cell->text;
+    const size_t length = cell->length;
+
+    if (nature->natural & TIMES)
+        return IMP_SIGN_TIME;
+    if (nature->natural & NUMBERS) {
+        const bool has_five_digits = length == 5 ? nature->natural & INTEGERS : length > 5 && text[5] == '.';
+        return has_five_digits && text[0] >= '1' && text[0] <= '5' ? IMP_SIGN_SERIAL : IMP_SIGN_NO_TIME;
+    }
+    if (!memchr(text, ',', length))
+        return IMP_SIGN_NO_TIME;
+    const bool is_amount =
+        length < strlen("101,102") || text[0] == '-' || memmem(text, length, ",0", 2) || memchr(text, '.', length);
+    return IMP_SIGN_NO_TIME | IMP_SIGN_COMMAS | (is_amount ? IMP_SIGN_AMOUNT : 0);
+}
+
 /* Rules out the other spellings of numbers and dates that do not fit the cell. A word rules out none, so that a note can name
  * the one that fits the rest. */
 static void add_spellings(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell,
@@ -102,6 +121,7 @@ static void add_spellings(imp_job *job, imp_values *values, const imp_table *tab
         return;
     }
     values->has_other_spelling |= !is_standard;
+    values->signs |= find_signs(cell, nature);
     values->lengths |= BIT(cell->length % 32);
     for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
         if (!imp_marks_fit(values, marks))
@@ -196,6 +216,7 @@ static void add_counts(imp_values *values, const imp_values *more)
     values->has_marks |= more->has_marks;
     values->dates_differ |= more->dates_differ;
     values->unfit_dates |= more->unfit_dates;
+    values->signs |= more->signs;
     values->lengths |= more->lengths;
     merge_digits(&values->digits, &more->digits);
     for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {

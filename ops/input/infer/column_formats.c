@@ -115,6 +115,8 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
                            (!stored || stored->guess || st_property_is_inferred(stored) || imp_was_inferred(job, home));
     if (given.is_stated && stored && !wk_stated_type_fits(find_stated_type(&given), stored->type))
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
+    if (!property->declared && !stored && imp_is_stored(property))
+        PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, &property->values), err));
     if (property->declared || job->schema_only || !imp_is_stored(property))
         return check_digits(in, type, property, stored, &given, err);
     const bool is_recalled = stored && given.is_found && imp_trusts_spelling(job, table, &given);
@@ -129,7 +131,8 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
             property->type = ST_STRING;
         *found = (imp_spelling){0};
     }
-    if (found->options && !found->is_settled) /* later rows may tell the formats apart */
+    found->is_doubtful |= found->may_be_lists && (!stored || stored->type == ST_STRING);
+    if (found->options && (!found->is_settled || found->is_doubtful)) /* later rows may tell the formats apart */
         PF_TRY(imp_need_all_rows(job, err));
     if (found->is_doubtful) {
         const char *hint, *text = imp_ask_of_spelling(job, type->name, property->name, &property->values, found, &hint);
@@ -192,7 +195,8 @@ static void apply_null_words(imp_job *job, const imp_group *group, uint32_t colu
     }
     const wk_column_type given = imp_find_column_type(job, table, column, group->type->name, property->name);
     const st_property *stored = find_stored(job, group->type, property, &home);
-    const bool has_option = !table->dialect.null_words && (!stored || stored->guess || strstr(given.heading, option));
+    const bool is_guessed = stored && stored->guess && !table->given.is_exported; /* an export has no words for null */
+    const bool has_option = !table->dialect.null_words && (!stored || is_guessed || strstr(given.heading, option));
     if (has_option) {
         field->suffix = imp_format(job, ":string%s", option);
         remember(job, group, property, option);
