@@ -99,6 +99,7 @@ class LoadCsv(Case):
             ("  \n" + rows, ":2: this row has no values"),
             (rows + ",9\n", ":4: this row may be a footer"),
             (",kg\n" + rows, ":2: this row may hold units"),
+            (",-\n" + rows, ":2: this row has only dashes"),
             (rows + "n,name\n", ":4: this row repeats the header row"),
         ]:
             self.write("in/a.csv", "name,n\n" + content)

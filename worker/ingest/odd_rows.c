@@ -319,10 +319,11 @@ static void check_saving(table *t, const wk_record *record)
 static void check_first_row(table *t)
 {
     const row *r = &t->row;
-    uint32_t rules = 0, types = 0, usual = 0;
+    uint32_t rules = 0, types = 0, usual = 0, dashes = 0;
 
     for (uint32_t i = 0; i < t->seen && r->typed == 0; i++) {
         const wk_cell *cell = &r->cells[i];
+        dashes += cell->length > 0 && cell->text[0] == '-';
         if (r->forms[i] == WK_NO_VALUE)
             continue;
         keep_text(t->columns[i].word, cell);
@@ -335,6 +336,8 @@ static void check_first_row(table *t)
         t->numbers_columns &= r->amounts[i][POINT_IS_DECIMAL] == i + 1;
     if (rules > 0 && rules == r->filled)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row is only a rule below the header row; remove it");
+    if (dashes > 0 && r->filled == 0 && t->seen > 1)
+        set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row has only dashes, as for columns without a unit; remove it");
     if (types > 2 && types == r->filled)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row names the types of the columns; remove it");
     if (usual > 1 && usual * 2 > r->filled && !t->has_usual_name)
