@@ -1,6 +1,6 @@
 /*
  * Finds the rows of a CSV table that were written for its readers and are no data: units or a rule below the header row, and totals
- * or notes at the end. Imports, loads and LOAD CSV all ask here. docs/reference/file-formats.md lists the signs.
+ * or notes at the end. Imports, loads and LOAD CSV all ask here. docs/reference/table-shapes.md lists the signs.
  *
  * Invariants:
  *   1. Only the first and last rows are read, unless they give cause to read all.
