@@ -1,6 +1,8 @@
 /* See element_text.h. */
 #include "store/labels/element_text.h"
+#include "platform/digest.h"
 #include "store/arrow/list.h"
+#include "store/format/mix.h"
 #include "store/fragment/key.h"
 #include "store/fragment/unpacked.h"
 #include "store/labels/source_impl.h"
@@ -84,6 +86,19 @@ sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_er
     st_datum cell;
     PF_TRY(st_element_cell(element, st_label_column(element.reader->type), &cell, err));
     return st_row_labels(element.reader->type, cell, labels, err);
+}
+
+sluice_status st_element_hash_labels(st_element element, uint64_t *ret_hash, sluice_error *err)
+{
+    const st_type_def *type = element.reader->type;
+    st_datum cell = {0};
+
+    if (st_type_stores_labels(type))
+        PF_TRY(st_element_cell(element, st_label_column(type), &cell, err));
+    *ret_hash = st_mix(type->table);
+    if (cell.bytes)
+        *ret_hash += pf_xxh64_of(cell.bytes, cell.length);
+    return SLUICE_OK;
 }
 
 static uint32_t find_leaves(const st_column *const *key, uint32_t count, const st_column **ret_leaves)

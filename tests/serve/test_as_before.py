@@ -27,6 +27,25 @@ class AsBefore(ApiTest):
             for name in "Command", "Python":
                 self.assertEqual(graph.to_arrow(name)["version"].to_pylist(), ["1.10", "1.1"])
 
+    def test_a_sync_removes_only_what_its_file_has_supplied(self):
+        self.environment["SLUICE_TOKEN"] = "G-admin"
+        self.host("G")
+
+        def file(name, text):
+            return self.path(self.write(name, text))
+
+        self.sluice("import", self.url(), file("road.csv", "from,to,a,b\n1,2,x,\n2,3,,y\n"),
+                    "--endpoints", "road=Node,Node", "--create-nodes")
+        self.sluice("query", self.url(), "CREATE (:Node {id: 9})")
+        for _ in range(2):
+            self.sluice("import", self.url(), file("road.csv", "from,to,a,b\n1,4,x,y\n"), "--mode", "sync")
+        self.sluice("load", self.url(), "road=" + file("other.csv", "from,to,a,b\n1,4,z,y\n"), "--mode", "sync")
+        with sluice.connect(self.url(), token="G-admin") as graph:
+            with self.assertRaisesRegex(sluice.SluiceError, "values-removed"):
+                graph.load({"road": file("other.csv", "from,to,a\n1,4,x\n")}, mode="sync")
+            self.assertEqual(sorted(graph.to_arrow("Node")["id"].to_pylist()), [1, 2, 3, 4, 9])
+            self.assertEqual(graph.to_arrow("road")["b"].to_pylist(), ["y"])
+
     def test_the_next_night(self):
         self.environment["SLUICE_TOKEN"] = "G-admin"
         self.host("G")

@@ -34,7 +34,7 @@ USE_CELLS = """
     store/rules/rule_check.c store/labels/rule_values.c store/labels/source_shapes.c store/schema/extra.h
     store/schema/scope.c store/schema/scope.h store/search/search.c store/search/values.c store/search/vector_search.c
     worker/ingest/check.c worker/ingest/rows.c worker/load/upsert.c store/schema/row_properties.c
-    store/schema/row_properties.h ops/input/bind/shares.c worker/load/fold.c
+    store/schema/row_properties.h worker/load/fold.c
 """
 
 

@@ -50,11 +50,7 @@ sluice_status bind_count_remaining(bind_state *binder, int change, sluice_error 
     uint64_t labels = binder->input->label_hash;
 
     if (!binder->input->edge) {
-        const st_type_def *type = binder->element.stored.reader->type;
-        st_datum cell = {0};
-        if (st_type_stores_labels(type))
-            PF_TRY(st_element_cell(binder->element.stored, st_label_column(type), &cell, err));
-        labels = st_mix(type->table) + (cell.bytes ? pf_xxh64_of(cell.bytes, cell.length) : 0);
+        PF_TRY(st_element_hash_labels(binder->element.stored, &labels, err));
         st_reader_limit_unpacked(binder->element.stored.reader, (uint32_t)(binder->element.stored.place >> 32),
                                  &binder->row_bytes);
     }
