@@ -275,11 +275,10 @@ static void refuse_field(const wk_input *input, const wk_record *record, uint32_
     const wk_field *field = &record->fields[i];
     const char *name = target->name[0] ? target->name : "without a name";
 
-    if (field->flags & WK_FIELD_HEADING && trim_record(record).length + 1 == record->count) {
-        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row has no values");
-        wk_hint(fault, "remove it; if it is data, add --allow header-doubtful");
-    } else if (field->flags & WK_FIELD_HEADING) {
-        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row repeats the header row, or begins another table");
+    if (field->flags & WK_FIELD_HEADING) {
+        const bool is_blank = trim_record(record).length + 1 == record->count;
+        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row %s",
+                     is_blank ? "has no values" : "repeats the header row, or begins another table");
         wk_hint(fault, "remove it, or give the parts as separate files; if it is data, add --allow header-doubtful");
     } else if (field->flags & WK_FIELD_HOLDS_ROWS) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name, "a quote opens here, and encloses lines that look like rows");
