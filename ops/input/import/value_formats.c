@@ -159,6 +159,38 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err)
     return job->base->open ? SLUICE_OK : imp_check_type_items(job, used, err); /* otherwise the binder checks them */
 }
 
+/* A relationship type may have become several types, one for each pair of endpoints. */
+static void mark_guess(imp_job *job, const imp_type *inferred, const imp_property *property)
+{
+    for (st_type_def *type = job->schema->types; type < job->schema->types + job->schema->type_count; type++) {
+        const char *name = type->edge && !type->shared ? st_type_label(type, 0) : type->name;
+        const int at = strcmp(inferred->name, name) == 0 ? st_type_find_property(type, property->name) : -1;
+        if (at < 0 || type->properties[at].type != property->type || st_property_is_hidden(&type->properties[at]))
+            continue;
+        const st_type_def *known = job->base ? st_schema_find(job->base, type->name) : NULL;
+        const int stored = known ? st_type_find_property(known, property->name) : -1;
+        const bool is_text = property->type == ST_STRING;
+        if (stored < 0 || (known->properties[stored].type == ST_STRING && !is_text))
+            type->properties[at].guess = st_make_guess(is_text ? 0 : property->values.digits.decimals);
+    }
+}
+
+void imp_mark_guesses(imp_job *job)
+{
+    if (job->exported)
+        st_schema_copy_guesses(job->exported, job->schema);
+    if (!job->inference)
+        return;
+    IMP_EACH (const imp_type, type, job->inference->types)
+        IMP_EACH (const imp_property, property, type->properties)
+            if (!property->declared && st_type_is_number(property->type))
+                mark_guess(job, type, property);
+    IMP_EACH (const imp_group, group, job->inference->groups)
+        for (uint32_t i = 0; i < group->source->table->count; i++)
+            if (group->fields[i].reads_null_words)
+                mark_guess(job, group->type, group->fields[i].property);
+}
+
 /* ---- spellings ---- */
 
 const wk_spelling imp_spellings_of_marks[IMP_MARKS] = {

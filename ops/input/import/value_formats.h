@@ -40,6 +40,7 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
  * (store/schema/guess.h). `type` may be NULL. */
 bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
+void imp_mark_guesses(imp_job *job);        /* gives the new properties of job->schema theirs */
 bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
 void imp_guard_unsurveyed(const imp_job *job,
                           co_load_input *input); /* has the loader judge its values (worker/ingest/guard.h) */
@@ -110,6 +111,5 @@ void imp_find_quoted_nulls(imp_job *job, imp_table *table);
 
 void imp_forget_formats(imp_job *job); /* that an earlier round of inference has found */
 sluice_status imp_settle_formats(imp_inference *in, sluice_error *err);
-void imp_mark_guesses(imp_job *job); /* gives the new properties of job->schema theirs */
 
 #endif
