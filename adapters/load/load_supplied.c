@@ -16,7 +16,7 @@ bool co_load_is_columns_note(const st_note *note, uint64_t table)
     return note->table == table && strncmp(note->key, KEY_HEAD, strlen(KEY_HEAD)) == 0;
 }
 
-static uint64_t origin_of(const load_job *job, uint32_t input)
+uint64_t load_supplied_origin(const load_job *job, uint32_t input)
 {
     if (load_commits_parts(job) || job->spec->options->inputs_are_parts)
         return CO_LOAD_FROM_PARTS;
@@ -44,10 +44,9 @@ static sluice_status add_noted(const st_note *note, pf_arena *arena, load_name_l
 }
 
 /* Parts have no name, so their first sync is taken for a version of every file that has filled the type. */
-sluice_status load_supplied_find(const load_job *job, uint32_t input, const st_type_def *type, const st_notes *notes,
-                                 pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err)
+sluice_status co_load_find_supplied(uint64_t origin, const st_type_def *type, const st_notes *notes, pf_arena *arena,
+                                    load_name_list *names, bool *ret_is_known, sluice_error *err)
 {
-    const uint64_t origin = origin_of(job, input);
     char key[KEY_BYTES];
     const st_note like = name_note(type->table, origin, key), *own = st_notes_find(notes, &like);
 
@@ -122,7 +121,7 @@ static sluice_status add_found(noting *n, uint32_t input, sluice_error *err)
 
 static bool has_same_note(const load_job *job, uint32_t one, uint32_t other)
 {
-    return origin_of(job, one) == origin_of(job, other) &&
+    return load_supplied_origin(job, one) == load_supplied_origin(job, other) &&
            strcmp(job->spec->inputs[one].type, job->spec->inputs[other].type) == 0;
 }
 
@@ -143,7 +142,7 @@ static sluice_status add_given(noting *n, uint32_t first, bool *ret_has_header, 
     *ret_has_header = true;
     for (uint32_t i = first; i < job->spec->input_count; i++)
         *ret_has_header &= !has_same_note(job, first, i) || !load_is_sparse(job, i);
-    if (!*ret_has_header && (!has_compared || origin_of(job, first) <= CO_LOAD_FROM_PARTS))
+    if (!*ret_has_header && (!has_compared || load_supplied_origin(job, first) <= CO_LOAD_FROM_PARTS))
         return SLUICE_OK;
     if (!*ret_has_header || load_commits_parts(job))
         return add_found(n, first, err);
@@ -191,7 +190,7 @@ static sluice_status note_input(noting *n, uint32_t input, uint64_t table, co_wr
                                 sluice_error *err)
 {
     const co_load_options *options = n->job->spec->options;
-    const uint64_t origin = origin_of(n->job, input);
+    const uint64_t origin = load_supplied_origin(n->job, input);
     const st_table_entry *stored = st_view_table(st_snapshot_view(write->base), table);
     const bool is_sync = options->mode == CO_LOAD_SYNC, replaces = is_sync || options->mode == CO_LOAD_OVERWRITE;
     char key[KEY_BYTES];
@@ -233,7 +232,7 @@ sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_writ
     PF_GOTO(status, done, st_notes_read(st_snapshot_view(write->base), schema, &n.notes, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const st_type_def *type = st_schema_find(schema, job->spec->inputs[i].type);
-        if (type && origin_of(job, i) && is_first_of_note(job, i))
+        if (type && load_supplied_origin(job, i) && is_first_of_note(job, i))
             PF_GOTO(status, done, note_input(&n, i, type->table, write, &text, err));
     }
 done:

@@ -26,9 +26,10 @@ extern const char co_load_labels_name[]; /* under which co_load_supplied lists a
 
 bool co_load_is_columns_note(const st_note *note, uint64_t table); /* is it such a note of this type? */
 
-/* Appends what the earlier versions of an input gave to its type. The arena gets the list and its names. */
-sluice_status load_supplied_find(const load_job *job, uint32_t input, const st_type_def *type, const st_notes *notes,
-                                 pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err);
+uint64_t load_supplied_origin(const load_job *job, uint32_t input);
+/* Appends what the earlier inputs of this origin gave to the type. The arena gets the list and its names. */
+sluice_status co_load_find_supplied(uint64_t origin, const st_type_def *type, const st_notes *notes, pf_arena *arena,
+                                    load_name_list *names, bool *ret_is_known, sluice_error *err);
 /* Adds the notes that change to a complete plan, which will have this schema. */
 sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err);
 

@@ -272,6 +272,15 @@ class Syncs(Base):
         self.sync("Shop.csv", "--allow", "values-removed")
         self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), ["0"])
 
+    def test_so_does_one_that_only_a_load_has_supplied(self) -> None:
+        self.put("Shop.csv", "id,city", "1,", "2,1")
+        self.imports(self.put("City.csv", "id", "1"), "Shop.csv", "--link", "Shop.city=City")
+        self.load("Shop=" + self.put("other.csv", "id,city", "1,1", "2,"), "--mode", "sync")
+        words = ["Shop=" + self.put("other.csv", "id", "1", "2"), "--mode", "sync"]
+        self.assertIn("Shop.city", self.refusal("load", *words))
+        self.load(*words, "--allow", "values-removed")
+        self.assertEqual(self.ask("MATCH (s:Shop) OPTIONAL MATCH (s)-->(c) RETURN count(s.city), count(c)"), ["0,0"])
+
 
 class Limits(Base):
     def rows_of(self, count: int) -> str:

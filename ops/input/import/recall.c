@@ -348,7 +348,7 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
         PF_TRY(imp_recall_supplied(job, recalled->stored, &inputs[i], err));
         PF_TRY(recall_syntax(job, &inputs[i], recalled, err));
     }
-    return SLUICE_OK;
+    return imp_recall_noted(job, inputs, recall->input_count, err);
 }
 
 /* ---- choices ---- */

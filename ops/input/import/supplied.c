@@ -295,6 +295,64 @@ sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_l
     return SLUICE_OK;
 }
 
+static sluice_status add_noted(imp_job *job, const st_notes *notes, const st_type_def *type, co_load_supplied *supplied,
+                               sluice_error *err)
+{
+    const uint64_t origin = job->options.inputs_are_parts ? CO_LOAD_FROM_PARTS : supplied->origin;
+    load_name_list names = {0};
+    bool is_known = false;
+
+    PF_TRY(co_load_find_supplied(origin, type, notes, &job->arena, &names, &is_known, err));
+    if (names.count == 0)
+        return SLUICE_OK;
+    for (size_t i = 0; i < names.count; i++)
+        names.items[i] = imp_format(job, "[%s]%s", type->name, names.items[i]);
+    PF_TRY(PF_ARENA_RESERVE(&job->arena, &names, supplied->count, err));
+    for (size_t i = 0; i < supplied->count; i++)
+        names.items[names.count++] = supplied->names[i];
+    *supplied = (co_load_supplied){supplied->is_known || is_known, names.items, names.count, supplied->origin};
+    return SLUICE_OK;
+}
+
+static bool is_linked(const imp_record *record, const st_type_def *type)
+{
+    for (const imp_stored_link *link = record->links.items; link < record->links.items + record->links.count; link++)
+        if (link->node == type || &record->schema->types[link->edges->to] == type)
+            return true;
+    return false;
+}
+
+/* A file of the same name may have been loaded as another type. */
+static bool may_fill(const st_schema *schema, const co_load_input *input, const st_type_def *type)
+{
+    const char *name = imp_without_type_prefix(input->type);
+    const st_type_def *named = st_schema_find(schema, name + (name[0] == ':'));
+
+    return !named || named == type;
+}
+
+sluice_status imp_recall_noted(imp_job *job, co_load_input *inputs, uint32_t count, sluice_error *err)
+{
+    const imp_record *record = imp_recalled_record(job);
+    const st_schema *schema = record->schema;
+    st_snapshot *snapshot = NULL;
+    st_notes notes = {0};
+    sluice_status status;
+
+    if (job->options.mode != CO_LOAD_SYNC || record->links.count == 0)
+        return SLUICE_OK;
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    PF_GOTO(status, done, st_notes_read(st_snapshot_view(snapshot), NULL, &notes, err));
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        for (uint32_t i = 0; i < count && is_linked(record, type); i++)
+            if (may_fill(schema, &inputs[i], type))
+                PF_GOTO(status, done, add_noted(job, &notes, type, &inputs[i].supplied, err));
+done:
+    st_notes_free(&notes);
+    st_snapshot_close(snapshot);
+    return status;
+}
+
 /* The name of a file may be a coincidence, so one of its types must be the same too. */
 const imp_reading *imp_find_synced_version(imp_job *job, const imp_table *table)
 {
