@@ -267,7 +267,7 @@ sluice_status wk_check_found_format(const wk_target *target, st_type type, wk_na
         pf_hint(err, "add --date-format '%s', or to skip such rows --date-format '%s'", format,
                 target->spelling.date_format);
     else
-        pf_hint(err, "state the column's format with --type, as float64 or float64{decimal:comma}");
+        pf_hint(err, "load it without skipping rows, to learn how to state its format");
     return SLUICE_CONSTRAINT_TYPE;
 }
 

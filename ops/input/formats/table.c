@@ -423,9 +423,10 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
 
 static bool is_stated_text(const imp_table *table, uint32_t column)
 {
-    if (!table->dialect.quoted_nulls)
+    const char *type = table->given.type && table->given.type[0] ? table->given.type : table->stem;
+
+    if (!table->dialect.quoted_nulls || !type) /* a table that only tries a syntax has no name */
         return false;
-    const char *type = table->given.type[0] ? table->given.type : table->stem;
     const wk_column_type given = wk_find_column_type(&table->dialect, type, table->columns[column].name);
     return wk_states_text(&given);
 }
