@@ -473,6 +473,17 @@ static void check_integers(const wk_rows *rows, wk_record *record, uint32_t i, s
     wk_refuse_rounded(target, type, text, length, fault);
 }
 
+/* Is the field only digits, without quotes or a leading zero? In a column of integers, that passes every check. */
+static bool is_plain_integer(const wk_record *record, const wk_field *field)
+{
+    const char *text = (const char *)record->text + field->start;
+    bool is_plain = field->length > 0 && !(field->flags & WK_FIELD_QUOTED) && text[0] != '0';
+
+    for (size_t at = 0; at < field->length; at++)
+        is_plain &= is_digit(text[at]);
+    return is_plain;
+}
+
 void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
 {
     const wk_checks *inferred = rows->input->remap.inferred;
@@ -487,6 +498,8 @@ void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
         const st_type type = rows->specs[target->column].type;
         if (checks == WK_NO_CODES && record->fields && !st_type_has_items(type))
             continue; /* its guard has judged it */
+        if (type == ST_INT64 && record->fields && is_plain_integer(record, &record->fields[i]))
+            continue;
         const st_type item = st_type_has_items(type) ? st_type_item(type) : type;
         const bool may_round = checks & WK_NO_ROUNDING || (checks & WK_NO_CODES && (item != type || !record->fields));
         if ((item == ST_FLOAT64 || item == ST_FLOAT32) && may_round && target->column >= rows->ends)
