@@ -18,11 +18,11 @@ typedef struct bind_log { /* of a task's sought values */
     bool must_exist; /* otherwise only another run of the task may have written one */
 } bind_log;
 
-typedef struct
-    bind_unfilled { /* a table with an input's relationship type, but between other kinds of nodes than its rows */
+/* A table with an input's relationship type, but between other kinds of nodes than the rows of that type in the load. */
+typedef struct bind_unfilled {
     uint32_t input;
     uint64_t table;
-    uint64_t filled; /* the table of the input's first row */
+    uint64_t filled; /* a table that gets such rows */
 } bind_unfilled;
 
 typedef struct bind_leader {

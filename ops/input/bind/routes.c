@@ -127,21 +127,42 @@ static bool may_share_label(const st_type_def *a, const st_type_def *b)
     return a == b;
 }
 
-/* Has the input an edge whose endpoints each share a label with those of this table? */
-static bool has_rows_like(const route_list *all, uint32_t input, uint64_t table)
+static bool joins_like_nodes(const st_schema *schema, const st_type_def *a, const st_type_def *b)
 {
-    const st_schema *schema = all->binder->leader->schema;
-    const st_type_def *types = schema->types, *edges = st_schema_find_table(schema, table);
+    return may_share_label(&schema->types[a->from], &schema->types[b->from]) &&
+           may_share_label(&schema->types[a->to], &schema->types[b->to]);
+}
+
+/* Notes a table without rows, unless some input has its relationship type between nodes that share labels with its ends. */
+static sluice_status note_unfilled(const route_list *all, uint32_t number, uint64_t table, sluice_error *err)
+{
+    const bind_input *inputs = all->binder->inputs;
+    bind_leader *leader = all->binder->leader;
+    const st_type_def *edges = st_schema_find_table(leader->schema, table);
+    uint64_t filled = 0;
 
     for (const open_route *own = all->routes.items; own < all->routes.items + all->routes.count; own++) {
-        if (own->route.input != input || !own->route.table || own->route.rows == 0)
+        const bind_input *input = &inputs[own->route.input];
+        if (!own->route.table || !input->edge || input->label_hash != inputs[number].label_hash)
             continue;
-        const st_type_def *filled = st_schema_find_table(schema, own->route.table);
-        if (may_share_label(&types[filled->from], &types[edges->from]) &&
-            may_share_label(&types[filled->to], &types[edges->to]))
-            return true;
+        filled = own->route.table;
+        if (joins_like_nodes(leader->schema, st_schema_find_table(leader->schema, filled), edges))
+            return SLUICE_OK;
     }
-    return false;
+    return filled ? PF_ARRAY_PUSH(&leader->unfilled, err, (bind_unfilled){number, table, filled}) : SLUICE_OK;
+}
+
+/* It must precede the empty routes. */
+static sluice_status find_unfilled(const route_list *all, uint32_t number, sluice_error *err)
+{
+    const bind_input *input = &all->binder->inputs[number];
+
+    if (!bind_replaces(all->binder) || !input->edge || !input->starts_name)
+        return SLUICE_OK;
+    for (const st_part *part = input->source->parts; part < input->source->parts + input->source->part_count; part++)
+        if (pf_number_map_find(&all->tables, part->type->table) == PF_NO_POSITION)
+            PF_TRY(note_unfilled(all, number, part->type->table, err));
+    return SLUICE_OK;
 }
 
 /* One route covers a table, but a sync checks each table of an empty input. */
@@ -149,16 +170,11 @@ static sluice_status add_empty_routes(route_list *all, uint32_t number, sluice_e
 {
     const st_source *source = all->binder->inputs[number].source;
     const open_route *first = find_route(all, number, 0);
-    const uint64_t filled = first ? first->route.table : 0;
+    const bool is_empty = !first || !first->route.table;
 
-    for (uint32_t i = 0; i < source->part_count && (bind_replaces(all->binder) || (!filled && first && i == 0)); i++) {
-        const uint64_t table = source->parts[i].type->table;
-        if (filled && pf_number_map_find(&all->tables, table) != PF_NO_POSITION)
-            continue;
-        if (filled && source->scope.edges && !has_rows_like(all, number, table))
-            PF_TRY(PF_ARRAY_PUSH(&all->binder->leader->unfilled, err, (bind_unfilled){number, table, filled}));
-        PF_TRY(get_route(all, number, table, &(open_route *){0}, err));
-    }
+    for (uint32_t i = 0; i < source->part_count && (bind_replaces(all->binder) || (is_empty && first && i == 0)); i++)
+        if (is_empty || pf_number_map_find(&all->tables, source->parts[i].type->table) == PF_NO_POSITION)
+            PF_TRY(get_route(all, number, source->parts[i].type->table, &(open_route *){0}, err));
     return SLUICE_OK;
 }
 
@@ -218,6 +234,8 @@ static sluice_status list_routes(route_list *all, sluice_error *err)
         status = take_task(all, task, &buffer, err);
     pf_buffer_free(&buffer);
     PF_TRY(status);
+    for (uint32_t i = 0; i < binder->input_count; i++)
+        PF_TRY(find_unfilled(all, i, err));
     for (uint32_t i = 0; i < binder->input_count; i++)
         PF_TRY(add_empty_routes(all, i, err));
     for (size_t i = 0; i < all->routes.count; i++)
