@@ -97,6 +97,24 @@ class Linked(ProgramTest):
             self.assertIn("link-mixed", self.says("merge", "g", source, "--into", target, status=4))
         self.says("merge", "g", "swapped", "--into", "other")
 
+    def test_references_from_a_side_without_the_link(self):
+        cases = [
+            ({1: (2, 0), 2: (1, 0)}, True),
+            ({**FIRST, 3: (2, 0)}, True),
+            ({1: (1, 5), 2: (1, 0), 3: ("", 0), 4: ("", 1)}, False),
+        ]
+        for (rows, is_mixed), (linked, plain) in itertools.product(cases, [("main", "b"), ("b", "main")]):
+            shutil.rmtree(self.path("g"), ignore_errors=True)
+            self.says("import", "g", self.write("City.csv", "id\n1\n2\n"), self.shops({**FIRST, 4: ("", 0)}))
+            self.says("branch", "create", "g", "b")
+            self.says("import", "g", "Shop.csv", "--link", "Shop.city=City:IN", "--mode", "sync", "--branch", linked)
+            self.night(rows, "upsert", plain)
+            self.assertEqual("link-mixed" in self.says("merge", "g", "b", status=4 if is_mixed else 0), is_mixed)
+            if is_mixed:
+                self.says("merge", "g", "b", "--allow", "link-mixed")
+                self.night({4: ("", 0), **rows})
+            self.assertEqual(self.cities(), {4: None} | {shop: row[0] or None for shop, row in rows.items()})
+
     def test_lists(self):
         self.begin({1: ("1;2", 0)}, "Shop.city=City[;]:IN")
         self.night({1: ("1;3", 0)}, "upsert")

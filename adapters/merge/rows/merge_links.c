@@ -13,7 +13,7 @@
  * touched are judged. If several columns fill one edge type, their values count as one.
  *
  * A link may refer to a column other than the key. A side's new edge to a node whose value the other side has changed gets the
- * warning too.
+ * warning too. So does a reference from a side that has never had the link, since neither side has its edge.
  */
 #include "adapters/merge/rows/merge_links.h"
 #include "adapters/merge/base/merge_ruled.h"
@@ -71,10 +71,10 @@ static sluice_status find_changing_sides(const mrg_job *job, const st_type_def *
     return SLUICE_OK;
 }
 
-static sluice_status add_link(const mrg_job *job, const st_note *note, mrg_links *links, sluice_error *err)
+static sluice_status add_link(const mrg_job *job, const st_note *note, int unaware, mrg_links *links, sluice_error *err)
 {
     const st_schema *schema = mrg_schema(job);
-    mrg_link link = {.node = st_schema_find_table(schema, note->table)};
+    mrg_link link = {.node = st_schema_find_table(schema, note->table), .unaware = unaware};
     unsigned sides = 0;
     PF_TRY(read_note(schema, note, &link, err));
     if (!link.edges || !link.edges->edge || &schema->types[link.edges->from] != link.node)
@@ -90,12 +90,23 @@ static sluice_status add_link(const mrg_job *job, const st_note *note, mrg_links
 
 sluice_status mrg_find_links(const mrg_job *job, mrg_links *links, sluice_error *err)
 {
-    st_notes notes;
-    sluice_status status = st_notes_read(st_snapshot_view(job->write->base), mrg_schema(job), &notes, err);
-    for (size_t i = 0; i < notes.count && status == SLUICE_OK; i++)
-        if (notes.items[i].property && strncmp(notes.items[i].key, ST_NOTE_LINK, strlen(ST_NOTE_LINK)) == 0)
-            status = add_link(job, &notes.items[i], links, err);
-    st_notes_free(&notes);
+    st_notes notes[MRG_ANCESTORS + 1] = {0}; /* of the sides, and of the base that the notes are merged by */
+    sluice_status status = SLUICE_OK;
+    for (uint32_t side = MRG_TARGET; side <= MRG_ANCESTORS && status == SLUICE_OK; side++)
+        status = st_notes_read(st_snapshot_view(mrg_stored_side(job, side)), mrg_schema(job), &notes[side], err);
+    for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)
+        for (size_t i = 0; i < notes[side].count && status == SLUICE_OK; i++) {
+            const st_note *note = &notes[side].items[i];
+            const int other = side == MRG_TARGET ? MRG_SOURCE : MRG_TARGET;
+            if (!note->property || strncmp(note->key, ST_NOTE_LINK, strlen(ST_NOTE_LINK)) != 0)
+                continue;
+            if (!st_notes_find(&notes[other], note) && !st_notes_find(&notes[MRG_ANCESTORS], note))
+                status = add_link(job, note, other, links, err);
+            else if (side == MRG_TARGET)
+                status = add_link(job, note, -1, links, err);
+        }
+    for (uint32_t side = MRG_TARGET; side <= MRG_ANCESTORS; side++)
+        st_notes_free(&notes[side]);
     return status;
 }
 
@@ -384,12 +395,69 @@ done:
     return status;
 }
 
-sluice_status mrg_check_referenced(mrg_job *job, const mrg_links *links, sluice_error *err)
+/* ---- references from a side without the link ---- */
+
+/* Reads the linked column of the same node in another state. It sets no cell if the node is absent there. */
+static sluice_status read_reference(const mrg_link *link, st_element node, st_snapshot *snapshot, st_row_key *ret_cell,
+                                    bool *ret_exists, sluice_error *err)
+{
+    st_element found;
+    PF_TRY(st_table_reader_get(snapshot, link->node->table, &found.reader, err));
+    PF_TRY(st_join_first(&(st_join_side){.reader = node.reader, .use = ST_RUN_KEY}, node.place,
+                         &(st_join_side){.reader = found.reader, .use = ST_RUN_KEY}, &found.place, err));
+    *ret_exists = found.place != ST_NOWHERE;
+    return *ret_exists ? mrg_read_cell(found.reader, found.place, link->column, ret_cell, err) : SLUICE_OK;
+}
+
+/* Has the merged node the reference from which the side with the link has made its edges? A new node must have none. */
+static sluice_status check_node(const mrg_job *job, const mrg_link *link, st_element node, bool *ret_fits,
+                                sluice_error *err)
+{
+    st_snapshot *aware = mrg_shown_side(job, link->unaware == MRG_TARGET ? MRG_SOURCE : MRG_TARGET);
+    st_row_key merged, linked;
+    bool exists = false;
+    *ret_fits = true;
+    PF_TRY(read_reference(link, node, job->merged, &merged, &exists, err));
+    if (!exists)
+        return SLUICE_OK;
+    PF_TRY(read_reference(link, node, aware, &linked, &exists, err));
+    if (exists)
+        return mrg_same_converted(&merged, &linked, ret_fits, err);
+    *ret_fits = st_column_is_null(merged.columns[0], merged.row);
+    return SLUICE_OK;
+}
+
+static sluice_status check_unaware_side(mrg_job *job, const mrg_link *link, sluice_error *err)
+{
+    st_snapshot *side = mrg_shown_side(job, (uint32_t)link->unaware);
+    st_diff_rows changed = {0};
+    st_element node;
+    bool fits = true;
+    PF_TRY(st_table_reader_get(side, link->node->table, &node.reader, err));
+    sluice_status status = st_diff_candidates(mrg_rows(&job->bases[0]), side, link->node->table, &changed, err);
+    st_row_iterator rows = {.set = changed.to};
+    for (uint64_t step = 0; status == SLUICE_OK && fits && st_row_next(&rows, &node.place); step++) {
+        status = check_node(job, link, node, &fits, err);
+        if (status == SLUICE_OK)
+            status = mrg_step(job, step, err);
+    }
+    st_diff_rows_free(&changed);
+    if (status != SLUICE_OK || fits)
+        return status;
+    return ad_warn(&job->result->remaining, AD_WARN_LINK_MIXED, err,
+                   "one side has written values of %s.%s without the other's link, so their edges %s are missing; "
+                   "`sluice import --mode sync` with the rows of %s makes them",
+                   link->node->name, link->node->properties[link->column].name, link->edges->name, link->node->name);
+}
+
+sluice_status mrg_check_references(mrg_job *job, const mrg_links *links, sluice_error *err)
 {
     const st_type_def *types = mrg_schema(job)->types;
     for (size_t i = 0; i < links->count && job->result->conflicts_found == 0; i++) {
         const mrg_link *link = &links->items[i];
         reference_check check = {{job, links, &job->tables[link->edges - types], .node = link->node}, .link = link};
+        if (link->unaware >= 0)
+            PF_TRY(check_unaware_side(job, link, err));
         if (link->referenced < 0 || (job->rewritten && job->rewritten[link->edges->to]))
             continue;
         for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)

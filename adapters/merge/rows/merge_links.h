@@ -10,18 +10,20 @@ typedef struct mrg_link {
     const st_type_def *node, *edges; /* in the merged schema */
     uint32_t column;                 /* of `node` */
     int referenced;                  /* the column of the targets that it refers to; -1: their key */
+    int unaware;                     /* the side that has never had the link; -1: neither */
     bool is_contested;               /* both sides may have changed the nodes or the edges */
 } mrg_link;
 typedef PF_ARRAY(mrg_link) mrg_links;
 
-/* Appends the links that the target remembers. The caller frees the array, also on failure. */
+/* Appends the links that the target remembers, and those that the source has added. The caller frees the array, also on failure. */
 sluice_status mrg_find_links(const mrg_job *job, mrg_links *links, sluice_error *err);
 /* Must the table be merged after the nodes? */
 bool mrg_follows_links(const mrg_links *links, const mrg_table *table);
 /* Of such a table, once the nodes are merged: corrects table->settled and table->conceded. It may open the table. */
 sluice_status mrg_settle_links(mrg_job *job, const mrg_links *links, mrg_table *table, sluice_error *err);
-/* Once all tables are merged: warns if one side has made an edge by a referenced value that the other has changed. */
-sluice_status mrg_check_referenced(mrg_job *job, const mrg_links *links, sluice_error *err);
+/* Once all tables are merged: warns of references that a side has written without the link, and of edges that a side has made by
+ * a referenced value that the other has changed. */
+sluice_status mrg_check_references(mrg_job *job, const mrg_links *links, sluice_error *err);
 /* Leaves only `ours` and `theirs` as the rules that a conflict report suggests for a linked column. */
 void mrg_narrow_disputes(const mrg_links *links, co_merge_result *result);
 

@@ -192,7 +192,7 @@ sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++)
         if (mrg_follows_links(&links, table))
             PF_GOTO(status, done, merge_linked(job, &links, table, err));
-    PF_GOTO(status, done, mrg_check_referenced(job, &links, err));
+    PF_GOTO(status, done, mrg_check_references(job, &links, err));
     mrg_narrow_disputes(&links, job->result);
 done:
     PF_ARRAY_FREE(&links);
