@@ -43,7 +43,7 @@ static const op_field fields[] = {
 typedef enum import_kind {
     TABLES,  /* an import of tables, or a load with --evolve and --plan */
     TRIPLES, /* an import of RDF */
-    COLUMNS, /* a load with --evolve alone: the inputs stay as they are, and only the schema grows */
+    COLUMNS, /* a load with --evolve alone, or adds_columns: the inputs stay as they are, and the schema grows */
     PLANNED, /* a load with --plan alone */
     LINKED,  /* a load with neither, whose inputs have the column of a link */
     KINDS
@@ -431,11 +431,13 @@ sluice_status op_load_planned(imp_job *job, co_load_result *result, sluice_error
 
 sluice_status op_load_linked(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    job->adds_columns = job->base->open && !job->options.ignore_unknown && imp_has_new_columns(job);
+    job->adds_columns = job->base->open && imp_names_only_types(job);
+    if (job->adds_columns)
+        PF_TRY(imp_find_provisional(job, err));
+    job->adds_columns &= job->retypes || (!job->options.ignore_unknown && imp_has_new_columns(job));
     if (!job->adds_columns)
         return run_attempts(&(import_run){job, result, .kind = LINKED}, err);
     PF_TRY(imp_digest_inputs(job, err));
-    PF_TRY(imp_find_provisional(job, err));
     return plan_and_load(job, result, err);
 }
 

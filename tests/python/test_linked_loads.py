@@ -124,6 +124,33 @@ class Loads(Links):
             self.assertEqual(self.edges(), [(1, city), (2, 1)])
             self.assertEqual(self.query(f"MATCH (s:Shop) RETURN s.{column}"), [(7,), (8,)])
 
+    def test_a_new_column_loosens_no_other(self) -> None:
+        self.begin("--open")
+        self.refusal("CONSTRAINT_TYPE", "load", {"Shop=a.csv": "id,name,city,z\n3.5,Cy,1,x\n"})
+        self.refusal("CONSTRAINT_NULL", "load", {"Shop=a.csv": "id,name,city,z\n3,Cy,,x\n"})
+        self.refusal("INPUT_SYNTAX", "load", {"Shop=a.csv": "id,city,z\n3,1,x\n"})
+        self.refusal("USAGE", "load", {"Shop=a.csv": "id,name,city,z\n3,Cy,1,x\n", "type:New=b.csv": "id\n1\n"})
+        self.give("load", {"Shop=a.csv": "id,name,city,z\n3,Cy,,x\n4,Di,2,y\n"}, "--on-error skip")
+        self.assertEqual(self.query("MATCH (s:Shop) WHERE s.id > 2 RETURN s.id, s.z"), [(4, "y")])
+        self.assertEqual(self.edges(), [(1, 1), (2, 1), (4, 2)])
+
+    def test_first_values_get_the_types_of_a_load_without_a_link(self) -> None:
+        self.begin("--open")
+        for change in "SET s.n = 'x'", "REMOVE s.n":
+            self.done("query", self.at, f"MATCH (s:Shop) {change}")
+        tagged = {"Shop=a.jsonl": '{"id": 1, "city": 3, "n": {"$date": "2020-01-02"}}'}
+        self.refusal("USAGE", "load", tagged, "--mode upsert")
+        files, words = {"Shop=a.csv": "id,name,city,n\n3,Cy,2,4\n"}, f"--op-id {uuid.uuid4()}"
+        self.assertEqual(self.give("load", files, words)["commit"], self.give("load", files, words)["commit"])
+        day = '"day": {"$date": "2020-01-02"}'
+        files = {"Shop=a.jsonl": f'{{"id": 3, "city": 3, "text": "2020-01-02", {day}}}'}
+        for words in "--mode upsert", "--mode upsert --evolve":
+            self.assertIn("separately", self.refusal("USAGE", "load", files, words))
+        for row in day, '"city": 3, "text": "2020-01-02"':
+            self.give("load", {"Shop=b.jsonl": f'{{"id": 3, {row}}}'}, "--mode upsert")
+        self.assertEqual(self.query("MATCH (s {id: 3})-->() RETURN s.n, s.text, s.day.year"), [(4, "2020-01-02", 2020)])
+        self.assertEqual(self.edges(), [(1, 1), (2, 1), (3, 3)])
+
     def test_an_unknown_column_gets_the_hint_of_any_load(self) -> None:
         self.begin()
         self.assertIn("--evolve", self.refusal("INPUT_SYNTAX", "load", {"Shop=a.csv": "id,name,city,z\n3,Cy,1,x\n"}))

@@ -4,6 +4,8 @@
  * Inference puts each type that must change into the plan's schema. Binding the plan then loosens the graph's types to
  * hold the plan's: it adds nullable properties, allows nulls and widens (worker/ingest/widen.h), and never does the
  * reverse. An inferred column without a value takes any type. So every stored row stays valid.
+ *
+ * A load with a link grows an open graph here too, without --evolve. It only adds columns, and types those without a value.
  */
 #include "ops/input/import/value_formats.h"
 #include "store/labels/first_value.h"
@@ -13,7 +15,12 @@
 
 bool imp_evolves(const imp_job *job)
 {
-    return job->base && (imp_option(job, "evolve")->given || job->has_triples || job->adds_columns);
+    return job->base && (imp_option(job, "evolve")->given || job->has_triples);
+}
+
+static bool adds_columns(const imp_job *job)
+{
+    return imp_evolves(job) || job->adds_columns;
 }
 
 bool imp_may_round(const imp_job *job)
@@ -28,7 +35,7 @@ bool imp_may_round(const imp_job *job)
 /* Would the property take the type of the input's values if it had none? */
 static bool is_inferred_string(const imp_job *job, const st_type_def *type, int at)
 {
-    if (at < 0 || !(imp_evolves(job) || (job->base->open && st_property_has_index_or_tuple(type, (uint32_t)at))))
+    if (at < 0 || !(adds_columns(job) || (job->base->open && st_property_has_index_or_tuple(type, (uint32_t)at))))
         return false;
     const st_property *property = &type->properties[at];
     return property->type == ST_STRING && property->nullable && st_property_is_inferred(property);
@@ -167,6 +174,30 @@ static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *
     return SLUICE_OK;
 }
 
+/* Unless it evolves the schema, a load takes a string of JSON as text. */
+static st_type choose_type(const imp_job *job, const imp_table *table, const imp_property *property)
+{
+    if (!job->adds_columns || !table->json || property->declared)
+        return property->type;
+    if (property->type == ST_DATE || property->type == ST_TIMESTAMP)
+        return ST_STRING;
+    if (property->type == ST_LIST_OF(ST_DATE) || property->type == ST_LIST_OF(ST_TIMESTAMP))
+        return ST_LIST_OF(ST_STRING);
+    return property->type;
+}
+
+/* In an open graph, a load reads {"$date": ...} as a date. Inference sees a map, and only a load with a link relies on it. */
+static sluice_status check_untagged(const imp_job *job, const imp_table *table, const imp_property *property,
+                                    sluice_error *err)
+{
+    const imp_values *values = &property->values;
+
+    if (!job->meets_links || !job->base->open || property->declared || !values->has_tag || values->has_point)
+        return SLUICE_OK;
+    return imp_fail(table, 0, SLUICE_USAGE, "upsert that column separately", err,
+                    "a load with a linked column cannot read the tagged values of %s", property->name);
+}
+
 static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *schema, const char *name,
                                 st_converter *scratch, sluice_error *err)
 {
@@ -189,13 +220,17 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
         const int at = stored ? st_type_find_property(type, property->name) : -1;
         to->properties[i] = at < (int)known ? at : -1;
         if (to->properties[i] >= 0) {
+            const st_type before = type->properties[at].type;
             given[at] = true;
-            PF_TRY(retype(in->job, schema, type, (uint32_t)at, property->type, err));
+            PF_TRY(retype(in->job, schema, type, (uint32_t)at, choose_type(in->job, table, property), err));
+            if (type->properties[at].type != before)
+                PF_TRY(check_untagged(in->job, table, property, err));
         } else if (stored && !in->job->options.ignore_unknown) {
-            PF_TRY(add_property(schema, type, property->name, property->type, err));
+            PF_TRY(check_untagged(in->job, table, property, err));
+            PF_TRY(add_property(schema, type, property->name, choose_type(in->job, table, property), err));
         }
     }
-    for (uint32_t i = 0; i < known && group->rows > 0; i++)
+    for (uint32_t i = 0; i < known && group->rows > 0 && !in->job->adds_columns; i++)
         if (!given[i] && !wk_partition_find(table->given.remap.partitions, type->properties[i].name))
             wk_loosen(type, i, type->properties[i].type,
                       needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}));
@@ -227,7 +262,7 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
 
     st_schema_free(job->grown);
     job->grown = NULL;
-    if (!imp_evolves(job) && !job->retypes)
+    if (!adds_columns(job) && !job->retypes)
         return SLUICE_OK;
     PF_TRY(st_schema_copy(job->base, &job->grown, err));
     IMP_EACH (imp_group, group, in->groups) {
@@ -242,7 +277,9 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
     IMP_EACH (const imp_type, node, in->types)
         if (node->known && node->implied)
             allow_bare_nodes(job, find_type(job->grown, node->name));
-    sluice_status status = imp_scan_groups(in, in->limit, &(imp_group_pass){.each = fit_row}, err);
+    sluice_status status = SLUICE_OK;
+    if (!job->adds_columns)
+        status = imp_scan_groups(in, in->limit, &(imp_group_pass){.each = fit_row}, err);
     st_converter_free(&scratch);
     for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)
         if (has_changed(&job->base->types[i], &job->grown->types[i]))
@@ -271,11 +308,10 @@ static sluice_status take_property(imp_job *job, st_schema *schema, st_type_def 
                                "the plan's schema: %s.%s has no valid type", type->name, node->name);
     if (at >= 0)
         PF_TRY(retype(job, schema, type, (uint32_t)at, wanted, err));
-    if (!imp_evolves(job))
-        return SLUICE_OK;
-    if (at < 0)
+    if (at < 0 && adds_columns(job))
         return add_property(schema, type, node->name, wanted, err);
-    wk_loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL);
+    if (imp_evolves(job))
+        wk_loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL);
     return SLUICE_OK;
 }
 
@@ -283,7 +319,7 @@ sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error
 {
     st_schema_free(job->grown);
     job->grown = NULL;
-    if (!imp_evolves(job) && !job->retypes)
+    if (!adds_columns(job) && !job->retypes)
         return SLUICE_OK;
     PF_TRY(st_schema_copy(job->base, &job->grown, err));
     for (int edges = 0; edges < 2; edges++)
@@ -367,13 +403,13 @@ sluice_status imp_find_steps(imp_job *job, sluice_error *err)
     st_evolution steps;
 
     if (job->repeats ||
-        (!imp_evolves(job) && !job->retypes && job->schema->type_count == job->base->type_count &&
+        (!adds_columns(job) && !job->retypes && job->schema->type_count == job->base->type_count &&
          job->schema->open == job->base->open && job->schema->shared_labels.count == job->base->shared_labels.count))
         return SLUICE_OK;
     PF_TRY(st_schema_evolve(job->base, job->schema, &steps, err));
     job->options.evolved = steps.count > 0 ? job->schema : NULL;
     job->options.evolved_from = job->base;
-    job->options.loosens = imp_evolves(job) || job->retypes;
+    job->options.loosens = adds_columns(job) || job->retypes;
     st_evolution_free(&steps);
     return st_schema_derive_missing_ids(job->schema, err);
 }

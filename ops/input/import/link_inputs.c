@@ -202,18 +202,26 @@ static sluice_status describe_as_is(imp_job *job, imp_table *table, imp_mapping 
     return SLUICE_OK;
 }
 
+bool imp_names_only_types(const imp_job *job)
+{
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (!st_schema_find(job->base, table->given.type))
+            return false;
+    return true;
+}
+
 bool imp_has_new_columns(const imp_job *job)
 {
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         const st_type_def *type = st_schema_find(job->base, table->given.type);
-        uint32_t known = type && type->edge ? 2 : 0;
-        for (uint32_t i = 0; type && i < type->property_count; i++)
+        uint32_t known = type->edge ? 2 : 0;
+        for (uint32_t i = 0; i < type->property_count; i++)
             known += find_column(table, type, i) != IMP_NONE;
         for (uint32_t i = 0; i < table->count; i++) {
             const wk_heading heading = imp_heading_of(table, i);
             known += imp_has_word(&heading, "IGNORE");
         }
-        if (type && known < table->count)
+        if (known < table->count)
             return true;
     }
     return false;

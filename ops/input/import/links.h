@@ -42,7 +42,8 @@ sluice_status imp_list_members(imp_job *job, imp_table *table, sluice_error *err
 /* Does a load name a type with a linked or a referenced column? It reads no input. */
 bool imp_may_meet_links(const imp_job *job);
 sluice_status imp_find_linked_inputs(imp_job *job, sluice_error *err); /* sets job->meets_links, from its open tables */
-bool imp_has_new_columns(const imp_job *job); /* has one of those a column that its type lacks? */
+bool imp_names_only_types(const imp_job *job); /* has the graph a type for each of those tables? */
+bool imp_has_new_columns(const imp_job *job);  /* if so, has one of them a column that its type lacks? */
 /* Gives each table of a load one mapping, under which the loader reads the file as it is. */
 sluice_status imp_map_as_given(imp_job *job, sluice_error *err);
 /* Adds a mapping for each recorded link that the tables have, unless some mapping already fills its edges. */
