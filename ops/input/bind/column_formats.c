@@ -176,7 +176,7 @@ void bind_remember_formats(const bind_state *binder)
 
     for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++) {
         imp_table *table = &owner->tables[input->table->number];
-        if (owner->as_loaded || !imp_is_label_name(table->given.type))
+        if (owner->as_loaded)
             continue;
         for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count;
              field++) {
