@@ -1,6 +1,7 @@
 #include "worker/ingest/csv.h"
 
 #include "platform/check.h"
+#include "platform/files/decode.h"
 #include "platform/process/memory.h"
 #include "platform/reason.h"
 #include "worker/ingest/text_mark.h"
@@ -372,6 +373,21 @@ static void remove_text_marks(wk_record *record)
         }
 }
 
+/* Each of several concatenated files may begin with a byte order mark. The lexer has taken quotes after it for plain text. */
+static void remove_order_mark(const wk_lexer *lexer, wk_record *record)
+{
+    wk_field *field = record->fields;
+    const size_t mark = pf_utf8_mark_length((const char *)record->text, record->length);
+
+    if (mark == 0 || record->kept == 0 || field->length < mark)
+        return;
+    field->start += mark;
+    field->length -= mark;
+    const uint8_t *text = record->text + field->start;
+    if (field->length > 1 && lexer->quote && text[0] == lexer->quote && text[field->length - 1] == lexer->quote)
+        *field = (wk_field){field->start + 1, field->length - 2, field->flags | WK_FIELD_QUOTED | WK_FIELD_REWRITE};
+}
+
 sluice_status wk_csv_next(wk_csv *csv, wk_record **ret_record, sluice_error *err)
 {
     bool whole = take_plain(csv);
@@ -399,6 +415,8 @@ sluice_status wk_csv_next(wk_csv *csv, wk_record **ret_record, sluice_error *err
     csv->record.text = csv->buffer + csv->begin;
     csv->record.length = csv->at - csv->begin;
     csv->record.offset = csv->base + csv->begin;
+    if (csv->record.text[0] == 0xEF && !csv->lexer->keeps_order_marks)
+        remove_order_mark(csv->lexer, &csv->record);
     if (csv->lexer->has_text_marks)
         remove_text_marks(&csv->record);
     *ret_record = &csv->record;

@@ -1,6 +1,5 @@
 /* See worker/ingest/header_rows.h. */
 #include "worker/ingest/header_rows.h"
-#include "platform/files/decode.h"
 #include "worker/ingest/usual_names.h"
 #include <ctype.h>
 #include <string.h>
@@ -17,12 +16,12 @@ static const char *text_of(const wk_record *record, const wk_field *field)
     return (const char *)record->text + field->start;
 }
 
-/* FNV-1a, without the byte order mark that a concatenated file may begin with. */
+/* FNV-1a */
 static uint64_t hash_name(const char *text, size_t length)
 {
     uint64_t hash = UINT64_C(0xCBF29CE484222325);
 
-    for (size_t i = pf_utf8_mark_length(text, length); i < length; i++)
+    for (size_t i = 0; i < length; i++)
         if (!memchr(FRAMING, text[i], sizeof FRAMING - 1))
             hash = (hash ^ (uint8_t)tolower((uint8_t)text[i])) * UINT64_C(0x100000001B3);
     return hash;
@@ -47,7 +46,7 @@ static void add_name(wk_header_watch *watch, const char *text, size_t length)
 void wk_header_watch_begin(wk_header_watch *ret_watch, const wk_record *header)
 {
     *ret_watch = (wk_header_watch){0};
-    for (const char *at = FRAMING "\xEF"; *at; at++)
+    for (const char *at = FRAMING; *at; at++)
         ret_watch->begins[(uint8_t)*at] = ret_watch->ends[(uint8_t)*at] = true;
     for (const wk_field *field = header->fields; field < header->fields + count_compared(header); field++)
         if (field->length > 0)

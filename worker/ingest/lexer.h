@@ -57,7 +57,8 @@ typedef enum wk_lex_class {
 typedef struct wk_lexer {
     uint8_t delimiter, quote, escape;
     bool has_escape, has_text_marks;
-    bool dump; /* backslash escapes and \N for null, as PostgreSQL and MySQL write: \n is a line feed */
+    bool keeps_order_marks; /* U+FEFF at the start of a record is text, as in an export */
+    bool dump;              /* backslash escapes and \N for null, as PostgreSQL and MySQL write: \n is a line feed */
     uint8_t class_of[256];
     uint16_t step[WK_LEX_STATES][WK_CLASS_COUNT];
     wk_marks_fn *mark; /* NULL: marks do not say what this lexer does */
