@@ -1,5 +1,6 @@
 /* The review of a load's plan (load_review.h). */
 #include "adapters/load/load_review.h"
+#include "adapters/load/load_checks.h"
 #include "adapters/load/sync/load_sync.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/odd_rows.h"
@@ -46,12 +47,34 @@ sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_res
     return plan->layout ? plan->binder->report(plan->binder, plan->layout, ret_result, err) : SLUICE_OK;
 }
 
-static bool has_bad_row(const load_job *job, uint32_t input)
+typedef struct sought_row {
+    uint32_t input;
+    uint64_t line;
+    bool is_skipped;
+} sought_row;
+
+static sluice_status on_skipped(void *context, const wk_fault *fault, const pf_buffer *record, bool *ret_enough,
+                                sluice_error *err)
 {
-    for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
-        if (item->least.present && item->least.argument == input)
-            return true;
-    return false;
+    sought_row *row = context;
+
+    (void)record, (void)err;
+    row->is_skipped |= fault->argument == row->input && fault->line == row->line;
+    *ret_enough = row->is_skipped;
+    return SLUICE_OK;
+}
+
+/* One that --on-error skip has not left out. */
+static sluice_status find_odd_row(load_job *job, uint32_t input, unsigned kinds, wk_odd_row *ret_odd, sluice_error *err)
+{
+    const wk_odd_search search = {&job->files[input].input, job->spec->inputs[input].has_header, .kinds = kinds};
+
+    PF_TRY(wk_find_odd_row(&search, ret_odd, err));
+    sought_row row = {.input = input, .line = ret_odd->line};
+    for (uint32_t item = 0; ret_odd->kind && !row.is_skipped && item < job->catalogue.count; item++)
+        if (load_left_out(job, item) > 0)
+            PF_TRY(load_rejects_each(job, item, on_skipped, &row, err));
+    return row.is_skipped ? find_odd_row(job, input, kinds & ~(unsigned)ret_odd->kind, ret_odd, err) : SLUICE_OK;
 }
 
 sluice_status load_refuse_odd_rows(load_job *job, sluice_error *err)
@@ -62,10 +85,10 @@ sluice_status load_refuse_odd_rows(load_job *job, sluice_error *err)
     for (uint32_t i = 0; kinds && i < spec->input_count; i++) {
         const load_input *input = &spec->inputs[i];
         wk_odd_row odd;
-        if (input->format != WK_FORMAT_CSV || spec->options->inputs[i].is_exported || has_bad_row(job, i))
+        if (input->format != WK_FORMAT_CSV || spec->options->inputs[i].is_exported)
             continue;
         PF_TRY(load_places_get(job, err));
-        PF_TRY(wk_find_odd_row(&(wk_odd_search){&job->files[i].input, input->has_header, .kinds = kinds}, &odd, err));
+        PF_TRY(find_odd_row(job, i, kinds, &odd, err));
         if (!odd.kind)
             continue;
         wk_fault fault = {.line = odd.line};
