@@ -81,6 +81,18 @@ class AsBefore(ApiTest):
         for path in filter(pathlib.Path.is_file, pathlib.Path(self.path("G")).rglob("*")):
             self.assertNotRegex(path.read_bytes(), b"private|secret", path)
 
+    def test_a_total_is_refused_until_it_is_allowed(self) -> None:
+        self.environment["SLUICE_TOKEN"] = "G-admin"
+        self.host("G")
+        self.sluice("import", self.url(), self.write("sales.csv", "name,n\nada,4\n"))
+        rows = "sales=" + self.write("sales.csv", "name,n\nbo,5\ncy,2\nTotal,7\n")
+        for command in "import", "load":
+            refused = self.finish(self.start(command, self.url(), rows, "--mode", "upsert"))
+            self.assertIn("sales.csv:4: this row may be a footer", refused.err)
+        self.assertEqual(len(self.sluice("scan", "G", "sales", "--json").lines), 1)
+        self.sluice("load", self.url(), rows, "--allow", "reading-doubtful")
+        self.assertEqual(len(self.sluice("scan", "G", "sales", "--json").lines), 4)
+
     def test_a_stated_default_replaces_the_record(self):
         self.environment["SLUICE_TOKEN"] = "G-admin"
         self.host("G")

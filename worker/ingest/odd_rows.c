@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define COLUMNS_SEEN  64u
 #define HEAD_ROWS     12u
@@ -19,12 +20,17 @@
 #define CHECK_IN_ROWS 4096u
 #define WORDY_ROWS    3u /* at most, between the header row and the values */
 #define TERMS_MIN     2u /* numbers below a unit, or above their sum */
+#define FEW_DIGITS    3u /* of sums, in a row that has another sign of a total */
+#define MANY_DIGITS   5u /* in a row that has none */
 #define ROUNDING      1e-3
 #define EXACT         1e-9
 
-#define TOTAL_WORDS "total totals totale totaal subtotal sum summe gesamt insgesamt grand average mean"
+#define TOTAL_WORDS                                                                                                    \
+    "total totals totale totaal totalt subtotal sum suma summa summe somme gesamt insgesamt celkem razem toplam "      \
+    "Összesen yhteensä Итого Всего 合計 合计 总计 합계 average mean"
 #define NOTE_WORDS  "source sources note notes quelle total" /* before a colon */
 #define STAMP_WORDS "exported generated printed copyright"
+#define END_WORDS   "end eof trailer" /* in capitals */
 #define NOTE_MARKS  "*#(<"
 #define UNITS       "% $ € £ eur usd m mm cm km ft g mg kg t lb l ml s ms min h days years w kw mw kwh v °c °f km/h m/s"
 #define TYPE_WORDS                                                                                                     \
@@ -137,7 +143,7 @@ static bool ends_with(const wk_cell *cell, const char *words)
     size_t start = end;
     while (start > 0 && cell->text[start - 1] != ' ')
         start--;
-    return start < end && isalpha((uint8_t)cell->text[end - 1]) && wk_is_one_of(cell->text + start, end - start, words);
+    return start < end && wk_is_one_of(cell->text + start, end - start, words);
 }
 
 static bool is_marked(const wk_cell *cell)
@@ -150,13 +156,13 @@ static bool is_question(const wk_cell *cell)
     return cell->length > 1 && cell->text[cell->length - 1] == '?';
 }
 
-/* As database shells and Markdown draw it. */
+/* As database shells and Markdown draw it, or an ellipsis. */
 static bool is_rule(const wk_cell *cell)
 {
     size_t strokes = 0;
 
     for (size_t i = 0; i < cell->length; i++)
-        if (cell->text[i] == '-' || cell->text[i] == '=')
+        if (cell->text[i] == '-' || cell->text[i] == '=' || cell->text[i] == '.')
             strokes++;
         else if (!strchr(" :+|", cell->text[i]))
             return false;
@@ -171,6 +177,7 @@ typedef struct row {
     wk_form forms[COLUMNS_SEEN];
     double amounts[COLUMNS_SEEN][NOTATIONS];
     uint32_t filled, typed, quoted; /* cells */
+    uint32_t names, rules;          /* cells with text outside the columns of numbers or dates; with a rule */
     uint32_t first;                 /* that is filled; 0 if none is */
     bool follows_gap;               /* an empty line, which is rare in this file */
     bool has_hole;                  /* it lacks a value that all rows above have */
@@ -184,6 +191,9 @@ typedef struct column {
     double top[NOTATIONS];                     /* its number in a first row that is called a total */
     uint64_t values, marked, questions, terms; /* in the rows so far, without totals */
     uint64_t typed, untyped;                   /* likewise, below the rows of only words */
+    uint64_t
+        changes;   /* terms that are neither 0 nor as large as the one before: equal prices often add up to another */
+    double latest; /* the size of that term */
     double sums[NOTATIONS], magnitudes[NOTATIONS];
 } column;
 
@@ -236,13 +246,18 @@ static wk_cell cell_of(const char *text)
     return (wk_cell){WK_CELL_BARE, text, strlen(text)};
 }
 
+static bool is_typed(const column *c)
+{
+    return c->typed >= TERMS_MIN && c->untyped == 0;
+}
+
 static void describe_row(table *t, wk_record *record)
 {
     const wk_input *input = t->search->input;
     row *r = &t->row;
 
     r->line = record->line;
-    r->filled = r->typed = r->quoted = r->first = 0;
+    r->filled = r->typed = r->quoted = r->names = r->rules = r->first = 0;
     r->has_hole = false;
     for (uint32_t i = 0; i < t->seen; i++) {
         wk_cell *cell = &r->cells[i];
@@ -257,6 +272,8 @@ static void describe_row(table *t, wk_record *record)
         if (r->forms[i] != WK_NO_VALUE && r->filled++ == 0)
             r->first = i;
         r->typed += r->forms[i] > WK_FORM_TEXT;
+        r->names += r->forms[i] == WK_FORM_TEXT && !is_typed(&t->columns[i]);
+        r->rules += r->forms[i] == WK_FORM_TEXT && is_rule(cell);
         r->quoted += cell->kind == WK_CELL_QUOTED;
         r->has_hole |= r->forms[i] == WK_NO_VALUE && t->summed >= TERMS_MIN && t->columns[i].values == t->summed;
         for (int n = 0; n < NOTATIONS; n++)
@@ -286,16 +303,16 @@ static void add_to_columns(table *t)
         c->terms += r->forms[i] == WK_FORM_NUMBER;
         c->typed += r->forms[i] > WK_FORM_TEXT;
         c->untyped += r->forms[i] == WK_FORM_TEXT && is_below_words;
+        const double size = fmax(fabs(r->amounts[i][POINT_IS_DECIMAL]), fabs(r->amounts[i][COMMA_IS_DECIMAL]));
+        if (size > 0 && size != c->latest) {
+            c->changes++;
+            c->latest = size;
+        }
         for (int n = 0; n < NOTATIONS; n++) {
             c->sums[n] += r->amounts[i][n];
             c->magnitudes[n] += fabs(r->amounts[i][n]);
         }
     }
-}
-
-static bool is_typed(const column *c)
-{
-    return c->typed >= TERMS_MIN && c->untyped == 0;
 }
 
 /* ---- the top ---- */
@@ -319,7 +336,7 @@ static void check_saving(table *t, const wk_record *record)
 static void check_first_row(table *t)
 {
     const row *r = &t->row;
-    uint32_t rules = 0, types = 0, usual = 0, dashes = 0;
+    uint32_t types = 0, usual = 0, dashes = 0;
 
     for (uint32_t i = 0; i < t->seen && r->typed == 0; i++) {
         const wk_cell *cell = &r->cells[i];
@@ -327,14 +344,13 @@ static void check_first_row(table *t)
         if (r->forms[i] == WK_NO_VALUE)
             continue;
         keep_text(t->columns[i].word, cell);
-        rules += is_rule(cell);
         types += wk_is_one_of(cell->text, cell->length, TYPE_WORDS);
         usual += wk_is_usual_name(cell->text, cell->length);
     }
     t->numbers_columns = t->seen > 2;
     for (uint32_t i = 0; i < t->seen; i++)
         t->numbers_columns &= r->amounts[i][POINT_IS_DECIMAL] == i + 1;
-    if (rules > 0 && rules == r->filled)
+    if (r->rules > 0 && r->rules == r->filled)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row is only a rule below the header row; remove it");
     if (dashes > 0 && r->filled == 0 && t->seen > 1)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row has only dashes, as for columns without a unit; remove it");
@@ -345,8 +361,8 @@ static void check_first_row(table *t)
                 "this row may be a title, since the next looks like a header row; remove it if it is one");
 }
 
-/* Is the column's first value unlike all below it? That is a word above numbers or dates, a tag such as #org above plain text, a question above its answers, or the
- * name that pandas gives to the index on a line of its own. */
+/* Is the column's first value unlike all below it? That is a word above numbers or dates, a tag such as #org above plain text,
+ * a question above its answers, or the name that pandas gives to the index on a line of its own. */
 static bool has_odd_word(const table *t, uint32_t number, uint32_t words)
 {
     const column *c = &t->columns[number];
@@ -414,30 +430,35 @@ static bool is_mean(const column *c, const double amounts[NOTATIONS])
     return false;
 }
 
-/* The first column in which the current row has the sum of the rows above; NULL. A word such as Total, or the lack of any name, makes
- * one sum enough. Otherwise half of the numbers must be exact sums, and one too long for a coincidence. */
+/*
+ * The first column in which the current row has the sum of the rows above; NULL. In a small table any row may have one by chance,
+ * so the less else marks the row as a total, the more digits must agree.
+ */
 static const column *find_sum(const table *t)
 {
     const row *r = &t->row;
-    const bool is_all = begins_with(&r->cells[r->first], "all") && t->summed > TERMS_MIN; /* or a category */
-    const bool is_announced = r->begins_total || r->ends_total || r->is_nameless || is_all;
+    const wk_cell *name = &r->cells[r->first];
+    const bool is_unlike = r->has_hole || (r->forms[r->first] == WK_FORM_TEXT && is_typed(&t->columns[r->first]));
+    const bool is_named = r->ends_total || (r->begins_total && is_unlike);
+    const bool is_hinted = is_named || r->begins_total || r->is_nameless || begins_with(name, "all");
     const column *found = NULL;
-    uint32_t numbers = 0, sums = 0;
+    uint32_t numbers = 0, agreeing = 0, digits = 0;
 
     for (uint32_t i = 0; i < t->seen; i++) {
         const column *c = &t->columns[i];
-        if (r->forms[i] != WK_FORM_NUMBER)
+        if (r->forms[i] != WK_FORM_NUMBER || (!is_named && strcasecmp(c->name, "id") == 0))
             continue;
+        const bool has_sum = is_sum(t, c, r->amounts[i], is_hinted ? ROUNDING : EXACT);
         numbers++;
-        if (is_announced && is_sum(t, c, r->amounts[i], ROUNDING))
-            return c;
-        if (!is_sum(t, c, r->amounts[i], EXACT))
-            continue;
-        sums++;
-        if (!found && c->terms > TERMS_MIN && count_significant_digits(&r->cells[i]) + r->has_hole > 2)
+        agreeing += has_sum || is_mean(c, r->amounts[i]);
+        if (has_sum && !found)
             found = c;
+        if (has_sum && c->changes > TERMS_MIN)
+            digits += count_significant_digits(&r->cells[i]);
     }
-    return sums * 2 >= numbers ? found : NULL;
+    if (is_hinted)
+        return is_named || agreeing * 2 > numbers || digits >= FEW_DIGITS ? found : NULL;
+    return agreeing * 2 >= numbers && digits >= (is_unlike ? FEW_DIGITS : MANY_DIGITS) ? found : NULL;
 }
 
 /* Average may also be a category, and then occurs earlier too, or has the mean of only a year or the like. */
@@ -471,6 +492,15 @@ static bool counts_rows(const wk_cell *cell)
            memmem(cell->text, cell->length, " row", 4);
 }
 
+/* Such as END, <EOF> or END OF REPORT. */
+static bool marks_end(const wk_cell *cell)
+{
+    const size_t mark = is_marked(cell);
+    const wk_cell rest = {cell->kind, cell->text + mark, cell->length - mark};
+
+    return begins_with(&rest, END_WORDS) && isupper((uint8_t)rest.text[1]);
+}
+
 /* A note usually has fewer values than a row, and differs from the values above it by a mark, a gap or its type. */
 static bool is_note(const table *t)
 {
@@ -484,12 +514,15 @@ static bool is_note(const table *t)
         return false;
     if (t->width == 1)
         return counts_rows(cell) && c->marked == 0;
-    if (r->has_hole && (is_labelled || r->follows_gap))
+    if (r->rules == r->filled || (r->has_hole && (is_labelled || r->follows_gap || marks_end(cell))))
         return true;
     if (r->filled > 1)
         return r->follows_gap && (is_labelled || begins_with(cell, STAMP_WORDS));
-    const bool is_prose = memchr(cell->text, ' ', cell->length) && (is_typed(c) || begins_with(cell, STAMP_WORDS));
-    const bool stands_out = r->follows_gap || is_prose || is_rule(cell) || (is_marked(cell) && c->marked == 0);
+    const bool is_phrase = memchr(cell->text, ' ', cell->length);
+    const bool is_misplaced = is_typed(c) && (is_phrase || count_significant_digits(cell) == 0); /* A17 may be a key */
+    const bool is_remark = is_marked(cell) && c->marked == 0 && (is_phrase || cell->text[0] == '*');
+    const bool is_stamp = is_phrase && begins_with(cell, STAMP_WORDS);
+    const bool stands_out = r->follows_gap || is_misplaced || is_remark || is_stamp;
     return is_labelled || (stands_out && t->lone == 0);
 }
 
@@ -516,7 +549,7 @@ static void follow_footer(table *t)
     t->has_other_table |= heads_other_table(t);
     if (summed)
         report_sum(t, r->line, "a footer", summed);
-    else if (r->ends_total && (r->has_hole || has_means(t)))
+    else if (r->ends_total && r->names <= 1 && (r->has_hole || has_means(t)))
         cause = "it is named like a total, and is unlike the rows above";
     else if (is_note(t))
         cause = "it has only a note";
@@ -580,7 +613,6 @@ static void take_record(table *t, wk_record *record)
     const bool is_first = t->width == 0, is_short = record->count < t->width && dialect->short_rows;
     const bool follows_empty_line = !is_first && record->offset > t->end && !dialect->comment;
 
-    t->end = record->offset + record->length;
     if (record->length > t->longest)
         t->longest = record->length;
     if (is_first)
@@ -604,9 +636,9 @@ static sluice_status read_rows(table *t, uint64_t offset, bool may_skip, sluice_
         status = wk_csv_next(csv, &record, err);
         if (status != SLUICE_OK || !record)
             break;
-        if (is_tail && count == 1)
-            continue;
-        take_record(t, record);
+        if (!is_tail || count > 1)
+            take_record(t, record);
+        t->end = record->offset + record->length;
         if (may_skip && count == HEAD_ROWS &&
             search->input->source.size > t->end + TAIL_BYTES + TAIL_ROWS * t->longest) {
             t->is_sample = true;
