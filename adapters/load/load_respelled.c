@@ -82,6 +82,7 @@ static sluice_status open_side(const comparison *c, const key_holder *holder, co
     PF_TRY(wk_side_of_added(c->job->runner.spool.volume, holder->type, rows, ret_side, err));
     if (rows == &c->job->catalogue) /* a sync stages its input as scratch files */
         wk_side_set_spool(*ret_side, &c->job->runner.spool);
+    wk_side_read_in_place(*ret_side); /* a rule's value may depend on the labels and on `_extra` */
     return SLUICE_OK;
 }
 

@@ -61,6 +61,18 @@ class Doubts(ProgramTest):
         self.done(*words)
         self.assertIn("IDEMPOTENCY_CONFLICT", self.run_program(*words, "--identify-by", "id").err)
 
+    def test_a_padded_key_is_noticed_in_compressed_rows_of_a_shared_type(self) -> None:
+        shared = SMALL_TASKS | {"SLUICE_TEST_OWN_TYPES": "0"}
+        self.done("query", "G", "CREATE (:Q {id: 'a', desk: 'D1'}), (:Other {id: 'b'})", env=shared)
+        self.done("query", "G", "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.id IS UNIQUE", env=shared)
+        rows = "id,desk\n" + "".join(f"employee {i},desk number {i}\n" for i in range(100))
+        padded, clean = self.write("padded.csv", rows + '"a ",D2\n'), self.write("clean.csv", rows + "b,D2\n")
+        for flags in [], ["--compress"]:
+            said = self.refused(4, "load", "G", f":Q={padded}", *flags, env=shared).err
+            self.assertIn("in the spaces around it", said)
+        self.done("load", "G", f":Q={clean}", "--compress", env=shared)
+        self.assertEqual(self.ask("MATCH (q:Q) RETURN count(*)"), [102])
+
     def test_a_property_with_only_text_stays_text(self) -> None:
         self.warnings("id,age\n1,unknown\n")
         self.assertEqual(self.warnings("id,age\n2,2\n", "id,age\n3,3\n"), [])

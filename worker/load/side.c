@@ -39,7 +39,7 @@ struct wk_side {
     uint64_t held, room;           /* bytes of those that are open */
     uint64_t clock;
     const wk_spool *spool;
-    bool lacks_room;         /* for plain copies */
+    bool makes_no_copies;    /* plain ones: the caller has said so, or there was no room */
     st_table_reader *reader; /* of the base */
     const st_row_set *hidden;
     st_row_set *const *except;
@@ -110,6 +110,11 @@ sluice_status wk_side_of_base(st_snapshot *base, const st_type_def *type, wk_sid
 void wk_side_set_spool(wk_side *side, const wk_spool *spool)
 {
     side->spool = spool;
+}
+
+void wk_side_read_in_place(wk_side *side)
+{
+    side->makes_no_copies = true;
 }
 
 void wk_side_close(wk_side *side)
@@ -316,14 +321,14 @@ static sluice_status open_one(wk_side *side, uint32_t fragment, uint64_t reads, 
     else
         PF_TRY(st_fragment_open(side->volume, side->type->table, info, &opened, err));
     sluice_status status = st_fragment_is_compressed(opened, &compressed, err);
-    const bool may_copy = status == SLUICE_OK && compressed && side->spool && !side->lacks_room && !info->attached;
+    const bool may_copy = status == SLUICE_OK && compressed && side->spool && !side->makes_no_copies && !info->attached;
     const bool copies = may_copy && is_worth_copying(opened, reads);
     if (copies)
         status = wk_plain_open(side->spool, side->type, info, &copy, err);
     if (!side->reader && (copy || status != SLUICE_OK))
         st_fragment_close(opened);
     PF_TRY(status);
-    side->lacks_room |= copies && !copy;
+    side->makes_no_copies |= copies && !copy;
     at->is_copy = copy != NULL;
     at->is_readers = side->reader && !copy;
     at->copies_later = may_copy && !copies;
@@ -364,8 +369,8 @@ static sluice_status read_column(wk_side *side, uint32_t fragment, uint32_t batc
         return st_fragment_column(at->fragment, batch, (uint32_t)found, ret_column, err);
     if (is_thin)
         return read_initial(side, column, ret_column, err);
-    if (side->reader == NULL) { /* a staged fragment that is not thin has all columns of the layout */
-        PF_ALWAYS(column < st_fragment_columns(at->fragment));
+    if (side->reader == NULL) { /* a staged fragment that is not thin has all columns of the layout, unlike its copy */
+        PF_ALWAYS(!at->is_copy && column < st_fragment_columns(at->fragment));
         return st_fragment_column(at->fragment, batch, column, ret_column, err);
     }
     PF_TRY(st_table_reader_fragment(side->reader, fragment, &readers, err));

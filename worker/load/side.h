@@ -60,6 +60,8 @@ sluice_status wk_side_of_added(pf_volume *volume, const st_type_def *type, const
 sluice_status wk_side_of_base(st_snapshot *base, const st_type_def *type, wk_side **ret_side, sluice_error *err);
 /* Where plain copies of compressed fragments go (worker/load/plain.h); without it they are unpacked in memory. */
 void wk_side_set_spool(wk_side *side, const wk_spool *spool);
+/* Makes no plain copies. They have only the columns of runs, so a side of the load needs this to read any other. */
+void wk_side_read_in_place(wk_side *side);
 void wk_side_close(wk_side *side); /* NULL allowed */
 /* Rows of the base that are to be passed over, by wk_row_code; NULL: none. They must outlive the side. */
 void wk_side_hide(wk_side *side, const st_row_set *rows);
