@@ -83,6 +83,7 @@ class History:
         self.by_label, self.is_closed, self.filters = seed % 3 == 0, seed % 6 == 1, seed % 2 == 0
         self.added_count = 0
         self.needs_header = False
+        self.supplied: set[tuple[str, str]] = set()  # the labels and columns of earlier inputs
 
     def chance(self, probability: float) -> bool:
         return self.rng.random() < probability
@@ -190,7 +191,10 @@ class History:
             raise Undecided  # it is refused if these nodes share their type with others, which the model does not know
         if load.effect.stayed and not all(has_header(each) for each in written):
             raise Undecided  # a member that all records lack is removed
+        if load.effect.stayed & {column for label, column in self.supplied if label in names}:
+            raise Undecided  # whether the column has vanished depends on the names of the files, and on the route
         self.needs_header |= bool(load.effect.stayed)
+        self.supplied |= {(each.labels[0], column) for each in written for column in each.rows[0]}
         self.graph = after
         if mode != "overwrite" and "dry_run" not in options:
             lines.append(changes_line(load.effect))
