@@ -23,10 +23,20 @@ uint64_t load_supplied_origin(const load_job *job, uint32_t input)
     return job->spec->options->inputs[input].supplied.origin;
 }
 
-static st_note name_note(uint64_t table, uint64_t origin, char key[KEY_BYTES])
+const char *load_supplied_label(const load_job *job, uint32_t input)
 {
-    (void)snprintf(key, KEY_BYTES, KEY_HEAD "%016" PRIx64, origin);
-    return (st_note){.table = table, .key = key};
+    const char *name = load_commits_parts(job) ? NULL : job->spec->options->inputs[input].given_name;
+
+    return name ? name + strspn(name, "[:") : "";
+}
+
+/* A shared type holds the rows of many labels, whose inputs have nothing in common even if they have the same origin. */
+static st_note name_note(const st_type_def *type, uint64_t origin, const char *label, char key[KEY_BYTES])
+{
+    const size_t length = type->shared ? strcspn(label, "]") : 0;
+
+    (void)snprintf(key, KEY_BYTES, KEY_HEAD "%016" PRIx64, length > 0 ? origin ^ pf_xxh64_of(label, length) : origin);
+    return (st_note){.table = type->table, .key = key};
 }
 
 /* ---- reading ---- */
@@ -44,11 +54,11 @@ static sluice_status add_noted(const st_note *note, pf_arena *arena, load_name_l
 }
 
 /* Parts have no name, so their first sync is taken for a version of every file that has filled the type. */
-sluice_status co_load_find_supplied(uint64_t origin, const st_type_def *type, const st_notes *notes, pf_arena *arena,
-                                    load_name_list *names, bool *ret_is_known, sluice_error *err)
+sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
+                                    pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err)
 {
     char key[KEY_BYTES];
-    const st_note like = name_note(type->table, origin, key), *own = st_notes_find(notes, &like);
+    const st_note like = name_note(type, origin, label, key), *own = st_notes_find(notes, &like);
 
     /* The spilled members of records are not noted, and nor are records without a name. */
     *ret_is_known = own && !st_type_spills(type) && origin > CO_LOAD_FROM_PARTS;
@@ -64,7 +74,7 @@ sluice_status co_load_find_supplied(uint64_t origin, const st_type_def *type, co
 
 typedef struct noting {
     load_job *job;
-    st_notes notes; /* of the base */
+    st_notes notes; /* of the base; one that has made room has an empty text */
     pf_arena arena;
     load_name_list names; /* for the note at hand */
 } noting;
@@ -119,36 +129,38 @@ static sluice_status add_found(noting *n, uint32_t input, sluice_error *err)
 
 /* ---- writing ---- */
 
-static bool has_same_note(const load_job *job, uint32_t one, uint32_t other)
+static bool has_same_note(const load_job *job, const st_type_def *type, uint32_t one, uint32_t other)
 {
     return load_supplied_origin(job, one) == load_supplied_origin(job, other) &&
-           strcmp(job->spec->inputs[one].type, job->spec->inputs[other].type) == 0;
+           strcmp(job->spec->inputs[one].type, job->spec->inputs[other].type) == 0 &&
+           (!type->shared || strcmp(load_supplied_label(job, one), load_supplied_label(job, other)) == 0);
 }
 
-static bool is_first_of_note(const load_job *job, uint32_t input)
+static bool is_first_of_note(const load_job *job, const st_type_def *type, uint32_t input)
 {
     for (uint32_t i = input; i-- > 0;)
-        if (has_same_note(job, i, input))
+        if (has_same_note(job, type, i, input))
             return false;
     return true;
 }
 
 /* *ret_has_header: all inputs of the note have one. Otherwise a property may be absent merely because it is null. */
-static sluice_status add_given(noting *n, uint32_t first, bool *ret_has_header, sluice_error *err)
+static sluice_status add_given(noting *n, const st_type_def *type, uint32_t first, bool *ret_has_header,
+                               sluice_error *err)
 {
     const load_job *job = n->job;
     const bool has_compared = job->spec->options->mode == CO_LOAD_SYNC && !job->wide;
 
     *ret_has_header = true;
     for (uint32_t i = first; i < job->spec->input_count; i++)
-        *ret_has_header &= !has_same_note(job, first, i) || !load_is_sparse(job, i);
+        *ret_has_header &= !has_same_note(job, type, first, i) || !load_is_sparse(job, i);
     if (!*ret_has_header && (!has_compared || load_supplied_origin(job, first) <= CO_LOAD_FROM_PARTS))
         return SLUICE_OK;
     if (!*ret_has_header || load_commits_parts(job))
         return add_found(n, first, err);
     for (uint32_t i = first; i < job->spec->input_count; i++) {
         const load_route *route = job->spec->options->inputs[i].route;
-        if (has_same_note(job, first, i) && (!route || route->records > 0))
+        if (has_same_note(job, type, first, i) && (!route || route->records > 0))
             PF_TRY(add_header(n, i, err));
     }
     return SLUICE_OK;
@@ -168,34 +180,37 @@ static sluice_status join_names(load_name_list *names, pf_buffer *text, sluice_e
     return pf_buffer_append(text, "", 1, err);
 }
 
-/* Notes have no age, so the one with the fewest properties goes, since it is least likely that of a dump. */
-static sluice_status make_room(const noting *n, uint64_t table, st_delta *delta, sluice_error *err)
+/* Leaves the type at most `room` notes of the base. Concurrent loads may have added more than NOTES_MAX.
+ * Notes have no age, so those with the fewest properties go, since they are least likely those of a dump. */
+static sluice_status make_room(noting *n, uint64_t table, uint32_t room, st_delta *delta, sluice_error *err)
 {
-    const st_note *shortest = NULL;
-    uint32_t count = 0;
-
-    for (const st_note *note = n->notes.items; note < n->notes.items + n->notes.count; note++) {
-        if (!co_load_is_columns_note(note, table))
-            continue;
-        count++;
-        if (!shortest || strlen(note->text) < strlen(shortest->text))
-            shortest = note;
+    for (;;) {
+        st_note *shortest = NULL;
+        uint32_t count = 0;
+        for (st_note *note = n->notes.items; note < n->notes.items + n->notes.count; note++) {
+            if (!co_load_is_columns_note(note, table) || !note->text[0])
+                continue;
+            count++;
+            if (!shortest || strlen(note->text) < strlen(shortest->text))
+                shortest = note;
+        }
+        if (count <= room)
+            return SLUICE_OK;
+        shortest->text = "";
+        PF_TRY(st_notes_put(delta, shortest, err));
     }
-    if (count < NOTES_MAX)
-        return SLUICE_OK;
-    return st_notes_put(delta, &(st_note){table, 0, shortest->key, ""}, err);
 }
 
-static sluice_status note_input(noting *n, uint32_t input, uint64_t table, co_write *write, pf_buffer *text,
-                                sluice_error *err)
+static sluice_status note_input(noting *n, uint32_t input, const st_type_def *type, uint8_t *created, co_write *write,
+                                pf_buffer *text, sluice_error *err)
 {
     const co_load_options *options = n->job->spec->options;
     const uint64_t origin = load_supplied_origin(n->job, input);
-    const st_table_entry *stored = st_view_table(st_snapshot_view(write->base), table);
+    const st_table_entry *stored = st_view_table(st_snapshot_view(write->base), type->table);
     const bool is_sync = options->mode == CO_LOAD_SYNC, replaces = is_sync || options->mode == CO_LOAD_OVERWRITE;
     char key[KEY_BYTES];
-    st_note note = name_note(table, origin, key);
-    const st_note *earlier = st_notes_find(&n->notes, &note);
+    st_note note = name_note(type, origin, load_supplied_label(n->job, input), key);
+    const st_note *found = st_notes_find(&n->notes, &note), *earlier = found && found->text[0] ? found : NULL;
     bool has_header;
 
     if (origin <= CO_LOAD_FROM_PARTS && (!is_sync || options->where))
@@ -203,7 +218,7 @@ static sluice_status note_input(noting *n, uint32_t input, uint64_t table, co_wr
     if (!earlier && !replaces && stored && stored->rows > 0)
         return SLUICE_OK;
     n->names.count = text->length = 0;
-    PF_TRY(add_given(n, input, &has_header, err));
+    PF_TRY(add_given(n, type, input, &has_header, err));
     if (n->names.count == 0)
         return SLUICE_OK;
     if (earlier && !(replaces && has_header && !options->where))
@@ -216,7 +231,7 @@ static sluice_status note_input(noting *n, uint32_t input, uint64_t table, co_wr
     if (write->delta.edit_count == 0 && !has_fewer)
         return SLUICE_OK;
     if (!earlier)
-        PF_TRY(make_room(n, table, &write->delta, err));
+        PF_TRY(make_room(n, type->table, NOTES_MAX - ++*created, &write->delta, err));
     return st_notes_put(&write->delta, &note, err);
 }
 
@@ -225,15 +240,18 @@ sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_writ
     const co_load_options *options = job->spec->options;
     noting n = {.job = job};
     pf_buffer text = {0};
+    uint8_t *created; /* per type: the number of its new notes */
     sluice_status status;
 
     if (options->mode == CO_LOAD_DELETE || (write->delta.edit_count == 0 && options->keep_count == 0))
         return SLUICE_OK;
     PF_GOTO(status, done, st_notes_read(st_snapshot_view(write->base), schema, &n.notes, err));
+    PF_GOTO(status, done, PF_ARENA_NEW(&n.arena, created, (size_t)schema->type_count + 1, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const st_type_def *type = st_schema_find(schema, job->spec->inputs[i].type);
-        if (type && load_supplied_origin(job, i) && is_first_of_note(job, i))
-            PF_GOTO(status, done, note_input(&n, i, type->table, write, &text, err));
+        uint8_t *count = type ? &created[type - schema->types] : NULL;
+        if (count && *count < NOTES_MAX && load_supplied_origin(job, i) && is_first_of_note(job, type, i))
+            PF_GOTO(status, done, note_input(&n, i, type, count, write, &text, err));
     }
 done:
     st_notes_free(&n.notes);

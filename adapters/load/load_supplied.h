@@ -12,7 +12,9 @@
  * Inputs without a name are noted only by a sync of all rows, since nothing shows that other ones have the same source. Records
  * without a header are noted only by a sync, since no other mode finds out which properties they give.
  *
- * Invariant: a load that changes no row changes a note only if --keep has settled a vanished property.
+ * Invariants:
+ *   1. A load that changes no row changes a note only if --keep has settled a vanished property.
+ *   2. A load that creates notes leaves a type at most 8, however many files it has.
  */
 #ifndef ADAPTERS_LOAD_LOAD_SUPPLIED_H
 #define ADAPTERS_LOAD_LOAD_SUPPLIED_H
@@ -27,9 +29,11 @@ extern const char co_load_labels_name[]; /* under which co_load_supplied lists a
 bool co_load_is_columns_note(const st_note *note, uint64_t table); /* is it such a note of this type? */
 
 uint64_t load_supplied_origin(const load_job *job, uint32_t input);
-/* Appends what the earlier inputs of this origin gave to the type. The arena gets the list and its names. */
-sluice_status co_load_find_supplied(uint64_t origin, const st_type_def *type, const st_notes *notes, pf_arena *arena,
-                                    load_name_list *names, bool *ret_is_known, sluice_error *err);
+/* What tells the notes of one origin apart in a shared type: the input's name from its first label on, or "". */
+const char *load_supplied_label(const load_job *job, uint32_t input);
+/* Appends what the earlier inputs of this origin and label gave to the type. The arena gets the list and its names. */
+sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
+                                    pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err);
 /* Adds the notes that change to a complete plan, which will have this schema. */
 sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err);
 

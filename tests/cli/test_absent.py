@@ -209,6 +209,28 @@ class Syncs(Base):
         self.load("T=dump.csv", "--mode", "sync")
         self.clean()
 
+    def test_labels_in_a_shared_type_each_remember_their_own_columns(self) -> None:
+        shared = {"SLUICE_TEST_OWN_TYPES": "0"}
+        self.done("init", "G", "--open")
+        for label in "A", "B":
+            self.done("query", "G", f"CREATE CONSTRAINT FOR (n:{label}) REQUIRE n.id IS UNIQUE", env=shared)
+        for name, rows in (":A", ["id,a", "1,x"]), (":B", ["id,b", "1,y"]):
+            self.done("load", "G", f"{name}=" + self.put("data.csv", *rows), "--mode", "sync", env=shared)
+        self.ask("MATCH (n:A) SET n.b = 'own'")
+        self.assertIn("A.a,", self.refusal("load", ":A=" + self.put("data.csv", "id", "1"), "--mode", "sync"))
+        self.load(":A=" + self.put("data.csv", "id,a", "1,z"), "--mode", "sync")
+        self.assertEqual(self.ask("MATCH (n:A) RETURN n.a, n.b"), ["z,own"])
+
+    def test_a_type_remembers_the_columns_of_only_eight_files(self) -> None:
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?"}}}})
+        nights = [[f"{night}{letter}.csv" for letter in "abcdefghijkl"] for night in ("mon", "tue")]
+        for names in nights:
+            self.load(*(f"T={self.put(name, 'id,a', f'{i},{name}')}" for i, name in enumerate(names)), "--mode", "sync")
+        keys = "id", *map(str, range(12))
+        codes = {name: self.run_program("load", "G", f"T={self.put(name, *keys)}", "--mode", "sync").code
+                 for names in nights for name in names}
+        self.assertEqual({name: code for name, code in codes.items() if code}, dict.fromkeys(nights[1][:8], 4))
+
     def test_a_sync_of_large_json_learns_what_it_supplies(self) -> None:
         self.init({"nodes": {"D": {"key": "id", "properties": {"id": "int64", "late": "int64?", "own": "int64?"}}}})
         rows = [{"id": i} for i in range(10_100)]

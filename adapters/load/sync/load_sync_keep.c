@@ -20,6 +20,7 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
     static const co_load_supplied unknown;
     const load_spec *spec = job->spec;
     const co_load_supplied *previous = NULL;
+    const char *previous_label = "";
     load_name_list names = {0};
     bool is_noted = false;
 
@@ -28,16 +29,20 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
         const co_load_supplied *supplied = load_commits_parts(job) ? &unknown : &spec->options->inputs[i].supplied;
         if (strcmp(spec->inputs[i].type, type->name) != 0)
             continue;
-        /* The parts of one file have the same lists. */
-        if (!previous || supplied->names != previous->names || supplied->origin != previous->origin) {
+        const char *label = load_supplied_label(job, i);
+        /* The parts of one file have the same lists, unless they have different labels. */
+        if (!previous || supplied->names != previous->names || supplied->origin != previous->origin ||
+            strcmp(label, previous_label) != 0) {
             PF_TRY(PF_ARENA_RESERVE(arena, &names, supplied->count, err));
             for (size_t at = 0; at < supplied->count; at++)
                 names.items[names.count++] = supplied->names[at];
-            PF_TRY(co_load_find_supplied(load_supplied_origin(job, i), type, notes, arena, &names, &is_noted, err));
+            PF_TRY(
+                co_load_find_supplied(load_supplied_origin(job, i), label, type, notes, arena, &names, &is_noted, err));
         }
         ret_keep->is_sparse |= load_is_sparse(job, i);
         ret_keep->knows_supplied &= supplied->is_known || is_noted || !load_is_sparse(job, i);
         previous = supplied;
+        previous_label = label;
     }
     ret_keep->supplied = names.items;
     ret_keep->supplied_count = names.count;

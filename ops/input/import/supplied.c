@@ -302,7 +302,7 @@ static sluice_status add_noted(imp_job *job, const st_notes *notes, const st_typ
     load_name_list names = {0};
     bool is_known = false;
 
-    PF_TRY(co_load_find_supplied(origin, type, notes, &job->arena, &names, &is_known, err));
+    PF_TRY(co_load_find_supplied(origin, "", type, notes, &job->arena, &names, &is_known, err));
     if (names.count == 0)
         return SLUICE_OK;
     for (size_t i = 0; i < names.count; i++)
