@@ -219,7 +219,8 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
         return SLUICE_OK;
     n->names.count = text->length = 0;
     PF_TRY(add_given(n, type, input, &has_header, err));
-    if (n->names.count == 0)
+    /* A file of edges may be left with only its endpoints. The empty text then removes its note. */
+    if (n->names.count == 0 && (!earlier || !type->edge || load_commits_parts(n->job) || options->inputs[input].route))
         return SLUICE_OK;
     if (earlier && !(replaces && has_header && !options->where))
         PF_TRY(add_noted(earlier, &n->arena, &n->names, err));

@@ -231,6 +231,19 @@ class Syncs(Base):
                  for names in nights for name in names}
         self.assertEqual({name: code for name, code in codes.items() if code}, dict.fromkeys(nights[1][:8], 4))
 
+    def test_a_load_remembers_that_edges_have_lost_their_last_property(self) -> None:
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64"}}},
+                   "edges": {"E": {"from": "T", "to": "T", "properties": {"w": "int64?"}}}})
+        self.load("T=" + self.put("t.csv", "id", "1", "2"))
+        for answer in ("--keep", "w"), ("--allow", "values-removed"):
+            self.load("E=" + self.put("e.csv", "from,to,w", "1,2,3"), "--mode", "sync")
+            words = "E=" + self.put("e.csv", "from,to", "1,2"), "--mode", "sync"
+            self.assertIn("E.w", self.refusal("load", *words))
+            self.load(*words, *answer)
+            self.ask("MATCH ()-[e:E]->() SET e.w = 7")
+            self.load(*words)
+            self.assertEqual(self.ask("MATCH ()-[e:E]->() RETURN e.w"), ["7"])
+
     def test_a_sync_of_large_json_learns_what_it_supplies(self) -> None:
         self.init({"nodes": {"D": {"key": "id", "properties": {"id": "int64", "late": "int64?", "own": "int64?"}}}})
         rows = [{"id": i} for i in range(10_100)]
