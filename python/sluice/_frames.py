@@ -94,7 +94,10 @@ def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
             return pyarrow.table(column.to_frame()).column(0), None
         values = column.to_list()
     elif str(getattr(column, "dtype", "object")) != "object":
-        return pyarrow.array(column), None
+        array = pyarrow.array(column)
+        if from_pandas and str(column.dtype) == "float64" and 0 < len(array) == array.null_count:
+            return pyarrow.nulls(len(array)), None  # pandas gives that type to any column without values
+        return array, None
     elif from_pandas:
         if sys.modules["pandas"].api.types.infer_dtype(column) == "string":
             return pyarrow.array(column), None

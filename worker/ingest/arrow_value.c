@@ -5,6 +5,7 @@
 #include "store/arrow/list.h"
 #include "store/format/json.h"
 #include "store/format/utf8.h"
+#include "store/schema/convert.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
 #include <math.h>
@@ -231,7 +232,7 @@ static sluice_status from_float(st_type type, const st_arrow_value *value, void 
     double real = value->f64;
 
     if (type == ST_FLOAT64) {
-        *(double *)to = real;
+        *(double *)to = value->single ? st_widen_float((float)real) : real;
         return SLUICE_OK;
     }
     if (type == ST_FLOAT32) {

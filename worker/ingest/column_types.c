@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define EXAMINED_ROWS 10000u
-
 /* ---- items ---- */
 
 static wk_heading split_kind(const wk_column_type *found)
@@ -181,7 +179,7 @@ static bool note_points(const wk_record *record, point_signs *signs)
     return is_open;
 }
 
-/* Notes the first rows. A malformed one ends the search: the load reports that in its proper order. */
+/* Notes rows until no column is open, which is usually the first row. A malformed one ends the search: the load reports that in its proper order. */
 static sluice_status examine_rows(const wk_input *input, uint32_t count, point_signs *signs, sluice_error *err)
 {
     const wk_csv_start start = {
@@ -190,7 +188,7 @@ static sluice_status examine_rows(const wk_input *input, uint32_t count, point_s
     wk_csv *csv = NULL;
 
     PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
-    for (uint32_t row = 0; row < EXAMINED_ROWS && wk_csv_next(csv, &record, NULL) == SLUICE_OK && record; row++) {
+    for (uint64_t row = 0; wk_csv_next(csv, &record, NULL) == SLUICE_OK && record; row++) {
         const bool is_header = row == 0 && !input->dialect->no_header && !input->dialect->header_first_only;
         if (!is_header && !note_points(record, signs))
             break;

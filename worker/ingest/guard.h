@@ -23,6 +23,10 @@ bool wk_may_be_code(const char *text,
 /* May a trailing zero tell values apart, as in the versions 1.1 and 1.10? `decimals` is the union of their wk_nature.decimals. */
 bool wk_may_be_versions(uint32_t decimals);
 
+/* Which decimals of a property's first file count beside those of a later input. If that replaces all rows, only the most do:
+ * 1.50 may follow 1.5 and 2.25, as when amounts get a fixed format, but 1.10 may not follow 1.9. */
+uint32_t wk_earlier_decimals(uint32_t decimals, bool replaces_rows);
+
 /* For the quick path: would wk_guard_number accept this float in the standard spelling, and learn nothing from it? */
 bool wk_guard_knows_float(const wk_guard *guard, const char *text, size_t length);
 

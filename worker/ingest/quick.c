@@ -5,6 +5,7 @@
 #include "store/read/snapshot.h"
 #include "store/schema/guess.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/column_types.h"
 #include "worker/ingest/natural.h"
 #include <float.h>
 #include <stdlib.h>
@@ -45,11 +46,13 @@ static wk_guard make_guard(const wk_rows *rows, const wk_target *target, st_type
         return (wk_guard){0};
     const bool is_guessed = property->guess || remap->codes == WK_CODES_NEED_TYPE;
     const bool is_checked = remap->inferred && remap->inferred[target->column] & WK_NO_CODES;
+    const wk_column_type given = wk_find_column_type(rows->input->dialect, rows->columns->type->name, property->name);
+    const bool is_stated = given.item.text && !given.is_found;
     return (wk_guard){.refuses_codes = is_guessed || is_checked || remap->codes == WK_CODES_REFUSED,
-                      .watches_floats =
-                          is_guessed && type == ST_FLOAT64 && remap->guards_floats && rows->input->format->has_header,
+                      .watches_floats = is_guessed && !is_stated && type == ST_FLOAT64 && remap->guards_floats &&
+                                        rows->input->format->has_header,
                       .is_key = wk_rows_is_key(rows, target->column),
-                      .decimals = st_guessed_decimals(property)};
+                      .decimals = wk_earlier_decimals(st_guessed_decimals(property), remap->replaces_rows)};
 }
 
 static void set_quick(wk_rows *rows, const wk_target *target)

@@ -52,6 +52,7 @@ static const st_field staged_fields[] = {
     ST_FIELD_BOOL(wk_staged, updates, "updates"),
     ST_FIELD_TEXT(wk_staged, order, "order"),
     ST_FIELD_TEXT(wk_staged, unknown, "unknown", .presence = ST_OPTIONAL),
+    ST_FIELD_TEXT(wk_staged, decimals, "decimals", .presence = ST_OPTIONAL),
     ST_FIELD_BOOL(wk_staged, has_odd_keys, "odd_keys", .presence = ST_OPTIONAL),
     ST_FIELD_OBJECT(wk_staged, least, fault_fields, "least", .presence = ST_NULLABLE,
                     ST_FLAG(wk_staged, least.present)),

@@ -27,8 +27,9 @@ typedef struct wk_staged {
     uint64_t first_line;      /* of the first data record */
     bool lines_listed;        /* some record does not begin on the line that its number says: the lines are in a file */
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
-    char unknown[WK_UNKNOWN_BYTES]; /* the columns that --ignore-unknown skipped (wk_unknown_add) */
-    bool has_odd_keys;              /* worker/load/key_forms.h */
+    char unknown[WK_UNKNOWN_BYTES];  /* the columns that --ignore-unknown skipped (wk_unknown_add) */
+    char decimals[WK_UNKNOWN_BYTES]; /* what the guards of floats have seen (chunk_decimals.h) */
+    bool has_odd_keys;               /* worker/load/key_forms.h */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
     char

@@ -3,6 +3,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/schema/rules.h"
+#include "worker/ingest/chunk_decimals.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
 #include "worker/load/key_forms.h"
@@ -277,6 +278,7 @@ static sluice_status take_inputs(staging *s, sluice_error *err)
         sluice_status status = take_records(s, err);
         s->format->close(s->reader);
         PF_TRY(status);
+        wk_report_decimals(s->rows, s->out);
     }
     return SLUICE_OK;
 }

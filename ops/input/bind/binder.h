@@ -539,6 +539,8 @@ sluice_status bind_take_stated_type(bind_state *binder, uint32_t column,
 sluice_status bind_check_type_items(bind_state *binder, sluice_error *err); /* once all inputs are open */
 /* Does the column get the type of the stored values, since its own is of another kind? */
 bool bind_keeps_usual_type(const bind_field *field);
+/* The column's own type, or int64 if it has only whole floats for stored integers. Frames make those of integers with nulls. */
+st_type bind_prefer_integers(const bind_field *field, st_type own);
 sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err);
 void bind_apply_guess(const bind_state *binder, uint32_t column);                        /* once it has a type */
 sluice_status bind_guard_number(bind_state *binder, uint32_t column, sluice_error *err); /* may refuse the row */

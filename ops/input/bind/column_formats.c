@@ -117,6 +117,18 @@ bool bind_keeps_usual_type(const bind_field *field)
     return !bind_is_same_kind(usual, imp_values_type(&field->values));
 }
 
+st_type bind_prefer_integers(const bind_field *field, st_type own)
+{
+    const imp_digits *digits = &field->values.digits;
+    const bool may_be_versions = digits->changes && wk_may_be_versions(digits->decimals);
+    const bool are_whole = field->values.count > 0 && !digits->has_fraction && !may_be_versions &&
+                           !(digits->changes & ~(1u << WK_CHANGE_ZEROS));
+    const bool is_json = field->values.kinds >> (WK_CELL_STORED + 1);
+
+    return own == ST_FLOAT64 && field->literal && field->stored_type == ST_INT64 && are_whole && !is_json ? ST_INT64
+                                                                                                          : own;
+}
+
 /* Has a user written the file, rather than a scan or an export? */
 static bool is_foreign_csv(const bind_input *input)
 {
@@ -161,7 +173,7 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
         return SLUICE_OK;
     const st_type own = imp_respell_values(&field->values, &found.spelling);
     if (field->type == WK_UNTYPED)
-        field->type = own;
+        field->type = bind_prefer_integers(field, own);
     retype_heading(binder, field, imp_format(binder->job, ":%s%s", st_type_name(field->type), found.options));
     field->is_respelled = true;
     if (!given.is_found && !field->has_stored_values && field->loose)
@@ -218,7 +230,7 @@ static void set_guard(const bind_state *binder, bind_field *field)
                               .watches_floats = field->type == ST_FLOAT64 && table->format == WK_FORMAT_CSV &&
                                                 imp_guards_floats(binder->job),
                               .is_key = field->identifies,
-                              .decimals = guess & ~ST_GUESSED};
+                              .decimals = imp_earlier_decimals(binder->job, guess)};
 }
 
 void bind_apply_guess(const bind_state *binder, uint32_t column)
@@ -265,6 +277,17 @@ static void note_numbers_as_text(const bind_state *binder, const bind_field *fie
                 imp_type_flag(binder->job, binder->input->name, field->name, st_type_name(own)));
 }
 
+/* `words` are null in other columns. */
+static void doubt_new_text(const bind_state *binder, const bind_field *field, uint32_t words)
+{
+    const bind_input *input = binder->input;
+
+    if (field->values.words & words)
+        warn(binder, imp_doubt_words(binder->job, input->table, input->name, field->name, field->values.words & words));
+    else if (!field->is_key)
+        warn(binder, imp_doubt_only_words(binder->job, input->table, input->name, field->name, &field->values));
+}
+
 void bind_doubt_values(const bind_state *binder)
 {
     const bind_input *input = binder->input;
@@ -287,13 +310,12 @@ void bind_doubt_values(const bind_state *binder)
             field->scanned && field->scanned->type != ST_INT64 && !field->uniform && !field->is_key;
         const imp_floats floats = {field->stored_type, field->is_key,
                                    field->is_respelled ? strrchr(field->heading, '{') : NULL,
-                                   find_guess(binder, field) & ~ST_GUESSED};
+                                   imp_earlier_decimals(binder->job, find_guess(binder, field))};
         if ((field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64)) && !may_be_scanned)
             warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, floats));
         else if (field->type == ST_STRING && field->usual_type == ST_STRING)
             note_numbers_as_text(binder, field);
         else if (field->type == ST_STRING && !field->has_stored_values)
-            warn(binder,
-                 imp_doubt_words(binder->job, input->table, input->name, field->name, field->values.words & words));
+            doubt_new_text(binder, field, words);
     }
 }

@@ -355,7 +355,7 @@ static sluice_status infer_type(bind_state *binder, uint32_t column, bind_field 
         pf_hint(err, "run the load again");
         return SLUICE_READ_SET_CHANGED;
     }
-    field->type = typed != WK_UNTYPED ? typed : imp_values_type(&field->values);
+    field->type = bind_prefer_integers(field, typed != WK_UNTYPED ? typed : imp_values_type(&field->values));
     if (field->type == WK_UNTYPED || (field->type == ST_JSON && typed == WK_UNTYPED &&
                                       (field->literal || mixed || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;

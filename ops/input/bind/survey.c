@@ -5,6 +5,8 @@
  * column of labels. A column is not read if its values cannot matter, and a file is not read if it has only such columns.
  */
 #include "ops/input/bind/binder.h"
+#include "store/value/scalar.h"
+#include <math.h>
 
 #define LABEL_SEPARATORS ":;|\""          /* that a name of several labels may have */
 #define EXAMPLES         (2 + WK_CHANGES) /* texts of an imp_values */
@@ -157,6 +159,17 @@ static sluice_status classify_new_columns(chunk_survey *survey, sluice_error *er
     return SLUICE_OK;
 }
 
+/* From 2^53 on, a float may be a rounded integer. */
+static void note_fraction(imp_values *values, const wk_cell *cell)
+{
+    double value;
+
+    if (cell->kind != WK_CELL_STORED || values->digits.has_fraction)
+        return;
+    values->digits.has_fraction =
+        st_parse_f64(cell->text, cell->length, &value) != ST_PARSE_OK || value != trunc(value) || fabs(value) >= 0x1p53;
+}
+
 static sluice_status survey_row(void *context, imp_table *table, sluice_error *err)
 {
     chunk_survey *survey = context;
@@ -172,8 +185,25 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
             imp_values_detect_tags(&own->values.items[i], &table->cells[i]);
         else
             imp_values_add(survey->binder->job, &own->values.items[i], table, &table->cells[i]);
+    for (uint32_t i = 0; i < table->count && table->format != WK_FORMAT_CSV; i++)
+        if (table->columns[i].stored == ST_FLOAT64)
+            note_fraction(&own->values.items[i], &table->cells[i]);
     return imp_has_value(table, survey->extra) ? list_members(&table->cells[survey->extra], &own->members, err)
                                                : SLUICE_OK;
+}
+
+/* May a typed column of floats stand for stored integers (bind_prefer_integers)? */
+static bool may_hold_integers(const chunk_survey *survey, const imp_column *column)
+{
+    const st_schema *base = survey->binder->request->job->base;
+
+    for (uint32_t i = 0; column->stored == ST_FLOAT64 && i < base->type_count; i++) {
+        const st_type_def *type = &base->types[i];
+        for (const st_property *each = type->properties; each < type->properties + type->property_count; each++)
+            if (each->type == ST_INT64 && wk_is_loosely(&(wk_name){column->name, strlen(column->name)}, each->name))
+                return true;
+    }
+    return false;
 }
 
 static bool must_be_read(const chunk_survey *survey)
@@ -181,7 +211,8 @@ static bool must_be_read(const chunk_survey *survey)
     const imp_table *table = &survey->table;
 
     for (uint32_t i = 0; i < table->count; i++)
-        if (!survey->unread.items[i] && table->columns[i].stored == WK_UNTYPED)
+        if (!survey->unread.items[i] &&
+            (table->columns[i].stored == WK_UNTYPED || may_hold_integers(survey, &table->columns[i])))
             return true;
     return table->json || survey->extra != IMP_NONE || survey->binder->request->label_columns;
 }

@@ -130,10 +130,21 @@ bool imp_guards_floats(const imp_job *job)
     return op_refuses(job->call, OP_WARN_SPELLING_LOST) && op_refuses(job->call, OP_WARN_VALUE_ROUNDED);
 }
 
+static bool replaces_rows(const imp_job *job)
+{
+    return (job->options.mode == CO_LOAD_SYNC || job->options.mode == CO_LOAD_OVERWRITE) && !job->options.where;
+}
+
+uint32_t imp_earlier_decimals(const imp_job *job, uint8_t guess)
+{
+    return wk_earlier_decimals(guess & ~ST_GUESSED, replaces_rows(job));
+}
+
 void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
 {
     input->remap.guards_formats = job->options.skip_bad_rows;
     input->remap.guards_floats = imp_guards_floats(job);
+    input->remap.replaces_rows = replaces_rows(job);
     input->remap.reads_guessed_nulls = !input->is_exported && !input->defaults;
 }
 
@@ -433,8 +444,29 @@ imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const c
                                          imp_type_flag(job, type, column, st_type_name(imp_values_type(values))))};
 }
 
-imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                 uint32_t words)
+imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                           const imp_values *values)
+{
+    const imp_spelling found = imp_find_spelling(job, table, values);
+    imp_values respelled = *values;
+    const char *hint, *text;
+
+    if (!values->has_other_spelling || !found.options)
+        return (imp_finding_note){0};
+    if (found.is_doubtful || found.may_be_lists) {
+        text = imp_ask_of_spelling(job, type, column, values, &found, &hint);
+    } else {
+        const char *kind =
+            imp_format(job, "%s%s", st_type_name(imp_respell_values(&respelled, &found.spelling)), found.options);
+        text = imp_format(job, "column %s: %s would be stored as text", column, values->untyped.shown);
+        hint = imp_format(job, "to convert it, add %s; %s keeps the text", imp_type_flag(job, type, column, kind),
+                          imp_type_flag(job, type, column, "string"));
+    }
+    return (imp_finding_note){OP_WARN_VALUE_UNFIT, imp_format(job, "%s: %s; %s", table->given.path, text, hint)};
+}
+
+static imp_finding_note doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                    uint32_t words, const char *cause)
 {
     char quoted[PF_WORD_BYTES];
 
@@ -448,10 +480,26 @@ imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const cha
     }
     return (imp_finding_note){OP_WARN_WORD_AS_NULL,
                               imp_format(job,
-                                         "%s: column %s: %s is read as text, but as null in other columns; if it is "
+                                         "%s: column %s: %s is read as text, but %s; if it is "
                                          "null, add%s --null %s, and otherwise %s",
-                                         table->given.path, column, word, flags, pf_word(quoted, word),
+                                         table->given.path, column, word, cause, flags, pf_word(quoted, word),
                                          imp_type_flag(job, type, column, "string"))};
+}
+
+imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                 uint32_t words)
+{
+    return doubt_words(job, table, type, column, words, "as null in other columns");
+}
+
+/* A single value shows nothing, or no row about Namibia could be the first. */
+imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                      const imp_values *values)
+{
+    if (values->count < 2 || values->null_words < values->count)
+        return (imp_finding_note){0};
+    return doubt_words(job, table, type, column, values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE),
+                       "the column has no other value, so later numbers would be text too");
 }
 
 /* ---- files that quote every field ---- */

@@ -42,6 +42,7 @@ bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
 void imp_mark_guesses(imp_job *job);        /* gives the new properties of job->schema theirs */
 bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
+uint32_t imp_earlier_decimals(const imp_job *job, uint8_t guess); /* wk_earlier_decimals of a property's guess */
 void imp_guard_unsurveyed(const imp_job *job,
                           co_load_input *input); /* has the loader judge its values (worker/ingest/guard.h) */
 /* For a load, before its tables are opened: sets that and the words for null for each input, and refuses an item of --type that fits none. */
@@ -100,6 +101,12 @@ imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const c
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);
+/* Of the first values of a property, if all are words such as NA. It may be empty, or be about North America. */
+imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                      const imp_values *values);
+/* Of the first values of a property in a load by type, which applies no format that it has to find. */
+imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                           const imp_values *values);
 
 /* ---- files that quote every field ---- */
 

@@ -68,7 +68,7 @@ static sluice_status check_digits(imp_inference *in, const imp_type *type, const
     const st_type stated = find_stated_type(given);
     const bool is_accepted = property->declared && !(stated >= ST_INT32 && stated <= ST_UINT64);
     const imp_floats floats = {stored ? stored->type : WK_UNTYPED, !type->edge && is_key(in->job, type, property),
-                               property->spelling->options, stored ? st_guessed_decimals(stored) : 0};
+                               property->spelling->options, imp_earlier_decimals(in->job, stored ? stored->guess : 0)};
 
     if (is_accepted || !(may_widen || (of == ST_FLOAT64 && property->is_guessed)))
         return SLUICE_OK;
@@ -97,6 +97,22 @@ static imp_spelling find_spelling(imp_job *job, const imp_group *group, const im
     return imp_find_spelling(job, table, values);
 }
 
+/* Doubts about the values that choose a property's type. */
+static sluice_status check_first_values(imp_inference *in, const imp_table *table, const imp_type *type,
+                                        const imp_property *property, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const imp_values *values = &property->values;
+
+    PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, values), err));
+    if (property->type != ST_STRING || is_key(job, type, property))
+        return SLUICE_OK;
+    PF_TRY(add_doubt(in, imp_doubt_only_words(job, table, type->name, property->name, values), err));
+    if (!job->as_loaded || imp_ends_in_id(property->name))
+        return SLUICE_OK;
+    return add_doubt(in, imp_doubt_unstated_format(job, table, type->name, property->name, values), err);
+}
+
 /* Decides by the first column that fills the property. */
 static sluice_status settle_property(imp_inference *in, const imp_group *group, uint32_t column, sluice_error *err)
 {
@@ -107,16 +123,19 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
     const st_type_def *home;
     const st_property *stored = find_stored(job, type, property, &home);
     const wk_column_type given = imp_find_column_type(job, table, column, type->name, property->name);
+    bool is_untyped = !stored; /* these are its first values */
     imp_spelling *found;
 
+    if (stored && property->values.count > 0)
+        PF_TRY(imp_may_retype(job, home, property->name, &is_untyped, err));
     IMP_NEW(job, found, 1);
     property->spelling = found;
     property->is_guessed = !property->declared &&
                            (!stored || stored->guess || st_property_is_inferred(stored) || imp_was_inferred(job, home));
-    if (given.is_stated && stored && !wk_stated_type_fits(find_stated_type(&given), stored->type))
+    if (given.is_stated && stored && !is_untyped && !wk_stated_type_fits(find_stated_type(&given), stored->type))
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
-    if (!property->declared && !stored && imp_is_stored(property))
-        PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, &property->values), err));
+    if (!property->declared && is_untyped && imp_is_stored(property))
+        PF_TRY(check_first_values(in, table, type, property, err));
     if (property->declared || job->schema_only || !imp_is_stored(property))
         return check_digits(in, type, property, stored, &given, err);
     const bool is_recalled = stored && given.is_found && imp_trusts_spelling(job, table, &given);

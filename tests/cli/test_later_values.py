@@ -1,0 +1,155 @@
+#!/usr/bin/env python3
+"""A column keeps its type and its values when later files or frames write them otherwise."""
+
+import datetime
+import math
+from typing import Any
+
+import pandas
+import pyarrow
+import pyarrow.parquet
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+
+import sluice  # noqa: E402
+
+
+class LaterValues(ProgramTest):  # type: ignore[misc]
+    def save(self, *cells: str, name: str = "P.csv", first: int = 1, delimiter: str = ",") -> None:
+        rows = [("id", "v"), *enumerate(cells, first)]
+        self.write(name, "".join(f"{key}{delimiter}{cell}\n" for key, cell in rows))
+
+    def open_graph(self, graph: str) -> None:
+        self.done("init", graph, "--open")
+        self.done("query", graph, "CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+
+    def routes(self) -> list[list[str]]:
+        """Makes three graphs of P.csv, and returns the command that syncs each."""
+        self.done("import", "I", "P.csv")
+        self.done("import", "T", "P.csv")
+        self.open_graph("L")
+        self.done("load", "L", ":P=P.csv")
+        commands = [
+            ["import", "I", "P.csv", "--evolve"],
+            ["load", "T", "P=P.csv", "--evolve"],
+            ["load", "L", ":P=P.csv"],
+        ]
+        return [[*words, "--mode", "sync"] for words in commands]
+
+    def expect(self, graph: str, values: list[Any], name: str = "v") -> None:
+        """Also compares which are floats, since 3 equals 3.0."""
+        with sluice.Graph.open(self.path(graph)) as opened:
+            stored = [value for value, in opened.query(f"MATCH (p:P) RETURN p.{name} ORDER BY p.id")]
+        self.assertEqual(stored, values)
+        self.assertEqual([isinstance(each, float) for each in stored], [isinstance(each, float) for each in values])
+
+    def test_whole_floats_leave_integers_as_they_are(self) -> None:
+        self.save("3", "4")
+        for words in self.routes():
+            self.write("P.csv", "id,v\n1.0,3.0\n2.0,\n3.0,12.0\n")
+            self.done(*words)
+            self.expect(words[1], [1, 2, 3], "id")
+            self.expect(words[1], [3, None, 12])
+            self.write("P.csv", "id;v\n1;3,0\n2;\n3;13,0\n")
+            self.done(*words, "--decimal-comma")
+            self.expect(words[1], [3, None, 13])
+
+    def test_a_frame_of_whole_floats_leaves_integers_under_a_label(self) -> None:
+        self.open_graph("L")
+        with sluice.Graph.open(self.path("L")) as graph:
+            graph.load({":P": pandas.DataFrame({"id": [1, 2], "v": [3, 4], "w": [5, 6]})})
+            later = pandas.DataFrame({"id": [1.0, 2.0, 3.0], "v": [3, math.nan, 12], "w": [7.0, 7.5, 8.0]})
+            graph.load({":P": later}, mode="upsert")
+        self.expect("L", [1, 2, 3], "id")
+        self.expect("L", [3, None, 12])
+        self.expect("L", [7.0, 7.5, 8.0], "w")
+
+    def test_a_float32_keeps_its_digits_as_a_float64(self) -> None:
+        narrow = pyarrow.float32()
+        columns = {"id": [1], "v": pyarrow.array([7.1], narrow), "w": pyarrow.array([[0.1]], pyarrow.list_(narrow))}
+        pyarrow.parquet.write_table(pyarrow.table(columns), self.path("P.parquet"))
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "float64", "w": "list<float64>"}}}})
+        self.done("load", "G", "P=P.parquet")
+        self.expect("G", [[0.1]], "w")
+        self.done("import", "I", "P.parquet")
+        self.open_graph("L")
+        self.done("load", "L", ":P=P.parquet")
+        for graph in "G", "I", "L":
+            self.expect(graph, [7.1])
+
+    def test_a_column_of_only_words_for_null_is_not_taken_for_text(self) -> None:
+        self.open_graph("L")
+        for words in ["import", "I", "P.csv"], ["load", "L", ":P=P.csv"]:
+            self.save("NA", "NA")
+            self.assertIn("add --null NA", self.refused(4, *words).err)
+            self.done(*words, "--null", "NA")
+            self.save("6", "NA")
+            self.done(*words, "--mode", "sync", "--evolve")
+            self.expect(words[1], [6, None])
+        self.save("NA", "NA")
+        self.done("import", "continents", "P.csv", "--type", "P.v=string")
+        self.expect("continents", ["NA", "NA"])
+
+    def test_a_column_of_only_nan_takes_the_type_of_its_first_values(self) -> None:
+        self.done("init", "G", "--open")
+        self.save("1")
+        self.done("import", "T", "P.csv")
+        for name, target in ("G", ":P"), ("T", "P"):
+            with sluice.Graph.open(self.path(name)) as graph:
+                for key, cell in (2, math.nan), (3, "text"):
+                    graph.load({target: pandas.DataFrame({"id": [key], "v": [1], "w": [cell]})}, evolve=True)
+        self.expect("G", [None, "text"], "w")
+        self.expect("T", [None, None, "text"], "w")
+
+    def test_a_load_by_type_asks_for_the_format_of_first_values(self) -> None:
+        self.save("", "")
+        by_import, by_type, _ = self.routes()
+        self.save("31/01/2026", "")
+        kind = "P.v=date{format:%d/%m/%Y}"
+        self.assertIn(kind, self.refused(4, *by_type).err)
+        for words in by_import, by_type:
+            self.done(*words, "--type", kind)
+            self.expect(words[1], [datetime.date(2026, 1, 31), None])
+
+    def test_amounts_may_get_a_fixed_format_in_a_sync(self) -> None:
+        self.save("1.5", "2.25")
+        for words in self.routes():
+            self.save("1.50", "3.25")
+            self.assertIn("trailing zeros", self.refused(4, *words[:-1], "upsert").err)
+            self.done(*words)
+            self.expect(words[1], [1.5, 3.25])
+
+    def test_a_version_is_refused_in_a_sync(self) -> None:
+        self.save("1.9")
+        for words in self.routes():
+            self.save("1.10")
+            self.assertIn("trailing zeros", self.refused(4, *words).err)
+
+    def test_a_load_compares_the_decimals_of_all_its_files_and_chunks(self) -> None:
+        self.save("1.25", first=0)
+        self.done("import", "G", "P.csv")
+        self.save("1.10", name="a.csv")
+        self.save("1.1", name="b.csv", first=2)
+        self.save("1.10", *["1.25"] * 2_000, "1.1")
+        for inputs in ["P=a.csv", "P=b.csv"], ["P=P.csv"]:
+            refusal = self.refused(4, "load", "G", *inputs, env={"SLUICE_TEST_CHUNK": "3000"})
+            self.assertIn("P.v: some value would lose its trailing zeros", refusal.err)
+        with sluice.Graph.open(self.path("G")) as graph, sluice.DistributedLoad(graph, 2) as load:
+            parts = enumerate(["a.csv", "b.csv"])
+            results = [sluice.stage(graph.path, load.ticket, number, {"P": self.path(name)}) for number, name in parts]
+            with self.assertRaisesRegex(sluice.SluiceError, "trailing zeros"):
+                load.commit(results)
+        self.done("load", "G", "P=a.csv", "P=b.csv", "--type", "P.v=float64")
+        self.expect("G", [1.25, 1.1, 1.1])
+
+    def test_a_load_asks_about_a_point_however_late(self) -> None:
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "float64"}}}})
+        self.save(*["950"] * 12_000, "1.251", delimiter=";")
+        self.assertIn("P.csv:12002: column v: the point", self.run_program("load", "G", "P=P.csv").err)
+        self.save(*["1.251"] * 12_000, "0.5", delimiter=";")
+        self.done("load", "G", "P=P.csv")
+
+
+if __name__ == "__main__":
+    main()
