@@ -6,6 +6,7 @@
 #include "ops/input/bind/bind.h"
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
+#include "ops/input/import/value_formats.h"
 #include "store/labels/source.h"
 
 #define COPY_STEP ((size_t)64 << 10)
@@ -26,6 +27,8 @@ static sluice_status choose_kind(imp_job *job, co_part_kind *ret_kind, sluice_er
     for (uint32_t i = 0; *ret_kind == CO_PART_UNBOUND && i < job->options.input_count; i++)
         if (inputs[i].given_name) /* the commit resolves the name again, in its own schema */
             inputs[i].type = inputs[i].given_name;
+    for (uint32_t i = 0; *ret_kind == CO_PART_STAGED && i < job->options.input_count; i++)
+        imp_guard_input(job, &inputs[i]);
     return SLUICE_OK;
 }
 

@@ -143,6 +143,14 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
         self.done("load", "G", "P=a.csv", "P=b.csv", "--type", "P.v=float64")
         self.expect("G", [1.25, 1.1, 1.1])
 
+    def test_a_part_reads_words_for_null_as_a_load_does(self) -> None:
+        self.save("Smith", "NULL")
+        self.done("import", "G", "P.csv")
+        self.save("NULL", name="a.csv", first=3)
+        with sluice.Graph.open(self.path("G")) as graph, sluice.DistributedLoad(graph, 1) as load:
+            load.commit([sluice.stage(graph.path, load.ticket, 0, {"P": self.path("a.csv")})])
+        self.expect("G", ["Smith", None, None])
+
     def test_a_load_asks_about_a_point_however_late(self) -> None:
         self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "float64"}}}})
         self.save(*["950"] * 12_000, "1.251", delimiter=";")

@@ -148,6 +148,20 @@ void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
     input->remap.reads_guessed_nulls = !input->is_exported && !input->defaults;
 }
 
+static const st_type_def *find_named_type(const imp_job *job, const char *name)
+{
+    return st_schema_find(job->base, name + (name[0] == ':'));
+}
+
+void imp_guard_input(const imp_job *job, co_load_input *input)
+{
+    const st_type_def *type = find_named_type(job, imp_without_type_prefix(input->type));
+
+    input->remap.codes = input->is_exported ? WK_CODES_REFUSED : imp_choose_codes(job, type);
+    imp_guard_unsurveyed(job, input);
+    input->reads_null_words = input->remap.reads_guessed_nulls && reads_null_words(job, type);
+}
+
 sluice_status imp_guard_load(imp_job *job, sluice_error *err)
 {
     co_load_input *inputs = (void *)job->inputs.data;
@@ -158,10 +172,8 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err)
     PF_TRY(imp_new_type_marks(job, &used, err));
     for (co_load_input *input = inputs; input < inputs + job->options.input_count; input++) {
         const char *name = imp_without_type_prefix(input->type);
-        const st_type_def *type = st_schema_find(job->base, name + (name[0] == ':'));
-        input->remap.codes = input->is_exported ? WK_CODES_REFUSED : imp_choose_codes(job, type);
-        imp_guard_unsurveyed(job, input);
-        input->reads_null_words = input->remap.reads_guessed_nulls && reads_null_words(job, type);
+        const st_type_def *type = find_named_type(job, name);
+        imp_guard_input(job, input);
         for (uint32_t i = 0; type && i < type->property_count; i++) {
             const wk_column_type given = wk_find_column_type(&job->options.dialect, name, type->properties[i].name);
             imp_mark_type_item(job, &given, used);

@@ -45,7 +45,8 @@ bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a roun
 uint32_t imp_earlier_decimals(const imp_job *job, uint8_t guess); /* wk_earlier_decimals of a property's guess */
 void imp_guard_unsurveyed(const imp_job *job,
                           co_load_input *input); /* has the loader judge its values (worker/ingest/guard.h) */
-/* For a load, before its tables are opened: sets that and the words for null for each input, and refuses an item of --type that fits none. */
+void imp_guard_input(const imp_job *job, co_load_input *input); /* also sets its codes and words for null */
+/* For a load, before its tables are opened: guards each input, and refuses an item of --type that fits none. */
 sluice_status imp_guard_load(imp_job *job, sluice_error *err);
 
 /* ---- spellings ---- */
