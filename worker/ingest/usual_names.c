@@ -76,6 +76,7 @@ bool wk_is_usual_name(const char *text, size_t length)
     return is_listed(text, length, other_names) || is_telling_phrase(text, length);
 }
 
+/* The headings of thousands of files pass through it many times, so it calls nothing for a word that differs at once. */
 bool wk_is_one_of(const char *text, size_t length, const char *words)
 {
     while (*words) {

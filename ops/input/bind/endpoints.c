@@ -110,7 +110,7 @@ static shape find_shape(const wk_cell *cell, int64_t *ret_integer)
     const char first = (char)(text[0] | 0x20);
     if ((unsigned char)text[0] >= 0x80 || (first >= 'a' && first <= 'z'))
         return cell->length > strlen("infinity") || !memchr("tfni", first, 4) ||
-                       !imp_is_one_of(text, cell->length, "true false nan inf infinity")
+                       !wk_is_one_of(text, cell->length, "true false nan inf infinity")
                    ? WORD
                    : DOUBTFUL;
     /* No number and no date has such a letter, but most UUIDs and other codes that start with a digit do. */

@@ -28,9 +28,9 @@ bool bind_names_end(const wk_heading *heading, bind_role end, bool by_synonym)
     const char *dot = memchr(name.text, '.', name.length);
 
     if (by_synonym)
-        return imp_is_one_of(name.text, name.length, end == BIND_TO ? "dst target" : "src source");
+        return wk_is_one_of(name.text, name.length, end == BIND_TO ? "dst target" : "src source");
     return imp_has_word(heading, end == BIND_TO ? "END_ID" : "START_ID") ||
-           imp_is_one_of(name.text, dot ? (size_t)(dot - name.text) : name.length, end == BIND_TO ? "to" : "from");
+           wk_is_one_of(name.text, dot ? (size_t)(dot - name.text) : name.length, end == BIND_TO ? "to" : "from");
 }
 
 static wk_heading heading_of(const imp_table *table, uint32_t column)

@@ -99,7 +99,7 @@ static bool is_changed(const bind_state *binder, uint32_t column)
         !(field->literal && !field->parts.typed && cell->kind > WK_CELL_STORED && (is_time(item) || item == ST_BYTES)))
         return false;
     if (!field->literal && item == ST_FLOAT64 && cell->kind == WK_CELL_STRING &&
-        imp_is_one_of(cell->text, cell->length, "NaN Infinity -Infinity"))
+        wk_is_one_of(cell->text, cell->length, "NaN Infinity -Infinity"))
         return false;
     if ((field->exact && cell->kind > WK_CELL_STORED) || (field->loose && cell->kind == WK_CELL_STRING))
         return natural_type(table, column) != field->type;
@@ -225,7 +225,7 @@ void bind_read_value(const bind_state *binder, uint32_t column)
     if (read_plain_number(input, field, cell) || (input->from_scan && read_json(binder, column)))
         return;
     if (field->by_cell && (field->type == ST_STRING || field->stored_type == ST_STRING) &&
-        cell->length <= strlen("infinity") && imp_is_one_of(cell->text, cell->length, "nan inf infinity") &&
+        cell->length <= strlen("infinity") && wk_is_one_of(cell->text, cell->length, "nan inf infinity") &&
         parse_as(input, column, ST_STRING))
         return; /* among text, these are names and codes */
     const bool own_type =

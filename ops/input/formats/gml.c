@@ -188,7 +188,7 @@ static sluice_status put_pairs(reader *r, const pair *pairs, size_t count, uint3
             continue;
         PF_TRY(imp_element_name(r->sink, &r->element, p->key, NULL));
         bool list = p->next; /* NetworkX writes an empty one as a string */
-        if (p->next || imp_is_one_of(p->value.text, p->value.length, "\"[]\" \"()\""))
+        if (p->next || wk_is_one_of(p->value.text, p->value.length, "\"[]\" \"()\""))
             PF_TRY(imp_sink_anywhere(r->sink, p->key, 2 * depth + r->edge, &list));
         if (list)
             st_json_array(&r->element.json);
@@ -252,17 +252,17 @@ static sluice_status read_list(reader *r, cursor *c, bool top)
         PF_TRY(next_pair(r, c, top, &p));
         if (!p.key.length)
             break;
-        bool list = p.value.text[0] == '[', element = imp_is_one_of(p.key.text, p.key.length, "node edge");
+        bool list = p.value.text[0] == '[', element = wk_is_one_of(p.key.text, p.key.length, "node edge");
         if (element && (top || !list))
             return REFUSE(r, c->line, "a node or edge must be a list inside graph [ ]");
         if (element) {
             PF_TRY(read_element(r, c, (p.key.text[0] | 32) == 'e'));
-        } else if (top && list && imp_is_one_of(p.key.text, p.key.length, "graph")) {
+        } else if (top && list && wk_is_one_of(p.key.text, p.key.length, "graph")) {
             PF_TRY(read_list(r, c, false));
         } else if (imp_equals(p.key, "directed") && !list) {
             directed |= imp_equals(p.value, "1");
         } else {
-            if (!imp_is_one_of(p.key.text, p.key.length, "creator version multigraph"))
+            if (!wk_is_one_of(p.key.text, p.key.length, "creator version multigraph"))
                 imp_sink_skip(r->sink, c->line);
             PF_TRY(skip_value(r, c, &p));
         }

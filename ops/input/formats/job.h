@@ -16,6 +16,7 @@
 #include "store/fragment/key.h"
 #include "store/schema/evolve.h"
 #include "worker/ingest/natural.h"
+#include "worker/ingest/usual_names.h"
 #include "worker/load/stage.h"
 
 #define IMP_ENVELOPES               "data properties attributes"
@@ -420,7 +421,6 @@ void imp_keys_move_texts(imp_job *job, uint32_t layer, uint64_t offset);
 
 /* ---- words.c. `words` are separated by spaces and match in any case. ---- */
 
-bool imp_is_one_of(const char *text, size_t length, const char *words);
 bool imp_strip_suffix(char *text, const char *words); /* false if it ends in none of them */
 bool imp_has_word(const wk_heading *heading, const char *words);
 bool imp_equals(wk_name name, const char *text);

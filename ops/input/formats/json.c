@@ -91,8 +91,8 @@ static sluice_status read_members(json_reader *r, size_t prefix, sluice_error *e
         size_t length = prefix + st_token_decode_to(&name, r->name + prefix);
         bool flatten =
             value.kind == ST_TOKEN_OBJECT && prefix == 0 &&
-            imp_is_one_of(r->name, length,
-                          table->envelope ? IMP_ENVELOPES " from to start end source target" : "from to src dst");
+            wk_is_one_of(r->name, length,
+                         table->envelope ? IMP_ENVELOPES " from to start end source target" : "from to src dst");
         r->name[length] = flatten ? '.' : '\0';
         if (flatten)
             PF_TRY(read_members(r, length + 1, err));
@@ -185,10 +185,10 @@ static sluice_status scan_sections(json_reader *r, st_tokens *tokens, sluice_err
 
     while (!table->stop && !tokens->problem && next(tokens, &name) && name.kind == ST_TOKEN_NAME &&
            next(tokens, &value)) {
-        bool expected = imp_is_one_of(name.text, name.length, IMP_GENERIC_NAMES);
+        bool expected = wk_is_one_of(name.text, name.length, IMP_GENERIC_NAMES);
         if (value.kind == ST_TOKEN_ARRAY && (expected || starts_with_object(*tokens)))
             PF_TRY(scan_array(r, tokens, &name, err));
-        else if (value.kind == ST_TOKEN_OBJECT && imp_is_one_of(name.text, name.length, "elements graph"))
+        else if (value.kind == ST_TOKEN_OBJECT && wk_is_one_of(name.text, name.length, "elements graph"))
             PF_TRY(scan_sections(r, tokens, err));
         else if (skip(tokens, &value) && name.text > table->reported) {
             line = count++ ? line : name.line;
@@ -238,7 +238,7 @@ static bool names_elements(st_token name, st_tokens tokens)
     st_token token;
     bool nodes = st_token_is(&name, "nodes");
 
-    if (!(nodes || imp_is_one_of(name.text, name.length, "edges links")) || !next(&tokens, &token) ||
+    if (!(nodes || wk_is_one_of(name.text, name.length, "edges links")) || !next(&tokens, &token) ||
         token.kind != (nodes ? ST_TOKEN_OBJECT : ST_TOKEN_ARRAY) || !next(&tokens, &token))
         return false;
     return nodes ? (token.kind == ST_TOKEN_NAME ? starts_with_object(tokens) : token.line > 1 && tokens.depth > 1)

@@ -89,7 +89,7 @@ static sluice_status advance(reader *r)
 
 static bool is_one_of(word w, const char *words)
 {
-    return w.text.text && !w.quoted && imp_is_one_of(w.text.text, w.text.length, words);
+    return w.text.text && !w.quoted && wk_is_one_of(w.text.text, w.text.length, words);
 }
 
 static bool starts_with(word w, const char *characters)
@@ -444,8 +444,8 @@ static void survey_vertices(reader *r)
         outside |= strtoull(at + (*at == '"'), NULL, 10) - 1 >= r->count;
     r->any_numbers = r->infomap || (outside && lines == r->count && !r->first_mode);
     r->second_mode = r->first_mode ? r->first_mode + 1 : 0;
-    r->infomap |= imp_is_one_of(at, strcspn(at, " \t\r\n"), "*links *bipartite");
-    if (imp_is_one_of(at, strcspn(at, " \t"), "*bipartite"))
+    r->infomap |= wk_is_one_of(at, strcspn(at, " \t\r\n"), "*links *bipartite");
+    if (wk_is_one_of(at, strcspn(at, " \t"), "*bipartite"))
         r->second_mode = strtoull(at + strlen("*bipartite"), NULL, 10);
 }
 
@@ -536,7 +536,7 @@ static sluice_status open_section(reader *r)
     const wk_name name = {r->at, strcspn(r->at, " :\t\r\n")};
 
     r->at += name.length;
-    while (section->names && !imp_is_one_of(name.text, name.length, section->names))
+    while (section->names && !wk_is_one_of(name.text, name.length, section->names))
         section++;
     if (!section->names && is_description(r)) {
         skip_line(r, OP_WARN_METADATA_SKIPPED);
@@ -559,7 +559,7 @@ static sluice_status open_section(reader *r)
     if (!r->read_line)
         return SLUICE_OK;
     PF_TRY(advance(r));
-    if (!r->vertices_line && imp_is_one_of(name.text, name.length, "*bipartite"))
+    if (!r->vertices_line && wk_is_one_of(name.text, name.length, "*bipartite"))
         PF_TRY(take_integer(r, "a vertex", 1, INT64_MAX, &r->second_mode));
     return r->read_line == read_vertex ? open_vertices(r) : open_edges(r);
 }

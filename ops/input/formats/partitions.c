@@ -45,7 +45,7 @@ static bool has_own_partitions(const imp_job *job, const char *name)
     const bool planned = op_field_index(job->call->op, "plan-out") >= 0 || imp_option(job, "plan")->given;
 
     return strcasestr(name, ".parquet") || (dot && strcasecmp(dot, ".pq") == 0) ||
-           (planned && !(dot && imp_is_one_of(dot, strlen(dot), ".arrow .arrows .feather .ipc")));
+           (planned && !(dot && wk_is_one_of(dot, strlen(dot), ".arrow .arrows .feather .ipc")));
 }
 
 sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t named, sluice_error *err)

@@ -37,9 +37,9 @@ wk_name imp_respell_float(wk_name word)
 {
     size_t sign = word.length && (*word.text == '-' || *word.text == '+');
 
-    if (imp_is_one_of(word.text + sign, word.length - sign, "inf infinity"))
+    if (wk_is_one_of(word.text + sign, word.length - sign, "inf infinity"))
         return imp_text_of(*word.text == '-' ? "-Infinity" : "Infinity");
-    return imp_is_one_of(word.text + sign, word.length - sign, "nan") ? imp_text_of("NaN") : word;
+    return wk_is_one_of(word.text + sign, word.length - sign, "nan") ? imp_text_of("NaN") : word;
 }
 
 void imp_put_word(st_json *json, wk_name word)

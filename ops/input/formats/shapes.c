@@ -63,7 +63,7 @@ static bool exists(value v)
 
 static bool is_named(st_token name, const char *words)
 {
-    return imp_is_one_of(name.text, name.length, words);
+    return wk_is_one_of(name.text, name.length, words);
 }
 
 /* Before the first member or item; any other value has none. */
@@ -353,7 +353,7 @@ void imp_follow_envelope(imp_job *job, imp_table *table)
     for (uint32_t i = 0; node && !table->fault && i < table->count; i++) {
         const char *own = table->columns[i].name;
         if (table->cells[i].kind != WK_CELL_OBJECT || table->cells[i].length == 2 ||
-            !imp_is_one_of(own, strlen(own), IMP_ENVELOPES))
+            !wk_is_one_of(own, strlen(own), IMP_ENVELOPES))
             continue;
         st_tokens tokens = enter(root_of(table->cells[i].text, table->cells[i].length));
         const int at = st_type_find_property(node, own);
@@ -379,7 +379,7 @@ bool imp_is_plain_member(imp_job *job, const imp_table *table, uint32_t column)
     const char *name = imp_valid_name(job, heading.name);
     if (exists(field(record, name)) && !imp_has_word(&heading, "IGNORE"))
         return true;
-    if (!exists(field(record, "id source from")) || imp_is_one_of(name, strlen(name), "source target from to src dst"))
+    if (!exists(field(record, "id source from")) || wk_is_one_of(name, strlen(name), "source target from to src dst"))
         return table->networkx;
     if (!wk_heading_type(&heading, &(st_type){0}) && !imp_has_word(&heading, "bool point duration"))
         return heading.word.text[0] >= 'a' && (table->networkx || !imp_has_word(&heading, "IGNORE START_ID END_ID"));

@@ -306,8 +306,8 @@ static sluice_status sift_members(const imp_scan *scan, const st_extra *extra, w
         bool is_echo = false;
         PF_TRY(wk_sift_member(&table->dialect.spelling, member, mark, i == IMP_NONE ? absent : table->cells[i],
                               is_upsert, kept, &is_echo, err));
-        const bool may_be_endpoint = imp_is_one_of(member->name, member->name_length, "from to") &&
-                                     !(mark && st_node_member(mark, member->name));
+        const bool may_be_endpoint =
+            wk_is_one_of(member->name, member->name_length, "from to") && !(mark && st_node_member(mark, member->name));
         if (is_echo && !may_be_endpoint && &table->cells[i] != members)
             table->cells[i] = null;
     }

@@ -8,16 +8,10 @@
 
 #define VALID_NAME_MAX 200u /* bytes */
 
-/* The headings of thousands of files pass through it many times, so it calls nothing for a word that differs at once. */
-bool imp_is_one_of(const char *text, size_t length, const char *words)
-{
-    return wk_is_one_of(text, length, words);
-}
-
 bool imp_strip_suffix(char *text, const char *words)
 {
     for (char *at = text + (*text != '\0'); *at; at++)
-        if (imp_is_one_of(at, strlen(at), words)) {
+        if (wk_is_one_of(at, strlen(at), words)) {
             *at = '\0';
             return true;
         }
@@ -26,7 +20,7 @@ bool imp_strip_suffix(char *text, const char *words)
 
 bool imp_has_word(const wk_heading *heading, const char *words)
 {
-    return heading->typed && imp_is_one_of(heading->word.text, heading->word.length, words);
+    return heading->typed && wk_is_one_of(heading->word.text, heading->word.length, words);
 }
 
 bool imp_equals(wk_name name, const char *text)
@@ -42,7 +36,7 @@ wk_heading imp_split_heading(const imp_column *column, const char *text)
 wk_heading imp_heading_of(const imp_table *table, uint32_t column)
 {
     const char *text = table->columns[column].heading, *dot = strchr(text, '.');
-    if (table->envelope && dot && imp_is_one_of(text, (size_t)(dot - text), IMP_ENVELOPES))
+    if (table->envelope && dot && wk_is_one_of(text, (size_t)(dot - text), IMP_ENVELOPES))
         text = dot + 1;
     return imp_split_heading(&table->columns[column], text);
 }
@@ -155,7 +149,7 @@ const char *imp_file_stem(imp_job *job, const char *path)
     for (char *last; (last = strrchr(stem, '_')); *last = '\0') {
         size_t letters = strcspn(last + 1, "0123456789");
         if (last[1 + letters + strspn(last + 1 + letters, "0123456789")] ||
-            (letters && !imp_is_one_of(last + 1, letters, last[1 + letters] ? "part" : "header")))
+            (letters && !wk_is_one_of(last + 1, letters, last[1 + letters] ? "part" : "header")))
             break;
     }
     return imp_valid_name(job, (wk_name){stem, strlen(stem)});

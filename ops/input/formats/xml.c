@@ -122,10 +122,10 @@ static sluice_status keep(pf_buffer *buffer, const char *text, sluice_error *err
 static const char *value_type(const char *word)
 {
     size_t length = strlen(word);
-    return imp_is_one_of(word, length, "int long integer short byte") ? "int64"
-           : imp_is_one_of(word, length, "float double")              ? "float64"
-           : imp_is_one_of(word, length, "boolean bool")              ? "bool"
-                                                                      : "string";
+    return wk_is_one_of(word, length, "int long integer short byte") ? "int64"
+           : wk_is_one_of(word, length, "float double")              ? "float64"
+           : wk_is_one_of(word, length, "boolean bool")              ? "bool"
+                                                                     : "string";
 }
 
 /* networkx declares a name once per type of its values. Such keys become one column of a common type. */
@@ -142,8 +142,8 @@ static void unify_key(reader *r, key *added)
             else if (!added->type[0])
                 added->type = other->type;
             else if (!is(other->type, added->type))
-                other->type = added->type = imp_is_one_of(other->type, strlen(other->type), "int64 float64") &&
-                                                    imp_is_one_of(added->type, strlen(added->type), "int64 float64")
+                other->type = added->type = wk_is_one_of(other->type, strlen(other->type), "int64 float64") &&
+                                                    wk_is_one_of(added->type, strlen(added->type), "int64 float64")
                                                 ? "float64"
                                                 : "string";
         }
@@ -259,7 +259,7 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
         (!own && label[0] && is(text, label) && is(k->name, f->tag == NODE ? "labels" : "label")))
         return SLUICE_OK;
     const char *nulls = type[0] == 'l' ? "null" : type[0] == 'f' ? NULL_WORDS : NULL_WORDS " nan";
-    if (!exact && !k->graphics && imp_is_one_of(value.text, value.length, nulls)) {
+    if (!exact && !k->graphics && wk_is_one_of(value.text, value.length, nulls)) {
         imp_sink_note(r->sink, OP_WARN_VALUE_CONVERTED, f->element.line,
                       "NaN, NA, None and null are read as null if their type lacks them");
         return SLUICE_OK;
@@ -297,7 +297,7 @@ static sluice_status put_attribute(reader *r, st_json *json, const char **attrib
 {
     wk_name value = imp_text_of(attributes[1]);
     const char *clock =
-        r->zone[0] && imp_is_one_of(*attributes, strlen(*attributes), TIMES) ? strchr(value.text, ':') : NULL;
+        r->zone[0] && wk_is_one_of(*attributes, strlen(*attributes), TIMES) ? strchr(value.text, ':') : NULL;
     char room[ST_SCALAR_TEXT_MAX];
     qy_moment moment = {.kind = QY_DATETIME};
     int64_t us;
@@ -324,9 +324,9 @@ static sluice_status put_builtins(reader *r, frame *f, const char *visual, const
 
     for (; *attributes; attributes += 2) {
         size_t length = strlen(attributes[0]);
-        if (imp_is_one_of(attributes[0], length, "id pid source target xmlns") || strchr(attributes[0], ':'))
+        if (wk_is_one_of(attributes[0], length, "id pid source target xmlns") || strchr(attributes[0], ':'))
             continue;
-        bool text = imp_is_one_of(attributes[0], length, "label kind type hex uri");
+        bool text = wk_is_one_of(attributes[0], length, "label kind type hex uri");
         bool real = !text && (visual ? !is(visual, "shape") && !is(visual, "color") : is(attributes[0], "weight"));
         if (!visual || is(visual, "position"))
             (void)snprintf(name, sizeof name, "%.40s", attributes[0]);
@@ -334,7 +334,7 @@ static sluice_status put_builtins(reader *r, frame *f, const char *visual, const
             (void)snprintf(name, sizeof name, is(attributes[0], "value") ? "%.16s" : "%.16s_%.40s", visual,
                            attributes[0]);
         wk_name value = imp_text_of(attributes[1]);
-        if ((!text && !value.length) || (real && imp_is_one_of(value.text, value.length, NULL_WORDS)))
+        if ((!text && !value.length) || (real && wk_is_one_of(value.text, value.length, NULL_WORDS)))
             continue;
         if (real && strchr(value.text, ',') && !r->job->entries && !r->job->options.skip_bad_rows &&
             !r->table->dialect.spelling.decimal_comma) /* the loader would suggest a flag of CSV */
@@ -391,7 +391,7 @@ static sluice_status put_attvalue(reader *r, frame *f, const char **attributes)
     PF_TRY(find_key(r, attribute(attributes, "for", attribute(attributes, "id", NULL)), f->tag));
     mark_given(f, r->key);
     for (const char **at = attributes; *at; at += 2)
-        r->key->dynamic |= imp_is_one_of(*at, strlen(*at), TIMES);
+        r->key->dynamic |= wk_is_one_of(*at, strlen(*at), TIMES);
     return r->key->dynamic ? add_period(r, &r->key->periods, attributes, is(r->key->type, "string"))
                            : put_value(r, f, r->key, attribute(attributes, "value", ""));
 }
@@ -410,10 +410,10 @@ static sluice_status take_id(reader *r, const frame *f, const char **attributes,
 static const char *direction_of(const char *word, const char *fallback)
 {
     size_t length = word ? strlen(word) : 0;
-    return imp_is_one_of(word, length, "directed true 1")      ? "directed"
-           : imp_is_one_of(word, length, "undirected false 0") ? "undirected"
-           : imp_is_one_of(word, length, "mutual")             ? "mutual"
-                                                               : fallback;
+    return wk_is_one_of(word, length, "directed true 1")      ? "directed"
+           : wk_is_one_of(word, length, "undirected false 0") ? "undirected"
+           : wk_is_one_of(word, length, "mutual")             ? "mutual"
+                                                              : fallback;
 }
 
 /* Sets the edge's direction. Returns whether it is a property: the edge states it, or another overrides its default. */
@@ -540,7 +540,7 @@ static tag tag_of(const reader *r, const char *name, tag parent)
         return r->key->graphics && !r->text.length && (is(name, "NodeLabel") || is(name, "EdgeLabel")) ? CAPTION
                                                                                                        : MARKUP;
     for (const struct rule *rule = r->gexf ? gexf : graphml; rule->names; rule++)
-        if (rule->parent == parent && imp_is_one_of(name, strlen(name), rule->names))
+        if (rule->parent == parent && wk_is_one_of(name, strlen(name), rule->names))
             return rule->tag;
     return SKIPPED;
 }
@@ -622,9 +622,9 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
     if (parent == DOCUMENT)
         return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "the XML formats that can be imported are GraphML and GEXF",
                       "the root element is <%.64s>, not <graphml> or <gexf>", name);
-    if (f->tag == SKIPPED && imp_is_one_of(name, strlen(name), "hyperedge locator"))
+    if (f->tag == SKIPPED && wk_is_one_of(name, strlen(name), "hyperedge locator"))
         return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "replace it with nodes and edges", "<%s> is not supported", name);
-    if (f->tag == SKIPPED && imp_is_one_of(name, strlen(name), "node edge"))
+    if (f->tag == SKIPPED && wk_is_one_of(name, strlen(name), "node edge"))
         return REFUSE(r, SLUICE_INPUT_SYNTAX,
                       r->gexf ? "<node> belongs in <nodes>, and <edge> in <edges>"
                               : "<node> and <edge> belong directly in <graph>",
@@ -698,7 +698,7 @@ static sluice_status check_entities(reader *r)
     PF_TRY(pf_buffer_append(&r->tag_text, "", 1, r->err));
     for (const char *at = (const char *)r->tag_text.data; (at = strchr(at, '&'));) {
         size_t length = strcspn(++at, ";");
-        if (*at != '#' && (strspn(at, "ampltgquos") < length || !imp_is_one_of(at, length, "amp lt gt quot apos")))
+        if (*at != '#' && (strspn(at, "ampltgquos") < length || !wk_is_one_of(at, length, "amp lt gt quot apos")))
             return REFUSE(r, SLUICE_INPUT_SYNTAX, ENTITY_HINT, "undefined entity &%.*s;",
                           length < 64 ? (int)length : 64, at);
     }

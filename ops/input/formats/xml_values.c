@@ -69,8 +69,8 @@ uint8_t imp_respell_scalar(const char *type, wk_name *value, char room[ST_SCALAR
     char *end = NULL;
 
     if (type[0] == 'b') {
-        bool truth = imp_is_one_of(value->text, value->length, "true t yes 1");
-        if (!truth && !imp_is_one_of(value->text, value->length, "false f no 0"))
+        bool truth = wk_is_one_of(value->text, value->length, "true t yes 1");
+        if (!truth && !wk_is_one_of(value->text, value->length, "false f no 0"))
             return NO_BOOL;
         *value = imp_text_of(truth ? "true" : "false");
         return 0;

@@ -17,7 +17,7 @@ static size_t type_length(const char *name, const char *extension)
     size_t length = strlen(name), size = strlen(extension);
     const char *dot = strrchr(name, '.');
 
-    if (dot && imp_is_one_of(dot, strlen(dot), ".gz .zst"))
+    if (dot && wk_is_one_of(dot, strlen(dot), ".gz .zst"))
         length = (size_t)(dot - name);
     return length > size + 1 && name[length - size - 1] == '.' && memcmp(name + length - size, extension, size) == 0
                ? length - size - 1

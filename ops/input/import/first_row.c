@@ -375,7 +375,7 @@ sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, 
     const char *first = table->columns[0].heading;
 
     *ret_verdict = IMP_ROW_HEADER;
-    if (imp_is_one_of(first, strlen(first), "id ~id :ID") || imp_names_columns(job, table))
+    if (wk_is_one_of(first, strlen(first), "id ~id :ID") || imp_names_columns(job, table))
         return SLUICE_OK;
     const uint64_t limit = table->count > TRIPLE_COLUMNS && imp_has_usual_name(job, table) ? FEW_ROWS : SAMPLE_ROWS;
     const bool may_repeat = table->dialect.may_repeat_header;

@@ -22,9 +22,9 @@ static bool is_edge_row(const imp_table *table, const imp_layout *layout, bool *
 {
     const wk_cell *section = imp_has_value(table, layout->section) ? &table->cells[layout->section] : NULL;
 
-    if ((*ret_by_section = section && imp_is_one_of(section->text, section->length, IMP_NODE_NAMES)))
+    if ((*ret_by_section = section && wk_is_one_of(section->text, section->length, IMP_NODE_NAMES)))
         return false;
-    if (section && imp_is_one_of(section->text, section->length, IMP_EDGE_NAMES " relationship"))
+    if (section && wk_is_one_of(section->text, section->length, IMP_EDGE_NAMES " relationship"))
         for (uint32_t i = 0; i < layout->pairs.count; i++)
             *ret_by_section |= imp_has_value(table, layout->pairs.ends[i][0]);
     return *ret_by_section || (layout->mixed ? imp_has_value(table, layout->ends[1]) : layout->ends[1] != IMP_NONE);
@@ -295,7 +295,7 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
     PF_TRY(group_of_row(s->in, s->source, &group, err));
     uint32_t kind = s->source->layout.kind;
     if (!group->edge && imp_has_value(table, kind) &&
-        imp_is_one_of(table->cells[kind].text, table->cells[kind].length, "relationship edge"))
+        wk_is_one_of(table->cells[kind].text, table->cells[kind].length, "relationship edge"))
         return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, "endpoints belong in start and end, or from and to",
                         err, "this record is marked as an edge, but has no endpoints");
     PF_TRY(fit_fields(s->in, group, err));

@@ -119,13 +119,13 @@ static sluice_status find_envelope(void *context, imp_table *table, sluice_error
     (void)err;
     for (uint32_t i = 0; i < table->count && structural; i++) {
         const char *name = table->columns[i].name;
-        if (table->cells[i].kind == WK_CELL_OBJECT && imp_is_one_of(name, strlen(name), IMP_ENVELOPES " start"))
+        if (table->cells[i].kind == WK_CELL_OBJECT && wk_is_one_of(name, strlen(name), IMP_ENVELOPES " start"))
             wrapped = !known || st_type_find_property(known, name) < 0;
         else if (imp_has_value(table, i) && !strchr("~@", name[0]))
-            structural = imp_is_one_of(name, strcspn(name, "."),
-                                       "id key type label labels edge from to start end source target group position "
-                                       "selected classes undirected "
-                                       "src dst start_id end_id startId endId startNode endNode");
+            structural = wk_is_one_of(name, strcspn(name, "."),
+                                      "id key type label labels edge from to start end source target group position "
+                                      "selected classes undirected "
+                                      "src dst start_id end_id startId endId startNode endNode");
     }
     table->envelope = wrapped && structural && !(job->schema_only && job->options.ignore_unknown);
     imp_follow_envelope(context, table);

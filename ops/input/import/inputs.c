@@ -37,7 +37,7 @@ typedef struct listing {
 static bool has_extension(const char *path, const char *extensions)
 {
     const char *dot = strrchr(pf_path_name(path), '.');
-    return dot && imp_is_one_of(dot, strlen(dot), extensions);
+    return dot && wk_is_one_of(dot, strlen(dot), extensions);
 }
 
 static bool is_auxiliary(const imp_job *job, const char *path)
@@ -49,8 +49,8 @@ static bool is_auxiliary(const imp_job *job, const char *path)
         if (imp_option(job, outputs[i])->given && pf_path_is_input(imp_option(job, outputs[i])->text, path))
             return true;
     return !has_extension(name, DATA_EXTENSIONS) &&
-           (imp_is_one_of(name, strcspn(name, ".-"), "readme license licence copying notice makefile schema") ||
-            has_extension(name, OTHER_EXTENSIONS) || imp_is_one_of(name, strlen(name), "desktop.ini thumbs.db"));
+           (wk_is_one_of(name, strcspn(name, ".-"), "readme license licence copying notice makefile schema") ||
+            has_extension(name, OTHER_EXTENSIONS) || wk_is_one_of(name, strlen(name), "desktop.ini thumbs.db"));
 }
 
 /* Excel and Word keep ~$NAME beside a file that is open. */
@@ -389,7 +389,7 @@ static wk_name find_format(const char *path)
     const char *dot = end;
     while (dot > name && *--dot != '.') {
     }
-    if (!imp_is_one_of(dot, (size_t)(end - dot), DATA_EXTENSIONS " .json"))
+    if (!wk_is_one_of(dot, (size_t)(end - dot), DATA_EXTENSIONS " .json"))
         return (wk_name){end, 0};
     return (wk_name){dot, (size_t)(end - dot)};
 }

@@ -24,7 +24,7 @@ static bool is_plural_of(const char *many, const char *one)
     while (one[n] && one[n] == many[n])
         n++;
     if (!one[n])
-        return n > 0 && (!many[n] || imp_is_one_of(many + n, strlen(many + n), "s es"));
+        return n > 0 && (!many[n] || wk_is_one_of(many + n, strlen(many + n), "s es"));
     return (strcmp(one + n, "y") == 0 && strcmp(many + n, "ies") == 0) ||
            (strcmp(one, "person") == 0 && strcmp(many, "people") == 0);
 }
@@ -43,7 +43,7 @@ bool imp_refers_to(const char *column, const char *type)
     (void)imp_strip_suffix(fold(column, strlen(column), name), "1 2");
     (void)imp_strip_suffix(name, "id key 1id 2id");
     for (size_t skip = 0; skip < strlen(name) && skip < 12; skip++)
-        if ((skip == 0 || imp_is_one_of(name, skip, "from to src dst source target destination start end")) &&
+        if ((skip == 0 || wk_is_one_of(name, skip, "from to src dst source target destination start end")) &&
             imp_is_similar(name + skip, type))
             return true;
     return false;
@@ -52,7 +52,7 @@ bool imp_refers_to(const char *column, const char *type)
 bool imp_ends_in_id(const char *name)
 {
     size_t length = strlen(name);
-    return length > 3 && (imp_is_one_of(name + length - 3, 3, "_id .id") ||
+    return length > 3 && (wk_is_one_of(name + length - 3, 3, "_id .id") ||
                           (name[length - 3] >= 'a' && name[length - 2] == 'I' && (name[length - 1] | 32) == 'd'));
 }
 
@@ -74,7 +74,7 @@ static uint32_t find_column(const imp_table *table, const char *names, const cha
     for (uint32_t i = 0; i < table->count; i++) {
         wk_heading heading = imp_split_heading(&table->columns[i], table->columns[i].heading);
         if (imp_has_word(&heading, words) ||
-            (imp_is_one_of(heading.name.text, heading.name.length, names) && !imp_has_word(&heading, "IGNORE")))
+            (wk_is_one_of(heading.name.text, heading.name.length, names) && !imp_has_word(&heading, "IGNORE")))
             return i;
     }
     return IMP_NONE;
@@ -98,8 +98,8 @@ static uint32_t find_endpoint(const imp_table *table, const char *words, bool in
         if ((heading.name.text != table->columns[i].heading) != inside || imp_has_word(&heading, "IGNORE"))
             continue;
         fold(heading.name.text, heading.name.length, name);
-        if (imp_is_one_of(name, strlen(name), words) ||
-            (imp_strip_suffix(name, "id nid node nodeid vertex key") && imp_is_one_of(name, strlen(name), words)))
+        if (wk_is_one_of(name, strlen(name), words) ||
+            (imp_strip_suffix(name, "id nid node nodeid vertex key") && wk_is_one_of(name, strlen(name), words)))
             return i;
     }
     return IMP_NONE;
@@ -121,7 +121,7 @@ static bool starts_with_prefixed_pair(const imp_table *table)
         size_t from = strlen(prefixes[i][0]), to = strlen(prefixes[i][1]);
         if (strncmp(names[0], prefixes[i][0], from) == 0 && strncmp(names[1], prefixes[i][1], to) == 0 &&
             strcmp(names[0] + from, names[1] + to) == 0)
-            return !imp_is_one_of(names[0] + from, strlen(names[0] + from), "date time timestamp year month day");
+            return !wk_is_one_of(names[0] + from, strlen(names[0] + from), "date time timestamp year month day");
     }
     return false;
 }
@@ -266,7 +266,7 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
     layout->mixed |= table->envelope || find_column(table, "_labels @section", "") != IMP_NONE;
     layout->id = find_column(table, table->envelope ? "~id _id id key" : job->schema_only ? "~id" : "~id _id", "");
     if (layout->mixed && imp_has_value(table, type) &&
-        imp_is_one_of(table->cells[type].text, table->cells[type].length, "node relationship edge") &&
+        wk_is_one_of(table->cells[type].text, table->cells[type].length, "node relationship edge") &&
         table->cells[type].text[0] >= 'a')
         layout->kind = type;
     uint32_t marked = chosen ? imp_column_find(table, chosen, 0) : IMP_NONE,
@@ -341,19 +341,19 @@ const char *imp_type_name(imp_inference *in, imp_group *group)
         !(group->edge && imp_type_find(in, group->source->type, false) && group->source->layout.mixed))
         return group->source->type;
     if (label[0] && !(group->source->table->columns[column].name[0] == '@' &&
-                      imp_is_one_of(label, strlen(label), IMP_GENERIC_NAMES)))
+                      wk_is_one_of(label, strlen(label), IMP_GENERIC_NAMES)))
         return imp_type_of_labels(in->job, group, label);
     const st_type_def *named = in->job->base ? st_schema_find(in->job->base, stem) : NULL;
     if (named && (named->edge == group->edge || group->source->group_count == 1 ||
                   !st_schema_find(in->job->base, group->edge ? "Edge" : "Node")))
         return stem;
     const char *first = strchr(name, '_'), *last = strrchr(name, '_'), *shorter = name;
-    if (last && imp_is_one_of(last + 1, strlen(last + 1), IMP_GENERIC_NAMES))
+    if (last && wk_is_one_of(last + 1, strlen(last + 1), IMP_GENERIC_NAMES))
         shorter = imp_format(in->job, "%.*s", (int)(last - name), name);
-    else if (first && imp_is_one_of(name, (size_t)(first - name), IMP_GENERIC_NAMES))
+    else if (first && wk_is_one_of(name, (size_t)(first - name), IMP_GENERIC_NAMES))
         shorter = imp_valid_name(in->job, (wk_name){first, strlen(first)});
-    if (!shorter[0] || group->source->layout.mixed || imp_is_one_of(name, strlen(name), IMP_GENERIC_NAMES))
-        return group->edge || (!group->source->layout.mixed && imp_is_one_of(name, strlen(name), IMP_EDGE_NAMES))
+    if (!shorter[0] || group->source->layout.mixed || wk_is_one_of(name, strlen(name), IMP_GENERIC_NAMES))
+        return group->edge || (!group->source->layout.mixed && wk_is_one_of(name, strlen(name), IMP_EDGE_NAMES))
                    ? "Edge"
                    : "Node";
     IMP_EACH (const imp_group, other, in->groups) /* x_nodes and x_edges must not merge while both count as nodes */

@@ -15,7 +15,7 @@ static void accept_json(imp_job *job, co_load_input *input)
     const char *format = co_load_dialect(&job->options, input).format;
     const char *json = strcasestr(format ? imp_format(job, ".%s", format) : pf_path_name(input->path), ".json");
 
-    if (!input->format && json && (!json[5] || imp_is_one_of(json + 5, strlen(json + 5), ".gz .zst")))
+    if (!input->format && json && (!json[5] || wk_is_one_of(json + 5, strlen(json + 5), ".gz .zst")))
         input->format = imp_format(job, "jsonl%s", json + 5);
 }
 

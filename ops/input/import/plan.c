@@ -477,7 +477,7 @@ static sluice_status bind_positions(imp_job *job, const st_node *node, imp_mappi
         const st_node *first = op_member(node, end ? "to_position" : "from_position");
         if (!first)
             continue;
-        if (!imp_is_one_of(first->text, strlen(first->text), "0 1"))
+        if (!wk_is_one_of(first->text, strlen(first->text), "0 1"))
             return refuse(job, first, "expected 0 or 1", err);
         if (!mapping->type->edge || mapping->keys[end] == IMP_NONE ||
             job->schema->types[end ? mapping->type->to : mapping->type->from].key_count > 1)

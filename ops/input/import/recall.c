@@ -238,8 +238,8 @@ static void forget_syntax(imp_reading *reading, const char *format)
 
     reading->dialect =
         (wk_dialect){.spelling = old.spelling, .null_words = old.null_words, .column_types = old.column_types};
-    if (!imp_is_one_of(format, strlen(format), "csv tsv") ||
-        !imp_is_one_of(reading->format, strlen(reading->format), "csv tsv") || old.format) {
+    if (!wk_is_one_of(format, strlen(format), "csv tsv") ||
+        !wk_is_one_of(reading->format, strlen(reading->format), "csv tsv") || old.format) {
         reading->header = IMP_HEADER_UNKNOWN;
         return;
     }
@@ -250,7 +250,7 @@ static void forget_syntax(imp_reading *reading, const char *format)
 
 static bool is_csv(const char *format)
 {
-    return imp_is_one_of(format, strcspn(format, "."), "csv tsv");
+    return wk_is_one_of(format, strcspn(format, "."), "csv tsv");
 }
 
 static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_input *recalled, sluice_error *err)

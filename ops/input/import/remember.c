@@ -323,7 +323,7 @@ static sluice_status observe_mappings(const recording *r, const imp_table *table
 
 static bool is_csv(const char *format)
 {
-    return imp_is_one_of(format, strlen(format), "csv tsv");
+    return wk_is_one_of(format, strlen(format), "csv tsv");
 }
 
 /* Starts from the decisions of an earlier reading, with lists of its own. */

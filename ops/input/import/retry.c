@@ -47,13 +47,13 @@ static bool is_ignored(const op_field *field, const op_value *value)
 {
     const size_t length = strlen(field->name);
 
-    if (imp_is_one_of(field->name, length, "op-id workers memory message rejects strict no-strict allow no-as-before"))
+    if (wk_is_one_of(field->name, length, "op-id workers memory message rejects strict no-strict allow no-as-before"))
         return true;
     if (field->kind == OP_CHOICE && value->number == 0)
         return true;
     if (strcmp(field->name, "tables") == 0) /* a file beside the inputs may set it, and stored receipts lack it */
         return true;
-    return imp_is_one_of(field->name, length, "inputs plan branch evolve compress no-compress index no-index dry-run");
+    return wk_is_one_of(field->name, length, "inputs plan branch evolve compress no-compress index no-index dry-run");
 }
 
 sluice_status imp_digest_request(imp_job *job, sluice_error *err)

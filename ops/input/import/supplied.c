@@ -67,7 +67,7 @@ static sluice_status add_mapped(imp_job *job, const imp_mapping *mapping, imp_re
 
     for (uint32_t i = 0; i < mapping->count; i++) {
         const wk_heading heading = wk_heading_split(mapping->headings[i].text, mapping->headings[i].length);
-        if (!mapping->type->edge || !imp_is_one_of(heading.name.text, heading.name.length, "from to"))
+        if (!mapping->type->edge || !wk_is_one_of(heading.name.text, heading.name.length, "from to"))
             PF_TRY(add_property(job, prefix, heading, reading, err));
     }
     return SLUICE_OK;

@@ -141,7 +141,7 @@ static int endpoint_of(const imp_group *group, uint32_t column, const char **ret
         uint32_t members = 0;
         bool nested =
             main[length] &&
-            imp_is_one_of(main, length, table->envelope ? "from to start end source target" : "from to src dst");
+            wk_is_one_of(main, length, table->envelope ? "from to start end source target" : "from to src dst");
         for (uint32_t i = 0; nested && i < table->count; i++)
             members += strncmp(table->columns[i].heading, main, length + 1) == 0;
         if (column == group->ends[end] || (nested && strncmp(name, main, length + 1) == 0)) {
@@ -513,7 +513,7 @@ static bool is_key_by_name(imp_job *job, const imp_type *type, const imp_propert
 {
     const char *chosen = imp_choice(job, "key", type->name);
 
-    return property->end >= 0 || property->is_id || imp_is_one_of(property->name, strlen(property->name), "id key") ||
+    return property->end >= 0 || property->is_id || wk_is_one_of(property->name, strlen(property->name), "id key") ||
            (chosen && strstr(imp_format(job, ",%s,", chosen), imp_format(job, ",%s,", property->name)));
 }
 

@@ -76,7 +76,7 @@ static void count_period(contest *c, const char *at, const char *end)
             numbers++;
             large += number > 31;
         } else if (at > part) {
-            others += at - part < 3 || !imp_is_one_of(part, 3, "jan feb mar apr may jun jul aug sep oct nov dec");
+            others += at - part < 3 || !wk_is_one_of(part, 3, "jan feb mar apr may jun jul aug sep oct nov dec");
         }
     }
     ++*(numbers ? &c->counts.dates : &c->counts.words);

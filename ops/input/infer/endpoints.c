@@ -107,7 +107,7 @@ static uint32_t find_type_column(imp_job *job, const imp_group *group, int end)
             continue;
         (void)imp_strip_suffix(name, "_ .");
         (void)imp_strip_suffix(name, "_vertex vertex _node node _entity entity");
-        if (imp_is_similar(name, own) || imp_is_one_of(name, strlen(name), roles[end]))
+        if (imp_is_similar(name, own) || wk_is_one_of(name, strlen(name), roles[end]))
             return i;
     }
     return IMP_NONE;

@@ -60,7 +60,7 @@ static bool may_be_endpoint(const imp_property *property)
 
 static bool are_named_pair(const imp_type *type, const imp_property *a, const imp_property *b)
 {
-    if (a == type->properties && b == a->next && imp_is_one_of(b->name, strlen(b->name), "target dst"))
+    if (a == type->properties && b == a->next && wk_is_one_of(b->name, strlen(b->name), "target dst"))
         return true;
     return a->type == b->type && are_counterparts(a->name, b->name) && !imp_starts_series(a, b);
 }
@@ -174,8 +174,8 @@ bool imp_is_named_features(const imp_type *type)
 {
     for (const char *word = type->first->source->table->stem; *word; word += *word == '_') {
         size_t length = strcspn(word, "_");
-        if (imp_is_one_of(word, length,
-                          "feat feats features label labels attr attrs attributes embedding embeddings coords"))
+        if (wk_is_one_of(word, length,
+                         "feat feats features label labels attr attrs attributes embedding embeddings coords"))
             return true;
         word += length;
     }

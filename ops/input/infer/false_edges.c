@@ -29,7 +29,7 @@ static uint32_t find_named(imp_job *job, const imp_group *group, const char *nam
 {
     for (uint32_t i = 0; i < group->source->table->count; i++) {
         const char *name = name_of(job, group, i);
-        if (i != group->ends[0] && i != group->ends[1] && imp_is_one_of(name, strlen(name), names))
+        if (i != group->ends[0] && i != group->ends[1] && wk_is_one_of(name, strlen(name), names))
             return i;
     }
     return IMP_NONE;
@@ -50,8 +50,8 @@ static bool mixes_conventions(imp_job *job, const imp_group *group)
 {
     const char *from = name_of(job, group, group->ends[0]), *to = name_of(job, group, group->ends[1]);
 
-    return (imp_is_one_of(from, strlen(from), "source") && imp_is_one_of(to, strlen(to), "dst tgt")) ||
-           (imp_is_one_of(from, strlen(from), "src") && imp_is_one_of(to, strlen(to), "target destination")) ||
+    return (wk_is_one_of(from, strlen(from), "source") && wk_is_one_of(to, strlen(to), "dst tgt")) ||
+           (wk_is_one_of(from, strlen(from), "src") && wk_is_one_of(to, strlen(to), "target destination")) ||
            (!group->source->table->json && group->ends[1] + 1 < group->ends[0]);
 }
 

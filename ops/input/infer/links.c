@@ -53,12 +53,12 @@ static naming naming_of(imp_job *job, const imp_type *type, const imp_property *
 {
     const bool may_be_list = p->type == ST_STRING || !imp_is_key_type(p->type);
 
-    if (node == type ? imp_is_one_of(p->name, strlen(p->name), SELF_REFERENCES)
+    if (node == type ? wk_is_one_of(p->name, strlen(p->name), SELF_REFERENCES)
                      : imp_names_type(&(imp_property){.name = p->name, .type = ST_STRING}, node))
         return NAMED;
     if (is_loosely_named(p, node))
         return LOOSELY_NAMED;
-    if (node == type && may_be_list && imp_is_one_of(p->name, strlen(p->name), SELF_LISTS))
+    if (node == type && may_be_list && wk_is_one_of(p->name, strlen(p->name), SELF_LISTS))
         return MENTIONED;
     return may_be_list && mentions(job, p->name, node) ? MENTIONED : UNNAMED;
 }

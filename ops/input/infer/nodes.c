@@ -151,7 +151,7 @@ sluice_status imp_take_next_key(imp_inference *in, imp_type *type, sluice_error 
             size_t length = strlen(p->name);
             if (p->dropped || (p->name[length - 1] | 32) == 's' ||
                 !(name ? imp_is_similar(p->name, name)
-                       : length > 2 && imp_is_one_of(p->name + length - 2, 2, "id") &&
+                       : length > 2 && wk_is_one_of(p->name + length - 2, 2, "id") &&
                              imp_is_similar(imp_format(job, "%.*s", (int)length - 2, p->name), type->name)))
                 continue;
             PF_TRY(fit_as_key(in, type, p, err));
@@ -436,7 +436,7 @@ static bool is_edge_list(const imp_inference *in, const imp_type *type)
 
     last = last ? last + 1 : stem;
     return !in->job->schema_only && first->next && are_twins(first, first->next) && first->type != ST_STRING &&
-           imp_is_one_of(last, strlen(last), IMP_EDGE_NAMES);
+           wk_is_one_of(last, strlen(last), IMP_EDGE_NAMES);
 }
 
 /* u and v, as NetworkX and OSMnx call endpoints. Their column "key" only tells parallel edges apart. */
@@ -489,7 +489,7 @@ static sluice_status decide_keyless(imp_inference *in, imp_type *type, const pro
         paired = pair[0] == p->properties[0];
     if (paired)
         PF_TRY(imp_share_values(in, type, pair, &shared, err));
-    if (shared || (paired && imp_is_one_of(pair[1]->name, strlen(pair[1]->name), "target dst")))
+    if (shared || (paired && wk_is_one_of(pair[1]->name, strlen(pair[1]->name), "target dst")))
         return ask_kind(in, type,
                         alone && pair[0]->type == pair[1]->type &&
                                 (pair[0]->type == ST_STRING || strcasestr(pair[0]->name, "index"))

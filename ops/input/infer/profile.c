@@ -96,7 +96,7 @@ bool imp_may_name_predicates(const imp_type *type, const imp_property *property)
     const wk_dialect *dialect = &type->first->source->table->dialect;
 
     return (dialect->no_header && !dialect->columns) ||
-           imp_is_one_of(property->name, strlen(property->name), PREDICATE_NAMES);
+           wk_is_one_of(property->name, strlen(property->name), PREDICATE_NAMES);
 }
 
 sluice_status imp_find_predicate(imp_inference *in, imp_type *type, imp_property *const columns[IMP_PROFILED],

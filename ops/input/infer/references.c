@@ -231,7 +231,7 @@ sluice_status imp_number_rows(imp_inference *in, sluice_error *err)
         const char *name = imp_format(in->job, "%.*s", (int)(first - item), item);
         imp_type *node = imp_type_find(in, name, false);
         PF_TRY(imp_need_all_rows(in->job, err));
-        if (!node || !node->first || !imp_is_one_of(first, strlen(first), "=0 =1") || !can_number(in, node))
+        if (!node || !node->first || !wk_is_one_of(first, strlen(first), "=0 =1") || !can_number(in, node))
             return pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
                                    "--positions %s: expected TYPE=0 or TYPE=1, for nodes that come from one file or "
                                    "array and have at most one key column; %s",

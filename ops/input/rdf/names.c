@@ -101,7 +101,7 @@ static word prefix_of(wk_name iri)
         const char *dot = memchr(part.text, '.', part.length);
         part.length = dot ? (size_t)(dot - part.text) : part.length;
         if (part.length > 0 && (part.text[0] < '0' || part.text[0] > '9') &&
-            !imp_is_one_of(part.text, part.length, "ns core terms ontology vocab vocabulary"))
+            !wk_is_one_of(part.text, part.length, "ns core terms ontology vocab vocabulary"))
             return make_word(part);
     }
     return (word){"ns"};
