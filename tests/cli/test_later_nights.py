@@ -32,7 +32,7 @@ class NightsByLabel(ProgramTest):
             self.assertRegex(error, r"(?s)User_K_T.*\[:K\]=FILE.*T_K_T=FILE")
         self.done("import", "G", "d", "T_K_T=d/K.csv", *SYNC, "--null", "-")
         self.assertEqual(self.edges(), ["1,2,", "2,1,6", "9,2,"])
-        self.assertNotIn("has no file", self.done("import", "G", "d", "[:K]=d/K.csv", *SYNC).err)
+        self.assertNotIn("has no file", self.done("import", "G", "d", "[:K]=d/K*.csv", *SYNC).err)
         self.assertEqual(self.edges(), ["1,2,", "2,1,6"])
         self.write("d/K.csv", "from,to,w\n1,2,-\n")
         self.done("import", "G", "d", *SYNC)

@@ -350,7 +350,7 @@ static void skip_renamed(listing *list)
     for (size_t first = 0, end = 0; first < list->files.count; first = end) {
         const candidate *named = NULL;
         for (; end < list->files.count && by_identity(&files[first], &files[end]) == 0; end++)
-            if (files[end].is_stated)
+            if (files[end].input.type[0])
                 named = &files[end];
         for (candidate *file = files + first; named && file < files + end; file++)
             if (file->found.listed && !file->input.type[0] && file->found.id[1] != 0)
