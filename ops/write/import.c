@@ -366,6 +366,31 @@ static sluice_status read_schema_again(import_run *run, sluice_error *err)
     return imp_read_base(run->job, err);
 }
 
+/* A parallel import may have given an empty column another type than this attempt has planned for. */
+static bool meets_evolved_schema(const import_run *run)
+{
+    imp_job *job = run->job;
+    st_snapshot *present = NULL;
+    pf_sha256 planned;
+
+    if (run->kind != TABLES || !imp_evolves(job) || job->repeats || !pf_id_is_nil(&job->options.if_head) ||
+        run->failure.code != SLUICE_INPUT_SYNTAX)
+        return false;
+    if (st_schema_identity(job->base, &planned, NULL) != SLUICE_OK || imp_snapshot(job, &present, NULL) != SLUICE_OK)
+        return false; /* the attempt's own failure is reported */
+    const bool has_changed = !pf_sha256_equal(&planned, &st_snapshot_view(present)->schema_identity);
+    st_snapshot_close(present);
+    return has_changed;
+}
+
+static sluice_status infer_again(import_run *run, sluice_error *err)
+{
+    run->reported = 0;
+    op_warnings_withdraw(run->job->call, run->warnings);
+    PF_TRY(read_schema_again(run, err));
+    return imp_find_provisional(run->job, err);
+}
+
 /* The first row that applies to a failure prepares the next attempt, or fails. */
 static const struct restart {
     bool (*applies)(const import_run *run);
@@ -373,7 +398,7 @@ static const struct restart {
 } restarts[] = {
     {contradicts_sample, read_all_rows},      {meets_new_graph, enter_new_graph},
     {meets_other_triples, read_schema_again}, {skips_other_rows, leave_out_skipped_rows},
-    {has_stale_reads, read_graph_again},
+    {has_stale_reads, read_graph_again},      {meets_evolved_schema, infer_again},
 };
 
 static const struct restart *find_restart(const import_run *run)

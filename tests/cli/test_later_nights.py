@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Nightly imports into a graph that no import of those files has made: one of labels, or one made from an export."""
+"""Imports into a graph that something else has made: statements and loads by label, an export, or a parallel import."""
 
 import os
 
@@ -64,6 +64,17 @@ class NightsAfterAnExport(ProgramTest):
                 self.done("scan", "H" + form, "T", "--format", "jsonl").out.splitlines(),
                 ['{"id":1,"v":5,"day":"2026-01-31"}', '{"id":2,"v":10,"day":null}'],
             )
+
+
+class ParallelParts(ProgramTest):
+    def test_a_column_that_one_part_leaves_empty_gets_the_type_of_the_others(self) -> None:
+        parts = [self.write(f"p-{key}.csv", f"id,v\n{key},{v}\n") for key, v in enumerate(("", "4", "1.5"))]
+        for graph in (f"G{number}" for number in range(12)):  # who creates the graph, and who follows, varies
+            imports = [self.start("import", graph, f"P={part}", "--evolve") for part in parts]
+            for result in [self.finish(each) for each in imports]:
+                self.assertEqual(result.code, 0, result.err)
+            found = self.done("query", graph, "MATCH (p:P) RETURN sum(p.v), count(*)", "--format", "csv")
+            self.assertEqual(found.out.splitlines()[1], "5.5,3")
 
 
 if __name__ == "__main__":
