@@ -175,7 +175,7 @@ class Sync(ProgramTest):
             return {"nodes": {"N": {"key": "id", "properties": properties}, "L": {"properties": properties}}}
 
         self.create(schema(i="int32", x="float32", d="decimal(4,1)"))
-        dump = "id,i,x,d,note\n1,-1,0.5,1.5,a\n2,0,%r,2.5,\n" % pa.scalar(0.1, pa.float32()).as_py()
+        dump = "id,i,x,d,note\n1,-1,0.5,1.5,a\n2,0,0.1,2.5,\n"
         self.sync(dict.fromkeys("NL", dump))
         self.graph.apply_schema(schema(i="int64", x="float64", d="decimal(9,1)", n={"type": "int32?", "default": 7}))
         self.assertEqual(self.sync(dict.fromkeys("NL", dump)), (0, 0, 0))

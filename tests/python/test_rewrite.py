@@ -110,7 +110,7 @@ class Values(Case):
         ("string", "007", "int64"),
         ("string", "", "int64"),
         ("string", "0.12345678901234567890", "float64"),
-        ("float64", 0.1, "float32"),
+        ("float64", 0.123456789012, "float32"),
         ("float64", 1e300, "float32"),
         ("float64", 9.999, "decimal(5,2)"),
         ("timestamp", "2026-01-31T10:00:00Z", "date"),

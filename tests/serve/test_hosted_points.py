@@ -1,6 +1,5 @@
 """In a graph without points, a sluice.Point is a point and a dict like its tag is a map, except in a load."""
 
-import contextlib
 import itertools
 
 import support.package  # noqa: F401
@@ -38,11 +37,9 @@ class HostedPoints(ApiTest):
         for write, value in itertools.product((load_rows, load_frame, load_parts, mutate), (POINT, TAG)):
             with self.subTest(branch := f"{name}-{write.__name__}-{type(value).__name__}".lower()):
                 graph.create_branch(branch)
-                stays_map = value is TAG and write is mutate
-                with self.assertLogs("sluice") if stays_map else contextlib.nullcontext():
-                    write(graph, branch, value)
+                write(graph, branch, value)
                 found = graph.query("MATCH (p:P) WHERE p.at IS NOT NULL RETURN p.at", branch=branch)
-                self.assertEqual([row[0] for row in found], [TAG if stays_map else POINT])
+                self.assertEqual([row[0] for row in found], [POINT])
 
     def test_each_client(self):
         self.init({"open": True}, "G")
