@@ -65,6 +65,32 @@ class Nights(ProgramTest):
 
 
 class NextNight(Nights):
+    def test_endpoints_that_count_only_as_first_columns_may_move_later(self):
+        def table(names, order):
+            rows = (names, ("A", "B", "5", "x", "y"), ("B", "C", "6", "y", "z"), ("C", "A", "7", "z", "x"))
+            return "".join(",".join(row[at] for at in order) + "\n" for row in rows)
+
+        cases = (
+            (("origin", "destination", "count"), {}, {}),
+            (("from_port", "to_port", "count"), {}, {"open": True}),
+            (("parent", "child", "count"), {"ports.csv": "id,size\nA,1\nB,2\nC,3\n"}, {}),
+            (("sender", "receiver", "count", "origin", "destination"), {}, {"shared_types": True}),
+        )
+        for number, (names, nodes, flags) in enumerate(cases):
+            self.at = f"G{number}"
+            self.run_import({**nodes, "trips.csv": table(names, range(len(names)))}, **flags)
+            for order in ((2, 1, 0), (0, 2, 1), (1, 0, 2)):
+                with self.subTest(names=names, order=order):
+                    moved = table(names, (*range(3, len(names)), *order))
+                    self.assertIsNone(self.night({**nodes, "trips.csv": moved}, evolve=True)["commit"])
+                    self.assertEqual(self.edges("trips"), [("A", "B"), ("B", "C"), ("C", "A")])
+
+    def test_such_endpoints_may_move_in_a_file_with_labels(self):
+        self.run_import({"trips.csv": "origin,destination,:TYPE\nA,B,FLY\nB,C,SAIL\n"})
+        moved = ":TYPE,destination,origin\nFLY,B,A\nSAIL,C,B\n"
+        self.assertIsNone(self.night({"trips.csv": moved}, evolve=True)["commit"])
+        self.assertEqual((self.edges("FLY"), self.edges("SAIL")), ([("A", "B")], [("B", "C")]))
+
     def test_one_script_serves_every_night(self):
         for number, flags in enumerate(({}, {"open": True}, {"shared_types": True})):
             with self.subTest(**flags):

@@ -416,7 +416,9 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
         }
         unknown(r, i, &name);
         if (lacks_ends(r, names, count))
-            wk_hint(r->fault, "an edge file needs columns from and to (or src and dst, source and target): rename %s",
+            wk_hint(r->fault,
+                    "an edge file needs columns from and to (or src and dst, source and target): rename %s, or use "
+                    "`import`",
                     count == 2 ? "the two columns" : "its endpoint columns");
     }
 }

@@ -2,6 +2,7 @@
  * Naming conventions of published graphs: which columns are ids, endpoints and labels, and what types are called.
  */
 #include "ops/input/import/recall.h"
+#include "ops/input/import/record.h"
 #include "ops/input/import/survey.h"
 #include <strings.h>
 
@@ -105,25 +106,82 @@ static uint32_t find_endpoint(const imp_table *table, const char *words, bool in
     return IMP_NONE;
 }
 
-/* The first two columns are source_X and target_X, or the like, and X is no point in time. */
-static bool starts_with_prefixed_pair(const imp_table *table)
+/* The column target_X, if this one is source_X, or the like, and X is no point in time; IMP_NONE. */
+static uint32_t find_prefixed_partner(const imp_table *table, uint32_t column)
 {
     static const char *const prefixes[][2] = {{"from", "to"}, {"source", "target"}, {"src", "dst"}, {"src", "dest"}};
-    char names[2][FOLDED];
+    const wk_name heading = imp_heading_of(table, column).name;
+    char name[FOLDED], partner[FOLDED];
 
-    if (table->count < 2)
-        return false;
-    for (uint32_t end = 0; end < 2; end++) {
-        wk_heading heading = imp_heading_of(table, end);
-        fold(heading.name.text, heading.name.length, names[end]);
-    }
+    fold(heading.text, heading.length, name);
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
-        size_t from = strlen(prefixes[i][0]), to = strlen(prefixes[i][1]);
-        if (strncmp(names[0], prefixes[i][0], from) == 0 && strncmp(names[1], prefixes[i][1], to) == 0 &&
-            strcmp(names[0] + from, names[1] + to) == 0)
-            return !wk_is_one_of(names[0] + from, strlen(names[0] + from), "date time timestamp year month day");
+        const size_t from = strlen(prefixes[i][0]), to = strlen(prefixes[i][1]);
+        if (strncmp(name, prefixes[i][0], from) != 0 ||
+            wk_is_one_of(name + from, strlen(name + from), "date time timestamp year month day"))
+            continue;
+        for (uint32_t other = 0; other < table->count; other++) {
+            const wk_name own = imp_heading_of(table, other).name;
+            if (strncmp(fold(own.text, own.length, partner), prefixes[i][1], to) == 0 &&
+                strcmp(name + from, partner + to) == 0)
+                return other;
+        }
     }
-    return false;
+    return IMP_NONE;
+}
+
+/* Did the earlier versions of the file hold only edges, whose endpoints were found by their usual names? */
+static bool had_named_endpoints(const imp_reading *earlier)
+{
+    if (!earlier || earlier->was_planned || earlier->dialect.no_header)
+        return false;
+    for (size_t i = 0; i < earlier->endpoints.count; i++)
+        if (earlier->endpoints.items[i].columns[0])
+            return false;
+    for (size_t i = 0; i < earlier->filled.count; i++)
+        if (!earlier->filled.items[i].type->edge)
+            return false;
+    return earlier->type ? earlier->type->edge : earlier->filled.count > 0;
+}
+
+/* Was this column a property in the earlier versions of the file? */
+static bool was_property(const imp_table *table, uint32_t column)
+{
+    const imp_reading *earlier = table->choices.earlier;
+    bool was = false;
+
+    if (earlier->knows_supplied) {
+        for (size_t i = 0; i < earlier->supplied.count; i++)
+            was |= imp_column_resembles(table, column, earlier->supplied.items[i]);
+        return was;
+    }
+    for (size_t i = 0; i < earlier->filled.count; i++)
+        was |= imp_stores_column(earlier->filled.items[i].type, table->columns[column].name);
+    return was || (earlier->type && imp_stores_column(earlier->type, table->columns[column].name));
+}
+
+/* Adds a pair of names that properties have too. It counts as the first two columns of a table, or else, with `anywhere`,
+ * unless its columns were properties before. */
+static void add_weak_pair(const imp_table *table, bool anywhere, uint32_t from, uint32_t to, imp_column_pairs *pairs)
+{
+    if (from == IMP_NONE || to == IMP_NONE)
+        return;
+    if (anywhere ? !was_property(table, from) && !was_property(table, to) : from < 2 && to < 2)
+        add_pair(pairs, from, to);
+}
+
+static void add_weak_pairs(const imp_table *table, bool anywhere, imp_column_pairs *pairs)
+{
+    static const char *const roles[][2] = {{"origin", "dest destination"},
+                                           {"parent", "child"},
+                                           {"sender", "receiver recipient"},
+                                           {"follower", "followee followed following"},
+                                           {"citing", "cited"}};
+
+    for (size_t i = 0; i < sizeof roles / sizeof *roles; i++)
+        add_weak_pair(table, anywhere, find_endpoint(table, roles[i][0], false),
+                      find_endpoint(table, roles[i][1], false), pairs);
+    for (uint32_t from = 0; from < table->count && (anywhere || from == 0); from++)
+        add_weak_pair(table, anywhere, from, find_prefixed_partner(table, from), pairs);
 }
 
 void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs *pairs)
@@ -137,12 +195,6 @@ void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs
                                            {"head", "tail"},
                                            {"node1 id1 nodea", "node2 id2 nodeb"},
                                            {"outv", "inv"}};
-    /* These are also properties of nodes, so they count only as the first two columns. */
-    static const char *const roles[][2] = {{"origin", "dest destination"},
-                                           {"parent", "child"},
-                                           {"sender", "receiver recipient"},
-                                           {"follower", "followee followed following"},
-                                           {"citing", "cited"}};
     uint32_t ends[2];
 
     *pairs = (imp_column_pairs){0};
@@ -172,15 +224,15 @@ void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs
             add_pair(pairs, find_endpoint(table, loose[i][0], inside), find_endpoint(table, loose[i][1], inside));
     if (table->envelope && !pairs->count) /* Memgraph */
         add_pair(pairs, find_column(table, "start", ""), find_column(table, "end", ""));
-    if (job->schema_only || table->json || find_column(table, "id key", "") != IMP_NONE)
+    if (job->schema_only || table->json)
         return;
-    for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
-        const uint32_t from = find_endpoint(table, roles[i][0], false);
-        if (from < 2 && find_endpoint(table, roles[i][1], false) == 1 - from)
-            add_pair(pairs, from, 1 - from);
+    if (!pairs->count && had_named_endpoints(table->choices.earlier)) {
+        add_weak_pairs(table, true, pairs);
+        if (pairs->count)
+            return;
     }
-    if (starts_with_prefixed_pair(table))
-        add_pair(pairs, 0, 1);
+    if (find_column(table, "id key", "") == IMP_NONE)
+        add_weak_pairs(table, false, pairs);
 }
 
 const char *imp_column_name(imp_job *job, const imp_table *table, uint32_t column)
