@@ -50,6 +50,45 @@ static bool has_plain_inputs(const imp_job *job)
     return true;
 }
 
+/* The name that a column would give its property. It is empty if the binder takes the column for no property. */
+static const char *find_wanted_name(imp_job *job, const imp_table *table, uint32_t column)
+{
+    const wk_heading heading = imp_heading_of(table, column);
+
+    if (table->columns[column].heading[0] == '_')
+        return "";
+    if (heading.typed && !imp_has_word(&heading, "ID") && !wk_heading_type(&heading, &(st_type){0}))
+        return "";
+    return imp_valid_name(job, heading.name);
+}
+
+/* Does the table lack a header row, or do two of its columns want the same name? */
+static sluice_status has_numbered_columns(imp_job *job, const imp_table *table, bool *ret_has, sluice_error *err)
+{
+    const char **names;
+
+    *ret_has = table->format == WK_FORMAT_CSV && table->dialect.no_header && !table->dialect.columns;
+    IMP_NEW(job, names, table->count + 1);
+    for (uint32_t i = 0; i < table->count && !*ret_has; i++) {
+        names[i] = find_wanted_name(job, table, i);
+        for (uint32_t earlier = 0; names[i][0] && earlier < i; earlier++)
+            *ret_has |= strcmp(names[earlier], names[i]) == 0;
+    }
+    return SLUICE_OK;
+}
+
+/* Only an import's own steps name columns by their position (import/survey.c). The binder would refuse such a file. */
+static sluice_status spare_numbered_columns(imp_job *job, bind_need *need, sluice_error *err)
+{
+    for (uint32_t i = 0; *need == BIND_IF_NEEDED && !job->as_loaded && i < job->table_count; i++) {
+        bool is_numbered = false;
+        PF_TRY(has_numbered_columns(job, &job->tables[i], &is_numbered, err));
+        if (is_numbered)
+            *need = BIND_NEVER;
+    }
+    return SLUICE_OK;
+}
+
 /* ---- by the names ---- */
 
 /* For a name without a table of its own. An import and --evolve add a type for one that is new to the graph. */
@@ -206,6 +245,7 @@ sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *er
     }
     if (*ret_need != BIND_NEVER && ((adds_type && *ret_need != BIND_ALWAYS) || !has_plain_inputs(job)))
         *ret_need = BIND_NEVER;
+    PF_TRY(spare_numbered_columns(job, ret_need, err));
     if (job->options.if_same_count > 0) /* it adds no element, and names keys and columns */
         *ret_need = BIND_NEVER;
     if (overwrites_label_sets(job))

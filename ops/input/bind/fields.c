@@ -387,7 +387,12 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     bool known = false;
 
     PF_TRY(match_name(binder, field, err));
-    if (bind_find_field(input, field->name) != column)
+    const bool is_repeated = bind_find_field(input, field->name) != column;
+    if (is_repeated && input->table->json && !binder->job->as_loaded && binder->request->binder.is_optional) {
+        field->role = BIND_PASSED; /* an import renames it; choice.c cannot see the members of JSON in advance */
+        return SLUICE_OK;
+    }
+    if (is_repeated)
         return imp_fail(input->table, 1, SLUICE_INPUT_SYNTAX, "remove one of them, or name it x:IGNORE", err,
                         "column \"%s\" is named twice", field->name);
     PF_TRY(consult_graph(binder, field, &known, err));
