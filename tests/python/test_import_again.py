@@ -12,6 +12,7 @@ import support.package  # noqa: F401
 
 import sluice  # noqa: E402
 
+UNCHANGED = "0 nodes and 0 edges written, 0 rows deleted"
 D3 = json.dumps({"nodes": [{"name": name} for name in ("ash", "elm", "oak")],
                  "links": [{"source": 0, "target": 1}, {"source": 1, "target": 2}]})
 
@@ -43,6 +44,48 @@ class Again(ProgramTest):
         hint = self.refusal("g", source).hint
         self.assertIn("sync", hint)
         self.assertNotRegex(hint, "upsert|skip")
+
+    def test_an_open_graph_takes_its_first_file_again(self) -> None:
+        rows = "1,5,b,1.5\n2,6,d,2.5\n"
+        cases: list[tuple[str, dict[str, Any], str]] = [
+            ("id,x,x,f\n", {}, "x_3"),
+            ("id,x,id,f\n", {}, "id_3"),
+            ("id,x:int,x:string,f\n", {}, "x_3"),
+            ("id,a/b,a=b,f\n", {}, "node_a_b"),
+            ("id,x,,f\n", {}, "column3"),
+            ("id,x,X,f\n", {}, "X"),
+            ("id,x,_id,f\n", {}, "node_id"),
+            ("A title\nid,x,x,f\n", {"skip_lines": 1}, "x_3"),
+            ("", {"no_header": True, "key": ["u=column1"]}, "column3"),
+        ]
+        for number, (header, flags, third) in enumerate(cases):
+            with self.subTest(header):
+                graph, source = f"g{number}", self.file("u.csv", header + rows)
+                self.imported(graph, source, open=True, **flags)
+                self.assertIn(UNCHANGED, self.imported(graph, source, mode="sync", evolve=True))
+                self.imported(graph, self.file("u.csv", header + rows.replace("d", "e")), mode="sync", evolve=True)
+                self.assertEqual(self.columns(graph, "u", third), [("b",), ("e",)])
+        source = self.file("j.jsonl", '{"id": 1, "a/b": 2, "a=b": 3}\n')
+        self.imported("j", source, open=True)
+        self.assertIn(UNCHANGED, self.imported("j", source, mode="sync", evolve=True))
+        self.assertEqual(self.columns("j", "j", "a_b", "node_a_b"), [(2, 3)])
+
+    def test_the_placeholders_of_pandas_are_empty_headings(self) -> None:
+        headers = [",name,,v,\n", "Unnamed: 0,name,Unnamed: 2,v,Unnamed: 4\n"]
+        for number, (first, second) in enumerate([headers, headers[::-1]] * 2):
+            with self.subTest(number):
+                graph = f"g{number}"
+                self.imported(graph, self.file("x.csv", first + "0,a,p,1,\n1,b,q,2,\n"), open=number > 1)
+                source = self.file("x.csv", second + "0,a,p,1,\n1,b,q,2,\n")
+                self.assertIn(UNCHANGED, self.imported(graph, source, mode="sync", evolve=True))
+                self.assertEqual(self.columns(graph, "x", "column1", "column3"), [(0, "p"), (1, "q")])
+
+    def test_a_property_from_a_placeholder_keeps_its_column(self) -> None:
+        self.imported("g", self.file("x.csv", "id,Unnamed_ 1\n1,a\n"))
+        self.imported("g", self.file("x.csv", "id,Unnamed: 1\n1,b\n"), mode="sync", evolve=True)
+        self.assertEqual(self.columns("g", "x", "id", "Unnamed_ 1"), [(1, "b")])
+        self.imported("h", self.file("x.csv", "id,Unnamed: 0\n1,a\n"))  # another position
+        self.assertEqual(self.columns("h", "x", "id", "Unnamed_ 0"), [(1, "a")])
 
     def test_the_check_guards_existing_types(self) -> None:
         nodes = self.file("n.csv", "id,title\nf3,A\n9c,B\n")

@@ -118,6 +118,29 @@ bool imp_stores_column(const st_type_def *edges, const char *name)
 
 /* ---- columns ---- */
 
+static const st_type_def *find_stored_type(const imp_job *job, const imp_group *group)
+{
+    return group->edge && !group->type->known ? imp_stored_edges(job, group->type->name) : group->type->known;
+}
+
+/* Is the column's heading empty? For an import, so is "Unnamed: N" in column N, which pandas writes for an empty one, unless the
+ * graph's type has a property from that heading. */
+static bool lacks_name(const imp_job *job, const imp_group *group, uint32_t column)
+{
+    const imp_table *table = group->source->table;
+    const char *heading = table->columns[column].heading;
+    char name[32];
+
+    if (heading[0] != 'U' || table->json || job->schema_only)
+        return !heading[0];
+    (void)snprintf(name, sizeof name, "Unnamed: %u", column);
+    if (strcmp(heading, name) != 0)
+        return false;
+    const st_type_def *stored = find_stored_type(job, group);
+    (void)snprintf(name, sizeof name, "Unnamed_ %u", column);
+    return !stored || (st_type_find_property(stored, name) < 0 && st_type_find_property(stored, heading) < 0);
+}
+
 /* As wk_heading_type, with the words of Neptune and those that neo4j has no counterpart for. */
 static bool declared_type(wk_heading heading, st_type *ret_type)
 {
@@ -195,13 +218,16 @@ static const char *generated_name(imp_job *job, const imp_group *group, uint32_t
     const imp_table *table = group->source->table;
     const st_type_def *known = group->edge ? imp_stored_edges(job, group->type->name) : group->type->known;
     const char *heading = table->columns[column].heading, *name = NULL;
+    const bool is_unnamed = lacks_name(job, group, column);
     uint32_t alike = 0, wanted = 1, found = 0;
 
-    for (uint32_t i = 0; i < table->count; i++)
-        if (strcmp(table->columns[i].heading, heading) == 0 && (heading[0] || group->fields[i].values.count > 0)) {
-            alike++;
-            wanted += i > column;
-        }
+    for (uint32_t i = 0; i < table->count; i++) {
+        bool is_alike = strcmp(table->columns[i].heading, heading) == 0;
+        if (is_unnamed)
+            is_alike = group->fields[i].values.count > 0 && lacks_name(job, group, i);
+        alike += is_alike;
+        wanted += is_alike && i > column;
+    }
     for (uint32_t i = 0; known && alike <= ALIKE_MAX && i < known->property_count && found <= wanted; i++)
         if (is_reusable(job, group, column, stem, known->properties[i].name) && found++ == 0)
             name = known->properties[i].name;
@@ -248,11 +274,6 @@ static const char *match_property(const imp_table *table, uint32_t column, const
     return best == column || best == IMP_NONE ? found : NULL;
 }
 
-static const st_type_def *find_stored_type(const imp_job *job, const imp_group *group)
-{
-    return group->edge && !group->type->known ? imp_stored_edges(job, group->type->name) : group->type->known;
-}
-
 /* Refuses a column that is one of several other spellings of a stored property. */
 static sluice_status check_one_spelling(const imp_job *job, const imp_group *group, uint32_t column, const char *name,
                                         sluice_error *err)
@@ -279,6 +300,9 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
     uint32_t position = column - (group->edge ? 2 : 0);
     st_type type;
 
+    const bool is_unnamed = lacks_name(job, group, column);
+    if (is_unnamed)
+        heading = (wk_heading){.name = {"", 0}};
     if (heading.typed && !is_id && !is_label && !declared_type(heading, &type))
         heading.name.length = strlen(heading.name.text);
     const char *own = imp_format(job, "%.*s", (int)heading.name.length, heading.name.text),
@@ -299,7 +323,7 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
         name = own;
     const st_type_def *stored = find_stored_type(job, group);
     const char *respelled =
-        stored && st_type_find_property(stored, name) < 0 ? match_property(table, column, stored) : NULL;
+        stored && !is_unnamed && st_type_find_property(stored, name) < 0 ? match_property(table, column, stored) : NULL;
     if (respelled && imp_match_column(table, respelled) == IMP_NONE)
         return respelled; /* for check_one_spelling */
     if (respelled)
@@ -441,7 +465,7 @@ static bool clears_property(imp_job *job, const imp_group *group, uint32_t colum
     bool known = false;
 
     if (job->options.mode != CO_LOAD_UPSERT || !job->base || group->fields[column].nulls < group->rows ||
-        !imp_heading_of(group->source->table, column).name.length)
+        !imp_heading_of(group->source->table, column).name.length || lacks_name(job, group, column))
         return false;
     const char *name = property_name(job, group, column);
     for (const st_type_def *type = job->base->types; type < job->base->types + job->base->type_count; type++) {
@@ -467,10 +491,11 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     bool is_label = column == source->layout.labels[group->edge];
 
     field->suffix = NULL;
+    field->is_unnamed = lacks_name(job, group, column);
     if (imp_has_word(&heading, "IGNORE") || column == source->layout.kind || strcmp(from->name, "@section") == 0 ||
         (end >= 0 && table->envelope && column != group->ends[end]))
         return SLUICE_OK;
-    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || !from->heading[0]) &&
+    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || field->is_unnamed) &&
         !clears_property(job, group, column))
         return table->sampled ? imp_need_all_rows(job, err) : SLUICE_OK;
     if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
