@@ -157,13 +157,11 @@ class Import(ProgramTest):
         self.assertIn("staff.reportsTo=staff", said)
         self.assertIn("likes=FROM_TYPE:fan_id,TO_TYPE:idol_id", said)
 
-    def test_dates_get_their_format_in_csv_but_not_in_json(self):
+    def test_dates_get_their_format(self):
         for text, want in ("10 Dec 1985", "%d %b %Y"), ("1985/12/10", "%Y/%m/%d"):
             self.write("t.csv", f"id,born\n1,{text}\n")
             for flags in (), ("--date-format", want):
                 self.assertEqual(self.plan({}, "t.csv", *flags)["schema"]["nodes"]["t"]["properties"]["born"], "date")
-        self.assertIn('t.born is a string because of "10/12/1985"',
-                      self.done("import", "G", self.write("t.jsonl", lines({"id": 1, "born": "10/12/1985"}))).err)
 
     def test_apoc_values_survive_extraction(self):
         odd = {"id": 7, "s": 'é "q",\n', "e": "", "l": [1.5], "j": {"a": "b"}, "m": 1}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Imports into a graph that something else has made: statements and loads by label, an export, or a parallel import."""
+"""Later imports read their files as the first did: by label, after an export, in JSON, and beside a parallel import."""
 
 import os
 
@@ -64,6 +64,36 @@ class NightsAfterAnExport(ProgramTest):
                 self.done("scan", "H" + form, "T", "--format", "jsonl").out.splitlines(),
                 ['{"id":1,"v":5,"day":"2026-01-31"}', '{"id":2,"v":10,"day":null}'],
             )
+
+
+class DatesInJson(ProgramTest):
+    def save(self, *days: str) -> None:
+        self.write("T.jsonl", "".join(f'{{"id":{key},"day":"{day}"}}\n' for key, day in enumerate(days)))
+
+    def days(self, graph: str) -> list[str]:
+        return self.done("query", graph, "MATCH (t:T) RETURN t.day ORDER BY t.id", "--format", "csv").out.split()[1:]
+
+    def test_a_format_that_was_found_settles_later_files(self) -> None:
+        for graph, flags in ("closed", ()), ("open", ("--open",)):
+            self.save("03/04/2026")
+            self.refused(4, "import", graph, "T.jsonl", *flags)
+            self.save("31/01/2026", "01/02/2026")
+            self.done("import", graph, "T.jsonl", *flags)
+            self.save("03/04/2026", "01/02/2026")
+            self.done("import", graph, "T.jsonl", *SYNC)
+            self.assertEqual(self.days(graph), ["2026-04-03", "2026-02-01"])
+            self.save("05/06/2026")
+            self.done("load", graph, "T=T.jsonl", "--mode", "upsert")
+            self.save("01/31/2026")
+            self.refused(4, "import", graph, "T.jsonl", *SYNC)
+            self.assertEqual(self.days(graph), ["2026-06-05", "2026-02-01"])
+
+    def test_stored_text_stays_text(self) -> None:
+        self.save("soon")
+        self.done("import", "G", "T.jsonl")
+        self.save("31/01/2026")
+        self.done("import", "G", "T.jsonl", *SYNC)
+        self.assertEqual(self.days("G"), ["31/01/2026"])
 
 
 class ParallelParts(ProgramTest):

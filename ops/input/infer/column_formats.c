@@ -169,8 +169,9 @@ static void apply_spelling(imp_job *job, const imp_group *group, imp_field *fiel
     const imp_property *property = field->property;
     const imp_spelling *found = property->spelling;
     const bool is_between_commas = table->dialect.delimiter == ',';
+    const bool is_text = table->format == WK_FORMAT_CSV || (table->json && found->spelling.date_format);
 
-    if (!found->options || table->format != WK_FORMAT_CSV || field->suffix[0] || property->type == ST_STRING)
+    if (!found->options || !is_text || field->suffix[0] || property->type == ST_STRING)
         return;
     if (found->spelling.decimal_comma && is_between_commas)
         return;
@@ -178,12 +179,14 @@ static void apply_spelling(imp_job *job, const imp_group *group, imp_field *fiel
     if (found->spelling.thousands && was_found_between_commas && !is_between_commas &&
         imp_find_spelling(job, table, &field->values).is_doubtful)
         return; /* so the loader refuses those values */
-    if (found->is_settled)
+    if (found->is_settled && !table->json)
         remember(job, group, property, found->options);
     if (!imp_spelling_converts(found, property->type))
         return;
     field->spelling = &found->spelling;
     field->suffix = imp_format(job, ":%s%s", st_type_name(property->type), found->options);
+    if (found->is_settled && table->json) /* a load converts the strings of JSON only to a type that it is told */
+        remember(job, group, property, field->suffix + 1);
 }
 
 /* ---- words for null ---- */
