@@ -3,7 +3,7 @@
 
 import os
 
-from support.program import ProgramTest, main
+from support.program import ProgramTest, Result, main
 
 SYNC = ("--mode", "sync", "--evolve")
 
@@ -94,6 +94,31 @@ class DatesInJson(ProgramTest):
         self.save("31/01/2026")
         self.done("import", "G", "T.jsonl", *SYNC)
         self.assertEqual(self.days("G"), ["31/01/2026"])
+
+
+class NewColumns(ProgramTest):
+    def night(self, name: str, text: str, *flags: str) -> Result:
+        return self.run_program("import", "G", self.write(name, text), *flags)
+
+    def ask(self, statement: str) -> list[str]:
+        return sorted(self.done("query", "G", statement, "--format", "csv").out.split()[1:])
+
+    def test_a_new_pair_does_not_replace_the_endpoints(self) -> None:
+        self.assertEqual(self.night("e.csv", "sender,receiver,w\nA,B,1\nB,C,2\n").code, 0)
+        more = self.night("e.csv", "sender,receiver,w,origin,destination\nA,B,1,C,A\nB,C,2,C,B\n", *SYNC)
+        self.assertEqual(more.code, 0, more.err)
+        self.night("e.csv", "payer,payee,w,origin,destination,from_x,to_x\nA,B,1,C,A,x,y\nB,C,2,C,B,y,z\n", *SYNC)
+        self.assertEqual(self.ask("MATCH (a)-[e]->(b) RETURN a.id, b.id, e.origin"), ["A,B,C", "B,C,C"])
+
+    def test_a_new_member_does_not_take_the_property_of_another(self) -> None:
+        self.assertEqual(self.night("j.jsonl", '{"id":1,"a/b":2}\n', "--open").code, 0)
+        self.assertIn("could both be", self.night("j.jsonl", '{"id":1,"a=b":3,"a/b":2}\n', *SYNC).err)
+        self.assertEqual(self.ask("MATCH (j) RETURN j.a_b"), ["2"])
+
+    def test_an_index_that_pandas_has_named_is_still_the_key(self) -> None:
+        self.assertEqual(self.night("u.csv", "Unnamed: 0,v\n10,1\n20,2\n").code, 0)
+        self.assertEqual(self.night("u.csv", "Unnamed: 0,v\n10,3\n", "--mode", "upsert").code, 0)
+        self.assertEqual(self.ask("MATCH (u) RETURN u.column1, u.v"), ["10,3", "20,2"])
 
 
 class ParallelParts(ProgramTest):

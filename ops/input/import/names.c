@@ -159,6 +159,20 @@ static bool was_property(const imp_table *table, uint32_t column)
     return was || (earlier->type && imp_stores_column(earlier->type, table->columns[column].name));
 }
 
+/* Has the file too few other new columns for its endpoints to be among them under other names? */
+static bool has_one_new_pair(const imp_table *table)
+{
+    const char *label = table->choices.earlier->label;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < table->count && count < 4; i++) {
+        const wk_heading heading = imp_heading_of(table, i);
+        const bool is_label = imp_has_word(&heading, "TYPE LABEL") || (label && imp_column_resembles(table, i, label));
+        count += !is_label && !was_property(table, i);
+    }
+    return count < 4;
+}
+
 /* Adds a pair of names that properties have too. It counts as the first two columns of a table, or else, with `anywhere`,
  * unless its columns were properties before. */
 static void add_weak_pair(const imp_table *table, bool anywhere, uint32_t from, uint32_t to, imp_column_pairs *pairs)
@@ -226,7 +240,7 @@ void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs
         add_pair(pairs, find_column(table, "start", ""), find_column(table, "end", ""));
     if (job->schema_only || table->json)
         return;
-    if (!pairs->count && had_named_endpoints(table->choices.earlier)) {
+    if (!pairs->count && had_named_endpoints(table->choices.earlier) && has_one_new_pair(table)) {
         add_weak_pairs(table, true, pairs);
         if (pairs->count)
             return;

@@ -291,6 +291,27 @@ static sluice_status check_one_spelling(const imp_job *job, const imp_group *gro
                     table->columns[column].heading);
 }
 
+/* Refuses a column that now shares its valid name with another, since nothing tells which of them has filled that property. */
+static sluice_status check_one_substitute(imp_job *job, const imp_group *group, uint32_t column, const char *name,
+                                          sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    const st_type_def *stored = find_stored_type(job, group);
+
+    if (!stored || st_type_find_property(stored, name) >= 0)
+        return SLUICE_OK;
+    const char *valid = imp_column_name(job, table, column);
+    if (st_type_find_property(stored, valid) < 0)
+        return SLUICE_OK;
+    const uint32_t other = imp_column_of(group, imp_property_find(group->type, valid));
+    if (other == IMP_NONE || imp_equals(imp_heading_of(table, other).name, valid) ||
+        strcmp(imp_column_name(job, table, other), valid) != 0)
+        return SLUICE_OK;
+    return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "rename the new one", err,
+                    "columns \"%s\" and \"%s\" could both be the property %s", table->columns[other].heading,
+                    table->columns[column].heading, valid);
+}
+
 static const char *property_name(imp_job *job, const imp_group *group, uint32_t column)
 {
     const imp_table *table = group->source->table;
@@ -491,11 +512,11 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     bool is_label = column == source->layout.labels[group->edge];
 
     field->suffix = NULL;
-    field->is_unnamed = lacks_name(job, group, column);
+    const bool is_unnamed = lacks_name(job, group, column);
     if (imp_has_word(&heading, "IGNORE") || column == source->layout.kind || strcmp(from->name, "@section") == 0 ||
         (end >= 0 && table->envelope && column != group->ends[end]))
         return SLUICE_OK;
-    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || field->is_unnamed) &&
+    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || is_unnamed) &&
         !clears_property(job, group, column))
         return table->sampled ? imp_need_all_rows(job, err) : SLUICE_OK;
     if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
@@ -525,6 +546,8 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
                         cause.text);
     }
     PF_TRY(check_one_spelling(job, group, column, name, err));
+    if (end < 0)
+        PF_TRY(check_one_substitute(job, group, column, name, err));
     PF_TRY(imp_property_get(job, group->type, name, &field->property, err));
     if (group->type->property_count > ST_SCHEMA_PROPERTIES_MAX + (group->edge ? 2 : 0))
         return refuse_column(group, column, SLUICE_RESOURCE_LIMIT, "exceeds the property limit", err);

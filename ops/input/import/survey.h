@@ -165,7 +165,6 @@ typedef struct imp_field { /* a column within a group */
     imp_property *property;
     const char *suffix;          /* of its heading in the plan; NULL: it is not loaded */
     const wk_spelling *spelling; /* that was found, and is part of the suffix; NULL */
-    bool is_unnamed;             /* its heading is empty, or stands for an empty one */
     bool reads_null_words;       /* it is text, in which NULL and \N are null */
 } imp_field;
 

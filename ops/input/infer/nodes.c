@@ -13,11 +13,10 @@
 /* Its columns, without the unnamed row numbers that pandas and R write first. */
 static imp_property *leading(const imp_type *type)
 {
-    const imp_field *first = type->first->fields;
-
-    if (type->property_count > 1 && first->is_unnamed && first->property)
-        return type->properties->next;
-    return type->properties;
+    const imp_table *table = type->first->source->table;
+    return type->property_count > 1 && !table->columns[0].heading[0] && type->first->fields[0].property
+               ? type->properties->next
+               : type->properties;
 }
 
 bool imp_names_type(const imp_property *property, const imp_type *node)
