@@ -176,6 +176,7 @@ static inline wk_dialect co_load_dialect(const co_load_options *options, const c
     if (input->encoding)
         dialect.encoding = input->encoding;
     dialect.has_text_marks |= input->has_text_marks;
+    dialect.is_exported |= input->is_exported;
     dialect.null_words |= input->reads_null_words;
     dialect.is_retry = options->dialect.is_retry;
     if (input->defaults && !input->dialect)

@@ -2,6 +2,7 @@
  * Text cells of CSV output (csv.h).
  */
 #include "ops/output/csv.h"
+#include "platform/files/decode.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/text_mark.h"
 #include <string.h>
@@ -80,7 +81,8 @@ static bool looks_null(const char *text, size_t length)
 sluice_status op_csv_cell(op_csv *csv, const char *text, size_t length, pf_buffer *line, sluice_error *err)
 {
     const bool marked = length > 0 && choose_mark(csv, text, length);
-    bool plain = !marked && !looks_null(text, length);
+    const bool begins_like_file = pf_utf8_mark_length(text, length) > 0; /* a load drops a bare byte order mark */
+    bool plain = !marked && !looks_null(text, length) && !begins_like_file;
     size_t start = 0;
 
     for (size_t i = 0; plain && i < length; i++)

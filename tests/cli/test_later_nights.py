@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Later imports read their files as the first did: by label, after an export, in JSON, and beside a parallel import."""
 
+import json
 import os
 
 from support.program import ProgramTest, Result, main
@@ -64,6 +65,16 @@ class NightsAfterAnExport(ProgramTest):
                 self.done("scan", "H" + form, "T", "--format", "jsonl").out.splitlines(),
                 ['{"id":1,"v":5,"day":"2026-01-31"}', '{"id":2,"v":10,"day":null}'],
             )
+
+    def test_a_key_keeps_the_byte_order_mark_that_it_begins_with(self) -> None:
+        self.done("import", "G", self.write("K.jsonl", '{"k":"\\ufeffa","v":1}\n'), "--key", "K=k")
+        self.done("export", "G", "out")
+        self.write("scan.csv", self.done("scan", "G", "K", "--format", "csv").out)
+        self.done("export", "G", "old")
+        self.write("old/K.csv", "k,v\n\ufeffa,1\n")  # earlier releases wrote no quotes
+        for file in "out/K.csv", "scan.csv", "old/K.csv":
+            self.done("load", "G", f"K={file}", "--mode", "sync")
+            self.assertEqual(json.loads(self.done("scan", "G", "K", "--format", "jsonl").out)["k"], "\ufeffa", file)
 
 
 class DatesInJson(ProgramTest):

@@ -22,6 +22,7 @@ typedef struct wk_dialect {
     bool allow_nul; /* strings may hold U+0000, as those of an export may. Elsewhere it is a sign of another encoding */
     bool annotated; /* Arrow that Sluice wrote, with the columns of wk_annotation. No option sets it */
     bool has_text_marks; /* CSV whose export declares them (text_mark.h). No option sets it */
+    bool is_exported;    /* CSV beside an export's schema file. No option sets it */
     /* See format_csv.c: */
     bool doubts_quotes; /* set by wk_dialect_resolve unless a quote is given; resolving again keeps it */
     bool may_repeat_header;

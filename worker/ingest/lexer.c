@@ -61,7 +61,7 @@ void wk_lexer_make(wk_lexer *lexer, const wk_dialect *dialect)
     lexer->delimiter = (uint8_t)dialect->delimiter;
     lexer->quote = (uint8_t)dialect->quote;
     lexer->has_text_marks = dialect->has_text_marks;
-    lexer->keeps_order_marks = dialect->allow_nul;
+    lexer->keeps_order_marks = dialect->allow_nul || dialect->is_exported;
     /* An escape that is the quote itself says what is so anyway: a quote is doubled. */
     lexer->has_escape = dialect->escape != 0 && dialect->escape != dialect->quote;
     lexer->escape = lexer->has_escape ? (uint8_t)dialect->escape : (uint8_t)'\n';
