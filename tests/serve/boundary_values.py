@@ -201,7 +201,7 @@ def equal(given: Any, stored: Any, single: bool = False) -> bool:
     if isinstance(given, uuid.UUID):
         return stored in (str(given), given.bytes)
     if isinstance(given, float) and isinstance(stored, float):
-        return repr(given) == repr(stored)
+        return repr(given) == repr(stored) or (single and repr(given) == repr(_single(stored)))
     if isinstance(given, float) and isinstance(stored, Decimal):
         return _single(stored) == given if single else Decimal(repr(given)) == stored
     if isinstance(given, Decimal) and isinstance(stored, (float, str)):
