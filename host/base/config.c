@@ -296,6 +296,8 @@ static sluice_status read_backup(const config_parser *parser, const st_node *obj
     PF_TRY(config_read_number(parser, object, "scrub_requests", 0, 1000000000, &backup->scrub_requests));
     backup->keep_seconds = backup->lag_ms ? 86400 : 0;
     PF_TRY(config_read_number(parser, object, "keep_seconds", 0, 31536000, &backup->keep_seconds));
+    if (backup->lag_ms)
+        backup->acknowledge = HOST_ACK_COPIED;
     PF_TRY(config_read_acknowledge(parser, object, &backup->acknowledge));
     PF_TRY(read_failover(parser, object, backup));
     return pf_is_s3_url(destination->text) ? config_copy_text(parser, destination->text, &backup->destination)

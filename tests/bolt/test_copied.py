@@ -52,6 +52,7 @@ def health(machine: Any, query: str = "") -> str:
 class Copied(MachinesTest):  # type: ignore[misc]
     def host(self, *flags: str, wait_ms: int = 0, lag_seconds: float = 3600, **backup: Any) -> Any:
         port = free_port()
+        backup = {"acknowledge": "local", **backup}
         machine = self.machine({"bolt": {"listen": f"127.0.0.1:{port}"}}, lag_seconds=lag_seconds, **backup)
         machine.bolt_port = port
         machine.serve(*flags, env={"SLUICE_TEST_COPY_WAIT": str(wait_ms)} if wait_ms else {})

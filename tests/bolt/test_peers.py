@@ -141,7 +141,7 @@ class Peers(MachinesTest):  # type: ignore[misc]
             return prove(a, request.path.removeprefix("/term/"), 2 if still_waits else 1)
 
         peers = [self.mock_peer(stay_silent), self.mock_peer(answer)]
-        (a,) = self.peers(1, {"peers": peers}, lag_seconds=0.1, heartbeat_seconds=0.2)
+        (a,) = self.peers(1, {"peers": peers}, lag_seconds=0.1, acknowledge="local", heartbeat_seconds=0.2)
         self.start_cut_off(a)
         a.await_role("fenced")
         self.assertRegex(a.read("log"), "peer-not-heard peer=1 code=TIMEOUT")
@@ -180,7 +180,7 @@ class Peers(MachinesTest):  # type: ignore[misc]
         is_honest = threading.Event()
         peer = self.mock_peer(
             lambda request: prove(a, request.path.removeprefix("/term/"), 9 if is_honest.is_set() else 1))
-        (a,) = self.peers(1, {"peers": [peer]}, lag_seconds=0.1, heartbeat_seconds=0.2)
+        (a,) = self.peers(1, {"peers": [peer]}, lag_seconds=0.1, acknowledge="local", heartbeat_seconds=0.2)
         a.boot(failpoint="catalog.before_replace=stop@2")  # the first copy replaces the revision
         a.operator.create("G")
         a.until("it is copied", lambda: a.status()["lag_seconds"] == 0)
@@ -208,7 +208,7 @@ class Peers(MachinesTest):  # type: ignore[misc]
             return prove(a, challenge, 2) if is_honest.is_set() else str(answers[number](challenge))
 
         addresses = [self.mock_peer(lambda request, n=n: answer(request, n)) for n in range(len(answers))]
-        (a,) = self.peers(1, {"peers": addresses}, lag_seconds=0.1, heartbeat_seconds=0.2)
+        (a,) = self.peers(1, {"peers": addresses}, lag_seconds=0.1, acknowledge="local", heartbeat_seconds=0.2)
         a.serve()
         self.token = a.tenant("G", 1)
         a.cut()

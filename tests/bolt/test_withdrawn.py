@@ -14,8 +14,8 @@ from support.program import TIMEOUT, main
 class Withdrawn(MachinesTest):  # type: ignore[misc]
     def test_a_fenced_host_only_loses_access(self) -> None:
         port = free_port()
-        a = self.machine({"bolt": {"listen": f"127.0.0.1:{port}"}}, lag_seconds=0.1)
-        b = self.machine(lag_seconds=0.1)
+        a = self.machine({"bolt": {"listen": f"127.0.0.1:{port}"}}, lag_seconds=0.1, acknowledge="local")
+        b = self.machine(lag_seconds=0.1, acknowledge="local")
         a.boot()
         token, removed, restored = a.tenant("G", 1), a.tenant("removed", 1), a.tenant("restored", 1)
         revoked = a.operator.grant("G", "revoked")["token"]
@@ -57,7 +57,8 @@ class Withdrawn(MachinesTest):  # type: ignore[misc]
 
     @unittest.skipUnless(os.getuid() == 0, "needs root, to be somebody else")
     def test_an_open_socket_connection_loses_access_despite_a_damaged_record(self) -> None:
-        a, b = (self.machine({"socket_mode": "0666"}, destination=self.path("backup"), lag_seconds=0.1) for _ in "ab")
+        backup = {"destination": self.path("backup"), "lag_seconds": 0.1, "acknowledge": "local"}
+        a, b = (self.machine({"socket_mode": "0666"}, **backup) for _ in "ab")
         a.boot()
         a.tenant("G", uids=[7001])
         a.tenant("damaged")
@@ -81,7 +82,7 @@ class Withdrawn(MachinesTest):  # type: ignore[misc]
         self.assertIn("error", user.ask("submit", graph="G", command="count", words=["G"]))
 
     def test_a_revocation_does_not_wait_for_the_rewind(self) -> None:
-        a, b = self.machine(lag_seconds=0.1), self.machine(lag_seconds=0.1)
+        a, b = self.machine(lag_seconds=0.1, acknowledge="local"), self.machine(lag_seconds=0.1, acknowledge="local")
         a.boot()
         token = a.tenant("G", 1)
         path = a.path("tenants/" + a.operator.show("G")["entry"])
@@ -105,7 +106,7 @@ class Withdrawn(MachinesTest):  # type: ignore[misc]
         self.assertNotRegex(a.read("log"), "copy-failed|graph-set-aside")
 
     def test_a_revocation_does_not_wait_for_other_tenants(self) -> None:
-        a, b = self.machine(lag_seconds=0.1), self.machine(lag_seconds=0.1)
+        a, b = self.machine(lag_seconds=0.1, acknowledge="local"), self.machine(lag_seconds=0.1, acknowledge="local")
         a.boot()
         tokens = {f"t{number}": a.tenant(f"t{number}") for number in range(9)}  # one more than is checked at a time
         a.end()

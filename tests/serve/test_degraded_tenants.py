@@ -414,7 +414,7 @@ class DegradedTenants(MachinesTest):
 class OneHost(MachinesTest):
     def test_a_killed_backup_leaves_an_owner(self) -> None:
         """Kills at each passage of a failpoint while a lost archive is rewritten; in CI, at those of the host."""
-        a = self.machine(lag_seconds=0.1)
+        a = self.machine(lag_seconds=0.1, acknowledge="local")
         a.boot()
         a.tenant("t", 1)
         a.end()

@@ -17,7 +17,7 @@ class LateRetries(MachinesTest):  # type: ignore[misc]
         return glob.glob(machine.path(f"tenants/*/tables/{2**42 - 1}/keys/*"))
 
     def test_a_promoted_standby_applies_no_retry(self) -> None:
-        old, new = (self.machine(lag_seconds=0.1) for _ in range(2))
+        old, new = (self.machine(lag_seconds=0.1, acknowledge="local") for _ in range(2))
         for machine in old, new:
             machine.environment["SLUICE_TEST_RECEIPTS"] = "1"
         old.boot()

@@ -184,7 +184,7 @@ class UnderWrites(MoveTest):
         self.move(*STEPS)
 
     def test_a_continuous_copy_needs_no_backup_even_if_it_lags(self) -> None:
-        self.begin(lag_seconds=3600)
+        self.begin(lag_seconds=3600, acknowledge="local")
         self.move(STOP, RESTORE, VERIFY, OPEN)
 
     def test_on_a_store_that_fails_and_stalls(self) -> None:
@@ -258,11 +258,11 @@ class Interrupted(MoveTest):
         self.end()
 
     def test_a_promoted_standby_still_refuses_writes(self) -> None:
-        self.begin(lag_seconds=0.1)
+        self.begin(lag_seconds=0.1, acknowledge="local")
         self.assertEqual(self.write(self.old, 4), 200)
         self.step(STOP)
         self.old.kill()
-        self.old = self.host("old", lag_seconds=0.1)
+        self.old = self.host("old", lag_seconds=0.1, acknowledge="local")
         self.old.boot("--standby")
         self.old.run_host("promote")
         self.old.await_role("primary")

@@ -179,7 +179,7 @@ class WithCopy(machines.MachinesTest):
                 entered.set()
                 released.wait(TIMEOUT)
 
-        host = self.machine(lag_seconds=0.1)
+        host = self.machine(lag_seconds=0.1, acknowledge="local")
         host.boot()
         tenant = Tenant(host, quota=False, maintenance={"gc": {"bytes": 1}}, retention={"older_than": "30d"})
         tenant.load(QUOTA)

@@ -59,6 +59,7 @@ class Rewind(MachinesTest):  # type: ignore[misc]
 
     def begin(self, **backup: Any) -> None:
         """Two stopped machines. `old` and `new` are their paths of the tenant t, which only the first has."""
+        backup = {"acknowledge": "local", **backup}  # so that a write can stay uncopied
         self.a, self.b = (self.machine(lag_seconds=0.1, **backup) for _ in range(2))
         self.a.boot()
         self.token = self.a.tenant("t")

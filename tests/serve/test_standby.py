@@ -38,7 +38,7 @@ class Standby(MachinesTest):
     real_time = True  # the copy is tidied and checked meanwhile
 
     def pair(self, **backup):
-        return [self.machine(lag_seconds=0.1, **backup) for _ in range(2)]
+        return [self.machine(lag_seconds=0.1, **{"acknowledge": "local", **backup}) for _ in range(2)]
 
     def follows(self, machine, name, token, expected):
         machine.until("the standby's rows", lambda: rows(machine, name, token) == expected)
@@ -196,7 +196,8 @@ class Standby(MachinesTest):
 
     def test_a_listed_graph_gets_its_index_files(self):
         listed = {"graphs": [{"path": "G", "quota": "1G"}]}
-        a, b, c = (self.machine(listed, lag_seconds=0.1, destination=self.path("backup")) for _ in range(3))
+        backup = {"destination": self.path("backup"), "lag_seconds": 0.1, "acknowledge": "local"}
+        a, b, c = (self.machine(listed, **backup) for _ in range(3))
         a.init(SCHEMA)
         a.command("query", "G", "CREATE INDEX FOR (p:P) ON (p.v)")
         a.command("query", "G", "UNWIND range(1, 9000) AS i CREATE (:P {id: i, v: i + '%s'})" % ("x" * 600))

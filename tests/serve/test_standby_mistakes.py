@@ -17,7 +17,7 @@ def create(machine, graph):
 
 class Mistakes(MachinesTest):
     def test_a_standby_keeps_a_graph_that_the_backup_has_lost(self):
-        a, b = (self.machine(lag_seconds=0.1, destination=self.path("backup")) for _ in range(2))
+        a, b = (self.machine(lag_seconds=0.1, acknowledge="local", destination=self.path("backup")) for _ in range(2))
         a.boot()
         token = a.tenant("t", 1)
         key = a.operator.show("t")["entry"]
@@ -76,7 +76,7 @@ class Mistakes(MachinesTest):
         a.fails("NOT_FOUND", a.operator.remove, "t")
 
     def test_a_repeated_removal_says_that_the_copy_lacks_it(self):
-        a = self.machine(lag_seconds=0.1)
+        a = self.machine(lag_seconds=0.1, acknowledge="local")
         a.serve(env={"SLUICE_TEST_COPY_WAIT": "100"})
         a.tenant("t")
         a.proxy.rule = lambda request: (403, "AccessDenied")
@@ -89,7 +89,8 @@ class Mistakes(MachinesTest):
         a.until("the removal is copied", lambda: remove() == "NOT_FOUND")
 
     def test_a_file_copy_of_the_primary_is_not_the_owner(self):
-        a, b, c = (self.machine(lag_seconds=0.1, destination=self.path("backup")) for _ in range(3))
+        backup = {"destination": self.path("backup"), "lag_seconds": 0.1, "acknowledge": "local"}
+        a, b, c = (self.machine(**backup) for _ in range(3))
         a.boot()
         token = a.tenant("t", 1)
         a.end()
@@ -102,7 +103,7 @@ class Mistakes(MachinesTest):
         self.assertEqual((b.run_host("promote").document["term"], b.ids("t", token)), (3, [1]))
 
     def test_a_takeover_brings_the_owner_up_to_its_copy(self):
-        a = self.machine(lag_seconds=0.1, destination=self.path("backup"))
+        a = self.machine(lag_seconds=0.1, acknowledge="local", destination=self.path("backup"))
         a.boot()
         a.tenant("t", 1)
         entry = a.path("tenants/" + a.operator.show("t")["entry"])
@@ -113,7 +114,8 @@ class Mistakes(MachinesTest):
         self.assertEqual(a.files(), ["", ".json"])
 
     def test_a_host_that_starts_without_its_copy_makes_no_other(self):
-        a, b, c = (self.machine(lag_seconds=0.1, destination=self.path("backup")) for _ in range(3))
+        backup = {"destination": self.path("backup"), "lag_seconds": 0.1, "acknowledge": "local"}
+        a, b, c = (self.machine(**backup) for _ in range(3))
         a.boot()
         a.end()
         b.boot()  # without the flag

@@ -166,7 +166,8 @@ class Hosted(machines.MachinesTest):
     def setUp(self) -> None:
         super().setUp()
         host = {"defaults": DEFAULTS, "keep_removed": "1h"}
-        self.primary, self.standby = (self.machine(host, lag_seconds=0.5, keep_seconds=KEEP_SECONDS) for _ in range(2))
+        backup = {"lag_seconds": 0.5, "acknowledge": "local", "keep_seconds": KEEP_SECONDS}
+        self.primary, self.standby = (self.machine(host, **backup) for _ in range(2))
         self.hosts = {"primary": self.primary, "standby": self.standby}
         for machine in self.hosts.values():
             machine.environment.update(self.server.environment)  # the proxy would only cost time

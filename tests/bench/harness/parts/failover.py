@@ -157,7 +157,7 @@ class Part:
     def __init__(self, bench: Any, bucket: str, relay: Relay, sockets: str) -> None:
         self.bench, self.url, self.relay, self.sockets = bench, f"s3://{bucket}/", relay, sockets
         self.variables = {**s3.s3.environment(relay.endpoint), "SLUICE_CACHE_DIR": bench.path("failover/cache")}
-        self.backup = {"destination": self.url + "many", "lag_seconds": LAG_SECONDS}
+        self.backup = {"destination": self.url + "many", "lag_seconds": LAG_SECONDS, "acknowledge": "local"}
         self.tenants = [f"t{number}" for number in range(10 * bench.sizes.types)]
         self.writers, self.seconds = self.tenants[::20], 3 * bench.sizes.seconds
 
