@@ -3,6 +3,7 @@
  */
 #include "adapters/load/load_job.h"
 #include "platform/process/memory.h"
+#include "platform/volume/allowance.h"
 #include "store/format/json.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -244,6 +245,8 @@ static sluice_status check_inputs(load_job *job, bool also_held, sluice_error *e
 sluice_status load_boundaries_run(load_job *job, sluice_error *err)
 {
     PF_TRY(co_phase_run(&job->runner, &load_spool_phase, job->spec->spool_tasks, err));
+    if (job->spec->spool_tasks > 0) /* the copies must not take the room of the rows */
+        pf_allowance_correct();
     PF_TRY(chunks_get(job, err));
     PF_TRY(co_phase_run(&job->runner, &load_boundaries_phase, job->scan_count, err));
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_BOUNDARIES, err));

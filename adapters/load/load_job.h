@@ -228,6 +228,7 @@ sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_er
 /* load_rows.c: staging */
 extern const co_task_phase load_named_phase, load_rows_phase;
 sluice_status load_rows_run(load_job *job, sluice_error *err);
+uint64_t load_file_number(const load_job *job, uint32_t task); /* the first in the names of the files that it stages */
 sluice_status load_catalogue_get(load_job *job, sluice_error *err);
 /* Makes the names of a catalogue's files durable, before anything refers to them. */
 sluice_status load_sync_folders(const load_job *job, const wk_catalogue *catalogue, sluice_error *err);

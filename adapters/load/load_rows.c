@@ -145,6 +145,11 @@ static sluice_status use_names(load_job *job, const load_file *file, wk_stage *r
     return SLUICE_OK;
 }
 
+uint64_t load_file_number(const load_job *job, uint32_t task)
+{
+    return job->spec->first_number + ((uint64_t)job->payload.number << 40) + (uint64_t)task * WK_SINK_NAMES;
+}
+
 static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs, wk_staged *staged, wk_staged *names,
                            sluice_error *err)
 {
@@ -170,8 +175,7 @@ static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs,
     load_side_file(job, "absent", task, absent);
     load_side_file(job, "lines", task, lines);
     wk_stage request = {.spool = &job->runner.spool,
-                        .number = job->spec->first_number + ((uint64_t)job->payload.number << 40) +
-                                  (uint64_t)task * WK_SINK_NAMES,
+                        .number = load_file_number(job, task),
                         .inputs = inputs,
                         .input_count = job->tasks[task].inputs,
                         .argument = input,

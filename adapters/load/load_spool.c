@@ -7,6 +7,7 @@
  * left before the first of them is taken; who finds it without the finished file ends the load.
  */
 #include "adapters/load/load_job.h"
+#include "platform/volume/disk_usage.h"
 #include "worker/ingest/tidy.h"
 #include <inttypes.h>
 
@@ -165,7 +166,7 @@ static sluice_status spool_inputs(void *context, co_task *task, sluice_error *er
     return PF_FAILPOINT(LOAD_AFTER_SPOOLING, err);
 }
 
-const co_task_phase load_spool_phase = {"input", spool_inputs, .id = 48, .lasting = true, .streams = true};
+const co_task_phase load_spool_phase = {PF_INPUT_COPY, spool_inputs, .id = 48, .lasting = true, .streams = true};
 
 static sluice_status read_spool(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                 sluice_error *err)

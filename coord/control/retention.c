@@ -333,6 +333,9 @@ static sluice_status plan_roots(st_graph *graph, const co_limits *limits, const 
     for (uint32_t i = 0; limits->restorable && i < plan->count; i++)
         if (pf_number_map_find(limits->restorable, plan->logs[i].incarnation) != PF_NO_POSITION)
             PF_TRY(keep_reaches(graph, plan, plan->logs[i].incarnation, &(uint64_t){0}, err));
+    for (uint32_t i = 0; limits->expiring && i < plan->count; i++)
+        if (pf_number_map_find(limits->expiring, plan->logs[i].incarnation) == PF_NO_POSITION)
+            PF_TRY(keep(&plan->logs[i], 0, UINT64_MAX, err));
     for (uint32_t i = 0; i < plan->count; i++)
         note_wanted_range(&plan->logs[i]);
     for (uint32_t i = 0; i < plan->count; i++) {

@@ -22,6 +22,7 @@ typedef struct co_limits { /* what may go must be beyond all limits that are giv
     int64_t age_us;                  /* what stood within this time stays */
     const pf_number_map *removed;    /* NULL, or the branches that count as gone, in a dry run */
     const pf_number_map *restorable; /* NULL, or the deleted branches whose merge bases stay */
+    const pf_number_map *expiring;   /* NULL, or the only logs in which anything may expire */
 } co_limits;
 
 typedef struct co_kept { /* of one log */

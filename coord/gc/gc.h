@@ -5,6 +5,7 @@
 #define COORD_GC_GC_H
 
 #include "coord/write.h"
+#include "platform/number_map.h"
 
 /* Removes what dead attempts left behind, deleted branches, trash litter; counts what it freed. Of history it lets go
  * of nothing. */
@@ -26,6 +27,8 @@ typedef struct co_gc_options {
     uint64_t keep;  /* the newest generations of each branch that stay; 0: not given */
     bool age_given; /* what stood within this time stays */
     int64_t age_us;
+    const pf_number_map
+        *expiring;         /* NULL, or the only incarnations to which those limits apply; the others stay whole */
     bool drop_metadata;    /* of expired commits that nothing needs (gc_metadata.c) */
     bool files_only;       /* expire no history, so that no log is written to */
     bool keeps_merged;     /* the deleted branches that main has merged stay, since `log --all` lists their commits */

@@ -74,11 +74,19 @@ static sluice_status hold_branch(gc_job *gc, const st_control *control, uint64_t
     return pin_retained(gc, control, incarnation, err);
 }
 
-/* Is it the receipt of a deletion within the age that this run has not judged, whose branch still has its directory? */
+/* Does the run keep this deleted branch, because the deletion is within the age, or the limits do not apply to it? */
+static bool is_retained(const co_gc_options *options, const st_control_receipt *deletion)
+{
+    if (options->expiring && pf_number_map_find(options->expiring, deletion->incarnation) == PF_NO_POSITION)
+        return true;
+    return options->age_given && deletion->time_us >= pf_wall_us() - options->age_us;
+}
+
+/* Is it the receipt of such a deletion that this run has not judged, whose branch still has its directory? */
 static bool is_recent_deletion(const gc_job *gc, const st_control_receipt *receipt)
 {
     char folder[64];
-    if (strcmp(receipt->kind, CO_BRANCH_DELETE) != 0 || receipt->time_us < pf_wall_us() - gc->options->age_us)
+    if (strcmp(receipt->kind, CO_BRANCH_DELETE) != 0 || !is_retained(gc->options, receipt))
         return false;
     if (pf_number_map_find(&gc->judged_deletions, receipt->incarnation) != PF_NO_POSITION)
         return false;
@@ -92,7 +100,7 @@ sluice_status gc_hold_deleted(gc_job *gc, sluice_error *err)
     st_history merged = {0};
     bool has_history = false;
     sluice_status status;
-    if (!gc->options->age_given || st_is_bucket(gc->volume))
+    if ((!gc->options->age_given && !gc->options->expiring) || st_is_bucket(gc->volume))
         return SLUICE_OK;
     PF_GOTO(status, done, st_control_read(gc->graph, &control, err));
     for (uint32_t i = 0; i < control.receipt_count; i++) {

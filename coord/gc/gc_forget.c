@@ -77,7 +77,8 @@ static sluice_status find_roots_between_rounds(forgetting *all, sluice_error *er
     for (uint32_t i = all->roots.made_end; i < all->roots.held_end && !pf_deadline_passed(deadline);) {
         uint64_t floor = 0;
         PF_TRY(co_retention_floor(graph, all->roots.incarnations[i], &floor, err));
-        if (floor == UINT64_MAX)
+        const bool is_own_pin = pf_number_map_find(&all->gc->restorable, all->roots.incarnations[i]) != PF_NO_POSITION;
+        if (floor == UINT64_MAX || is_own_pin) /* this run pins a restorable branch until its end */
             i++;
         else
             pf_backoff(attempt++, deadline);

@@ -44,7 +44,8 @@ static sluice_status decide(gc_job *gc, co_retention *plan, sluice_error *err)
                               .age_given = gc->options->age_given,
                               .age_us = gc->options->age_us,
                               .removed = &gc->removed_branches,
-                              .restorable = &gc->restorable};
+                              .restorable = &gc->restorable,
+                              .expiring = gc->options->expiring};
     publishing publishing_ = {.gc = gc, .plan = plan};
     co_retention_free(plan);
     PF_TRY(gc_hold_deleted(gc, err));

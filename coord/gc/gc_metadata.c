@@ -365,5 +365,7 @@ sluice_status gc_drop_metadata(gc_job *gc, sluice_error *err)
     pf_number_map_free(&all.mentioned);
     co_roots_free(&all.roots);
     PF_TRY(status);
+    if (gc->options->expiring) /* the audit is of all branches */
+        return SLUICE_OK;
     return co_audit_list_expired(gc->volume, gc->options->age_us, drop_audit_row, gc, err);
 }

@@ -10,7 +10,8 @@
 /* Decides whether a token of a graph may run a call on it, by its role and its limits to branches; else PERMISSION. Every
  * protocol goes through here. The call's fields are read only if the token is limited. */
 sluice_status host_authorize(const host_token *token, const op_call *call, sluice_error *err);
-bool host_patterns_allow(const char *patterns, const char *name); /* as in host_token */
+bool host_patterns_allow(const char *patterns, const char *name);       /* as in host_token */
+bool host_token_may_write(const host_token *token, const char *branch); /* by its patterns alone */
 static inline bool host_token_is_limited(const host_token *token)
 {
     return token->branches || token->write_branches;
@@ -34,6 +35,7 @@ sluice_status host_access_check(const host_token *token, const op_def *op, const
 /* Does the job's submitter have the rights of the role admin now? A local user who may write has them. */
 bool host_access_is_admin(const host_job *job);
 const char *host_access_branches(const host_job *job); /* likewise, the patterns of what it may read; NULL: all */
+const host_token *host_access_limited_token(const host_job *job); /* NULL unless it came with one that has patterns */
 bool host_token_has_expired(const host_token *token);
 sluice_status host_token_check_valid(const host_token *token, sluice_error *err);
 /* NULL if there is none, or it is suspended. */

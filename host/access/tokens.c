@@ -71,6 +71,23 @@ const char *host_access_branches(const host_job *job)
     return job->user != HOST_TOKEN_USER ? NULL : token ? token->branches : "";
 }
 
+bool host_token_may_write(const host_token *token, const char *branch)
+{
+    return host_patterns_allow(token->branches, branch) && host_patterns_allow(token->write_branches, branch);
+}
+
+const host_token *host_access_limited_token(const host_job *job)
+{
+    static char none[] = "";
+    static const host_token revoked = {.branches = none};
+    if (job->user != HOST_TOKEN_USER)
+        return NULL;
+    const host_token *token = host_token_find(&job->graph->config.tokens, &job->token);
+    if (!token)
+        return &revoked;
+    return host_token_is_limited(token) ? token : NULL;
+}
+
 bool host_access_is_admin(const host_job *job)
 {
     if (job->user != HOST_TOKEN_USER)

@@ -319,6 +319,16 @@ typedef struct host_held_loads { /* host/scheduler/expire.c */
     unsigned doublings;
 } host_held_loads;
 
+#define HOST_FIT_NOTES 64u
+typedef struct host_overdrafts { /* as the last scheduled gc has found them (host/runner/overdraft.h) */
+    _Atomic uint64_t unlimited;  /* in bytes, of a writer that may write every branch */
+    struct host_overdraft {
+        _Atomic uint64_t token, bytes;
+    } limited[HOST_FIT_NOTES];
+    _Atomic bool is_immediate;             /* they apply to a write's first attempt too */
+    uint64_t baselines[HOST_FIT_NOTES][2]; /* which that gc leaves for the next (coord/gc/gc_fit.h) */
+} host_overdrafts;
+
 typedef struct host_account { /* shared by a graph's runners; zero at first */
     uint64_t used;            /* measured, plus what they wrote since (platform/volume/allowance.h) */
     uint64_t exempt;          /* the duplicates that the measurement omitted */
@@ -327,7 +337,7 @@ typedef struct host_account { /* shared by a graph's runners; zero at first */
 
     _Atomic uint64_t replace_ceiling; /* for overwrites and the like. They can add rows, so no gc raises it */
     _Atomic uint64_t collections;     /* scheduled runs of gc that have removed something */
-    _Atomic uint64_t expirable;       /* bytes of history that the last of those runs could have freed too */
+    host_overdrafts overdrafts;
 } host_account;
 
 #define HOST_MOVES 32u

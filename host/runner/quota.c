@@ -3,6 +3,7 @@
 #include "adapters/load/load.h"
 #include "coord/files/hold.h"
 #include "host/disk/bucket.h"
+#include "host/runner/overdraft.h"
 #include "ops/admin/hosted_gc.h"
 #include "ops/admin/space_holders.h"
 #include "ops/operation.h"
@@ -62,6 +63,7 @@ static uint64_t measure(host_account *account, uint64_t quota, const op_call *ca
     account->valid_until_ns = began + VALID_NS + (pf_monotonic_ns() - began) * VALID_FACTOR;
     if (account->quota != quota) {
         account->ceiling = account->replace_ceiling = choose_ceiling(used, quota);
+        account->overdrafts.is_immediate = false;
         account->quota = quota;
     }
     return used;
@@ -116,13 +118,6 @@ static bool may_replace_by_less(const op_call *call)
     return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
 
-/* Duplicates count again once the history before them has expired. */
-static uint64_t count_expirable(const host_account *account)
-{
-    const uint64_t history = account->expirable, exempt = __atomic_load_n(&account->exempt, __ATOMIC_RELAXED);
-    return history > exempt ? history - exempt : 0;
-}
-
 sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err)
 {
@@ -148,8 +143,9 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
         allowance.limit = account->ceiling;
     else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->replace_ceiling)
         allowance.limit = used + SMALL_BYTES;
-    if (task->is_last_attempt && allowance.limit < quota + count_expirable(account))
-        allowance.limit = quota + count_expirable(account);
+    const uint64_t overdrawn = quota + host_overdraft_find(task);
+    if (allowance.limit < overdrawn)
+        allowance.limit = overdrawn;
     /* A part fails at its first file instead. Only its load knows whether the operation id has committed before. */
     bool admitted = used < allowance.limit || op == &op_parts_stage_def;
     if (op == &op_optimize_def) /* it holds the old files, the new ones and its sorted runs at once */
@@ -239,14 +235,17 @@ void host_quota_explain(const co_host_task *task, const op_call *call, sluice_er
 
     if (is_known)
         op_name_space_holders(&found, err);
-    if (task->is_last_attempt && is_known)
+    if (task->is_last_attempt && task->limited_token != 0)
+        pf_hint(err,
+                NO_ROOM_HINT "only that of the branches that this token may write can expire for it. Write less at "
+                             "a time; or delete rows or branches; or " OPERATOR_HINT);
+    else if (task->is_last_attempt && is_known)
         hint_at_holders(call, &found, task->quota, err);
     else if (task->is_last_attempt)
         pf_hint(err, NO_ROOM_HINT "write less at a time; or delete rows, branches or checkpoints; or " OPERATOR_HINT);
     else if (call->hosting->fits_quota)
-        pf_hint(err,
-                "the host now expires the oldest history, so try again shortly. If the write keeps failing, delete "
-                "the rows, branches and checkpoints that you do not need, or ask the host's operator for a larger "
-                "\"quota\"");
+        pf_hint(err, "the host now looks for room, so try again shortly. If the write keeps failing, delete "
+                     "the rows, branches and checkpoints that you do not need, or ask the host's operator for a larger "
+                     "\"quota\"");
     hint_at_parts(call, err);
 }

@@ -2,12 +2,13 @@
  * A graph's disk quota, as its runners enforce it.
  *
  * Everything in the graph's directory counts, except for the duplicates of maintenance (platform/volume/duplicates.h).
- * At most a quota's worth of those is exempt, and maintenance writes no more.
+ * At most a quota's worth of those is exempt, and maintenance writes no more. A load's copies of its inputs are exempt too, up
+ * to the quota or the job's memory, whichever is larger.
  * A write that adds data starts only below the quota, and its staged files
  * stop at it; its log record is never refused, so the graph can pass the quota by a log segment per running write.
  * Work that frees space has to write first, and may go on up to a ceiling: twice the quota, or twice what the graph
  * used when the quota took effect. gc, recover and the deletion of branches and checkpoints always run.
- * The last attempt of a write that has waited for room may pass the quota by the history that the next gc can expire.
+ * Under "fit_quota", a write may pass the quota by its overdraft (overdraft.h).
  */
 #ifndef HOST_RUNNER_QUOTA_H
 #define HOST_RUNNER_QUOTA_H

@@ -7,6 +7,7 @@
 #include "host/base/host.h"
 #include "host/request/files.h"
 #include "host/request/operation.h"
+#include "host/runner/overdraft.h"
 #include "host/runner/quota.h"
 #include "ops/cypher/statement.h"
 #include "ops/document.h"
@@ -197,12 +198,10 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     task->hosting.admin = task->admin;
     task->hosting.keeps_merged = task->unrequested;
     call->hosting = &task->hosting;
-    if (task->is_scheduled)
-        task->account->expirable = 0;
     if (status == SLUICE_OK && call->op->fields != op_query_def.fields)
         status = check_quota(task, call, false, &records, err);
     if (status == SLUICE_OK)
-        status = op_run(call, err);
+        status = call->op == &op_gc_def ? host_overdraft_run_gc(task, call, err) : op_run(call, err);
     if (status == SLUICE_OK)
         status = host_quota_review(task->account, call, err);
     pf_buffer_free(&records);

@@ -27,13 +27,16 @@ struct co_host_task {
     unsigned attempt;       /* from 1 */
     unsigned workers;       /* that a pool may have */
     host_account *account;
-    uint64_t quota;           /* 0: none */
-    uint64_t memory;          /* that the job may have; 0: no bound */
-    unsigned stopped_seconds; /* a process of a pool that stands still for longer is ended; 0: never */
-    bool looks;               /* do not run: find the outcome of earlier attempts, and set these */
-    bool may_wait_for_room;   /* instead of failing with QUOTA (host/scheduler/room.c) */
-    bool is_last_attempt;     /* of a job that has waited so */
-    bool lacks_room;          /* it does wait, so its error must not be reported */
+    const host_tokens *tokens; /* of the graph, as of the runner's fork */
+    uint64_t limited_token;    /* of the job (host/runner/overdraft.h) */
+    uint64_t quota;            /* 0: none */
+    uint64_t memory;           /* that the job may have; 0: no bound */
+    unsigned stopped_seconds;  /* a process of a pool that stands still for longer is ended; 0: never */
+    bool looks;                /* do not run: find the outcome of earlier attempts, and set these */
+    bool may_wait_for_room;    /* instead of failing with QUOTA (host/scheduler/room.c) */
+    bool has_waited;           /* it has done so before, */
+    bool is_last_attempt;      /* and will not again */
+    bool lacks_room;           /* it does wait, so its error must not be reported */
     op_hosting hosting;
     int64_t began_ns;     /* of its order */
     bool proved_long;     /* on trial */

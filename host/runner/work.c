@@ -240,6 +240,12 @@ static int put_output(void *context, const void *bytes, size_t length)
     return written ? 0 : EPIPE;
 }
 
+/* The bytes of copies of inputs that the quota does not count. */
+static uint64_t choose_copy_bytes(const host_order *order)
+{
+    return order->quota > order->memory ? order->quota : order->memory;
+}
+
 /* The supervisor has looked at all of it before. */
 static int run(work_state *worker, const st_node *params)
 {
@@ -266,6 +272,7 @@ static int run(work_state *worker, const st_node *params)
         .is_scheduled = worker->order.is_scheduled,
         .unrequested = worker->order.unrequested,
         .may_wait_for_room = worker->order.may_wait_for_room,
+        .has_waited = worker->order.room_stage != HOST_ROOM_UNASKED,
         .is_last_attempt = worker->order.room_stage == HOST_ROOM_LAST,
         .admin = worker->order.admin != 0,
         .output = worker->files.output,
@@ -274,6 +281,8 @@ static int run(work_state *worker, const st_node *params)
         .attempt = worker->order.attempt,
         .workers = worker->order.workers,
         .account = worker->place->account,
+        .tokens = &worker->place->graph->config.tokens,
+        .limited_token = worker->order.limited_token,
         .quota = worker->order.quota,
         .memory = worker->order.memory,
         .stopped_seconds = worker->order.stopped_seconds,
@@ -287,13 +296,12 @@ static int run(work_state *worker, const st_node *params)
                     .after_refusal = worker->order.round_stage != HOST_ROOM_UNASKED,
                     .in_final_round = worker->order.round_stage == HOST_ROOM_LAST,
                     .keeps_refused = worker->order.may_wait_for_room && worker->order.room_stage == HOST_ROOM_UNASKED,
-                    .expirable_bytes = &worker->place->account->expirable,
                     .on_trial = worker->order.on_trial,
                     .crowded = worker->order.crowded}};
     int exit = 1;
     /* A created graph only borrows its reserve during gc, which must not make a concurrent write fail with QUOTA. */
     pf_usage_exclude(worker->place->graph->created ? ST_RESERVE_FILE : NULL);
-    pf_usage_omit_transient(worker->order.memory);
+    pf_usage_omit_transient(worker->order.memory, choose_copy_bytes(&worker->order));
     if (worker->graph)
         st_bucket_accept_root_since(st_graph_volume(worker->graph), worker->order.arrived_ns);
     worker->executor.impatient = worker->order.impatient;
@@ -393,9 +401,9 @@ static int run_order(work_state *worker)
     if (st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) != SLUICE_OK)
         return exit;
     const st_node *params = st_node_member(st_tree_root(tree), "params");
-    /* A load copies its streams into the graph, so one that exceeds the quota cannot fit. */
-    pf_stream_records_set(
-        (pf_stream_records){worker->descriptors + count_given(worker), worker->order.records, worker->order.quota});
+    /* A load also copies its streams into the graph, where a longer one would count towards the quota. */
+    pf_stream_records_set((pf_stream_records){worker->descriptors + count_given(worker), worker->order.records,
+                                              choose_copy_bytes(&worker->order)});
     if (host_files_begin(&worker->files, worker->order.looks ? NULL : params, worker->descriptors)) {
         worker->confined = worker->confined || confine(worker, params);
         exit = worker->confined ? run_redirected(worker, params) : -1;

@@ -14,6 +14,7 @@ typedef struct host_order {
     uint64_t companions; /* bytes of their orders, which follow those */
     uint64_t branches;   /* bytes of the token's patterns and their zero byte, which come last; 0: no limit */
     uint64_t memory, quota;
+    uint64_t limited_token; /* host/runner/overdraft.h */
     bool lacks_retention, is_scheduled, unrequested;
     bool fits_quota, may_wait_for_room;
     uint8_t round_stage; /* a host_room_stage: that of the writes for which the graph's maintenance runs */
@@ -34,7 +35,7 @@ typedef struct host_order {
     bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 200, "no padding is sent");
+_Static_assert(sizeof(host_order) == 208, "no padding is sent");
 
 typedef struct host_companion_order { /* before its request */
     uint64_t length;

@@ -12,8 +12,8 @@
  * leaves idle graphs closed.
  *
  * A round begins early when a graph has used up half of the room that the last round left below its quota, or when
- * a write has failed with QUOTA. A refused load leaves the graph below its quota, so such a round treats it as full. Under
- * "fit_quota", each gc also expires the oldest history of a graph that is near its quota (coord/gc/gc_fit.h), and writes
+ * a write has failed with QUOTA. A refused load leaves the graph below its quota, so such a round frees all that it may. Under
+ * "fit_quota", each gc also expires the oldest history of a graph whose commits near its quota (coord/gc/gc_fit.h), and writes
  * wait for a round instead of failing. While any does, they alone decide when one begins (room.c).
  *
  * While the continuous copy reads commits, gc cannot expire them. So where space is short, any gc first waits until the
@@ -121,12 +121,21 @@ static uint64_t choose_dead_bytes(const host_graph *graph)
     return host_fits_quota(&graph->config) ? bound_by_quota(graph, bytes) : bytes;
 }
 
+/* Should optimize free all the space of this branch that it can? That adds a commit, so under "fit_quota" it takes a waiting
+ * write whose token may write the branch. */
+static bool must_reclaim(const host_graph *graph, const char *branch)
+{
+    if (host_fits_quota(&graph->config))
+        return host_room_is_asked_of(graph, branch);
+    return lacks_room(graph) && host_expires_history(&graph->config);
+}
+
 static host_job *make_optimize(host_graph *graph)
 {
     const host_optimize_config *wanted = &graph->config.maintenance.optimize;
-    const bool reclaims = lacks_room(graph) && host_expires_history(&graph->config);
     op_call call = {.op = &op_optimize_def};
     PF_ASSERT(wanted->on && graph->maintenance.branch < wanted->branch_count);
+    const bool reclaims = must_reclaim(graph, wanted->branches[graph->maintenance.branch]);
     op_set_text(&call, "branch", wanted->branches[graph->maintenance.branch]);
     call.values[op_field_index(call.op, "compress")].denied = wanted->keeps_compression;
     if (reclaims && needs_purge(graph)) {
@@ -329,7 +338,7 @@ void host_maintenance_reconfigure(host_server *host, host_graph *graph, const ho
         host_maintenance_stop(host, graph);
     own->changed |= !same_retention || old->quota != next->quota;
     host_room_forget(graph);
-    if (old->quota != next->quota) { /* the refused writes may fit now, so no history goes for them */
+    if (old->quota != next->quota) { /* the refused writes may fit now */
         own->after_refusal = false;
         own->relieved_ns = pf_monotonic_ns();
     }

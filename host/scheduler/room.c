@@ -8,13 +8,13 @@
  *   stage               it starts                                              if it lacks room
  *   HOST_ROOM_UNASKED   like any job                                           it goes to the next stage, or to the last
  *                                                                              if nothing has changed since a final round
- *   HOST_ROOM_ASKED     after a round that treats the graph as full            it goes to the last stage
+ *   HOST_ROOM_ASKED     after a round that measures its overdraft              it goes to the last stage
  *   HOST_ROOM_LAST      after a *final round*, which purges, with no other     it fails with QUOTA
  *                       write since that began
  *
  * The gc of a final round first waits a few seconds for the readers of earlier generations (ops/admin/hosted_gc.h).
- * The last attempt may also use the space of the history that can still expire (host/runner/quota.c). So it fails only if
- * no room can be made, and a write that can never fit does not cost that history.
+ * No round expires history for a waiting write. The write may pass the quota by its overdraft instead
+ * (host/runner/overdraft.h). So it fails only if no room can be made, and it costs no history unless it commits.
  *
  * Jobs of the last stage take turns, oldest first. Other writes wait for that job, so that they cannot take its room. But a
  * load may run for hours, so small writes go on beside one. Reads never wait.
@@ -25,6 +25,7 @@
  * But a job waits for one final round at most, or readers that keep ending before it gets a slot would starve it.
  */
 #include "coord/gc/gc_fit.h"
+#include "host/access/access.h"
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
@@ -190,6 +191,19 @@ bool host_room_needs_round(const host_graph *graph)
         return own->last_job->state == HOST_WAITING && needs_final_round(own) && graph->writing == 0;
     for (const host_job *job = graph->queue; job; job = job->queued_next) {
         if (job->room.awaits_round)
+            return true;
+    }
+    return false;
+}
+
+bool host_room_is_asked_of(const host_graph *graph, const char *branch)
+{
+    const host_job *last_job = graph->maintenance.is_final ? graph->maintenance.last_job : NULL;
+    for (const host_job *job = graph->queue; job; job = job->queued_next) {
+        if (job->room.stage == HOST_ROOM_UNASKED || (last_job && job != last_job))
+            continue;
+        const host_token *token = host_access_limited_token(job);
+        if (!token || host_token_may_write(token, branch))
             return true;
     }
     return false;

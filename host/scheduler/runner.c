@@ -3,6 +3,7 @@
  */
 #include "host/access/access.h"
 #include "host/disk/usage.h"
+#include "host/runner/overdraft.h"
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/failpoint.h"
@@ -259,6 +260,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .branches = branches ? strlen(branches) + 1 : 0,
                         .memory = job->memory,
                         .quota = job->graph->config.quota,
+                        .limited_token = host_overdraft_key(host_access_limited_token(job)),
                         .operation = job->operation,
                         .transaction = job->step.transaction,
                         .deadline = {job->statement.deadline_ns},

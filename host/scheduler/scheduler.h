@@ -65,6 +65,7 @@ void host_room_forget(host_graph *graph); /* another round may free more than th
 bool host_has_new_refusal(const host_graph *graph);
 bool host_room_is_awaited(const host_graph *graph);  /* a write has asked for room, and has not ended */
 bool host_room_needs_round(const host_graph *graph); /* of such a graph */
+bool host_room_is_asked_of(const host_graph *graph, const char *branch); /* a waiting write's token may write it */
 void host_room_begin_round(host_graph *graph);
 /* That of the writes which the round is for. */
 host_room_stage host_room_round_stage(const host_graph *graph);

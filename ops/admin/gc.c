@@ -6,7 +6,6 @@
 #include "ops/admin/readers.h"
 #include "ops/hosting.h"
 #include "platform/volume/allowance.h"
-#include "platform/volume/disk_usage.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -60,28 +59,6 @@ static sluice_status collect(op_call *call, st_graph *graph, const co_gc_options
     if (frees->given && would.bytes < frees->number)
         return SLUICE_OK;
     return co_gc_with(graph, options, ret_report, err);
-}
-
-/* The second part of a host's own gc, under "fit_quota". */
-static sluice_status expire_early(op_call *call, const co_gc_options *options, co_gc_fitted *ret_fitted,
-                                  sluice_error *err)
-{
-    if (!call->hosting || !call->hosting->fits_quota || !pf_allowance_is_scheduled())
-        return SLUICE_OK;
-    co_gc_fit fit = {.quota = pf_allowance_quota(), .was_refused = call->hosting->after_refusal};
-    fit.used = pf_folder_charge(call->path, fit.quota, &fit.exempt);
-    PF_TRY(co_gc_to_fit(call->graph, options, &fit, ret_fitted, err));
-    *call->hosting->expirable_bytes = ret_fitted->left_bytes;
-    return SLUICE_OK;
-}
-
-static void add_report(co_gc_report *sum, const co_gc_report *more)
-{
-    sum->files += more->files;
-    sum->bytes += more->bytes;
-    sum->attempts += more->attempts;
-    sum->generations += more->generations;
-    sum->segments += more->segments;
 }
 
 typedef struct gc_listing {
@@ -159,8 +136,9 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
         PF_TRY(op_await_readers(call, err));
     op_list_begin(call, "paths");
     PF_TRY(collect(call, call->graph, &options, &report, err));
-    PF_TRY(expire_early(call, &options, &early, err));
-    add_report(&report, &early.report);
+    if (call->hosting && call->hosting->fit)
+        PF_TRY(co_gc_to_fit(call->graph, &options, call->hosting->fit, &early, err));
+    co_gc_report_add(&report, &early.report);
     st_json *json = dry ? op_list_end(call) : op_begin(call);
     op_put_number(json, "files", report.files);
     op_put_number(json, "bytes", report.bytes);
@@ -175,7 +153,7 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     }
     if (report.in_use)
         op_put_number(json, "in_use", report.in_use);
-    if (early.report.generations) {
+    if (early.report.generations || early.report.bytes) { /* a deleted branch goes without a generation expiring */
         op_put_object(json, "early");
         op_put_number(json, "generations", early.report.generations);
         op_put_number(json, "bytes", early.report.bytes);

@@ -110,6 +110,8 @@ static sluice_status stage_part(op_call *call, co_held_load *load, sluice_error 
     if (load->is_repeated && call->hosting) /* it adds no rows, so a full graph must not refuse its result */
         PF_TRY(call->hosting->admit(call, true, err));
     PF_GOTO(status, done, op_parts_stage(call, (const char *)load->ticket.data, load->is_repeated, &result, err));
+    if (call->hosting) /* a refusal of the result would leave its files without any use */
+        PF_GOTO(status, done, call->hosting->admit(call, true, err));
     PF_GOTO(status, done, co_held_store_result(load, &result, &id, err));
     op_put_id(op_begin(call), "result", &id);
     status = op_end(call, err);

@@ -60,6 +60,21 @@ uint64_t pf_allowance_measure(const char *folder)
     return pf_folder_charge(folder, allowance.quota, &(uint64_t){0});
 }
 
+static uint64_t measure_again(void)
+{
+    uint64_t exempt = 0;
+    const uint64_t used = pf_folder_charge(allowance.folder, allowance.quota, &exempt);
+    if (allowance.exempt)
+        __atomic_store_n(allowance.exempt, exempt, __ATOMIC_RELAXED);
+    return used;
+}
+
+void pf_allowance_correct(void)
+{
+    if (allowance.used && __atomic_load_n(allowance.used, __ATOMIC_RELAXED) > allowance.limit / 2)
+        __atomic_store_n(allowance.used, measure_again(), __ATOMIC_RELAXED);
+}
+
 void pf_allowance_hold_to_quota(void)
 {
     allowance.limit = allowance.quota;
@@ -69,9 +84,10 @@ pf_charge pf_allowance_charge(const char *path)
 {
     if (!allowance.used)
         return PF_CHARGE_NONE;
+    const bool is_transient = strstr(path, PF_TRANSIENT) || strstr(path, PF_INPUT_COPY);
     for (const char *const *prefix = allowance.limited; *prefix; prefix++) {
         if (strncmp(path, *prefix, strlen(*prefix)) == 0)
-            return strstr(path, PF_TRANSIENT) ? PF_CHARGE_TRANSIENT : PF_CHARGE_LIMITED;
+            return is_transient ? PF_CHARGE_TRANSIENT : PF_CHARGE_LIMITED;
     }
     return PF_CHARGE_COUNTED;
 }
@@ -101,10 +117,7 @@ sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *
     if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit ||
         (charge != PF_CHARGE_LIMITED && charge != PF_CHARGE_TRANSIENT))
         return SLUICE_OK;
-    uint64_t exempt = 0;
-    const uint64_t used = pf_folder_charge(allowance.folder, allowance.quota, &exempt);
-    if (allowance.exempt)
-        __atomic_store_n(allowance.exempt, exempt, __ATOMIC_RELAXED);
+    const uint64_t used = measure_again();
     bool fits = used <= allowance.limit && (charge == PF_CHARGE_TRANSIENT || bytes <= allowance.limit - used);
     __atomic_store_n(allowance.used, used + (fits ? bytes : 0), __ATOMIC_RELAXED);
     if (fits)

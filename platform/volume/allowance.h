@@ -42,6 +42,8 @@ bool pf_allowance_fits_quota(void);
 uint64_t pf_allowance_exemption_left(void);
 /* Measures a graph's directory as this process's quota counts it. */
 uint64_t pf_allowance_measure(const char *folder);
+/* Measures the graph again if the count nears the limit. Call it after writing files that a measurement omits. */
+void pf_allowance_correct(void);
 /* Lowers the limit to the quota, for files that the graph can do without. */
 void pf_allowance_hold_to_quota(void);
 typedef enum pf_charge {

@@ -3,18 +3,24 @@
 #include "platform/volume/duplicates.h"
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DEPTH_MAX 16u
+#define DEPTH_MAX  16u
+#define PATH_BYTES 512u
 
 struct pf_usage_walk {
     DIR *stack[DEPTH_MAX];
     unsigned depth;
     uint64_t exempt_max;
-    uint64_t transient_left; /* bytes that may still be omitted */
+    uint64_t transient_left, copies_left; /* bytes that may still be omitted */
+    pf_usage_filter *counts;              /* or NULL */
+    const void *context;
+    char path[PATH_BYTES];         /* of the current entry, for the filter */
+    size_t lengths[DEPTH_MAX + 1]; /* of its directory's part of that, by depth */
     bool in_attempts;
     bool omits_duplicates;
     bool in_fragments; /* the walk is in tables/<table>/fragments */
@@ -25,16 +31,17 @@ struct pf_usage_walk {
 };
 
 static const char *excluded;
-static uint64_t transient_max;
+static uint64_t transient_max, copies_max;
 
 void pf_usage_exclude(const char *name)
 {
     excluded = name;
 }
 
-void pf_usage_omit_transient(uint64_t most)
+void pf_usage_omit_transient(uint64_t transient_bytes, uint64_t copy_bytes)
 {
-    transient_max = most;
+    transient_max = transient_bytes;
+    copies_max = copy_bytes;
 }
 
 static bool descend(pf_usage_walk *walk, int parent, const char *name)
@@ -67,18 +74,40 @@ void pf_usage_omit_duplicates(pf_usage_walk *walk, uint64_t most)
         return;
     walk->exempt_max = most;
     walk->omits_duplicates = most > 0;
-    walk->transient_left = most > 0 ? transient_max : 0;
+    if (most == 0)
+        return;
+    walk->transient_left = transient_max;
+    walk->copies_left = copies_max;
+}
+
+/* Returns what *left does not cover. */
+static uint64_t omit_from(uint64_t *left, uint64_t bytes)
+{
+    const uint64_t omitted = bytes < *left ? bytes : *left;
+    *left -= omitted;
+    return bytes - omitted;
+}
+
+/* A path that is too long is truncated; no file of a graph has one. */
+static bool passes_filter(pf_usage_walk *walk, const char *name)
+{
+    if (!walk->counts)
+        return true;
+    const size_t start = walk->lengths[walk->depth - 1];
+    (void)snprintf(walk->path + start, sizeof walk->path - start, "%s%s", start > 0 ? "/" : "", name);
+    walk->lengths[walk->depth] = strlen(walk->path);
+    return walk->counts(walk->context, walk->path);
 }
 
 static void count_entry(pf_usage_walk *walk, const char *name, uint64_t bytes)
 {
-    uint64_t omitted = 0;
     if (walk->depth == 1)
         walk->in_attempts = strcmp(name, "attempts") == 0;
     else if (walk->in_attempts && strstr(name, PF_TRANSIENT))
-        omitted = bytes < walk->transient_left ? bytes : walk->transient_left;
-    walk->transient_left -= omitted;
-    walk->bytes += bytes - omitted;
+        bytes = omit_from(&walk->transient_left, bytes);
+    else if (walk->in_attempts && strstr(name, PF_INPUT_COPY))
+        bytes = omit_from(&walk->copies_left, bytes);
+    walk->bytes += bytes;
 }
 
 static void note_entry(pf_usage_walk *walk, const char *name, uint64_t bytes)
@@ -109,8 +138,10 @@ bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
         if (fstatat(dirfd(directory), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
             (S_ISDIR(st.st_mode) && st.st_dev != walk->device))
             continue;
-        count_entry(walk, entry->d_name, (uint64_t)st.st_blocks * 512);
-        if (walk->omits_duplicates)
+        const bool counts = passes_filter(walk, entry->d_name);
+        if (counts)
+            count_entry(walk, entry->d_name, (uint64_t)st.st_blocks * 512);
+        if (walk->omits_duplicates && (counts || S_ISDIR(st.st_mode)))
             note_entry(walk, entry->d_name, (uint64_t)st.st_blocks * 512);
         if (S_ISDIR(st.st_mode))
             (void)descend(walk, dirfd(directory), entry->d_name);
@@ -145,6 +176,19 @@ uint64_t pf_folder_charge(const char *path, uint64_t quota, uint64_t *ret_exempt
     const uint64_t total = pf_usage_total(walk), counted = pf_usage_close(walk);
     *ret_exempt = total - counted;
     return counted;
+}
+
+uint64_t pf_folder_charge_if(const char *path, uint64_t quota, pf_usage_filter *counts, const void *context)
+{
+    uint64_t budget = UINT64_MAX;
+    pf_usage_walk *walk = pf_usage_open(path);
+    if (!walk)
+        return 0;
+    pf_usage_omit_duplicates(walk, quota);
+    walk->counts = counts;
+    walk->context = context;
+    (void)pf_usage_step(walk, &budget);
+    return pf_usage_close(walk);
 }
 
 uint64_t pf_folder_bytes(const char *path)

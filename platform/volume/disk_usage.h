@@ -10,6 +10,9 @@
 uint64_t pf_folder_bytes(const char *path);
 /* As a quota counts them: without duplicates (duplicates.h), up to as many bytes as the quota has. */
 uint64_t pf_folder_charge(const char *path, uint64_t quota, uint64_t *ret_exempt);
+/* The same of the entries that `counts` accepts. It gets each one's path below the directory. */
+typedef bool pf_usage_filter(const void *context, const char *path);
+uint64_t pf_folder_charge_if(const char *path, uint64_t quota, pf_usage_filter *counts, const void *context);
 
 /* The same in steps, for a process that must stay responsive. */
 typedef struct pf_usage_walk pf_usage_walk;
@@ -26,7 +29,9 @@ void pf_usage_exclude(const char *name);
 
 /* In the name of a file that a write uses in place of memory, and that goes with its attempt. */
 #define PF_TRANSIENT ".transient"
-/* From now on this process omits up to so many bytes of such files from what a quota counts. */
-void pf_usage_omit_transient(uint64_t most);
+/* In the name of an attempt's copy of a load's input, such as a pipe's. A load from a plain file needs none. */
+#define PF_INPUT_COPY "input"
+/* From now on this process omits up to so many bytes of each of those two kinds from what a quota counts. */
+void pf_usage_omit_transient(uint64_t transient_bytes, uint64_t copy_bytes);
 
 #endif

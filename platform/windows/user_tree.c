@@ -82,6 +82,13 @@ uint64_t pf_folder_charge(const char *path, uint64_t quota, uint64_t *ret_exempt
     return pf_folder_bytes(path);
 }
 
+/* Only a host's gc has a filter. */
+uint64_t pf_folder_charge_if(const char *path, uint64_t quota, pf_usage_filter *counts, const void *context)
+{
+    (void)quota, (void)counts, (void)context;
+    return pf_folder_bytes(path);
+}
+
 /* ---- the primitives of platform/files/ntfs_tree.h ---- */
 
 static int set_placeholder_mode(int mode)

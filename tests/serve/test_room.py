@@ -143,11 +143,11 @@ class Room(ManagedTest):
         self.assertEqual((result["exit"], self.count_waits(), self.graph.count("P")), (10, 0, 100), result)
         self.end()
 
-    def test_the_last_attempt_may_use_the_space_of_all_history(self) -> None:
+    def test_a_write_that_has_waited_may_use_the_space_of_all_history(self) -> None:
         self.begin()
         self.fill(4)
         self.assert_waits(lambda: self.load(1000, 11 * MIB // 2, "insert"), 100)
-        self.assertIn("last=1", self.read("log"))
+        self.assertNotIn("last=1", self.read("log"))
         self.graph.mutate(insert(2000))
         self.end()
 
@@ -243,7 +243,7 @@ class Room(ManagedTest):
         reload("upsert", 1000)  # so that there is history to expire
         for _ in range(2):  # it fails after it has staged its input, and leaves that to gc
             refusal = self.fails("QUOTA", reload, "upsert")
-            self.assertRegex(refusal.message, r"this job so far: [\d.]+ MiB, .* other files: [\d.]+ KiB")
+            self.assertRegex(refusal.message, r"this job so far: [\d.]+ MiB, .* other files: 1\.\d MiB")  # the history
             self.assertIn("load less at a time", refusal.hint)
         reload("overwrite")
         self.end()
@@ -304,8 +304,8 @@ class Room(ManagedTest):
         operator = self.connect()
         operator.send("update_graph", graph="t", settings={"read_only": True})
         self.until("it is in force", lambda: self.operator.show("t").get("read_only"))
-        with self.assertRaises(ConnectionError):
-            feeder.sendall(make_rows(1000, 6 * MIB).encode())
+        feeder.sendall(make_rows(1000, 6 * MIB).encode())
+        feeder.close()
         self.assertIn('"read_only": true', json.dumps(load.receive()))
         self.assertTrue(operator.receive()["result"]["read_only"])
         self.assertEqual(self.graph.count("P"), 100)

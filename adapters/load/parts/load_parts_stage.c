@@ -3,9 +3,12 @@
  */
 #include "adapters/load/load_review.h"
 #include "adapters/load/parts/load_parts_impl.h"
+#include "coord/files/objects.h"
+#include "store/bucket/bucket.h"
 #include <inttypes.h>
 
-#define NUMBER_BITS 59 /* of a try's first file number: 18 digits fit in a file's name */
+#define NUMBER_BITS  59        /* of a try's first file number: 18 digits fit in a file's name */
+#define NUMBERS_NOTE "numbers" /* the first that a try may use, and the one after its last */
 
 static void begin_result(const load_parts *parts, const char *format, st_json *json)
 {
@@ -103,6 +106,34 @@ static sluice_status begin_payload(load_job *job, sluice_error *err)
     return SLUICE_USAGE;
 }
 
+static sluice_status note_numbers(const load_job *job, sluice_error *err)
+{
+    const uint64_t range[] = {load_file_number(job, 0), load_file_number(job, job->chunk_count)};
+
+    return co_note_put(&job->runner.spool, NUMBERS_NOTE, 0, range, sizeof range, NULL, err);
+}
+
+/* Removes the files of a try that has failed, so that the next has their room. No result names them. */
+static sluice_status discard_try(st_graph *graph, const load_spec *spec, sluice_error *err)
+{
+    co_objects objects = {0};
+    uint64_t range[2] = {0};
+    bool has_begun = false;
+
+    PF_TRY(co_note_get(&spec->job.spool, NUMBERS_NOTE, 0, range, sizeof range, &has_begun, err));
+    if (!has_begun)
+        return SLUICE_OK;
+    sluice_status status = co_objects_list(graph, &spec->parts->attempt, &objects, err);
+    for (size_t i = 0; i < objects.count && status == SLUICE_OK; i++) {
+        const char *name = strrchr(objects.items[i].path, '/') + 1; /* <attempt>-<number>... */
+        const uint64_t number = strtoull(name + PF_ID_TEXT, NULL, 10);
+        if (number >= range[0] && number < range[1])
+            status = pf_remove_if_there(st_graph_volume(graph), objects.items[i].path, err);
+    }
+    co_objects_free(&objects);
+    return status;
+}
+
 /* The job's own attempt only holds its task results; the files for the graph are named after the ticket's. */
 static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
 {
@@ -114,6 +145,7 @@ static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
     PF_TRY(load_boundaries_run(job, err));
     PF_TRY(begin_payload(job, err));
     load_parts_list_absent(job);
+    PF_TRY(note_numbers(job, err));
     PF_TRY(load_rows_run(job, err));
     for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
         if (item->damaged || !job->spec->options->skip_bad_rows)
@@ -204,6 +236,8 @@ static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_par
     type.lead = kind == CO_PART_STAGED ? lead_stage : kind == CO_PART_UNBOUND ? lead_store : lead_repeat;
     spec->job.type = &type;
     sluice_status status = co_job_run(&spec->job, &answer.job, err);
+    if (status != SLUICE_OK && spec->job.attempt.lock && !st_is_bucket(st_graph_volume(graph)))
+        (void)discard_try(graph, spec, NULL);                 /* what stays goes with the load */
     (void)co_attempt_finish(graph, &spec->job.attempt, NULL); /* gc removes what this leaves */
     return status;
 }

@@ -12,6 +12,7 @@
  */
 #include "adapters/load/parts/load_parts_impl.h"
 #include "platform/bytes.h"
+#include "platform/volume/disk_usage.h"
 #include "store/bucket/bucket.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -38,7 +39,7 @@ static stored_file locate_file(st_graph *graph, const pf_id *attempt, uint64_t n
     if (st_is_bucket(stored.volume))
         (void)snprintf(stored.path, sizeof stored.path, "tables/0/lists/%s-%016" PRIx64 ".input", id, number);
     else
-        (void)snprintf(stored.path, sizeof stored.path, "%s/%016" PRIx64 ".input", stored.folder, number);
+        (void)snprintf(stored.path, sizeof stored.path, "%s/%016" PRIx64 "." PF_INPUT_COPY, stored.folder, number);
     return stored;
 }
 
@@ -225,7 +226,10 @@ sluice_status load_stored_put(load_job *job, st_json *json, sluice_error *err)
 
     load_put_u64(json, "stored", number);
     const sluice_status status = store_inputs(job, &stored, json, err);
+    const bool is_useless = status != SLUICE_OK && stored.file && !st_is_bucket(stored.volume);
     close_file(&stored);
+    if (is_useless) /* the next try needs its room; otherwise it goes with the load */
+        (void)pf_remove(stored.volume, stored.path, NULL);
     return status;
 }
 

@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""Under "fit_quota", history expires only for a write that commits, and only on the branches that its token may write.
+
+The schedule clock is held, so a round of maintenance begins for a waiting write, or when the test lets time pass.
+"""
+
+import json
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from managed import ManagedTest, sluice
+from serving import insert
+from support.program import main
+from support.seeds import noise
+
+PACKAGED = json.loads((Path(__file__).parents[2] / "packaging/serve.json").read_text())["defaults"]
+OPTIMIZE = {**PACKAGED["maintenance"]["optimize"], "compress": False}  # so that sizes are known
+MIB = 1 << 20
+QUOTA = 16 * MIB
+
+
+def make_rows(first: int, size: int) -> str:
+    """A hundred of them."""
+    return "id,v\n" + "".join(f"{key},{noise(size // 200).hex()}\n" for key in range(first, first + 100))
+
+
+class SparedHistory(ManagedTest):
+    real_time = False
+
+    def begin(self, states: int = 6, **settings: object) -> None:
+        """Gives main so many states of 1 MiB."""
+        defaults = {**PACKAGED, "quota": QUOTA, "maintenance": {"optimize": OPTIMIZE}}
+        self.manage(defaults=defaults, env={"SLUICE_TEST_READER_WAIT_MS": "0"})
+        self.token = self.tenant("t", **settings)
+        self.graph = self.open(self.token)
+        self.states = [self.load(self.graph, 0, MIB).commit for _ in range(states)]
+
+    def open(self, token: str) -> Any:
+        return self.enterContext(sluice.connect(self.url("t"), token=token))
+
+    def open_limited(self, name: str, pattern: str) -> Any:
+        return self.open(self.operator.grant("t", name, role="write", write_branches=pattern)["token"])
+
+    def write_rows(self, first: int, size: int) -> dict[str, str]:
+        return {"P": self.path(self.write("p.csv", make_rows(first, size)))}
+
+    def load(self, graph: Any, first: int, size: int, mode: str = "overwrite", **options: object) -> Any:
+        result = graph.load(self.write_rows(first, size), mode=mode, **options)
+        self.clock.skip(1)  # the ages differ
+        return result
+
+    def count_kept(self, commits: list[Any], branch: str = "main") -> int:
+        kept = 0
+        for commit in commits:
+            try:
+                kept += self.graph.count("P", at=commit, branch=branch) == 100
+            except sluice.SluiceError as error:
+                self.assertEqual(error.code, "NOT_FOUND")
+        return kept
+
+    def assert_main_is_whole(self) -> None:
+        self.elapse(700)  # for a scheduled round
+        self.assertEqual(self.count_kept(self.states), len(self.states))
+
+    def fill_with_rows(self, graph: Any, branch: str) -> None:
+        """Until the smallest step gets QUOTA."""
+        keys = iter(range(1000, 10_000, 100))
+        for size in (MIB, MIB // 8):
+            with self.assertRaises(sluice.SluiceError) as refusal:
+                for first in keys:
+                    self.load(graph, first, size, "insert", branch=branch)
+            self.assertEqual(refusal.exception.code, "QUOTA")
+
+    def test_writes_that_do_not_commit_cost_nothing(self) -> None:
+        self.begin()
+        self.fails("QUOTA", self.load, self.graph, 1000, 2 * QUOTA, "insert")
+        self.assert_main_is_whole()
+        self.load(self.graph, 1000, 11 * MIB, "insert", dry_run=True)
+        self.assert_main_is_whole()
+        broken = self.write("broken.csv", make_rows(1000, 11 * MIB) + "1000,twice\n")
+        self.fails("KEY_CONFLICT", self.graph.load, {"P": self.path(broken)})
+        self.assert_main_is_whole()
+        self.assertNotIn("history-expired-early", self.read("log"))
+        self.end()
+
+    def test_an_open_load_costs_nothing_until_it_commits(self) -> None:
+        self.begin()
+        data = self.write_rows(1000, 11 * MIB)
+        with sluice.DistributedLoad(self.graph, 1) as load:
+            sluice.stage(load.location, load.ticket, 0, data)
+            self.graph.mutate(insert(2000))
+            transaction = self.graph.transaction()
+            transaction.query("CREATE (:P {id: 2001})")
+            transaction.rollback()
+            self.elapse(60)
+            self.assertEqual(self.count_kept(self.states), len(self.states))
+        self.assert_main_is_whole()
+        with sluice.DistributedLoad(self.graph, 1) as load:
+            load.commit([sluice.stage(load.location, load.ticket, 0, data)])
+        self.elapse(700)
+        self.assertEqual((self.graph.count("P"), self.count_kept(self.states[:2])), (201, 0))
+        self.assertLess(self.graph.status()["disk_bytes"], QUOTA)
+        self.end()
+
+    def test_a_failed_try_of_a_part_removes_only_its_own_files(self) -> None:
+        self.begin(states=0)
+        with sluice.DistributedLoad(self.graph, 2) as load:
+            first = sluice.stage(load.location, load.ticket, 0, self.write_rows(0, MIB))
+            self.fails("QUOTA", sluice.stage, load.location, load.ticket, 1, self.write_rows(100, 2 * QUOTA))
+            load.commit([first, sluice.stage(load.location, load.ticket, 1, self.write_rows(100, 11 * MIB))])
+        self.assertEqual(self.graph.query("MATCH (p:P) RETURN count(p.v) AS n")[0]["n"], 200)
+        self.end()
+
+    def test_a_pipe_needs_no_more_room_than_a_file(self) -> None:
+        self.begin(states=0, retention=False)
+        for size, status in ((2 * QUOTA, 10), (12 * MIB, 0)):
+            process = self.start("load", "t", "P=-", stdin=subprocess.PIPE, env={"SLUICE_SOCKET": self.socket_path})
+            _, errors = process.communicate(make_rows(0, size).encode())
+            self.assertEqual(process.returncode, status, errors)
+        self.assertEqual(self.graph.count("P"), 100)
+        self.end()
+
+    def test_a_limited_token_cannot_spend_the_history_of_main(self) -> None:
+        self.begin()
+        nightly, head = self.open_limited("nightly", "nightly/*"), self.graph.log(limit=1)
+        nightly.create_branch("nightly/1")
+        refusal = self.fails("QUOTA", self.load, nightly, 1000, 11 * MIB, "insert", branch="nightly/1")
+        self.assertIn("that this token may write", refusal.hint)
+        self.fill_with_rows(nightly, "nightly/1")
+        self.assert_main_is_whole()
+        self.assertEqual(self.graph.log(limit=1), head)  # nor has a purge added to it
+        self.end()
+        self.restart()
+        self.graph = self.open(self.token)
+        self.graph.mutate(insert(1000))
+        self.assert_main_is_whole()
+        self.operator.revoke("t", "nightly")
+        self.graph.mutate(insert(1001))
+        self.assert_main_is_whole()
+        for _ in range(6):  # main's own growth does cost its history
+            self.load(self.graph, 0, MIB)
+            self.elapse(700)
+        self.assertEqual(self.count_kept(self.states[:2]), 0)
+        self.end()
+
+    def test_a_limited_token_spends_its_own_history_and_deleted_branches(self) -> None:
+        self.begin()
+        self.graph.create_branch("work")
+        work = self.graph.mutate(insert(1000), branch="work").commit
+        self.graph.delete_branch("work")
+        nightly = self.open_limited("nightly", "nightly/*")
+        for night in range(6):
+            nightly.create_branch(f"nightly/{night}")
+            for _ in range(2):
+                self.load(nightly, 0, 2 * MIB, branch=f"nightly/{night}")
+            nightly.delete_branch(f"nightly/{night}")
+        self.assert_main_is_whole()
+        self.assertIn("history-expired-early", self.read("log"))
+        self.graph.create_branch("work", work)
+        self.assertEqual(self.graph.count("P", branch="work"), 101)
+        self.end()
+
+    def test_limited_tokens_that_fill_the_quota_together_can_all_write(self) -> None:
+        self.begin(states=3)
+        writers = {name: self.open_limited(name, name) for name in ("a", "b", "c")}
+        for name, graph in writers.items():
+            graph.create_branch(name)
+        for _ in range(12):
+            for name, graph in writers.items():
+                self.load(graph, 0, MIB, branch=name)
+        self.assert_main_is_whole()
+        self.end()
+
+    def test_a_token_of_main_cannot_spend_the_history_of_another_branch(self) -> None:
+        self.begin(states=0)
+        self.graph.create_branch("dev")
+        commits = [self.load(self.graph, 0, MIB, branch="dev").commit for _ in range(6)]
+        application = self.open_limited("application", "main")
+        for _ in range(20):
+            self.load(application, 0, MIB)
+        self.elapse(700)
+        self.assertEqual(self.count_kept(commits, "dev"), 6)
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
