@@ -167,10 +167,13 @@ typedef struct host_hold { /* of a write's reply, until the copy has the write (
     bool lost;             /* some output could not be kept */
     bool manages;          /* the job only carries the result of an operator's method, and is not listed */
     bool withdraws;        /* that method revokes or expires a token, so the copy needs none of the graph's commits */
+    bool records;          /* it waits until the records of the graph and its relatives have what it has withdrawn */
+    bool of_removed;       /* some of those relatives are removed */
     bool awaits_writes;    /* it waits for its graph's writes first (host/scheduler/read_only.c) */
     bool in_line;          /* the withheld standard error ends within a line */
     sluice_truth committed;
-    uint64_t awaited; /* of its graph's changes; 0: none */
+    uint64_t awaited;   /* of its graph's changes; 0: none */
+    uint64_t recording; /* the recorder's request that it waits for; 0: none */
     host_spool output;
     uint64_t released; /* bytes of it */
 } host_hold;
@@ -366,6 +369,8 @@ typedef struct host_copy {
     uint64_t awaited;         /* a reply waits for so many: until they are copied, a round is due at once */
     uint64_t copied;          /* covered by the last round that succeeded */
     uint64_t withdrawn;       /* covered by the last round that failed, but copied the revocations */
+    uint64_t withdrawal;      /* of `changes`: the last that a relative's withdrawal of access has made */
+    uint64_t recording;       /* the last of the recorder's requests that concerns its record */
     int64_t behind_since_ns;  /* no uncopied change is older; 0: there is none */
     unsigned dated;           /* the urgency with which host/copier/lag.c has corrected that time; 0: it has not */
     int64_t copied_ns;        /* when the last round that succeeded has ended */
@@ -466,6 +471,13 @@ static inline bool host_graph_is_changing(const host_graph *graph)
 static inline bool host_graph_has_editor(const host_graph *graph)
 {
     return graph->edit_began_ns != 0;
+}
+
+/* An original and the copies that were restored from it (host/manage/relatives.c). A graph is its own relative. */
+static inline bool host_graphs_are_relatives(const host_graph *one, const host_graph *other)
+{
+    const bool are_tenants = one->created && other->created;
+    return one == other || (are_tenants && !pf_id_is_nil(&one->id) && pf_id_equal(&one->id, &other->id));
 }
 
 /* The next four stay true while the graph leaves. */
@@ -633,6 +645,17 @@ typedef struct host_backups { /* host/copier/schedule.c */
     sluice_error error; /* of the last one */
 } host_backups;
 
+typedef struct host_recorder { /* host/copier/recorder.h; its numbers are those of requests */
+    co_background child;
+    uint64_t wanted;              /* the last one */
+    uint64_t begun, done, failed; /* the last that a pass has covered: any, one that succeeded, one that did not */
+    uint64_t of_configuration;    /* the last that concerns the configuration */
+    uint64_t of_reload;           /* the last for a reload that has withdrawn access */
+    unsigned failures;            /* in a row */
+    sluice_error error;           /* of the last failure */
+    int64_t retry_ns;             /* on the schedule clock */
+} host_recorder;
+
 typedef struct host_scrub_totals { /* since the host started */
     uint64_t requests, repairs, failures;
     int64_t completed_us; /* when all of the copy had last been read; 0: not known */
@@ -684,6 +707,7 @@ struct host_server {
     uint32_t editors;
     int64_t clear_ns; /* when an editor is to finish the clearing of marks (host/disk/pending.h); 0: never */
     host_backups backups;
+    host_recorder recorder;
     struct host_sweeps *sweeps; /* host/copier/sweeps.c; NULL until the first request */
     struct host_census *census; /* host/copier/census.c; NULL until the first tick */
     struct host_follow *follow; /* NULL: nothing is copied continuously */
@@ -775,6 +799,8 @@ extern const char *const host_server_role_names[HOST_SERVER_ROLES];
 sluice_status host_require_primary(const host_server *host, sluice_error *err); /* FENCED, with the detail "role" */
 sluice_status host_fail_superseded(sluice_error *err);                          /* WRITER_BUSY, for a token's read */
 bool host_acknowledges_copied(const host_server *host, const host_graph *graph);
+uint64_t host_recorder_request(host_server *host); /* returns its number, or 0 on a host without a destination */
+sluice_status host_fail_unrecorded(const host_server *host, sluice_error *err); /* IO, with the recorder's failure */
 uint32_t host_open_limit(const host_server *host);
 bool host_graph_is_detailed(const host_server *host, const host_graph *graph);
 const char *host_catalog_id(const host_graph *graph);           /* of a created graph's entry */
