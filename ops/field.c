@@ -1,7 +1,7 @@
 #include "ops/field.h"
 #include "platform/check.h"
 #include "platform/digest.h"
-#include "store/value/scalar.h"
+#include "store/value/quantity.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -16,6 +16,19 @@ static bool parse_number(const char *text, uint64_t *ret_number, const char **re
     *ret_number = number;
     *ret_end = at;
     return at > text && number <= INT64_MAX;
+}
+
+static bool counts_seconds(const op_field *field)
+{
+    return field->kind == OP_NUMBER && field->value && strcmp(field->value, "SECONDS") == 0;
+}
+
+static bool parse_whole_seconds(const char *text, uint64_t *ret_seconds)
+{
+    uint64_t ms = 0;
+    const bool is_whole = st_parse_span(text, &ms) && ms % 1000 == 0;
+    *ret_seconds = ms / 1000;
+    return is_whole;
 }
 
 static bool parse_choice(const char *choices, const char *text, uint64_t *ret_which)
@@ -58,6 +71,8 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
         break;
     case OP_NUMBER:
         good = parse_number(text, &value->number, &end) && !*end;
+        if (!good && counts_seconds(field))
+            good = parse_whole_seconds(text, &value->number);
         break;
     case OP_SIZE:
         good = st_parse_size(text, &value->number);
@@ -82,7 +97,7 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
     }
     if (good)
         return SLUICE_OK;
-    const bool seconds = field->kind == OP_NUMBER && field->value && strcmp(field->value, "SECONDS") == 0;
+    const bool seconds = counts_seconds(field);
     pf_fail_private(err, SLUICE_USAGE, "invalid option value", "--%s: \"%s\" is not %s%s", field->name, text,
                     seconds                    ? "a whole number of seconds"
                     : field->kind == OP_NUMBER ? "a whole number"

@@ -10,9 +10,11 @@
 #include "platform/process/watch.h"
 #include "platform/s3/s3.h"
 #include "platform/test_switch.h"
+#include "store/value/quantity.h"
 #include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define HEARTBEAT_MS 5000
 #define RESTART_MS   60000
@@ -211,12 +213,11 @@ static sluice_status read_http(const config_parser *parser, const st_node *root)
     if (!colon || strchr(node->text, '/'))
         return config_read_path(parser, node, &parser->config->http);
     size_t host = (size_t)(colon - node->text);
-    char *end = NULL;
-    unsigned long port = strtoul(colon + 1, &end, 10);
     bool loopback = false, valid = pf_address_is_valid(node->text, &loopback);
-    bool local =
-        (host == 9 && memcmp(node->text, "127.0.0.1", 9) == 0) || (host == 5 && memcmp(node->text, "[::1]", 5) == 0);
-    if (!(local || (valid && parser->config->http_public)) || end == colon + 1 || *end != '\0' || port > 65535) {
+    const bool local = strncmp(node->text, "127.0.0.1:", host + 1) == 0 ||
+                       strncmp(node->text, "[::1]:", host + 1) == 0 ||
+                       strncasecmp(node->text, "localhost:", host + 1) == 0;
+    if (!valid || !(local || parser->config->http_public)) {
         sluice_status status = config_fault(
             parser, node, "\"%s\" is neither 127.0.0.1:PORT nor [::1]:PORT nor the path of a socket", node->text);
         pf_hint(parser->err,
@@ -228,19 +229,26 @@ static sluice_status read_http(const config_parser *parser, const st_node *root)
 
 bool host_parse_seconds(const char *text, uint64_t *ret_ms)
 {
-    char *end = NULL;
-    const double ms = strtod(text, &end) * 1000;
-    if (*end != '\0' || !(ms >= 100 && ms <= (double)HOST_DURATION_MAX_MS))
+    uint64_t ms = 0;
+    if (!st_parse_seconds(text, &ms) || ms < 100 || ms > HOST_DURATION_MAX_MS)
         return false;
-    *ret_ms = (uint64_t)ms;
+    *ret_ms = ms;
     return true;
+}
+
+/* A number of seconds, or a string with a duration. */
+static sluice_status expect_seconds(const config_parser *parser, const st_node *node)
+{
+    if (node->kind == ST_NODE_STRING && strlen(node->text) == node->length)
+        return SLUICE_OK;
+    return config_expect(parser, node, ST_NODE_NUMBER);
 }
 
 static sluice_status read_lag(const config_parser *parser, const st_node *node, uint64_t *lag_ms)
 {
     if (!node)
         return SLUICE_OK;
-    PF_TRY(config_expect(parser, node, ST_NODE_NUMBER));
+    PF_TRY(expect_seconds(parser, node));
     if (!host_parse_seconds(node->text, lag_ms))
         return config_fault(parser, node, "%s is not a number from 0.1 to 86400", node->text);
     return SLUICE_OK;
@@ -250,9 +258,9 @@ static sluice_status read_seconds_or_zero(const config_parser *parser, const st_
 {
     if (!node)
         return SLUICE_OK;
-    PF_TRY(config_expect(parser, node, ST_NODE_NUMBER));
-    *ms = 0;
-    if (strcmp(node->text, "0") != 0 && !host_parse_seconds(node->text, ms))
+    PF_TRY(expect_seconds(parser, node));
+    const bool is_zero = st_parse_seconds(node->text, ms) && *ms == 0;
+    if (!is_zero && !host_parse_seconds(node->text, ms))
         return config_fault(parser, node, "%s is neither 0 nor a number from 0.1 to 86400", node->text);
     return SLUICE_OK;
 }

@@ -8,6 +8,7 @@
  */
 #include "host/base/config_parser.h"
 #include "platform/s3/s3.h"
+#include <stdio.h>
 #include <string.h>
 
 #define QUOTA_LEAST (UINT64_C(8) << 20) /* an empty graph has 4 MiB; with less it could not take a row */
@@ -42,8 +43,12 @@ static sluice_status read_history_limits(const config_parser *parser, const st_n
     PF_TRY(config_read_number(parser, object, "keep", 1, INT64_MAX, &into->keep));
     if (!older)
         return SLUICE_OK;
-    PF_TRY(config_read_duration(parser, older, &(uint64_t){0}));
-    memcpy(into->older_than, older->text, older->length + 1);
+    uint64_t seconds = 0;
+    PF_TRY(config_read_duration(parser, older, &seconds));
+    if (older->length < sizeof into->older_than)
+        memcpy(into->older_than, older->text, older->length + 1);
+    else
+        (void)snprintf(into->older_than, sizeof into->older_than, "%llus", (unsigned long long)seconds);
     return SLUICE_OK;
 }
 

@@ -3,6 +3,7 @@
  */
 #include "host/base/config_parser.h"
 #include "store/schema/nearest.h"
+#include "store/value/quantity.h"
 #include "store/value/scalar.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -55,13 +56,34 @@ sluice_status config_expect_members(const config_parser *parser, const st_node *
     return SLUICE_OK;
 }
 
-/* A whole number from `least` to `most`; what is absent leaves *value as it is. */
+static bool counts_seconds(const char *name)
+{
+    const char *last_word = strrchr(name, '_');
+    return last_word && strcmp(last_word, "_seconds") == 0;
+}
+
+static sluice_status read_seconds_text(const config_parser *parser, const st_node *node, uint64_t least, uint64_t most,
+                                       uint64_t *value)
+{
+    uint64_t ms = 0;
+    const bool is_whole = strlen(node->text) == node->length && st_parse_seconds(node->text, &ms) && ms % 1000 == 0;
+    if (!is_whole || ms / 1000 < least || ms / 1000 > most)
+        return config_fault(parser, node, "\"%s\" is not a duration of %llu to %llu whole seconds", node->text,
+                            (unsigned long long)least, (unsigned long long)most);
+    *value = ms / 1000;
+    return SLUICE_OK;
+}
+
+/* A whole number from `least` to `most`, or a duration if the name ends in "_seconds". What is absent leaves *value as
+ * it is. */
 sluice_status config_read_number(const config_parser *parser, const st_node *object, const char *name, uint64_t least,
                                  uint64_t most, uint64_t *value)
 {
     const st_node *node = st_node_member(object, name);
     if (!node)
         return SLUICE_OK;
+    if (node->kind == ST_NODE_STRING && counts_seconds(name))
+        return read_seconds_text(parser, node, least, most, value);
     PF_TRY(config_expect(parser, node, ST_NODE_NUMBER));
     uint64_t number;
     if (st_parse_u64(node->text, node->length, &number) != ST_PARSE_OK || number < least || number > most)
@@ -97,7 +119,7 @@ sluice_status config_read_size(const config_parser *parser, const st_node *objec
     if (node->kind == ST_NODE_NUMBER)
         return config_read_number(parser, object, name, least, INT64_MAX, value);
     PF_TRY(config_expect(parser, node, ST_NODE_STRING));
-    if (!st_parse_size(node->text, value))
+    if (strlen(node->text) != node->length || !st_parse_size(node->text, value))
         return config_fault(parser, node, "\"%s\" is not a size such as \"512M\"", node->text);
     if (*value < least)
         return config_fault(parser, node, "\"%s\" is too little: the minimum is %lluM", node->text,
@@ -107,13 +129,13 @@ sluice_status config_read_size(const config_parser *parser, const st_node *objec
 
 bool host_parse_duration(const char *text, uint64_t *ret_seconds)
 {
-    static const char units[] = "smhdw";
-    static const uint64_t seconds[] = {1, 60, 3600, 86400, 604800}, century = UINT64_C(36525) * 86400;
-    size_t digits = strspn(text, "0123456789");
-    if (digits == 0 || digits > 9 || strlen(text) != digits + 1 || !strchr(units, text[digits]))
+    const uint64_t century_ms = UINT64_C(36525) * 86400000;
+    uint64_t ms = 0;
+    if (!st_parse_span(text, &ms))
         return false;
-    *ret_seconds = strtoull(text, NULL, 10) * seconds[strchr(units, text[digits]) - units];
-    *ret_seconds = *ret_seconds < century ? *ret_seconds : century;
+    if (ms > century_ms)
+        ms = century_ms;
+    *ret_seconds = (ms + 999) / 1000;
     return true;
 }
 

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -121,6 +122,8 @@ static bool parse_address(const char *place, inet_address *ret_address)
         ret_address->six = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = htons((uint16_t)port)};
         return inet_pton(AF_INET6, text, &ret_address->six.sin6_addr) == 1;
     }
+    if (strcasecmp(text, "localhost") == 0) /* no resolver is asked, so it cannot mean another address */
+        (void)snprintf(text, sizeof text, "127.0.0.1");
     ret_address->four = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     return inet_pton(AF_INET, text, &ret_address->four.sin_addr) == 1;
 }

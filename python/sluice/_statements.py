@@ -44,10 +44,16 @@ def has_uncommitted_writes() -> bool:
 
 
 def _bytes_of(size: int | str) -> int:
-    parts = re.fullmatch(r"(\d+) ?(?:([KMGT])(?:iB)?)?", str(size), re.IGNORECASE)
-    if not parts or int(parts[1]) == 0:
+    """Reads a size as store/value/quantity.c does."""
+    parts = re.fullmatch(r"(\d+) *(?:B|bytes?)?|(\d+\.?\d*|\.\d+) *([KMGT])i?B?", str(size).strip(), re.IGNORECASE)
+    count = 0
+    if parts and parts[3]:
+        count = int(float(parts[2]) * 1024 ** " KMGT".index(parts[3].upper()))
+    elif parts:
+        count = int(parts[1])
+    if count == 0:
         raise ValueError(f"memory is a positive number of bytes, or a size such as '512M', not {size!r}")
-    return int(parts[1]) << 10 * " KMGT".index(str(parts[2] or " ").upper())
+    return count
 
 
 class Session:

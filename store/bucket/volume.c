@@ -9,7 +9,7 @@
 #include "platform/volume/mappings.h"
 #include "store/bucket/heartbeat.h"
 #include "store/bucket/internal.h"
-#include "store/value/scalar.h"
+#include "store/value/quantity.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

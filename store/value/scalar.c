@@ -103,21 +103,6 @@ size_t st_format_i64(int64_t value, char *ret_text)
     return 1 + st_format_u64(0 - (uint64_t)value, ret_text + 1);
 }
 
-bool st_parse_size(const char *text, uint64_t *ret_bytes)
-{
-    static const char units[] = "KkMmGgTt";
-    const char *end = text + strspn(text, "0123456789"), *unit = *end ? strchr(units, *end) : NULL;
-    unsigned shift = unit ? 10 * (unsigned)((unit - units) / 2 + 1) : 0;
-    uint64_t number;
-
-    if (*end && !(unit && (!end[1] || strcmp(end + 1, "B") == 0 || strcmp(end + 1, "iB") == 0)))
-        return false;
-    if (parse_digits(text, (size_t)(end - text), &number) != ST_PARSE_OK || number > (uint64_t)INT64_MAX >> shift)
-        return false;
-    *ret_bytes = number << shift;
-    return true;
-}
-
 /* ---- base64 ---- */
 
 static const char base64_digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";

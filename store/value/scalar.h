@@ -39,8 +39,6 @@ st_parse st_parse_timestamp_in(const char *text, size_t length, int16_t zone, in
 int16_t st_parse_zone(const char *text, size_t length);
 /* A number as for floats, exactly: *ret_digits is its value times 10^scale. */
 st_parse st_parse_decimal(const char *text, size_t length, unsigned precision, int64_t scale, __int128 *ret_digits);
-/* Bytes, at most INT64_MAX: "4096", "512M", "2gB", "1TiB". Every unit is a power of 1024. */
-bool st_parse_size(const char *text, uint64_t *ret_bytes);
 /* Standard base64 with padding, strict. *ret_length bytes of ret_bytes, which has room for length / 4 * 3. */
 st_parse st_parse_base64(const char *text, size_t length, uint8_t *ret_bytes, size_t *ret_length);
 

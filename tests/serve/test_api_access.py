@@ -248,7 +248,7 @@ class Access(ApiTest):
             ({"listen": "[::]:8080", "proxy": False}, [], "clear text"),
             ({"listen": "0.0.0.0:8080", "proxy": True}, [], None),
             ({"listen": "[::]:8443", "tls": self.certify()}, [token], None),
-            ({"listen": "localhost:80"}, [], "ADDRESS:PORT"),
+            ({"listen": "example.com:80"}, [], "ADDRESS:PORT"),
             ({"listen": "[::1]:80", "tokens": [token]}, [], "not operator"),
             ({"listen": "[::1]:80"}, [{**token, "role": "operator"}], "read, write, admin"),
             ({"listen": "[::1]:80"}, [{**token, "sha256": "a"}], "hex digits"),

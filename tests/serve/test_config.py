@@ -26,6 +26,13 @@ class Config(ServeTest):
                                         "gc": {"bytes": "64M", "keep": 100, "older_than": "30d"}}}, {"path": "c/d/"}]})
         self.assertEqual((result.code, json.loads(result.out)), (0, {"ok": True, "graphs": 2}))
 
+    def test_ordinary_spellings_are_in_order(self) -> None:
+        result = self.check({
+            "socket": "s", "directory": "tenants", "http": "localhost:9187", "api": {"listen": "localhost:8080", "idle_seconds": "5 min"},
+            "backup": {"destination": "copy", "lag_seconds": "500ms", "keep_seconds": "1.5 days", "restart_seconds": "0s"},
+            "defaults": {"memory": "1.5G", "quota": "10 GiB", "retention": {"older_than": "1 week 2 days 12 hours"}}})
+        self.assertEqual(result.code, 0, result.out)
+
     def test_what_is_wrong_is_named_by_line_and_path(self):
         graph = lambda **more: {"socket": "s", "graphs": [{"path": "G", **more}]}
         for value, said in [
@@ -48,6 +55,8 @@ class Config(ServeTest):
                 ({**GOOD, "http": "127.0.0.1:99999"}, "is neither"),
                 ({"socket": "s", "graphs": [{}]}, "graphs[0]: \"path\" is missing"),
                 ({"socket": "s", "graphs": [1]}, "graphs[0]: an object was expected"),
+                (graph(deadline_seconds="1.5s"), '"1.5s" is not a duration of 0 to 31536000 whole seconds'),
+                (graph(deadline_seconds="53 weeks"), "is not a duration"),
                 (graph(pfad=1), "graphs[0].pfad: unknown name"),
                 (graph(weight=0), "graphs[0].weight: 0 is not"),
                 (graph(max_jobs=65), "graphs[0].max_jobs: 65 is not"),
