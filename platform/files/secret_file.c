@@ -47,11 +47,21 @@ static sluice_status create_in(int directory, const char *path, const char *line
     return fsync(directory) == 0 ? SLUICE_OK : fail_create(path, err);
 }
 
+/* Whoever can write the file can choose the secret. Kubernetes gives that permission to the group at each mount. */
+static sluice_status protect(const char *path, const struct stat *st, sluice_error *err)
+{
+    const bool is_exposed = S_ISREG(st->st_mode) && st->st_uid == geteuid() && (st->st_mode & S_IWGRP);
+    if (is_exposed && chmod(path, st->st_mode & 07777 & ~(mode_t)S_IWGRP) != 0 && errno != EROFS)
+        return pf_fail_errno(err, errno, "taking write permission from the group of a secret's file");
+    return SLUICE_OK;
+}
+
 sluice_status pf_secret_file_ensure(const char *path, const char *line, sluice_error *err)
 {
     char *parent = NULL;
-    if (lstat(path, &(struct stat){0}) == 0)
-        return SLUICE_OK;
+    struct stat st;
+    if (lstat(path, &st) == 0)
+        return protect(path, &st, err);
     PF_TRY(pf_path_folder(path, &parent, err));
     const int directory = PF_DESCRIPTOR(open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     const sluice_status status = directory < 0 ? fail_create(path, err) : create_in(directory, path, line, err);

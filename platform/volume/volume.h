@@ -55,7 +55,7 @@ typedef struct pf_counters {
 
 /* Opens an existing folder as a volume. `path` is the user's; for PF_WRITE it is resolved component by component without following
  * links (a link anywhere: UNSUPPORTED_FILESYSTEM with the resolved path in the terminal text). NOT_FOUND when absent.
- * For PF_WRITE the folder must be ours, without group or other write permission: PERMISSION. (Root too is refused a
+ * For PF_WRITE the folder must be ours, and others must not be able to write it: PERMISSION. (Root too is refused a
  * foreign folder: what it wrote there its owner could not read.) A volume opened for PF_READ refuses every change:
  * PERMISSION. */
 sluice_status pf_volume_open(const char *path, pf_access access, pf_volume **ret_volume, sluice_error *err);
@@ -83,7 +83,8 @@ bool pf_volume_is_left(const pf_volume *volume);
 /* Exclusive creation, open for reading and writing, empty. ALREADY_EXISTS when the name is there. */
 sluice_status pf_create(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err);
 /* A regular file with one link (else CORRUPT: hard links, FIFO, folder, a file as a component), of the root's owner and
- * without group or other write permission (else PERMISSION). A symbolic link or another mount on the way or at the end:
+ * which others cannot write (else PERMISSION). If its group can write it or the root, the owner removes that permission
+ * from the whole volume, and any other user gets PERMISSION. A symbolic link or another mount on the way or at the end:
  * UNSUPPORTED_FILESYSTEM. NOT_FOUND when absent. On a read-only mount links, owner and mode are not checked. */
 sluice_status pf_open(pf_volume *volume, const char *path, pf_access access, pf_file **ret_file, sluice_error *err);
 /* Renames without replacing, within one volume: ALREADY_EXISTS when `to` is there, NOT_FOUND when `from` is not.

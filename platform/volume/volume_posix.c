@@ -152,6 +152,7 @@ static sluice_status make_folder(pf_volume *volume, const char *path, sluice_err
 {
     const char *name;
     sluice_status status = SLUICE_OK;
+    PF_TRY(pf_posix_protect(pf_posix_of(volume), 0, err));
     const mode_t mode = pf_posix_of(volume)->group_readable ? PF_GROUP_FOLDER_MODE : PF_FOLDER_MODE;
     int made, folder = open_parent(pf_posix_of(volume), path, &name);
 
@@ -173,13 +174,16 @@ done:
 
 static sluice_status sync_dir(pf_volume *volume, const char *path, sluice_error *err)
 {
+    struct stat st;
     sluice_status status = SLUICE_OK;
     int fd = pf_posix_open_beneath(pf_posix_of(volume), path, O_RDONLY | O_DIRECTORY);
 
     if (fd < 0)
         return pf_volume_fail(err, errno, "opening the directory", path);
-    if (fsync(fd) != 0)
+    if (fsync(fd) != 0 || fstat(fd, &st) != 0)
         status = pf_volume_fail(err, errno, "syncing the directory", path);
+    else
+        status = pf_posix_protect(pf_posix_of(volume), st.st_mode, err);
     (void)close(fd);
     return status;
 }

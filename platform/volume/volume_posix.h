@@ -47,6 +47,7 @@ typedef struct pf_posix_volume {
     ino_t inode;
     uid_t owner;
     bool group_readable;
+    bool is_exposed;      /* its group can write the root, which pf_posix_protect has yet to correct */
     bool read_only_mount; /* links, owners and modes are the medium's, and cannot be corrected */
     bool remote;          /* a file may vanish under a mapping, which would be SIGBUS */
     bool aside_probed, aside_works;
@@ -109,6 +110,13 @@ void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked);
 /* For each test of a lock. The next check reads the queue again; if a lock came just before, later checks share that. */
 void pf_posix_names_note_test(pf_posix_volume *volume);
 void pf_posix_names_close(pf_posix_volume *volume);
+
+/* ---- volume_posix_group.c ---- */
+
+/* Removes the group's write permission from the whole tree, if the root has it or `seen`, the mode of something in it.
+ * PERMISSION for another user than the owner. A directory that was named by mistake must stay as it is, so call this only
+ * once a file of the volume was found, or before one is created. */
+sluice_status pf_posix_protect(pf_posix_volume *volume, mode_t seen, sluice_error *err);
 
 /* ---- volume_posix_aside.c ---- */
 

@@ -62,8 +62,9 @@ static sluice_status create(pf_volume *volume, const char *path, pf_file **ret_f
 {
     sluice_status status;
     struct stat st;
-    int fd = pf_posix_open_beneath(pf_posix_of(volume), path, O_RDWR | O_CREAT | O_EXCL | OPEN_FLAGS);
 
+    PF_TRY(pf_posix_protect(pf_posix_of(volume), 0, err));
+    const int fd = pf_posix_open_beneath(pf_posix_of(volume), path, O_RDWR | O_CREAT | O_EXCL | OPEN_FLAGS);
     if (fd < 0)
         return pf_volume_fail(err, errno, "creating", path);
     status = pf_posix_set_mode(fd, pf_posix_of(volume)->group_readable ? PF_GROUP_FILE_MODE : PF_FILE_MODE, path, err);
@@ -94,7 +95,7 @@ static sluice_status fail_links(const char *path, uintmax_t links, sluice_error 
     return SLUICE_CORRUPT;
 }
 
-static sluice_status check_opened(const pf_posix_volume *volume, int fd, const char *path, pf_access access,
+static sluice_status check_opened(pf_posix_volume *volume, int fd, const char *path, pf_access access,
                                   struct stat *ret_stat, sluice_error *err)
 {
     if (fstat(fd, ret_stat) != 0)
@@ -114,7 +115,13 @@ static sluice_status check_opened(const pf_posix_volume *volume, int fd, const c
         pf_hint(err, "chown -R %u GRAPH", (unsigned)volume->owner);
         return SLUICE_PERMISSION;
     }
-    if ((st.st_mode & 022) != 0) {
+    if (!(st.st_mode & S_IWOTH))
+        PF_TRY(pf_posix_protect(volume, st.st_mode, err));
+    /* The walk misses a file that is renamed meanwhile. */
+    if ((st.st_mode & S_IWGRP) && !(st.st_mode & S_IWOTH) &&
+        (fchmod(fd, st.st_mode & 07777 & ~(mode_t)S_IWGRP) != 0 || fstat(fd, ret_stat) != 0))
+        return pf_volume_fail(err, errno, "setting the permissions of", path);
+    if (ret_stat->st_mode & (S_IWGRP | S_IWOTH)) {
         (void)pf_fail(err, SLUICE_PERMISSION, "opening %s: its group or others can write it", path);
         pf_hint(err, "chmod -R go-w GRAPH");
         return SLUICE_PERMISSION;

@@ -123,13 +123,15 @@ static sluice_status check_owner(const struct stat *st, const char *path, sluice
         status =
             pf_fail_private(err, SLUICE_PERMISSION, "the graph's directory belongs to another user",
                             "%s belongs to user %u, this is user %u", path, (unsigned)st->st_uid, (unsigned)geteuid());
-        pf_hint(err, "run as its owner (sudo -u '#%u' ...)", (unsigned)st->st_uid);
+        if (st->st_uid == 0 && (st->st_mode & S_IWGRP)) /* as the root of a container's volume is */
+            pf_hint(err, "name a new directory inside it, or run as its owner (sudo -u '#0' ...)");
+        else
+            pf_hint(err, "run as its owner (sudo -u '#%u' ...)", (unsigned)st->st_uid);
         return status;
     }
-    if ((st->st_mode & 022) != 0) {
+    if (st->st_mode & S_IWOTH) {
         status = pf_fail_private(err, SLUICE_PERMISSION, "the graph's directory can be written by others",
-                                 "%s can be written by its group or by others (mode %04o)", path,
-                                 (unsigned)(st->st_mode & 07777));
+                                 "%s can be written by others (mode %04o)", path, (unsigned)(st->st_mode & 07777));
         pf_hint(err, "chmod -R go-w %s", pf_word((char[PF_WORD_BYTES]){0}, path));
         return status;
     }
@@ -162,6 +164,7 @@ static sluice_status volume_from(int fd, const char *path, pf_access access, pf_
     volume->inode = st.st_ino;
     volume->owner = st.st_uid;
     volume->group_readable = (st.st_mode & 07777) == PF_GROUP_FOLDER_MODE;
+    volume->is_exposed = (st.st_mode & S_IWGRP) != 0;
     volume->read_only_mount = access == PF_READ && (fs.f_flags & ST_RDONLY) != 0;
     volume->remote = !pf_filesystem_is_local((long)fs.f_type);
 done:
@@ -269,7 +272,9 @@ sluice_status pf_posix_check_identity(pf_volume *base, sluice_error *err)
     if (result != 0 && errno == ENOMEM)
         return pf_fail_errno(err, errno, "examining the graph's directory");
     bool same = result == 0 && st.st_dev == volume->device && st.st_ino == volume->inode;
-    return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "the graph's directory was moved or replaced");
+    if (!same)
+        return pf_fail(err, SLUICE_FENCED, "the graph's directory was moved or replaced");
+    return pf_posix_protect(volume, st.st_mode, err);
 }
 
 void pf_posix_close(pf_volume *base)

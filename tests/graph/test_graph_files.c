@@ -155,7 +155,7 @@ static void mistreated_control_files_are_refused(void **state)
     assert_int_equal(link(info, other), 0);
     ASSERT_FAILS(SLUICE_CORRUPT, st_graph_open(f->path, PF_READ, &graph, &err));
     assert_int_equal(unlink(other), 0);
-    assert_int_equal(chmod(info, 0620), 0);
+    assert_int_equal(chmod(info, 0602), 0);
     ASSERT_FAILS(SLUICE_PERMISSION, st_graph_open(f->path, PF_READ, &graph, &err));
     assert_int_equal(chmod(info, 0600), 0);
     assert_int_equal(rename(info, other), 0);

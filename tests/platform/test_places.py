@@ -108,7 +108,7 @@ class Copies(Places):
         self.make()
         self.shell("cp -al G links; ln -s . link")
         self.assertIn("cp -r G NEW", self.refused(6, "count", "G").err)
-        self.shell("cp -r G NEW; rm -r links; chmod -R g+rw G")
+        self.shell("cp -r G NEW; rm -r links; chmod -R o+rw G")
         self.assertEqual(self.keys("NEW"), [1, 2])
         for command in ("count", "gc"):
             self.assertIn("hint: chmod -R go-w G", self.refused(2, command, "G").err)

@@ -304,7 +304,7 @@ static void a_pipe_socket_or_device_in_place_of_a_file_never_hangs(void **state)
 
 static void a_file_that_others_can_write_is_refused(void **state)
 {
-    static const mode_t modes[] = {0620, 0602, 0666};
+    static const mode_t modes[] = {0622, 0602, 0666};
     scene *s = *state;
     pf_volume *volume = open_volume(s);
     pf_file *file;

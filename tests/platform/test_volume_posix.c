@@ -172,7 +172,7 @@ static void a_root_that_others_can_write_is_refused(void **state)
     pf_volume *volume = made(state);
 
     pf_volume_close(volume);
-    assert_int_equal(chmod(path, 0770), 0);
+    assert_int_equal(chmod(path, 0707), 0);
     ASSERT_FAILS(SLUICE_PERMISSION, pf_volume_open(path, PF_WRITE, &volume, &err));
     assert_non_null(strstr(err.hint, "chmod"));
     ASSERT_OK(pf_volume_open(path, PF_READ, &volume, &err));
