@@ -2,6 +2,7 @@
  * The commands that inspect, maintain, repair and copy a graph.
  */
 #include "cli/render.h"
+#include <string.h>
 
 #define READERS                                                                                                        \
     "{readers*a reader{pid? (process {pid}, {process})} keeps "                                                        \
@@ -143,12 +144,24 @@ static const char backup_text[] = "{first?backed up|brought up to date} {branche
                                   "{reused.files} files, {reused.bytes:size} were there; "
                                   "removed {removed.files} files; {seconds:1} s\n";
 
-const cli_command cli_backup = {.name = "backup",
-                                .operands = "GRAPH DEST",
-                                .summary = "Copy a live graph to another directory or s3:// prefix, incrementally.",
-                                .least = 2,
-                                .most = 2,
-                                .forms = {{&op_backup_def, .text = backup_text}}};
+/* A tar archive is the whole output. */
+static sluice_status choose_backup_output(cli_run *run, sluice_error *err)
+{
+    static const cli_form archive = {.op = &op_backup_def};
+    (void)err;
+    if (strcmp(op_text(&run->call, "destination"), "-") == 0)
+        run->form = &archive;
+    return SLUICE_OK;
+}
+
+const cli_command cli_backup = {
+    .name = "backup",
+    .operands = "GRAPH DEST",
+    .summary = "Copy a live graph to another directory or s3:// prefix, incrementally, or to a tar archive (-).",
+    .least = 2,
+    .most = 2,
+    .forms = {{&op_backup_def, .text = backup_text}},
+    .run = choose_backup_output};
 
 static const char salvage_text[] =
     "{what?{lost?lost|guessed}: {object}: {what}\n}"

@@ -10,6 +10,7 @@
 #include "cli/render.h"
 #include "ops/cypher/statement.h"
 #include "platform/failpoint.h"
+#include "platform/files/temporary.h"
 #include "platform/process/terminal.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
@@ -118,6 +119,8 @@ static sluice_status check_operands(const cli_run *run, sluice_error *err)
 static sluice_status run_operation(cli_run *run, sluice_error *err)
 {
     PF_TRY(cli_bind(run, err));
+    if (!run->hosted)
+        pf_temporary_offer(run->call.path);
     cli_render_begin(run);
     run->call.owns_process = true;
     run->call.progress = (!(run->call.op->traits & OP_SHORT) || (run->call.op == &op_mutate_def && !run->hosted)) &&
@@ -145,7 +148,11 @@ static sluice_status run_command(cli_run *run, char *const *words, uint32_t coun
         return cli_print_help(run, command, err);
     PF_TRY(check_operands(run, err));
     PF_TRY(pf_failpoints_init(err));
-    return command->forms[0].op ? run_operation(run, err) : command->run(run, err);
+    if (command->forms[0].op)
+        return run_operation(run, err);
+    if (command == &cli_shell)
+        pf_temporary_offer(run->arguments.operands[0]);
+    return command->run(run, err);
 }
 
 /* The first word names the command; `sluice --help` and `sluice --version` are commands too. */

@@ -5,7 +5,7 @@
 #include "host/request/copy.h"
 #include "coord/backup/backup.h"
 #include "ops/operation.h"
-#include "platform/files/user_tree.h"
+#include "platform/files/temporary.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/internal.h"
@@ -199,17 +199,13 @@ sluice_status host_run_on_copy(co_call *connection, const co_call_job *job, cons
 {
     op_call *call = job->call;
     const char *name = call->path;
-    char temporary[PF_SPILL_PATH];
     pf_draft *draft = NULL;
     sluice_status status;
     *ret_hosted = true;
-    if (pf_is_s3_url(destination)) { /* the copy cannot lie beside it */
-        pf_spill_directory(temporary);
-        if (!temporary[0])
-            return pf_fail(err, SLUICE_IO, "a private directory cannot be created in TMPDIR");
-        destination = temporary;
-    }
-    PF_TRY(pf_draft_open(destination, &draft, err));
+    if (pf_is_s3_url(destination) || strcmp(destination, "-") == 0) /* the copy cannot lie beside it */
+        PF_TRY(pf_draft_open_temporary(&draft, err));
+    else
+        PF_TRY(pf_draft_open(destination, &draft, err));
     PF_GOTO(status, done, fetch(connection, *job, pf_draft_path(draft), ret_hosted, err));
     call->path = pf_draft_path(draft);
     PF_GOTO(status, done, op_graph_open(call->path, PF_READ, &call->graph, err));

@@ -5,18 +5,23 @@
 #include "coord/backup/follower.h"
 #include "coord/backup/sweeper.h"
 #include "ops/output/outlet.h"
+#include "ops/output/tar.h"
 #include "ops/pool.h"
 #include "platform/event.h"
+#include "platform/files/temporary.h"
 #include "platform/process/interruption.h"
+#include "platform/process/terminal.h"
 #include "platform/process/watch.h"
 #include "platform/s3/s3.h"
-#include <stdlib.h>
+#include "store/value/quantity.h"
+#include <string.h>
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* that are worth a worker */
 #define GRACE_NS     INT64_C(1000000000)  /* for the last round */
 
 static const op_field fields[] = {
-    {"destination", 0, OP_TEXT, "DEST", "the directory, or s3://BUCKET/PREFIX, of the copy",
+    {"destination", 0, OP_TEXT, "DEST",
+     "the directory, or s3://BUCKET/PREFIX, of the copy; - writes a tar archive to standard output",
      OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
     OP_POOL_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
@@ -25,11 +30,23 @@ static const op_field fields[] = {
     {0},
 };
 
-static sluice_status back_up(const op_call *call, co_backup_hooks hooks, co_backup_report *ret_report,
-                             sluice_error *err)
+static bool is_archive(const op_call *call)
+{
+    return strcmp(op_text(call, "destination"), "-") == 0;
+}
+
+static sluice_status refuse_archive(const char *reason, sluice_error *err)
+{
+    pf_fail(err, SLUICE_USAGE, "the destination - means a tar archive on standard output, %s", reason);
+    pf_hint(err, "use `sluice backup GRAPH - >graph.tar`; for a directory of that name, write ./-");
+    return SLUICE_USAGE;
+}
+
+static sluice_status back_up(const op_call *call, const char *destination, co_backup_hooks hooks,
+                             co_backup_report *ret_report, sluice_error *err)
 {
     pf_note event;
-    PF_TRY(co_backup(call->graph, call->path, op_text(call, "destination"), hooks, ret_report, err));
+    PF_TRY(co_backup(call->graph, call->path, destination, hooks, ret_report, err));
     if (pf_note_wanted(SLUICE_LEVEL_INFO)) {
         pf_note_begin(&event, SLUICE_LEVEL_INFO, "backup", "the graph was copied");
         pf_note_id(&event, "graph", st_graph_id(call->graph));
@@ -217,16 +234,15 @@ static sluice_status follow(op_call *call, sluice_error *err)
     const co_sweeper_hooks sweeps = {call, NULL, sweep_copy, note_failed_sweep, note_kept_versions};
     grace watch = {0};
     const co_backup_hooks hooks = {.progress = is_within_grace, .context = &watch};
-    char *end = NULL;
-    const double lag = strtod(op_given(call, "lag") ? op_text(call, "lag") : "1", &end);
-    if (*end || !(lag >= 0.001 && lag <= 86400))
+    uint64_t lag_ms = 1000;
+    if (op_given(call, "lag") && (!st_parse_seconds(op_text(call, "lag"), &lag_ms) || lag_ms == 0 || lag_ms > 86400000))
         return pf_fail(err, SLUICE_USAGE, "--lag must be a number of seconds from 0.001 to 86400");
     PF_TRY(co_follower_open(call->graph, call->path, op_text(call, "destination"), hooks, &follower, err));
     sluice_status status = op_outlet_open(call, &watch.outlet, err);
     if (status == SLUICE_OK && pf_is_s3_url(op_text(call, "destination")))
         status = co_sweeper_open(sweeps, co_tidy_interval_ms(0), &sweeper, err);
     if (status == SLUICE_OK)
-        status = run_rounds(&watch.outlet, follower, sweeper, (int64_t)(lag * 1e9), err);
+        status = run_rounds(&watch.outlet, follower, sweeper, (int64_t)lag_ms * 1000000, err);
     if (status == SLUICE_OK && sweeper) /* the next run completes a longer sweep */
         co_sweeper_advance(sweeper, pf_deadline_in_ms(GRACE_NS / 1000000));
     co_sweeper_close(sweeper);
@@ -235,12 +251,42 @@ static sluice_status follow(op_call *call, sluice_error *err)
     return status;
 }
 
+/* The copy is made first, so that a slow reader holds up neither gc nor writers. */
+static sluice_status write_archive(op_call *call, co_backup_hooks hooks, sluice_error *err)
+{
+    co_backup_report report = {0};
+    pf_draft *draft = NULL;
+    PF_TRY(pf_draft_open_temporary(&draft, err));
+    sluice_status status = back_up(call, pf_draft_path(draft), hooks, &report, err);
+    if (status == SLUICE_UNSUPPORTED_FILESYSTEM || status == SLUICE_NO_SPACE || status == SLUICE_USAGE)
+        pf_hint(err,
+                "an archive is made from a temporary copy: set TMPDIR to a directory outside the graph, on a local "
+                "disk with room for it");
+    if (status == SLUICE_OK)
+        status = op_write_tar(call, pf_draft_path(draft), err);
+    pf_draft_close(draft);
+    return status;
+}
+
+static sluice_status check_archive(const op_call *call, sluice_error *err)
+{
+    if (!call->owns_process)
+        return refuse_archive("which only the command writes", err);
+    if (op_given(call, "follow"))
+        return refuse_archive("which cannot follow the graph", err);
+    if (pf_is_terminal(1))
+        return refuse_archive("which is a terminal", err);
+    return SLUICE_OK;
+}
+
 static sluice_status run_backup(op_call *call, sluice_error *err)
 {
     co_backup_report report = {0};
     const bool follows = op_given(call, "follow");
     if (op_given(call, "lag") && !follows)
         return pf_fail(err, SLUICE_USAGE, "--lag requires --follow");
+    if (is_archive(call))
+        PF_TRY(check_archive(call, err));
     if (follows && (!call->owns_process || call->graph)) { /* an open graph is one snapshot from a host */
         pf_fail(err, SLUICE_USAGE, "--follow is for the command, with direct access to the graph's files");
         pf_hint(err, "repeat the backup instead, or set \"lag_seconds\" in the host's configuration");
@@ -250,11 +296,14 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
     PF_TRY(open_source(call, err));
     if (call->owns_process) /* on an overlay, each branch's locks need descriptors */
         (void)pf_raise_descriptors();
-    sluice_status status =
-        follows ? follow(call, err)
-                : back_up(call, (co_backup_hooks){.progress = show, .pool = run_pool, .context = call}, &report, err);
+    const co_backup_hooks hooks = {.progress = show, .pool = run_pool, .context = call};
+    if (follows)
+        return op_hint_at_memory(follow(call, err), "increase --memory", err);
+    if (is_archive(call))
+        return op_hint_at_memory(write_archive(call, hooks, err), "increase --memory", err);
+    const sluice_status status = back_up(call, op_text(call, "destination"), hooks, &report, err);
     PF_TRY(op_hint_at_memory(status, "increase --memory", err));
-    return follows ? SLUICE_OK : put_report(call, &report, call->began_ns, err);
+    return put_report(call, &report, call->began_ns, err);
 }
 
 const op_def op_backup_def = {.name = "backup", .traits = OP_LOCAL, .fields = fields, .run = run_backup};
@@ -262,7 +311,9 @@ const op_def op_backup_def = {.name = "backup", .traits = OP_LOCAL, .fields = fi
 static sluice_status run_watched(op_call *call, sluice_error *err)
 {
     op_backup_watch *watch = call->context;
-    PF_TRY(back_up(call, watch->hooks, &watch->report, err));
+    if (is_archive(call))
+        return refuse_archive("which only the command writes", err);
+    PF_TRY(back_up(call, op_text(call, "destination"), watch->hooks, &watch->report, err));
     watch->complete = true;
     return report_losses(&watch->report, err);
 }

@@ -3,6 +3,7 @@
 #include "ops/sql/search_function.h"
 #include "ops/sql/sql_text.h"
 #include "platform/array.h"
+#include "platform/files/temporary.h"
 #include "platform/process/memory.h"
 #include "platform/process/process.h"
 #include <stdio.h>
@@ -14,8 +15,10 @@
 static void close_session(void *data)
 {
     sql_session *session = data;
-    if (session)
-        pf_duck_close(&session->db);
+    if (!session)
+        return;
+    pf_duck_close(&session->db);
+    pf_draft_close(session->spill);
     free(session);
 }
 
@@ -34,8 +37,10 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
         PF_TRY(PF_NEW(session, 1, err));
     *ret_session = session;
     const pf_duck db = session->db;
+    pf_draft *spill = session->spill;
     *session = (sql_session){.call = call,
                              .db = db,
+                             .spill = spill,
                              .lock = PTHREAD_MUTEX_INITIALIZER,
                              .memory = memory,
                              .shared = shared,
@@ -45,12 +50,13 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
 
 sluice_status sql_session_open(sql_session *session, const char *allowed_path, sluice_error *err)
 {
-    char spill[PF_SPILL_PATH] = "", settings[2 * PF_SPILL_PATH + 256];
+    const char *spill = ""; /* without a directory, a query fails only if it has to spill */
+    char settings[2 * PF_SPILL_PATH + 256];
     uint64_t memory = session->memory ? session->memory : pf_memory_available() / 2;
     memory = pf_memory_part(2, 0, memory - memory / 4); /* DuckDB's limit covers only its large buffers */
     unsigned threads = memory / THREAD_BYTES < pf_processors() ? (unsigned)(memory / THREAD_BYTES) : pf_processors();
-    if (!session->call->hosted)
-        pf_spill_directory(spill);
+    if (!session->call->hosted && pf_draft_open_temporary(&session->spill, NULL) == SLUICE_OK)
+        spill = pf_draft_path(session->spill);
     PF_TRY(pf_duck_open(threads ? threads : 1, memory, spill, &session->db, err));
     PF_TRY(sql_add_tables(session, err));
     sql_add_names(session);

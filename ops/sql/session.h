@@ -41,6 +41,7 @@ typedef struct sql_table { /* of the current query */
 typedef struct sql_session {
     op_call *call; /* NULL once it is detached */
     pf_duck db;
+    struct pf_draft *spill; /* the database's temporary directory, or NULL */
     pthread_mutex_t lock;
     sluice_error failure;      /* the first of a table function; DuckDB would keep only its text */
     sql_table *tables;         /* a list */

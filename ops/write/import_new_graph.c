@@ -8,7 +8,7 @@
 #include "ops/write/inputs.h"
 #include "platform/clock.h"
 #include "platform/files/path.h"
-#include "platform/files/user_tree.h"
+#include "platform/files/temporary.h"
 #include "platform/s3/s3.h"
 #include "store/state/init.h"
 
@@ -75,22 +75,18 @@ sluice_status imp_load_new_graph(imp_job *job, co_load_result *result, sluice_er
 {
     const char *path = job->call->path;
     pf_draft *draft = NULL;
-    char scratch[PF_SPILL_PATH];
 
     PF_TRY(op_warnings_check(job->call, err)); /* before the graph is created */
-    if (pf_is_s3_url(path) && job->options.dry_run) {
-        pf_spill_directory(scratch);
-        if (!scratch[0])
-            return pf_fail(err, SLUICE_USAGE, "--dry-run needs a writable TMPDIR");
-        path = scratch;
-    }
     if (!imp_can_draft(path) && !job->options.dry_run) {
         PF_TRY(imp_need_all_rows(job, err));
         if (!job->options.skip_bad_rows)
             PF_TRY(imp_check_rows(job, err));
         return create_and_load(job, path, result, err);
     }
-    PF_TRY(open_draft(job, path, &draft, err));
+    if (pf_is_s3_url(path)) /* a dry run */
+        PF_TRY(pf_draft_open_temporary(&draft, err));
+    else
+        PF_TRY(open_draft(job, path, &draft, err));
     sluice_status status = create_and_load(job, pf_draft_path(draft), result, err);
     if (status != SLUICE_OK && err) {
         err->committed = err->acknowledged = SLUICE_FALSE;

@@ -87,7 +87,7 @@ sluice_status pf_input_read_all(const char *path, size_t limit, pf_buffer *buffe
 
 /* ---- scratch ---- */
 
-/* A file without a name in TMPDIR (default /var/tmp), gone with its last descriptor: bytes to be read again. */
+/* A file without a name in the directory of platform/files/temporary.h, gone with its last descriptor: bytes to be read again. */
 typedef struct pf_scratch pf_scratch;
 sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err);
 /* Takes over such a file from the parent process. */
@@ -110,9 +110,7 @@ sluice_status pf_scratch_input(const pf_scratch *scratch, const char *name, pf_i
 void pf_scratch_close(pf_scratch *scratch); /* NULL allowed */
 
 #define PF_DESCRIPTOR_PATH "/proc/self/fd/%d" /* for a library that takes only paths */
-/* An unused name in a private directory of this user in TMPDIR; "" if there can be no such directory. */
-#define PF_SPILL_PATH 4096
-void pf_spill_directory(char ret_path[PF_SPILL_PATH]);
+#define PF_SPILL_PATH      4096
 
 /* ---- outputs ---- */
 

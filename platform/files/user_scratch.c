@@ -3,9 +3,9 @@
  * that.
  */
 #include "platform/check.h"
-#include "platform/clock.h"
 #include "platform/files/descriptor_path.h"
 #include "platform/files/shared_scratch.h"
+#include "platform/files/temporary.h"
 #include "platform/linux/kernel.h"
 
 #include <errno.h>
@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #ifndef O_LENDABLE /* platform/windows/posix.h; here, no open excludes another */
@@ -52,26 +51,9 @@ static int open_named(const char *folder)
     return fd;
 }
 
-static const char *scratch_directory(void)
-{
-    const char *chosen = getenv("TMPDIR");
-    return chosen && chosen[0] ? chosen : pf_default_scratch_directory();
-}
-
-void pf_spill_directory(char ret_path[PF_SPILL_PATH])
-{
-    struct stat found;
-    int length = snprintf(ret_path, PF_SPILL_PATH, "%s/sluice-%u", scratch_directory(), (unsigned)geteuid());
-    if (length > 0 && length < PF_SPILL_PATH - 20 && (mkdir(ret_path, 0700) == 0 || errno == EEXIST) &&
-        lstat(ret_path, &found) == 0 && S_ISDIR(found.st_mode) && found.st_uid == geteuid() && !(found.st_mode & 077))
-        (void)snprintf(ret_path + length, 20, "/%016llx", (unsigned long long)pf_random_u64());
-    else
-        ret_path[0] = '\0';
-}
-
 static sluice_status open_scratch(int flags, pf_scratch **ret_scratch, sluice_error *err)
 {
-    const char *folder = scratch_directory();
+    const char *folder = pf_temporary_directory();
     pf_scratch *scratch = calloc(1, sizeof *scratch);
 
     if (scratch == NULL)

@@ -3,6 +3,7 @@
  * directory may be shared with other programs and other versions.
  */
 #include "platform/s3/cache_directory.h"
+#include "platform/files/temporary.h"
 #include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include "platform/volume/volume_posix.h"
@@ -46,6 +47,8 @@ static sluice_status find(char path[PATH_MAX], sluice_error *err)
 {
     const char *own = setting("SLUICE_CACHE_DIR"), *shared = setting("XDG_CACHE_HOME"), *home = setting("HOME");
 
+    if (pf_temporary_offered() && (!home || access(home, W_OK) != 0)) /* a container with a read-only root */
+        home = pf_temporary_offered();
     if (!own && !shared && !home)
         return unusable("~/.cache/sluice", ENOENT, err);
     int length = own      ? snprintf(path, PATH_MAX, "%s/" PF_CACHE_LAYOUT "/", own)

@@ -836,7 +836,8 @@ class Graph:
     def backup(self, destination: Path, *, workers: int | None = None, memory: int | str | None = None,
                progress: Callable[[Copied], Any] | None = None) -> Copied:
         """Copies the live graph to a directory; a later backup to the same directory copies only what is new."""
-        if workers == 0 or (workers is None and memory is None):
+        is_output = os.fspath(destination) == "-"  # the library refuses it, but the command would write an archive
+        if workers == 0 or (workers is None and memory is None) or is_output:
             return self._local.run_alone(lambda: copies.backup(self._local.writer, destination, progress))
         return self._backup_by_command(destination, workers, memory, progress)
 
