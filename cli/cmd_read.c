@@ -70,7 +70,7 @@ static sluice_status read_query(cli_run *run, sluice_error *err)
     if (op_given(&run->call, "query") && strcmp(op_text(&run->call, "query"), "-") != 0)
         return SLUICE_OK;
     PF_TRY(pf_is_terminal(0) && !run->hosted ? read_typed(run, err)
-                                             : pf_input_read_text("-", OP_QUERY_MAX, &run->text, err));
+                                             : pf_input_read_text("-", QY_MAX_TEXT_BYTES, &run->text, err));
     PF_TRY(pf_buffer_append(&run->text, "", 1, err));
     const char *text = (const char *)run->text.data;
     if (strlen(text) + 1 < run->text.length)

@@ -24,7 +24,7 @@
 #define TERMINAL_ROWS 1000u
 #define SOURCES_MAX   8u
 
-enum { RESTORE = SHELL_SETTINGS, OPTIONS };
+enum { RESTORE = SHELL_SETTINGS, ALLOW, OPTIONS };
 
 static const op_field options[OPTIONS] = {
     [SHELL_BRANCH] = {"branch", 0, OP_TEXT, "B", "the branch to read and write (default: main)", 0},
@@ -36,6 +36,8 @@ static const op_field options[OPTIONS] = {
                           "LOAD CSV and :source read only below it (default: the current directory)", 0},
     [RESTORE] = {"restore", 0, OP_TEXT, "FILE", "run this dump in an empty graph, or continue where it was interrupted",
                  0},
+    [ALLOW] = {"allow", 0, OP_CHOICE, "rule-dropped",
+               "run a dump without its constraints that require a value or a type", 0},
 };
 
 static const char help[] =
@@ -127,6 +129,9 @@ static size_t statement_length(qy_splitter *splitter, const char *text, size_t l
     }
     if (is_bare_command(text))
         return strcspn(text, "\r\n");
+    const size_t index_length = cli_dump_index_length(text);
+    if (index_length > 0)
+        return index_length;
     splitter->by_line = is_command(text);
     if (splitter->by_line && !(strncmp(text, ":param", strlen(":param")) == 0 &&
                                cli_shell_param_is_expression(text + strcspn(text, SPACES))))
@@ -252,6 +257,18 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     return SLUICE_OK;
 }
 
+static sluice_status run_adapted(cli_shell_state *shell, const char *text, sluice_error *err)
+{
+    pf_buffer replacement = {0};
+    sluice_status status = SLUICE_OK;
+    if (!cli_restore_skips(shell))
+        status = cli_dump_adapt(&shell->dump, text, &replacement, err);
+    if (status == SLUICE_OK)
+        status = run_statement(shell, replacement.length > 0 ? (const char *)replacement.data : text, err);
+    pf_buffer_free(&replacement);
+    return status;
+}
+
 /* ---- commands of the shell ---- */
 
 static sluice_status replace(char **text, const char *value, sluice_error *err)
@@ -330,6 +347,8 @@ static sluice_status run_source(cli_shell_state *shell, const char *name, sluice
     if (shell->sources == SOURCES_MAX)
         return pf_fail(err, SLUICE_USAGE, ":source nests at most %u deep; does a file run itself?", SOURCES_MAX);
     PF_GOTO(status, done, cli_shell_read_source(shell, name, &text, err));
+    if (shell->terminal && shell->sources == 0) /* each file that a person names is a script of its own */
+        shell->dump.open = 0;
     shell->sources++;
     shell->lines = 0;
     shell->splitter = (qy_splitter){0};
@@ -338,6 +357,8 @@ static sluice_status run_source(cli_shell_state *shell, const char *name, sluice
     if ((status != SLUICE_OK || shell->run->exit_status != 0) && !shell->run->arguments.json)
         cli_note("%s stops at the statement on its line %zu", name, shell->lines + 1);
     shell->sources--;
+    if (shell->terminal && shell->sources == 0 && status == SLUICE_OK && shell->run->exit_status == 0)
+        status = cli_dump_check_end(&shell->dump, err);
     shell->lines = outer.lines;
     shell->ended |= outer.ended;
 done:
@@ -403,6 +424,15 @@ static size_t count_lines(const char *text, const char *end)
     return count;
 }
 
+/* For the last statement of a file, if nothing ends it. A part of a dump's statement can be valid too, and must not run. */
+static sluice_status check_unfinished(cli_shell_state *shell, const char *text, sluice_error *err)
+{
+    PF_TRY(cli_dump_check_end(&shell->dump, err));
+    if (shell->restore && !is_command(text))
+        return pf_fail(err, SLUICE_USAGE, "the last statement lacks its semicolon, so the dump may be truncated");
+    return SLUICE_OK;
+}
+
 /* Runs the complete statements and commands of `pending`, which ends with a zero byte, and keeps the rest. A failure
  * discards the rest too. */
 static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, bool at_end, sluice_error *err)
@@ -412,6 +442,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
     pending->length = 0;
     while ((at_end && shell->sources == 0) || !shell->ended) {
         const size_t blanks = (size_t)(skip_blanks(text) - text);
+        PF_TRY(cli_dump_note_blanks(&shell->dump, text, blanks, err));
         shell->lines += count_lines(text, text + blanks);
         text += blanks;
         if (blanks > 0)
@@ -419,14 +450,15 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
         const size_t length = statement_length(&shell->splitter, text, (size_t)(limit - text));
         if (text == limit || (length == 0 && !at_end))
             break;
-        if (length == 0 && shell->restore && !is_command(text)) /* a part of a statement can be valid too */
-            return pf_fail(err, SLUICE_USAGE, "the last statement lacks its semicolon, so the dump may be truncated");
         char *end = length ? text + length : limit, next = *end;
         const size_t lines = count_lines(text, end);
         *end = '\0';
+        PF_TRY(cli_dump_note_statement(&shell->dump, text, err));
+        if (length == 0)
+            PF_TRY(check_unfinished(shell, text, err));
         if (shell->restore)
             PF_TRY(cli_restore_step(shell, text, err));
-        PF_TRY(is_command(text) ? run_own(shell, text, err) : run_statement(shell, text, err));
+        PF_TRY(is_command(text) ? run_own(shell, text, err) : run_adapted(shell, text, err));
         PF_TRY(pf_output_flush(shell->run->out, err));
         if (shell->run->exit_status != 0)
             return SLUICE_OK;
@@ -491,9 +523,14 @@ static sluice_status loop(cli_shell_state *shell, sluice_error *err)
     const bool failed = status != SLUICE_OK || shell->run->exit_status != 0;
     if (failed && shell->lines > 0 && !shell->terminal && !shell->run->arguments.json)
         cli_note("the script stops at the statement on its line %zu", shell->lines + 1);
-    return failed || !shell->held.graph
-               ? status
-               : pf_fail(err, SLUICE_USAGE, "the input ends without :commit, so the open transaction was rolled back");
+    if (failed)
+        return status;
+    if (!shell->terminal)
+        PF_TRY(cli_dump_check_end(&shell->dump, err));
+    if (shell->held.graph)
+        return pf_fail(err, SLUICE_USAGE,
+                       "the input ends without :commit, so it may be truncated; the open transaction was rolled back");
+    return SLUICE_OK;
 }
 
 /* The cursor is in a string, a quoted name or a comment if a semicolon there would not end the statement. */
@@ -560,6 +597,7 @@ static sluice_status run_shell(cli_run *run, sluice_error *err)
     cli_shell_state shell = {.run = run};
     const char *dump = cli_text_or(run, RESTORE, NULL);
     char *history = history_file();
+    shell.dump = (cli_dump){.is_restored = dump != NULL, .may_drop_rules = cli_text_or(run, ALLOW, NULL) != NULL};
     sluice_status status;
     run->graph = run->arguments.operands[0];
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)

@@ -5,6 +5,7 @@
 #define CLI_SHELL_H
 
 #include "cli/command.h"
+#include "cli/shell_dump.h"
 #include "cli/shell_script.h"
 #include "ops/cypher/statement.h"
 #include "platform/array.h"
@@ -24,6 +25,7 @@ typedef struct cli_shell_state {
     PF_ARRAY(char *) parameters;    /* as --param takes them */
     op_held held;                   /* between :begin and its end */
     struct cli_restore *restore;    /* NULL without --restore */
+    cli_dump dump;                  /* of the input, and the files of :source */
     qy_splitter splitter;           /* within the first pending statement */
     size_t lines;                   /* before that statement */
     uint64_t rows;                  /* the most that a table shows; 0: all */

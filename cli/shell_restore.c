@@ -2,7 +2,6 @@
 #include "cli/shell_restore.h"
 #include "cli/error.h"
 #include "cli/output.h"
-#include "ops/output/cypher.h"
 #include "ops/sql/sql.h"
 #include "ops/table.h"
 #include "platform/check.h"
@@ -226,15 +225,6 @@ static sluice_status check_not_compressed(const pf_buffer *first_line, sluice_er
     return SLUICE_OK;
 }
 
-/* For a line outside statements. */
-static void note_header_or_end(cli_restore *restore, const pf_buffer *line)
-{
-    if (has_prefix(line, OP_CYPHER_HEADER))
-        restore->awaits_end = true;
-    else if (has_prefix(line, OP_CYPHER_END))
-        restore->awaits_end = false;
-}
-
 sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sluice_error *err)
 {
     cli_restore *restore = shell->restore;
@@ -244,8 +234,6 @@ sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sl
     restore->bytes += text->length - before;
     if (restore->lines == 0)
         PF_TRY(check_not_compressed(text, err));
-    if (before == 0)
-        note_header_or_end(restore, text);
     restore->lines += text->length > before;
     return SLUICE_OK;
 }
@@ -297,11 +285,6 @@ sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, s
 sluice_status cli_restore_finish(const cli_shell_state *shell, sluice_error *err)
 {
     PF_TRY(check_undisturbed(shell, err));
-    if (shell->restore->awaits_end) {
-        pf_fail(err, SLUICE_USAGE, "the dump is truncated: it lacks its last line, \"" OP_CYPHER_END "\"");
-        pf_hint(err, "the graph is incomplete; run --restore with the complete file, which continues from here");
-        return SLUICE_USAGE;
-    }
     if (shell->restore->now.steps < shell->restore->done.steps)
         return refuse_other_dump(err);
     if (shell->restore->now.steps == 0)

@@ -32,7 +32,6 @@ typedef struct cli_restore {
     uint64_t reported;      /* bytes at the last report */
     cli_restore_mark now;   /* includes the current step */
     cli_restore_mark done;  /* of the graph */
-    bool awaits_end;        /* the header of Sluice's export was read, but not its last line */
     char message[128];      /* for a commit of the current step */
     char operation[80];     /* that commit's operation id */
     uint64_t text_checksum; /* of the steps so far, without their parameters */
@@ -46,7 +45,7 @@ sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sl
 sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, sluice_error *err);
 /* Has an earlier run committed the current step? False without --restore. */
 bool cli_restore_skips(const cli_shell_state *shell);
-/* After the last step. Fails if there is a foreign commit, or if the dump is known to be truncated. */
+/* After the last step. Fails if there is a foreign commit, or if the graph has more steps than the dump. */
 sluice_status cli_restore_finish(const cli_shell_state *shell, sluice_error *err);
 void cli_restore_close(cli_restore *restore);
 

@@ -1,6 +1,6 @@
 /* See shell_script.h. */
 #include "cli/shell_script.h"
-#include "ops/sql/sql.h"
+#include "ops/cypher/statement.h"
 
 #define PIECE_BYTES 65536u
 
@@ -41,8 +41,11 @@ sluice_status cli_script_read_line(cli_script *script, pf_buffer *text, sluice_e
         const uint8_t *start = script->piece.data + script->taken;
         newline = memchr(start, '\n', left);
         const size_t length = newline ? (size_t)(newline + 1 - start) : left;
-        if (text->length + length > OP_QUERY_MAX)
-            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a statement has at most %zu bytes", (size_t)OP_QUERY_MAX);
+        if (text->length + length > QY_MAX_TEXT_BYTES) {
+            pf_fail(err, SLUICE_RESOURCE_LIMIT, "a statement has at most %zu bytes", QY_MAX_TEXT_BYTES);
+            pf_hint(err, QY_LENGTH_HINT);
+            return SLUICE_RESOURCE_LIMIT;
+        }
         PF_TRY(pf_buffer_append(text, start, length, err));
         script->taken += length;
     }

@@ -80,12 +80,12 @@ sluice_status cli_shell_check_statement(const cli_shell_state *shell, const char
 
 static sluice_status use_database(cli_shell_state *shell, const char *name, sluice_error *err)
 {
-    if (*name && strcmp(name, "neo4j") != 0 && strcmp(name, "system") != 0) {
+    if (*name && strcasecmp(name, "neo4j") != 0 && strcasecmp(name, "system") != 0) {
         pf_fail(err, SLUICE_USAGE, ":use takes only neo4j, which is the shell's graph, or system");
         pf_hint(err, ":branch chooses a branch; for another graph, start another shell");
         return SLUICE_USAGE;
     }
-    shell->on_system = strcmp(name, "system") == 0;
+    shell->on_system = strcasecmp(name, "system") == 0;
     return SLUICE_OK;
 }
 

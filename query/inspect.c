@@ -67,7 +67,21 @@ static sluice_status describe_explained(qy_ast *ast, pf_arena *arena, qy_explain
     return st_json_end(&json, false, err);
 }
 
-sluice_status qy_inspect_explained(const char *text, qy_explained *ret, sluice_error *err)
+static sluice_status list_missing(const qy_ast *ast, qy_value parameters, pf_buffer *names, sluice_error *err)
+{
+    QY_EACH (name, ast->parameters)
+        if (!qy_map_find(parameters, qy_cstring(*name)))
+            PF_TRY(pf_buffer_append_format(names, err, "%s%s", names->length > 0 ? ", " : "", *name));
+    return SLUICE_OK;
+}
+
+void qy_explained_free(qy_explained *explained)
+{
+    pf_buffer_free(&explained->columns);
+    pf_buffer_free(&explained->missing);
+}
+
+sluice_status qy_inspect_explained(const char *text, qy_value parameters, qy_explained *ret, sluice_error *err)
 {
     pf_arena arena;
     qy_ast ast;
@@ -77,6 +91,8 @@ sluice_status qy_inspect_explained(const char *text, qy_explained *ret, sluice_e
     sluice_status status = parse(text, &arena, &ast, err);
     if (ast.query && ast.explain)
         status = describe_explained(&ast, &arena, ret, err);
+    if (status == SLUICE_OK && ret->kind)
+        status = list_missing(&ast, parameters, &ret->missing, err);
     pf_arena_free(&arena);
     return status;
 }

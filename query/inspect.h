@@ -18,9 +18,11 @@
 typedef struct qy_explained {
     const char *kind;  /* "r" (reads), "w" (writes), "rw" (writes and returns rows) or "s" (changes the schema) */
     pf_buffer columns; /* their names, as a JSON array */
+    pf_buffer missing; /* the names of its parameters that have no value, between commas */
 } qy_explained;
-/* Leaves `ret` zeroed for other statements. The caller frees the columns, also after a failure. */
-sluice_status qy_inspect_explained(const char *text, qy_explained *ret, sluice_error *err);
+/* Leaves `ret` zeroed for other statements. `parameters` is a map. The caller frees `ret`, also after a failure. */
+sluice_status qy_inspect_explained(const char *text, qy_value parameters, qy_explained *ret, sluice_error *err);
+void qy_explained_free(qy_explained *explained);
 /* Does its result depend on QY_CLIENT_PARAMETER? */
 sluice_status qy_describes_client(const char *text, bool *ret, sluice_error *err);
 /* Does it read or write a graph? Then the database `system` refuses it. */

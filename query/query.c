@@ -169,7 +169,7 @@ sluice_status qy_prepare(qy_cache *cache, const char *text, size_t length, qy_st
     *statement = NULL;
     if (length > QY_MAX_TEXT_BYTES) {
         pf_fail(err, SLUICE_RESOURCE_LIMIT, "the statement is longer than %zu bytes", QY_MAX_TEXT_BYTES);
-        pf_hint(err, "pass the data as a parameter, and UNWIND it");
+        pf_hint(err, QY_LENGTH_HINT);
         return SLUICE_RESOURCE_LIMIT;
     }
     uint64_t hash = qy_hash(qy_string(text, length));
@@ -310,7 +310,8 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
     run->plan = plan;
     run->options = *options;
     run->printing.options = &run->options;
-    run->pitfalls = (qy_pitfalls){.parameters = options->parameters, .arena = &run->arena};
+    run->pitfalls = (qy_pitfalls){
+        .parameters = options->parameters, .text = qy_string(run->ast->text, run->ast->length), .arena = &run->arena};
     plan->owners++;
     qy_limit_memory(run);
     sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);
@@ -405,24 +406,27 @@ static const char *describe_unknown(const qy_mention *mention, pf_arena *arena)
                            mention->name->text);
 }
 
-const char *const *qy_warnings(qy_run *run, size_t *count)
+const char *const qy_warning_codes[QY_WARNING_KINDS] = {[QY_WARN_OTHER] = "other",
+                                                        [QY_WARN_LABEL] = "unknown-label",
+                                                        [QY_WARN_TYPE] = "unknown-type",
+                                                        [QY_WARN_PROPERTY] = "unknown-property",
+                                                        [QY_WARN_CONSTRAINT] = "unknown-constraint",
+                                                        [QY_WARN_MISMATCH] = "mismatch"};
+
+void qy_warnings(qy_run *run, qy_warning_list *ret_list)
 {
-    qy_warning_list list;
-    list.count = 0;
+    static const qy_warning_kind unknown[] = {[QY_NAME_LABEL] = QY_WARN_LABEL,
+                                              [QY_NAME_TYPE] = QY_WARN_TYPE,
+                                              [QY_NAME_PROPERTY] = QY_WARN_PROPERTY,
+                                              [QY_NAME_CONSTRAINT] = QY_WARN_CONSTRAINT};
+    ret_list->count = 0;
     QY_EACH (mention, run->ast->mentions)
-        if (list.count < QY_MAX_WARNINGS && !qy_graph_knows(run->graph, mention->kind, mention->name))
-            qy_warning_add(&list, describe_unknown(mention, &run->arena));
+        if (ret_list->count < QY_MAX_WARNINGS && !qy_graph_knows(run->graph, mention->kind, mention->name))
+            qy_warning_add(ret_list, unknown[mention->kind], describe_unknown(mention, &run->arena));
     if (!run->warning)
         run->warning = run->pitfalls.warning ? run->pitfalls.warning : qy_growth_warning(run->graph);
-    qy_warning_add(&list, run->warning);
-    qy_warn_of_mismatches(&run->plan->mismatches, run->ast, run->graph, run->frame, &run->arena, &list);
-    const char **texts = list.count ? pf_arena_copy(&run->arena, list.texts, list.count * sizeof *list.texts) : NULL;
-    if (!texts) { /* a procedure's warning needs no memory */
-        *count = run->warning != NULL;
-        return &run->warning;
-    }
-    *count = list.count;
-    return texts;
+    qy_warning_add(ret_list, QY_WARN_OTHER, run->warning);
+    qy_warn_of_mismatches(&run->plan->mismatches, run->ast, run->graph, run->frame, &run->arena, ret_list);
 }
 
 static void free_run(qy_run *run)

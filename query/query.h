@@ -15,13 +15,18 @@
 #include "query/graph/graph.h"
 #include "query/value/value.h"
 
-#define QY_MAX_TEXT_BYTES ((size_t)4 << 20)
-#define QY_MAX_NESTING    400  /* of expressions, subqueries and FOREACH */
-#define QY_MAX_OPERATORS  4000 /* in a plan; also clauses in a statement */
-#define QY_MAX_PATTERN    256  /* nodes, relationships and paths that one MATCH binds */
-#define QY_MAX_NAMES      128  /* labels of a node pattern, or types of a relationship pattern */
-#define QY_MAX_CONDITIONS 2000 /* of one MATCH */
-#define QY_MAX_SUPPLIED   4    /* supplied statements within each other */
+#define QY_MAX_TEXT_BYTES ((size_t)64 << 20)
+#define QY_MAX_TOKENS     (1u << 22) /* of that text; they decide how much memory its compilation takes */
+#define QY_MAX_NESTING    400        /* of expressions, subqueries and FOREACH */
+#define QY_MAX_OPERATORS  4000       /* in a plan; also clauses in a statement */
+#define QY_MAX_PATTERN    256        /* nodes, relationships and paths that one MATCH binds */
+#define QY_MAX_NAMES      128        /* labels of a node pattern, or types of a relationship pattern */
+#define QY_MAX_CONDITIONS 2000       /* of one MATCH */
+#define QY_MAX_SUPPLIED   4          /* supplied statements within each other */
+
+#define QY_LENGTH_HINT                                                                                                 \
+    "pass the data as a parameter, and UNWIND it; export a dump of APOC with useOptimizations: {type: "                \
+    "'UNWIND_BATCH', unwindBatchSize: 1}"
 
 typedef struct qy_cache qy_cache;
 typedef struct qy_statement qy_statement;
@@ -114,9 +119,32 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
  * After an error only qy_finish may follow. Enter the graph's ledger (pf_ledger_enter) while pulling and encoding rows, so
  * that the store's caches follow the limit. */
 sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err);
-/* After the last row: warnings, such as those about names that the graph does not have, and about conditions that its
- * schema rules out. They live as long as the run. */
-const char *const *qy_warnings(qy_run *run, size_t *count);
+
+typedef enum qy_warning_kind {
+    QY_WARN_OTHER,
+    QY_WARN_LABEL, /* this and the next three: the graph does not have such a name */
+    QY_WARN_TYPE,
+    QY_WARN_PROPERTY,
+    QY_WARN_CONSTRAINT,
+    QY_WARN_MISMATCH, /* the schema rules out a condition or a pattern */
+    QY_WARNING_KINDS
+} qy_warning_kind;
+extern const char *const qy_warning_codes[QY_WARNING_KINDS]; /* as a summary shows them */
+
+typedef struct qy_warning {
+    qy_warning_kind kind;
+    const char *text;
+} qy_warning;
+
+#define QY_MAX_WARNINGS 10
+
+typedef struct qy_warning_list {
+    qy_warning items[QY_MAX_WARNINGS]; /* with distinct texts */
+    size_t count;
+} qy_warning_list;
+
+/* After the last row. The texts live as long as the run. */
+void qy_warnings(qy_run *run, qy_warning_list *ret_list);
 /* After the last row: the lines of the plan of ANALYZE, as a list that lives as long as the run; otherwise null. */
 sluice_status qy_analysis(qy_run *run, qy_value *ret_lines);
 /* At any time. NULL is allowed. */

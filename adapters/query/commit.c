@@ -95,13 +95,14 @@ static sluice_status prepare_effect(ad_writer *writer, co_write *write, sluice_e
 static sluice_status warn_of_second_run(ad_outcome *outcome, sluice_error *err)
 {
     co_query_summary *summary = &outcome->summary;
-    const char **warnings;
+    qy_warning *warnings;
     PF_TRY(PF_ARENA_NEW(&outcome->arena, warnings, summary->warning_count + 1, err));
     for (size_t i = 0; i < summary->warning_count; i++)
         warnings[i] = summary->warnings[i];
-    warnings[summary->warning_count++] =
+    warnings[summary->warning_count++] = (qy_warning){
+        QY_WARN_OTHER,
         "the statement ran again because other writers changed what it had read, and they may have waited for it; "
-        "add `snapshot: true` to the algorithm's options to keep its results for the graph as it was at the start";
+        "add `snapshot: true` to the algorithm's options to keep its results for the graph as it was at the start"};
     summary->warnings = warnings;
     return SLUICE_OK;
 }

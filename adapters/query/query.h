@@ -56,7 +56,7 @@ typedef struct co_query_options {
 typedef struct co_query_summary {
     const char *const *columns;
     size_t column_count;
-    const char *const *warnings; /* complete after the last row */
+    const qy_warning *warnings; /* complete after the last row */
     size_t warning_count;
     qy_value analysis;            /* likewise: qy_analysis */
     const struct pf_peaks *peaks; /* likewise: of its memory, if it is profiled; else NULL */

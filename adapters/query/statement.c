@@ -206,15 +206,20 @@ static sluice_status check_unique(const ad_run *run, sluice_error *err)
 sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
 {
     co_query_summary *summary = &run->outcome->summary;
-    size_t count = 0;
-    const char *const *warnings = qy_warnings(run->run, &count), **copies = NULL;
+    qy_warning_list warnings;
+    qy_warning *copies = NULL;
+    qy_warnings(run->run, &warnings);
+    size_t count = warnings.count;
     if (count > 0 || run->point_warning)
         PF_TRY(PF_ARENA_NEW(&run->outcome->arena, copies, count + 1, err));
-    for (size_t i = 0; i < count; i++)
-        if (!(copies[i] = pf_arena_copy(&run->outcome->arena, warnings[i], strlen(warnings[i]))))
+    for (size_t i = 0; i < count; i++) {
+        copies[i] = warnings.items[i];
+        copies[i].text = pf_arena_copy(&run->outcome->arena, copies[i].text, strlen(copies[i].text));
+        if (!copies[i].text)
             return pf_fail_memory(err);
+    }
     if (run->point_warning)
-        copies[count++] = run->point_warning;
+        copies[count++] = (qy_warning){QY_WARN_OTHER, run->point_warning};
     run->outcome->is_row_local = summary->writes && qy_is_row_local(run->run);
     summary->head = qy_graph_view(run->graph)->head;
     summary->warnings = copies;

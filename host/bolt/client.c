@@ -8,12 +8,26 @@
 #include "host/bolt/session.h"
 #include "query/graph/id_form.h"
 #include "query/inspect.h"
+#include <strings.h>
+
+void bolt_resolve_default(bolt_session *session)
+{
+    bolt_database *database = &session->transaction.database;
+    const bool is_home = strcmp(database->graph, session->home.graph) == 0;
+    if (session->is_operator || is_home || strcasecmp(database->graph, BOLT_ANY_GRAPH) != 0)
+        return;
+    if (session->port->check_token(session) != SLUICE_OK) /* it replaces the name */
+        pf_error_clear(&session->error);                  /* the job checks the token again */
+    if (!database->branch[0] && strcmp(database->graph, session->home.graph) == 0)
+        *database = session->home;
+}
 
 void bolt_resolve_system(bolt_session *session)
 {
     bolt_transaction *transaction = &session->transaction;
-    if (strcmp(transaction->database.graph, BOLT_SYSTEM) != 0 || transaction->database.branch[0] ||
-        strcmp(session->home.graph, BOLT_SYSTEM) == 0 || session->port->check_token(session) == SLUICE_OK)
+    if (strcasecmp(transaction->database.graph, BOLT_SYSTEM) != 0 || transaction->database.branch[0] ||
+        strcmp(session->home.graph, transaction->database.graph) == 0 ||
+        session->port->check_token(session) == SLUICE_OK)
         return;
     pf_error_clear(&session->error); /* the job checks the token for the default graph */
     transaction->on_system = true;

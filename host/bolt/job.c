@@ -151,7 +151,7 @@ static sluice_status encode_job(const bolt_session *session, bolt_job kind, cons
 void bolt_cursor_free(bolt_cursor *cursor)
 {
     bolt_result_free(&cursor->result);
-    pf_buffer_free(&cursor->explained.columns);
+    qy_explained_free(&cursor->explained);
 }
 
 /* A lost ROLLBACK only leaves the transaction to expire in its runner. */

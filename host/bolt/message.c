@@ -96,16 +96,6 @@ void bolt_put_database(bolt_session *session, const bolt_database *database)
     op_put_text(&session->reply, "db", name);
 }
 
-/* All our notifications have the severity WARNING and the category UNRECOGNIZED. */
-bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults)
-{
-    const qy_value severity = bolt_member(extra, "notifications_minimum_severity", QY_STRING);
-    const qy_value categories = bolt_member(extra, "notifications_disabled_categories", QY_LIST);
-    return (bolt_mute){severity.kind == QY_STRING ? qy_compare_text(severity, qy_cstring("OFF")) == 0
-                                                  : defaults.severity,
-                       categories.kind == QY_LIST ? bolt_list_has(categories, "UNRECOGNIZED") : defaults.category};
-}
-
 void bolt_release_message(bolt_session *session)
 {
     qy_context_free(&session->cx);

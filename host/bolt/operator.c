@@ -7,6 +7,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "query/inspect.h"
+#include <strings.h>
 
 #define STATEMENT_BYTES HOST_SPOOL_TAIL /* of its message, which so needs no file and no turn to be converted */
 #define MEMORY_BYTES    ((size_t)32 << 20)
@@ -56,12 +57,15 @@ static sluice_status add_rows(bolt_session *session, const qy_description *descr
 
 static sluice_status add_summary(bolt_session *session, qy_run *run, bolt_result *result)
 {
-    size_t count = 0;
-    const char *const *warnings = qy_warnings(run, &count);
+    qy_warning_list warnings;
+    const char *texts[QY_MAX_WARNINGS];
     qy_entry entry = {.key = qy_cstring("warnings")};
     qy_value summary;
-    PF_TRY(copy_texts(session, warnings, count, &entry.value));
-    PF_TRY(qy_map(&session->cx, &entry, count > 0, &summary));
+    qy_warnings(run, &warnings);
+    for (size_t i = 0; i < warnings.count; i++) /* without a graph, none has a code of its own */
+        texts[i] = warnings.items[i].text;
+    PF_TRY(copy_texts(session, texts, warnings.count, &entry.value));
+    PF_TRY(qy_map(&session->cx, &entry, warnings.count > 0, &summary));
     PF_TRY(add_line(session, summary, result));
     return bolt_result_end(result, &session->error);
 }
@@ -110,7 +114,7 @@ done:
 static sluice_status check_statement(bolt_session *session)
 {
     const bolt_transaction *transaction = &session->transaction;
-    if (strcmp(transaction->database.graph, BOLT_SYSTEM) != 0 || transaction->database.branch[0]) {
+    if (strcasecmp(transaction->database.graph, BOLT_SYSTEM) != 0 || transaction->database.branch[0]) {
         pf_fail(&session->error, SLUICE_PERMISSION, "an operator's token reaches only the database system");
         pf_hint(&session->error, "get a token with CALL sluice.grant(database, name, role), and log on with that");
         return SLUICE_PERMISSION;

@@ -105,6 +105,8 @@ static sluice_status authorize(connection *c, bolt_database *database, sluice_er
     op_put_text(&json, "graph", session->is_operator ? BOLT_WHOLE_HOST : database->graph);
     op_put_text(&json, "token", session->token);
     op_put_bool(&json, "any_graph", !session->is_operator && strcmp(database->graph, BOLT_ANY_GRAPH) == 0);
+    if (!is_home && strcasecmp(database->graph, BOLT_ANY_GRAPH) == 0)
+        op_put_text(&json, "default_graph", session->home.graph); /* for the case that no graph has this name */
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
     PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));

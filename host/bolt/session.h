@@ -55,7 +55,7 @@ typedef struct bolt_cursor {
     bool updates_system; /* an operator's statement has changed a database or its tokens */
     int64_t number;      /* among the statements of its transaction */
     const char *type;
-    qy_explained explained; /* under EXPLAIN, whose rows are the lines of the plan; else zeroed */
+    qy_explained explained; /* under EXPLAIN, whose job returns the lines of the plan; else zeroed */
 } bolt_cursor;
 
 typedef struct bolt_statement { /* only its small parts are in memory */
@@ -64,8 +64,8 @@ typedef struct bolt_statement { /* only its small parts are in memory */
     host_statement_inputs inputs;
 } bolt_statement;
 
-typedef struct bolt_mute { /* the client's reasons to get no warnings */
-    bool severity, category;
+typedef struct bolt_mute { /* the client's reasons not to get a notification; each has a bit for every form */
+    uint16_t severity, category;
 } bolt_mute;
 
 typedef struct bolt_transaction { /* also of a single statement; zeroed when there is none */
@@ -181,7 +181,9 @@ bool bolt_parse_database(qy_value name, bolt_database *database); /* parts that 
 /* By the members "db" and "imp_user"; the default is `home`. */
 sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database);
 void bolt_format_database(const bolt_database *database, char ret_name[sizeof *database]);
-/* If the transaction's database is BOLT_SYSTEM, and no graph of that name has the token, sets `on_system`. */
+/* If the transaction's database is BOLT_ANY_GRAPH in another case, and no graph has that name, replaces it with `home`. */
+void bolt_resolve_default(bolt_session *session);
+/* If the transaction's database is BOLT_SYSTEM in any case, and no graph of that name has the token, sets `on_system`. */
 void bolt_resolve_system(bolt_session *session);
 sluice_status bolt_check_system(bolt_session *session, const char *text); /* may the statement run there? */
 sluice_status bolt_refuse_graph(bolt_session *session);                   /* a statement that may not */
@@ -190,7 +192,6 @@ const char *bolt_address(const bolt_session *session);                    /* of 
 /* Adds QY_CLIENT_PARAMETER, if the statement reads it, and QY_NEO4J_IDS_PARAMETER, if it is configured. */
 sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_value *parameters);
 void bolt_put_database(bolt_session *session, const bolt_database *database);
-bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults);
 /* Frees the current message and its fields. It must precede any wait, once the client has logged on. */
 void bolt_release_message(bolt_session *session);
 
@@ -212,6 +213,9 @@ typedef sluice_status bolt_handler(bolt_session *session);
 bolt_handler bolt_begin, bolt_run, bolt_pull, bolt_discard, bolt_commit, bolt_route;
 void bolt_transaction_end(bolt_session *session);
 void bolt_cursor_free(bolt_cursor *cursor);
+bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults);
+/* Adds "notifications" to the reply, if the statement has any that the client wants. */
+sluice_status bolt_put_notifications(bolt_session *session, const bolt_cursor *cursor);
 /* Adds "plan" or "profile" to the reply, if the statement has one. Only freeing the cursor may follow. */
 sluice_status bolt_put_plan(bolt_session *session, bolt_cursor *cursor);
 

@@ -111,6 +111,7 @@ static sluice_status open_transaction(bolt_session *session, qy_value extra)
             return pf_fail_memory(&session->error);
     }
     PF_TRY(bolt_choose_database(session, extra, &transaction->database));
+    bolt_resolve_default(session);
     bolt_resolve_system(session);
     return SLUICE_OK;
 }
@@ -164,7 +165,7 @@ static sluice_status prepare(bolt_session *session, qy_explained *ret_explained)
     PF_TRY(bolt_check_system(session, text));
     PF_TRY(check_statement(session, op));
     PF_TRY(bolt_describe_client(session, text, &given));
-    PF_TRY(op == &op_query_def ? qy_inspect_explained(text, ret_explained, &session->error) : SLUICE_OK);
+    PF_TRY(op == &op_query_def ? qy_inspect_explained(text, given, ret_explained, &session->error) : SLUICE_OK);
     transaction->bytes += session->received;
     if (!transaction->begun && op == &op_query_def)
         transaction->operation = (pf_id){0};
@@ -224,7 +225,7 @@ static sluice_status run_as_job(bolt_session *session)
     qy_explained explained = {0};
     const sluice_status status = prepare(session, &explained);
     if (status != SLUICE_OK) {
-        pf_buffer_free(&explained.columns);
+        qy_explained_free(&explained);
         return status;
     }
     bolt_release_message(session);
@@ -233,7 +234,7 @@ static sluice_status run_as_job(bolt_session *session)
     PF_TRY(bolt_run_job(session, kind_of(transaction), &cursor->result));
     const st_node *summary = st_tree_root(cursor->result.summary);
     PF_TRY(bolt_result_next(&cursor->result, &columns, &length, &session->error));
-    if (explained.kind && session->config->neo4j_explain) {
+    if (explained.kind) {
         PF_TRY(skip_rows(&cursor->result, &session->error));
         columns = (const char *)explained.columns.data;
         length = explained.columns.length;
@@ -323,19 +324,6 @@ static void put_summary(bolt_session *session, const bolt_cursor *cursor)
         put_counters(json, op_member_first(summary, "index_changes"));
         st_json_object_end(json);
     }
-    if (!op_member(summary, "warnings") || session->transaction.mute.severity || session->transaction.mute.category)
-        return;
-    op_put_array(json, "notifications");
-    for (const st_node *warning = op_member_first(summary, "warnings"); warning; warning = warning->next) {
-        st_json_object(json);
-        op_put_text(json, "code", "Neo.ClientNotification.Statement.Warning");
-        op_put_text(json, "severity", "WARNING");
-        op_put_text(json, "category", "UNRECOGNIZED");
-        op_put_text(json, "title", warning->text);
-        op_put_text(json, "description", warning->text);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
 }
 
 static sluice_status fail_fetch(bolt_session *session, const bolt_cursor *cursor)
@@ -374,7 +362,7 @@ static sluice_status fetch(bolt_session *session, bool sends)
         return SLUICE_OK;
     }
     put_summary(session, cursor);
-    if (bolt_put_plan(session, cursor) != SLUICE_OK)
+    if (bolt_put_notifications(session, cursor) != SLUICE_OK || bolt_put_plan(session, cursor) != SLUICE_OK)
         return fail_fetch(session, cursor);
     bolt_cursor_free(cursor);
     *cursor = transaction->cursors[--transaction->cursor_count];

@@ -142,8 +142,7 @@ static bool is_same(const host_gateway *gateway, const host_api_config *old, con
            api->connections == old->connections && api->idle_seconds == old->idle_seconds &&
            strcmp(api->server_agent, old->server_agent) == 0 && strcmp(api->advertise, old->advertise) == 0 &&
            strcmp(api->peers, old->peers) == 0 && api->as_neo4j == old->as_neo4j && api->neo4j_ids == old->neo4j_ids &&
-           api->neo4j_explain == old->neo4j_explain && api->has_idle_seconds == old->has_idle_seconds &&
-           api->manage_databases == old->manage_databases &&
+           api->has_idle_seconds == old->has_idle_seconds && api->manage_databases == old->manage_databases &&
            strcmp(api->origins ? api->origins : "", old->origins ? old->origins : "") == 0;
 }
 

@@ -95,6 +95,8 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
     if (!name || !text || !pf_sha256_parse(text, &digest) || !(host->config.api.listen || host->config.bolt.listen))
         return host_fail_unauthenticated("the token is not valid for this graph", err);
     const host_graph *graph = host_graph_named(host, name);
+    if (!graph && strcmp(method, "authorize") == 0 && op_member_text(params, "default_graph"))
+        graph = host_graph_named(host, op_member_text(params, "default_graph"));
     host_token *token = graph ? host_token_find(&graph->config.tokens, &digest) : NULL;
     const bool searches = !token && strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph");
     const bool may_be_outdated =

@@ -99,7 +99,7 @@ static sluice_status print_result(op_call *call, op_statement *statement, uint64
         return print_typed(call, statement, err);
     PF_TRY(op_query_print(call, statement, format, err));
     for (size_t i = 0; i < summary->warning_count; i++)
-        op_note(call, "warning: %s", summary->warnings[i]);
+        op_note(call, "warning: %s", summary->warnings[i].text);
     for (size_t i = 0; i < summary->analysis.length; i++)
         op_note(call, "%.*s", (int)summary->analysis.items[i].length, summary->analysis.items[i].text);
     if (summary->peaks)

@@ -114,7 +114,11 @@ static void put_remarks(st_json *json, const op_statement *statement)
         return;
     op_put_array(json, "warnings");
     for (size_t i = 0; i < summary->warning_count; i++)
-        st_json_lossy_text(json, summary->warnings[i], strlen(summary->warnings[i]));
+        st_json_lossy_text(json, summary->warnings[i].text, strlen(summary->warnings[i].text));
+    st_json_array_end(json);
+    op_put_array(json, "warning_codes");
+    for (size_t i = 0; i < summary->warning_count; i++)
+        st_json_text(json, qy_warning_codes[summary->warnings[i].kind]);
     st_json_array_end(json);
 }
 

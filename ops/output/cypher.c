@@ -19,11 +19,11 @@
  * evaluate themselves, are passed with :param. A temporal value is text in its row, and the action converts it.
  *
  * A value that is too long for a statement is first stored in **pieces**, which are temporary nodes. Its row joins them.
+ * A piece is created with the labels of the element, or of its start node, so that Sluice needs no type just for pieces.
  */
 #include "ops/output/cypher.h"
 
 #include "ops/output/cypher_script.h"
-#include "ops/sql/sql.h"
 #include "platform/check.h"
 #include "query/graph/graph_memory.h"
 #include "query/graph/graph_select.h"
@@ -34,7 +34,8 @@
 
 #define BATCH_BYTES  ((size_t)128 << 10)
 #define OPEN_BYTES   ((size_t)2 << 20)
-#define ROW_BYTES    ((size_t)512 << 10) /* beyond which its long values go into pieces */
+#define ROW_BYTES    (QY_MAX_TEXT_BYTES / 4) /* beyond which its long values go into pieces; a host gets it escaped */
+#define LIST_BYTES   (QY_MAX_TOKENS / 2) /* the same for the literals of its lists, in which each byte may be a token */
 #define LONG_BYTES   1024u               /* of a literal that is worth pieces */
 #define PIECE_BYTES  (128u << 10)        /* whose literal is at most six times as long */
 #define REMOVED_ROWS 20000u              /* nodes that lose the marker in one statement */
@@ -70,7 +71,9 @@ typedef struct script_writer {
     pf_buffer texts;                 /* of its temporal values */
     uint32_t text_count;
     bool is_plain;
-    uint64_t pieces; /* of this element */
+    qy_ref node;       /* the element, or its start node */
+    size_t list_bytes; /* of its row */
+    uint64_t pieces;   /* of this element */
 } script_writer;
 
 static sluice_status write_statement(script_writer *writer)
@@ -141,6 +144,46 @@ static sluice_status add_row_to_batch(script_writer *writer)
     return write_statement(writer);
 }
 
+/* ---- labels ---- */
+
+/* A name that is not quotable needs computed labels, which Neo4j has since 5.26. */
+static sluice_status put_labels(script_writer *writer, qy_value labels, pf_buffer *text)
+{
+    bool are_quotable = true;
+
+    for (uint32_t i = 0; i < labels.length; i++)
+        are_quotable &= op_script_is_quotable(labels.items[i]);
+    if (!are_quotable) {
+        PUT(text, ":$(");
+        PF_TRY(op_script_put_value(&writer->script, labels.length == 1 ? labels.items[0] : labels, text));
+        PUT(text, ")");
+        return SLUICE_OK;
+    }
+    for (uint32_t i = 0; i < labels.length; i++) {
+        PUT(text, ":");
+        PF_TRY(op_script_put_name(&writer->script, labels.items[i], text));
+    }
+    return SLUICE_OK;
+}
+
+/* Those from `first` on, but no more than a pattern may have. */
+static qy_value take_labels(qy_value labels, uint32_t first)
+{
+    labels.items += first;
+    labels.length = labels.length - first < QY_MAX_NAMES ? labels.length - first : QY_MAX_NAMES;
+    return labels;
+}
+
+/* Creates the node `n` with the first of these labels, which choose its type in Sluice. */
+static sluice_status put_creation(script_writer *writer, qy_value labels, pf_buffer *text)
+{
+    PUT(text, "CREATE (n");
+    if (labels.length > 0)
+        PF_TRY(put_labels(writer, take_labels(labels, 0), text));
+    PUT(text, ")");
+    return SLUICE_OK;
+}
+
 /* ---- long values ---- */
 
 /* The part of a string, byte array or list that starts at `first`. A string is split between characters. */
@@ -170,7 +213,7 @@ static sluice_status check_statement_length(script_writer *writer, size_t length
 {
     enum { AROUND_ROW = 32 };
 
-    if (length + AROUND_ROW < OP_QUERY_MAX)
+    if (length + AROUND_ROW < QY_MAX_TEXT_BYTES)
         return SLUICE_OK;
     return op_script_note_loss(&writer->script, OP_LOSS_LONG_STATEMENT, owner, qy_null());
 }
@@ -179,22 +222,27 @@ static sluice_status check_statement_length(script_writer *writer, size_t length
 static sluice_status put_in_pieces(script_writer *writer, qy_value owner, qy_value value, pf_buffer *text)
 {
     const uint64_t first = writer->pieces;
+    const char *marker = writer->marker;
     const char *property = value.kind == QY_STRING ? "text" : "items"; /* only a column of strings holds U+0000 */
+    qy_context *cx = &writer->script.cx;
+    qy_value labels;
 
+    PF_TRY(qy_graph_labels(cx->graph, writer->node, cx->arena, &labels, cx->err));
     for (uint32_t at = 0; at < value.length; writer->pieces++) {
         const qy_value piece = take_piece(value, at);
-        FORMAT(&writer->statement, "CREATE (:%s_piece {number: %" PRIu64 ", %s: ", writer->marker, writer->pieces,
-               property);
+        PF_TRY(put_creation(writer, labels, &writer->statement));
+        FORMAT(&writer->statement, " SET n:%s_piece, n.%s = %" PRIu64 ", n.%s_%s = ", marker, marker, writer->pieces,
+               marker, property);
         PF_TRY(op_script_put_value(&writer->script, piece, &writer->statement));
-        PUT(&writer->statement, "});\n");
+        PUT(&writer->statement, ";\n");
         PF_TRY(check_statement_length(writer, writer->statement.length, owner));
         PF_TRY(write_statement(writer));
         at += piece.length;
     }
     FORMAT(text,
-           "reduce(joined = %s, piece IN COLLECT { MATCH (p:%s_piece) WHERE %" PRIu64 " <= p.number < %" PRIu64
-           " RETURN p.%s ORDER BY p.number } | joined + piece)",
-           value.kind == QY_STRING ? "''" : "[]", writer->marker, first, writer->pieces, property);
+           "reduce(joined = %s, piece IN COLLECT { MATCH (p:%s_piece) WHERE %" PRIu64 " <= p.%s < %" PRIu64
+           " RETURN p.%s_%s ORDER BY p.%s } | joined + piece)",
+           value.kind == QY_STRING ? "''" : "[]", marker, first, marker, writer->pieces, marker, property, marker);
     return SLUICE_OK;
 }
 
@@ -203,8 +251,13 @@ static sluice_status put_value(script_writer *writer, qy_value owner, qy_value v
     const size_t start = text->length;
 
     PF_TRY(op_script_put_value(&writer->script, value, text));
-    if (writer->row.length + writer->computed.length <= ROW_BYTES || text->length - start < LONG_BYTES)
+    const size_t length = text->length - start, list_bytes = value.kind == QY_STRING ? 0 : length;
+    const bool fits =
+        writer->row.length + writer->computed.length <= ROW_BYTES && writer->list_bytes + list_bytes <= LIST_BYTES;
+    if (fits || length < LONG_BYTES) {
+        writer->list_bytes += list_bytes;
         return SLUICE_OK;
+    }
     PF_ASSERT(qy_has_kind(value, QY_IS(QY_STRING) | QY_IS(QY_BYTES) | QY_IS(QY_LIST)));
     text->length = start;
     return put_in_pieces(writer, owner, value, text);
@@ -299,7 +352,7 @@ static sluice_status end_element(script_writer *writer, qy_ref element, bool is_
     PF_TRY(check_marker_is_unused(writer, labels, properties));
     PUT(&writer->row, "properties: {");
     PUT(&writer->action, " SET n += row.properties");
-    writer->computed.length = writer->texts.length = writer->text_count = 0;
+    writer->computed.length = writer->texts.length = writer->list_bytes = writer->text_count = 0;
     writer->is_plain = true;
     for (uint32_t i = 0; i < properties.length; i++) {
         qy_entry property = properties.entries[i];
@@ -345,34 +398,6 @@ static sluice_status number_node(script_writer *writer, qy_ref node, uint64_t *r
     return SLUICE_OK;
 }
 
-/* A name that is not quotable needs computed labels, which Neo4j has since 5.26. */
-static sluice_status put_labels(script_writer *writer, qy_value labels)
-{
-    bool are_quotable = true;
-
-    for (uint32_t i = 0; i < labels.length; i++)
-        are_quotable &= op_script_is_quotable(labels.items[i]);
-    if (!are_quotable) {
-        PUT(&writer->action, ":$(");
-        PF_TRY(op_script_put_value(&writer->script, labels.length == 1 ? labels.items[0] : labels, &writer->action));
-        PUT(&writer->action, ")");
-        return SLUICE_OK;
-    }
-    for (uint32_t i = 0; i < labels.length; i++) {
-        PUT(&writer->action, ":");
-        PF_TRY(op_script_put_name(&writer->script, labels.items[i], &writer->action));
-    }
-    return SLUICE_OK;
-}
-
-/* Those from `first` on, but no more than a pattern may have. */
-static qy_value take_labels(qy_value labels, uint32_t first)
-{
-    labels.items += first;
-    labels.length = labels.length - first < QY_MAX_NAMES ? labels.length - first : QY_MAX_NAMES;
-    return labels;
-}
-
 /* The marker is set after CREATE, since Sluice would otherwise make it part of the node's type for good. */
 static sluice_status put_node(script_writer *writer, qy_ref node)
 {
@@ -382,13 +407,11 @@ static sluice_status put_node(script_writer *writer, qy_ref node)
 
     PF_TRY(qy_graph_labels(cx->graph, node, cx->arena, &labels, cx->err));
     PUT(&writer->row, "{");
-    PUT(&writer->action, "CREATE (n");
-    if (labels.length > 0)
-        PF_TRY(put_labels(writer, take_labels(labels, 0)));
-    PUT(&writer->action, ")");
+    writer->node = node;
+    PF_TRY(put_creation(writer, labels, &writer->action));
     for (uint32_t first = QY_MAX_NAMES; first < labels.length; first += QY_MAX_NAMES) {
         PUT(&writer->action, " SET n");
-        PF_TRY(put_labels(writer, take_labels(labels, first)));
+        PF_TRY(put_labels(writer, take_labels(labels, first), &writer->action));
     }
     if (writer->has_relationships) {
         PF_TRY(number_node(writer, node, &number));
@@ -411,7 +434,8 @@ static sluice_status put_relationship(script_writer *writer, qy_ref relationship
     FORMAT(&writer->row, "{from: %" PRIu64 ", to: %" PRIu64 ", ", number_of(writer, from), number_of(writer, to));
     FORMAT(&writer->action, "MATCH (a:%s {%s: row.from}) MATCH (b:%s {%s: row.to})\nCREATE (a)-[n", marker, marker,
            marker, marker);
-    PF_TRY(put_labels(writer, labels));
+    writer->node = from;
+    PF_TRY(put_labels(writer, labels, &writer->action));
     PUT(&writer->action, "]->(b)");
     return end_element(writer, relationship, true, labels);
 }

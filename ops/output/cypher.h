@@ -7,7 +7,7 @@
 
 #include "ops/operation.h"
 
-/* The start of a script's first line, and its last line. By these `shell --restore` detects truncation, so they are permanent. */
+/* The start of a script's first line, and its last line. By these the shell detects truncation, so they are permanent. */
 #define OP_CYPHER_HEADER "// Sluice export of commit "
 #define OP_CYPHER_END    "// End of the Sluice export."
 

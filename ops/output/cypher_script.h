@@ -25,7 +25,7 @@
     X(ZONE, "Neo4j lacks a few old names of time zones, such as EST, so their datetimes keep only the offset") \
     X(WIDE_NUMBER, "Neo4j cannot store numbers that no 64-bit integer or float holds, so they are written as text") \
     X(PROPERTY_NAME, "Neo4j cannot store an empty property name, so it is written as two double quotes") \
-    X(LONG_STATEMENT, "some elements need a statement of over 1 MiB, which `sluice shell` refuses") \
+    X(LONG_STATEMENT, "some elements need a statement of over 64 MiB, which `sluice shell` refuses") \
     X(REQUIRED, "Neo4j Community cannot require a property, so keys become unique constraints and others optional") \
     X(TYPE, "Neo4j Community cannot fix the type of a property, so declared types are omitted") \
     X(CHECK, "Neo4j has no checks of values, so they are omitted") \

@@ -170,8 +170,15 @@ sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena
 
 /* ---- writing; refused unless the graph is writable ---- */
 
-/* A new element has the defaults of its type; give it its properties with qy_graph_set. */
-sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, qy_ref *ret_node, sluice_error *err);
+/* The labels by which the dumps of APOC and Memgraph find their nodes, and which they remove at the end. */
+#define QY_APOC_LABEL     "UNIQUE IMPORT LABEL"
+#define QY_MEMGRAPH_LABEL "__mg_vertex__"
+bool qy_is_dump_label(const qy_name *label);
+
+/* A new element has the defaults of its type; give it its properties with qy_graph_set. A node keeps its type for good, so
+ * `lasting` may give the labels that it will have in the end, which then choose the type; otherwise it is NULL. */
+sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, const qy_names *lasting, qy_ref *ret_node,
+                                   sluice_error *err);
 sluice_status qy_graph_create_relationship(qy_graph *graph, qy_ref from, qy_name *type, qy_ref to,
                                            qy_ref *ret_relationship, sluice_error *err);
 /* Null removes the property. A value that no property can hold is an InvalidPropertyType error. */

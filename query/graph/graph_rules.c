@@ -42,6 +42,11 @@ static bool is_text(qy_value value, const char *text)
     return value.kind == QY_STRING && value.length == strlen(text) && strncasecmp(value.text, text, value.length) == 0;
 }
 
+static bool has_prefix(qy_value name, const char *prefix)
+{
+    return name.length >= strlen(prefix) && strncasecmp(name.text, prefix, strlen(prefix)) == 0;
+}
+
 static sluice_status refuse_option(qy_value name, sluice_error *err)
 {
     const sluice_status status = qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
@@ -77,15 +82,22 @@ static bool is_spatial_bound(const qy_entry *entry)
     return is_valid;
 }
 
+/* Does the option tune a structure that Sluice does not have? Each release of Neo4j adds such options for vectors. One that
+ * begins like an option with a meaning is more likely a misspelling of that. */
+static bool is_tuning(st_rule_kind kind, qy_value name)
+{
+    static const char *const meaningful[] = {"vector.dim", "vector.sim", "vector.prop", "vector.metric", "vector.dist"};
+    for (size_t i = 0; i < sizeof meaningful / sizeof *meaningful; i++)
+        if (has_prefix(name, meaningful[i]))
+            return false;
+    return (kind == ST_RULE_VECTOR && has_prefix(name, "vector.")) || is_text(name, "fulltext.eventually_consistent");
+}
+
 static sluice_status read_setting(st_rule_kind kind, const qy_entry *entry, settings *into, sluice_error *err)
 {
-    /* They tune structures that Sluice does not have. */
-    static const char *const ignored[] = {"vector.hnsw.m", "vector.hnsw.ef_construction", "vector.quantization.enabled",
-                                          "fulltext.eventually_consistent"};
     const qy_value value = entry->value;
-    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
-        if (is_text(entry->key, ignored[i]))
-            return SLUICE_OK;
+    if (is_tuning(kind, entry->key))
+        return SLUICE_OK;
     if (kind == ST_RULE_VECTOR && is_text(entry->key, "vector.dimensions") && value.kind == QY_INTEGER &&
         value.integer >= 1 && value.integer <= ST_VECTOR_LENGTH_MAX)
         into->dimensions = (uint32_t)value.integer;
@@ -389,13 +401,17 @@ static sluice_status check_holds_points(const st_schema *schema, sluice_error *e
     return status;
 }
 
-/* The script of an export finds its nodes by a temporary label, whose constraint and property have the label's name
- * (ops/output/cypher.c). No node is created under that label, so its type would only stay behind empty. */
+/* A dump finds its nodes by a temporary label. In Sluice's own, its constraint and property have the label's name
+ * (ops/output/cypher.c). No node is stored under such a label, so its type would only stay behind empty. */
 static bool is_on_temporary_label(const qy_graph *graph, const st_rule *rule)
 {
-    if (!graph->schema->open || rule->kind != ST_RULE_UNIQUE || rule->count != 1)
+    const qy_name label = name_of(rule->scope.labels[0]);
+    if (!graph->schema->open || rule->count != 1)
         return false;
-    return strcmp(rule->name, rule->scope.labels[0]) == 0 && strcmp(rule->name, rule->properties[0]) == 0;
+    if (qy_is_dump_label(&label))
+        return true;
+    return rule->kind == ST_RULE_UNIQUE && strcmp(rule->name, label.text) == 0 &&
+           strcmp(rule->name, rule->properties[0]) == 0;
 }
 
 static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, bool fixes_vector, sluice_error *err)
@@ -565,14 +581,17 @@ static sluice_status find_by_pattern(const st_schema *schema, const qy_rule_comm
                                      sluice_error *err)
 {
     const char *properties[ST_KEY_MEMBERS_MAX], *label = text_of(command->labels.items);
-    st_rule like = {.kind = ST_RULE_UNIQUE,
+    st_rule like = {.kind = command->kind,
                     .scope = {.edges = command->edges, .count = 1, .labels = &label},
                     .properties = properties,
                     .option = ""};
     PF_TRY(take_texts(&command->properties, ST_KEY_MEMBERS_MAX, properties, &like.count, err));
     *ret = find_equivalent(schema, like);
-    return *ret ? SLUICE_OK
-                : qy_fail(err, QY_ENTITY_NOT_FOUND, "ConstraintNotFound", "%s has no such constraint", label);
+    if (*ret)
+        return SLUICE_OK;
+    if (command->kind == ST_RULE_UNIQUE)
+        return qy_fail(err, QY_ENTITY_NOT_FOUND, "ConstraintNotFound", "%s has no such constraint", label);
+    return qy_fail(err, QY_ENTITY_NOT_FOUND, "IndexNotFound", "%s has no such index", label);
 }
 
 /* A fixed vector is released with the last vector index on it. */
@@ -626,7 +645,7 @@ sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command
         return status;
     }
     PF_TRY(qy_schema_begin(graph, err));
-    for (; rule; rule = constraint ? NULL : find_named(graph->schema, false, name))
+    for (; rule; rule = constraint || !name ? NULL : find_named(graph->schema, false, name))
         PF_TRY(drop_rule(graph, rule, err));
     graph->changes.constraints_removed += constraint;
     graph->index_changes.removed += !constraint;

@@ -189,19 +189,35 @@ sluice_status qy_graph_set_label(qy_graph *graph, qy_ref node, qy_name *label, b
 
 /* ---- creating ---- */
 
-sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, qy_ref *ret_node, sluice_error *err)
+bool qy_is_dump_label(const qy_name *label)
 {
-    const size_t count = labels ? labels->count : 0;
+    return qy_name_is(label, qy_cstring(QY_APOC_LABEL)) || qy_name_is(label, qy_cstring(QY_MEMGRAPH_LABEL));
+}
+
+static sluice_status make_label_set(qy_graph *graph, const qy_names *labels, qy_value *ret_set, sluice_error *err)
+{
+    qy_value *items;
+    PF_TRY(PF_ARENA_NEW(&graph->scratch, items, labels->count, err));
+    for (size_t i = 0; i < labels->count; i++)
+        items[i] = qy_name_text(&labels->items[i]);
+    return label_set(items, labels->count, ret_set, err);
+}
+
+sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, const qy_names *lasting, qy_ref *ret_node,
+                                   sluice_error *err)
+{
     qy_table *table = NULL;
     qy_pending *row = NULL;
-    qy_value set, *items;
+    qy_value set;
     PF_TRY(qy_check_writable(graph, err));
     pf_arena_reset(&graph->scratch);
-    PF_TRY(PF_ARENA_NEW(&graph->scratch, items, count, err));
-    for (size_t i = 0; i < count; i++)
-        items[i] = qy_string(labels->items[i].text, labels->items[i].length);
-    PF_TRY(label_set(items, count, &set, err));
-    PF_TRY(qy_node_table(graph, set, &table, err));
+    if (lasting && graph->schema->open) {
+        PF_TRY(make_label_set(graph, lasting, &set, err));
+        PF_TRY(qy_node_table(graph, set, &table, err));
+    }
+    PF_TRY(make_label_set(graph, labels, &set, err));
+    if (!table || !st_has_generated_key(table->type)) /* the node may not have a declared key yet */
+        PF_TRY(qy_node_table(graph, set, &table, err));
     PF_TRY(create(graph, table, &row, err));
     graph->changes.nodes_created++;
     graph->changes.labels_added += set.length;

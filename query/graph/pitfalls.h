@@ -1,26 +1,26 @@
 /*
  * Detects comparisons whose result is right by our rules, but not what a program written for Neo4j means:
  *
- *   - a parameter is an id() that the client has rounded to a float, so it finds nothing;
- *   - a parameter is the id() of two elements, whose hashes collide;
+ *   - a number is an id() that the client has rounded to a float, so it finds nothing. This fails the statement;
+ *   - a number is the id() of two elements, whose hashes collide;
  *   - a byte array is compared with a list.
  *
- * It only warns, and never changes a result. Ids are checked as id() computes them, so the wording of the comparison
- * does not matter.
+ * The other two only warn. The numbers are those of the parameters and of the statement's text. Ids are checked as id()
+ * computes them, so the wording of the comparison does not matter.
  */
 #ifndef QUERY_GRAPH_PITFALLS_H
 #define QUERY_GRAPH_PITFALLS_H
 
+#include "platform/array.h"
 #include "query/graph/graph.h"
 
-/* The state of one run and those nested in it. Zero it, then set the first two fields. */
+/* The state of one run and those nested in it. Zero it, then set the first three fields. */
 typedef struct qy_pitfalls {
-    qy_value parameters;
+    qy_value parameters, text;
     pf_arena *arena;
-    const char *warning;     /* static; NULL: none */
-    bool has_collected;      /* `ids` is filled at the first call of id() */
-    struct qy_given_id *ids; /* the numbers among the parameters that may be ids, in ascending order */
-    size_t id_count;
+    const char *warning;              /* static; NULL: none */
+    bool has_collected;               /* `ids` is filled at the first call of id() */
+    PF_ARRAY(struct qy_given_id) ids; /* the numbers that may be ids, in ascending order */
 } qy_pitfalls;
 
 #define QY_BYTES_AND_LIST_WARNING "a byte array was compared with a list, which it never equals"

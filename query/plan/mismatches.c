@@ -5,14 +5,14 @@
 #include "query/graph/graph_impl.h"
 #include "query/plan/mismatches_study.h"
 
-void qy_warning_add(qy_warning_list *list, const char *text)
+void qy_warning_add(qy_warning_list *list, qy_warning_kind kind, const char *text)
 {
     if (!text || list->count == QY_MAX_WARNINGS)
         return;
     for (size_t i = 0; i < list->count; i++)
-        if (strcmp(list->texts[i], text) == 0)
+        if (strcmp(list->items[i].text, text) == 0)
             return;
-    list->texts[list->count++] = text;
+    list->items[list->count++] = (qy_warning){kind, text};
 }
 
 void qy_mismatches_free(qy_mismatches *mismatches)
@@ -75,11 +75,11 @@ void qy_warn_of_mismatches(qy_mismatches **kept, const qy_ast *ast, qy_graph *gr
     if (!found)
         return;
     for (size_t i = 0; i < found->proven.count; i++)
-        qy_warning_add(warnings, pf_arena_format(arena, "%s", found->proven.texts[i]));
+        qy_warning_add(warnings, QY_WARN_MISMATCH, pf_arena_format(arena, "%s", found->proven.items[i].text));
     for (size_t i = 0; i < found->test_count; i++) {
         const qy_kinds given = find_unaccepted(&found->tests[i], parameters);
         if (given)
-            qy_warning_add(warnings, qy_comparison_text(arena, &found->tests[i], given));
+            qy_warning_add(warnings, QY_WARN_MISMATCH, qy_comparison_text(arena, &found->tests[i], given));
     }
 }
 

@@ -22,17 +22,10 @@
 
 #include "query/syntax/ast.h"
 
-#define QY_MAX_WARNINGS 10
-
 typedef struct qy_mismatches qy_mismatches;
 
-typedef struct qy_warning_list {
-    const char *texts[QY_MAX_WARNINGS]; /* distinct */
-    size_t count;
-} qy_warning_list;
-
 /* Ignores the text if the list is full or has it already, and NULL, which stands for a lack of memory. */
-void qy_warning_add(qy_warning_list *list, const char *text);
+void qy_warning_add(qy_warning_list *list, qy_warning_kind kind, const char *text);
 
 /* Adds the warnings of a run that has ended, so that the schema includes what its writes have added. `parameters` are by
  * slot, and null if they are unknown. The texts are in `arena`. *kept starts as NULL, and belongs to this statement. */

@@ -59,7 +59,7 @@ static void note_mistake(study *s, const char *text)
 /* Adds a warning, which is also a mistake if `is_mistake`. */
 static void note_mismatch(study *s, bool is_mistake, const char *text)
 {
-    qy_warning_add(&s->found->proven, text);
+    qy_warning_add(&s->found->proven, QY_WARN_MISMATCH, text);
     if (is_mistake)
         note_mistake(s, text);
 }

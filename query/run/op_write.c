@@ -59,17 +59,49 @@ static sluice_status initialize(qy_run *run, qy_ref made, qy_value properties, u
     return qy_graph_sum_terms(run->graph, made, properties, sum, run->cx.err);
 }
 
+static bool has_dump_label(const qy_names *labels)
+{
+    for (size_t i = 0; i < labels->count; i++)
+        if (qy_is_dump_label(&labels->items[i]))
+            return true;
+    return false;
+}
+
+static sluice_status add_lasting_labels(qy_run *run, const qy_names *labels, qy_names *lasting)
+{
+    for (size_t i = 0; i < labels->count; i++)
+        if (!qy_is_dump_label(&labels->items[i]))
+            PF_TRY(qy_names_add(run->cx.arena, lasting, labels->items[i], run->cx.err));
+    return SLUICE_OK;
+}
+
+/* A dump creates a node under a temporary label, and gives it its own labels there or by a SET of the same statement. */
+static sluice_status find_lasting_labels(qy_run *run, const qy_element *element, qy_names *lasting)
+{
+    PF_TRY(add_lasting_labels(run, &element->names, lasting));
+    QY_EACH (clause, run->ast->query->branches.items[0].clauses)
+        QY_EACH (update, (*clause)->updates) {
+            const bool labels_variable = update->kind == QY_U_ADD_LABELS && update->target->kind == QY_X_VARIABLE;
+            if (labels_variable && update->target->slot == element->slot)
+                PF_TRY(add_lasting_labels(run, &update->names, lasting));
+        }
+    return SLUICE_OK;
+}
+
 static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element *element, uint64_t *sum)
 {
     qy_value *slot = &run->frame[element->slot], properties;
-    qy_names labels;
+    qy_names labels, lasting = {0};
     qy_ref node;
     if (!element->declares)
         return slot->kind == QY_NODE ? SLUICE_OK
                                      : qy_fail_kind(run, "a node at the end of the new relationship", *slot);
     PF_TRY(eval_properties(run, op, element, &properties));
     PF_TRY(qy_eval_names(run, element->names, &element->computed, &labels));
-    PF_TRY(qy_graph_create_node(run->graph, &labels, &node, run->cx.err));
+    const bool is_of_dump = has_dump_label(&element->names);
+    if (is_of_dump)
+        PF_TRY(find_lasting_labels(run, element, &lasting));
+    PF_TRY(qy_graph_create_node(run->graph, &labels, is_of_dump ? &lasting : NULL, &node, run->cx.err));
     *slot = qy_node(node);
     return initialize(run, node, properties, sum);
 }

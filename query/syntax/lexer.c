@@ -38,6 +38,8 @@ static character_class classify(const lexer *l, size_t *size)
     if (c == 0xA0 || (c >= 0x2000 && c <= 0x200A) || c == 0x2028 || c == 0x2029 || c == 0x202F || c == 0x205F ||
         c == 0x3000 || c == 0xFEFF)
         return SPACE;
+    if ((c >= 0xA2 && c <= 0xA5) || (c >= 0x20A0 && c <= 0x20CF) || (c >= 0x2100 && c <= 0x2188))
+        return LETTER; /* currency signs, and letters such as the ohm, which Neo4j's dumps do not quote */
     bool symbol = (c < 0xC0 && c != 0xAA && c != 0xB5 && c != 0xBA) || c == 0xD7 || c == 0xF7 ||
                   (c >= 0x2000 && c < 0x2C00) || (c > 0x3000 && c < 0x3005);
     return symbol ? OTHER : LETTER;
@@ -144,6 +146,13 @@ static uint32_t next_token(lexer *l)
     return c > ' ' && c < 0x7F ? (uint32_t)c : QY_T_BAD_CHARACTER;
 }
 
+static sluice_status refuse_tokens(sluice_error *err)
+{
+    pf_fail(err, SLUICE_RESOURCE_LIMIT, "a statement has at most %u names, literals and signs", QY_MAX_TOKENS);
+    pf_hint(err, QY_LENGTH_HINT);
+    return SLUICE_RESOURCE_LIMIT;
+}
+
 sluice_status qy_tokenize(const char *text, size_t length, qy_tokens *tokens, sluice_error *err)
 {
     lexer l = {text, length, 0};
@@ -152,6 +161,8 @@ sluice_status qy_tokenize(const char *text, size_t length, qy_tokens *tokens, sl
         skip_blanks(&l);
         uint32_t at = (uint32_t)l.at, index = (uint32_t)tokens->count;
         kind = next_token(&l);
+        if (index > QY_MAX_TOKENS)
+            return refuse_tokens(err);
         PF_TRY(PF_ARRAY_PUSH(tokens, err, (qy_token){kind, at, (uint32_t)l.at, index}));
         if (kind == '(' || kind == '[' || kind == '{') {
             tokens->items[index].closer = open;

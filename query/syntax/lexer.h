@@ -34,7 +34,8 @@ typedef struct qy_token {
 } qy_token;
 typedef PF_ARRAY(qy_token) qy_tokens;
 
-/* The last token is QY_T_END. Malformed text becomes tokens too, so this fails only without memory. */
+/* The last token is QY_T_END. Malformed text becomes tokens too, so this fails only without memory, or beyond
+ * QY_MAX_TOKENS. */
 sluice_status qy_tokenize(const char *text, size_t length, qy_tokens *tokens, sluice_error *err);
 
 #endif

@@ -438,6 +438,7 @@ static const clause_form forms[] = {
     {"CREATE VECTOR INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE LOOKUP INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE POINT INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE EDGE INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE BTREE INDEX", .hint = "write CREATE INDEX"},
     {"CREATE NODE TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},
     {"CREATE REL TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},

@@ -6,14 +6,17 @@
  *   CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR pattern REQUIRE properties IS UNIQUE [OPTIONS map]
  *   DROP INDEX | CONSTRAINT name [IF EXISTS]
  *
- * Dumps of Neo4j 3 and 4 have ON and ASSERT for FOR and REQUIRE, and these:
+ * A vector index may have WITH properties before its options. A search can filter by any property, so they are ignored.
  *
- *   CREATE INDEX ON :Label(a, ...)
+ * Dumps of Memgraph, and of Neo4j 3 and 4, have ON and ASSERT for FOR and REQUIRE, and these:
+ *
+ *   CREATE [EDGE] INDEX ON :Label[(a, ...)]     without properties, it is the LOOKUP index
+ *   DROP INDEX ON :Label(a, ...)
  *   DROP CONSTRAINT ON pattern ASSERT properties IS UNIQUE
  *
  *   name         a name, or a parameter, which becomes the update's target
  *   pattern      (n:Label) or ()-[r:TYPE]-(), with any direction; the alternatives of an index are joined by |
- *   properties   n.a, (n.a, ...) or EACH [n.a, ...]
+ *   properties   n.a, ..., with or without parentheses, or EACH [n.a, ...]
  */
 #include "query/graph/graph_rules.h"
 #include "query/syntax/parser.h"
@@ -45,7 +48,7 @@ static sluice_status parse_target(qy_parser *p, qy_rule_command *command, bool l
 
 static sluice_status parse_properties(qy_parser *p, uint32_t variable, qy_names *properties)
 {
-    if (p->token->kind != QY_T_END && p->token[1].kind == '[')
+    if (p->token->kind != QY_T_END && p->token->kind != '[' && p->token[1].kind == '[')
         PF_TRY(qy_expect_words(p, "EACH"));
     const char closing = qy_accept(p, '[') ? ']' : qy_accept(p, '(') ? ')' : '\0';
     do {
@@ -58,7 +61,7 @@ static sluice_status parse_properties(qy_parser *p, uint32_t variable, qy_names 
         PF_TRY(qy_expect(p, '.'));
         PF_TRY(qy_parse_name(p, "the name of a property", &name));
         PF_TRY(qy_names_add(p->arena, properties, name, p->err));
-    } while (closing && qy_accept(p, ','));
+    } while (qy_accept(p, ','));
     return closing ? qy_expect(p, closing) : SLUICE_OK;
 }
 
@@ -93,11 +96,20 @@ static sluice_status parse_lookup(qy_parser *p, bool edges)
     return qy_expect(p, ')');
 }
 
+static bool is_old_index(const qy_parser *p)
+{
+    return qy_is_words(p, p->token, "ON") && p->token[1].kind == ':';
+}
+
 static sluice_status parse_old_index(qy_parser *p, qy_clause *clause, qy_update *update)
 {
     qy_name name;
     p->token += 2;
     PF_TRY(qy_parse_name(p, "a label", &name));
+    if (p->token->kind != '(' && update->kind == QY_U_CREATE_RULE && update->rule->kind == ST_RULE_SORTED) {
+        update->rule->lenient = true;
+        return QY_PUSH(p, &clause->updates, *update);
+    }
     PF_TRY(qy_names_add(p->arena, &update->rule->labels, name, p->err));
     PF_TRY(qy_expect(p, '('));
     do {
@@ -121,13 +133,18 @@ sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause)
                         : qy_is_words(p, word, "TEXT")   ? ST_RULE_STRING
                         : qy_is_words(p, word, "POINT")  ? ST_RULE_POINT
                                                          : ST_RULE_SORTED;
-    if (!lookup && qy_is_words(p, p->token, "ON") && p->token[1].kind == ':')
+    update.rule->edges = qy_is_words(p, word, "EDGE");
+    if (!lookup && is_old_index(p))
         return parse_old_index(p, clause, &update);
+    if (update.rule->edges)
+        return qy_unexpected(p, "ON and a relationship type");
     PF_TRY(parse_new_name(p, &update));
     PF_TRY(qy_expect_words(p, "FOR"));
     PF_TRY(parse_target(p, update.rule, !lookup, &variable));
     PF_TRY(qy_expect_words(p, "ON"));
     PF_TRY(lookup ? parse_lookup(p, update.rule->edges) : parse_properties(p, variable, &update.rule->properties));
+    if (update.rule->kind == ST_RULE_VECTOR && qy_accept_words(p, "WITH"))
+        PF_TRY(parse_properties(p, variable, &(qy_names){0}));
     return parse_options(p, clause, &update);
 }
 
@@ -163,6 +180,8 @@ sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause)
     }
     PF_TRY(QY_NEW(p, update.rule));
     update.rule->kind = constraint ? ST_RULE_UNIQUE : ST_RULE_SORTED;
+    if (!constraint && is_old_index(p))
+        return parse_old_index(p, clause, &update);
     PF_TRY(parse_rule_name(p, &update));
     update.rule->lenient = qy_accept_words(p, "IF EXISTS");
     update.names = (qy_names){&update.rule->name, constraint && update.rule->lenient && !update.target};

@@ -17,7 +17,10 @@ const char *const st_analyzer_names[] = {
 
 const char *const st_analyzer_aliases[][2] = {
     {"standard", "none"}, {"standard-no-stop-words", "none"}, {"classic", "none"}, {"cjk", "none"}, {"thai", "none"},
-    {"stop", "simple"}, {"unicode_whitespace", "whitespace"}, {"brazilian", "portuguese"}, {NULL, NULL}};
+    {"stop", "simple"}, {"unicode_whitespace", "whitespace"}, {"brazilian", "portuguese"},
+    {"email", "none"}, {"url", "none"}, {"url_or_email", "none"}, {"bengali", "none"}, {"bulgarian", "none"},
+    {"czech", "none"}, {"estonian", "none"}, {"galician", "none"}, {"latvian", "none"}, {"persian", "none"},
+    {"sorani", "none"}, {NULL, NULL}};
 /* clang-format on */
 
 const char *st_analyzer_find(const char *name)

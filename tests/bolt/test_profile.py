@@ -16,7 +16,7 @@ class Hosted(BoltTest):
             self.assertEqual([row["profile"] for row in rows], [1, 2])
             self.assertRegex(str(summary.profile), "Unwind.*returned 2")
 
-    def test_both_forms_of_explain(self) -> None:
+    def test_explain_has_the_columns_of_its_statement_and_no_rows(self) -> None:
         long_name = "n" * 200000  # the plan goes through a temporary file
         cases = {
             "MATCH (p:P {id: $missing}) RETURN p.id AS id, p.name": ["id", "p.name"],
@@ -29,27 +29,24 @@ class Hosted(BoltTest):
             "CREATE INDEX FOR (p:P) ON (p.id)": [],
             f"MATCH ({long_name}) RETURN {long_name}": [long_name],
         }
-        lines = {}
-        self.command("init", "G", "--open")
-        for form in "rows", "neo4j":
-            self.configure_bolt("G", explain=form)
-            self.serve()
-            address = f"bolt://127.0.0.1:{self.port}"
-            with (neo4j.GraphDatabase.driver(address, auth=("neo4j", "G-read"), telemetry_disabled=True) as driver,
-                  driver.session(fetch_size=1, notifications_min_severity="OFF") as session):
-                transaction = session.begin_transaction()
-                for text, columns in cases.items():
-                    result = transaction.run("EXPLAIN " + text)
-                    keys, rows, plan = list(result.keys()), result.value(), result.consume().plan
-                    lines.setdefault(text, rows)
-                    self.assertEqual((keys, rows), (columns, []) if form == "neo4j" else (["plan"], lines[text]))
-                    self.assertEqual(plan["identifiers"], columns)
-                    self.assertEqual([child["operatorType"] for child in plan["children"]], lines[text])
-                    self.assertEqual(transaction.run("EXPLAIN " + text).consume().plan, plan)  # without a fetch
-                self.assertIsNone(transaction.run("RETURN 'EXPLAIN'").consume().plan)
-                transaction.commit()
-                self.assertRaisesRegex(neo4j.exceptions.ClientError, "unbound", session.run, "EXPLAIN RETURN unbound")
-            self.end()
+        self.host("G")
+        address = f"bolt://127.0.0.1:{self.port}"
+        with (neo4j.GraphDatabase.driver(address, auth=("neo4j", "G-read"), telemetry_disabled=True) as driver,
+              driver.session(fetch_size=1, notifications_min_severity="OFF") as session):
+            transaction = session.begin_transaction()
+            for text, columns in cases.items():
+                result = transaction.run("EXPLAIN " + text)
+                keys, rows, plan = list(result.keys()), result.value(), result.consume().plan
+                self.assertEqual((keys, rows, plan["identifiers"]), (columns, [], columns))
+                if long_name not in text:  # which no command line holds
+                    lines = self.command("query", "G", "EXPLAIN " + text)
+                    self.assertEqual([child["operatorType"] for child in plan["children"]],
+                                     [line["plan"] for line in lines])
+                self.assertEqual(transaction.run("EXPLAIN " + text).consume().plan, plan)  # without a fetch
+            self.assertIsNone(transaction.run("RETURN 'EXPLAIN'").consume().plan)
+            transaction.commit()
+            self.assertRaisesRegex(neo4j.exceptions.ClientError, "unbound", session.run, "EXPLAIN RETURN unbound")
+        self.end()
 
 
 class Files(ApiTest):  # type: ignore[misc]

@@ -116,7 +116,7 @@ class Driver(BoltTest):
         self.assertEqual((r, dict(r)), (path.relationships[0], {"n": 1}))
         by_id = "MATCH (n) WHERE elementId(n) = $id RETURN n"
         self.assertEqual(list(self.value(driver, by_id, id=element).values()), list(STRUCTURES.values()))
-        self.assertIn("SeekElementId", str(driver.execute_query("EXPLAIN " + by_id, id=element).records))
+        self.assertIn("SeekElementId", str(driver.execute_query("EXPLAIN " + by_id, id=element).summary.plan))
 
         with driver.session(fetch_size=7) as session, session.begin_transaction() as tx:
             results = [tx.run("UNWIND range(1, $n) AS i RETURN i, $pad", n=n, pad="x" * 900) for n in (400, 14, 30)]
@@ -139,7 +139,7 @@ class Driver(BoltTest):
             ("RETURN 1\0", {}, "Statement.ArgumentError"),
             ("CALL apoc.absent()", {}, "Procedure.ProcedureNotFound"),
             ("MATCH (a:A) DELETE a", {}, "Schema.ConstraintValidationFailed"),
-            ("RETURN 1" + " " * 2**22, {}, "Transaction.TransactionValidationFailed"),
+            ("RETURN 1" + ",1" * 2**21 + ",1", {}, "Transaction.TransactionValidationFailed"),
         ):
             self.assertEqual(self.code(driver, text, **parameters), code, text)
         self.end()

@@ -1,10 +1,13 @@
-"""Warnings about comparisons that programs for Neo4j mean otherwise (query/graph/pitfalls.h)."""
+"""Errors and warnings about comparisons that programs for Neo4j mean otherwise (query/graph/pitfalls.h)."""
 
+import decimal
 import unittest
 
 import support.package  # noqa: F401
 
 from test_subgraphs import Case
+
+import sluice
 
 SCHEMA = {"open": True, "nodes": {"K": {"key": "key", "properties": {"key": "string"}}}}
 COLLIDING_KEYS = ["hedmpfokfjjica", "eiehlkohmoapib"]
@@ -36,8 +39,16 @@ class Pitfalls(Case):
 
     def test_a_rounded_id(self):
         [(exact,)] = self.graph.query("MATCH (n) RETURN min(id(n))")
-        self.check_lookups(float(exact), 0, "rounded")
-        self.check_lookups(int(float(exact)), 0, "rounded")
+        printed = int(decimal.Decimal(repr(float(exact))))  # as JavaScript writes it in JSON
+        update = "MATCH (n) WHERE id(n) = %s SET n.seen = true"
+        for rounded in float(exact), int(float(exact)), printed:
+            parameters = {"a": list(range(2**40, 2**40 + 2000)), "id": rounded, "rows": [{"id": rounded}]}
+            cases = [(text, parameters) for text in (*LOOKUPS, update % "$id")]
+            for text, given in (*cases, (update % rounded, {}), (update % "toInteger($id)", {"id": str(rounded)})):
+                with self.assertRaisesRegex(sluice.SluiceError, "rounded to a float"):
+                    list(self.graph.query(text, given))
+        self.check("MATCH (n) WHERE id(n) = $id RETURN count(n)", {"id": exact, "beside": float(exact)}, 1)
+        self.check("MATCH (n) WHERE id(n) >= $next RETURN count(n)", {"next": exact + 1}, 1)
         self.check_lookups(exact, 1)
         self.check_lookups(1e18, 0)
 

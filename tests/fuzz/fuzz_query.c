@@ -49,7 +49,7 @@ static sluice_status execute(qy_graph *graph, const char *text, size_t length, s
     qy_run *run = NULL;
     qy_changes changes;
     const qy_value *row = NULL;
-    size_t warnings;
+    qy_warning_list warnings;
     sluice_status status;
     PF_GOTO(status, done, qy_from_json(&cx, parameters, sizeof parameters - 1, QY_JSON_PLAIN, &options.parameters));
     PF_GOTO(status, done, qy_prepare(NULL, text, length, &statement, err));
@@ -59,7 +59,7 @@ static sluice_status execute(qy_graph *graph, const char *text, size_t length, s
         for (size_t i = 0; row && i < qy_describe(statement)->column_count; i++, printed.length = 0)
             PF_GOTO(status, done, qy_to_literal(&cx, row[i], &printed));
     } while (row);
-    (void)qy_warnings(run, &warnings);
+    qy_warnings(run, &warnings);
     status = qy_graph_end(graph, &changes, err);
 done:
     qy_finish(run);

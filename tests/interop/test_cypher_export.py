@@ -213,12 +213,15 @@ class IntoSluice(ProgramTest):
 
     def test_values_that_are_longer_than_a_statement(self) -> None:
         self.done("init", "G", "--open")
-        self.done("query", "G", "WITH reduce(text = 'é\\'😀', i IN range(1, 18) | text + text) AS text "
-                                "CREATE (a:A {number: 1, text: text})-[:R {`\\u`: text, list: range(1, 90000)}]->(a)")
+        self.done("query", "G", "WITH reduce(text = 'é\\'😀', i IN range(1, 21) | text + text) AS text "
+                                "CREATE (a:A {number: 1, text: text})-[:R {`\\u`: text, list: range(1, 300000)}]->(a)")
         self.assert_warnings(self.move())
         text = "MATCH (a)-[r]->() RETURN a.text, r['\\\\u'], r.list"
         self.assertTrue(self.ask(text) == self.query("G", text))
         self.assertEqual(self.ask("MATCH (n) RETURN labels(n)"), [[["A"]]])
+        self.assertEqual(self.read("out/graph.cypher").count("_piece) DELETE"), 2)
+        if type(self) is IntoSluice:
+            self.assertEqual(list(json.loads(self.done("schema", "show", "restored").out)["nodes"]), ["A"])
 
     def test_a_declared_graph(self) -> None:
         self.init(DECLARED)

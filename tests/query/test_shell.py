@@ -180,7 +180,7 @@ class Script(Case):
             (":memory much", 2, "--memory"),
             (":param a = 1", 2, "NAME=VALUE"),
             ("RETURN \0;", 2, "zero byte"),
-            ("RETURN '" + "x" * (1 << 20), 10, "at most"),
+            ("RETURN '" + "x" * (64 << 20), 10, "at most"),
             ("RETURN 'open", 4, "sluice: "),
         ):
             result = self.script(text + "\nCREATE (:Never);\n")

@@ -3,14 +3,14 @@
 from gateway import ApiTest
 from support.program import main
 
-CONTENT = "MATCH (a)-[r]->(b) RETURN labels(a), properties(a), type(r), labels(b), COUNT { () }"
+CONTENT = "MATCH (a)-[r]->(b) RETURN labels(a), properties(a), type(r), size(r.text), labels(b), COUNT { () }"
 
 
 class HostedRestore(ApiTest):
     def test_a_truncated_export_continues_and_a_repetition_adds_nothing(self):
         for graph in "source", "G", "H":
             self.done("init", graph, "--open")
-        self.done("query", "source", "CREATE (:A {n: 1})-[:R]->(:B)")
+        self.done("query", "source", "CREATE (:A {n: 1})-[:R {text: apoc.text.repeat('x', 5000000)}]->(:B)")
         self.done("export", "source", "out", "--format", "cypher")
         expected = self.done("query", "source", CONTENT).out
         script = self.read("out/graph.cypher")
