@@ -367,11 +367,13 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
                                   "a local directory was expected: to keep a copy on S3, set \"backup\"");
     if (directory)
         PF_TRY(config_read_path(parser, directory, &config->directory));
+    config->keep_removed = UINT64_C(7) * 86400;
     PF_TRY(config_read_duration(parser, st_node_member(root, "keep_removed"), &config->keep_removed));
     if (config->bolt.manage_databases && (!directory || config->keep_removed == 0))
-        return config_plain_fault(parser, st_node_member(root, "bolt"),
-                                  "\"manage_databases\" needs the host's \"directory\", and a \"keep_removed\" such as "
-                                  "\"7d\", so that DROP DATABASE can be undone");
+        return config_plain_fault(
+            parser, st_node_member(root, "bolt"),
+            "\"manage_databases\" needs the host's \"directory\", and a \"keep_removed\" above 0, "
+            "so that DROP DATABASE can be undone");
     PF_TRY(read_backup(parser, st_node_member(root, "backup"), &config->backup));
     if (config->backup.lag_ms > 0 && !directory)
         return config_plain_fault(parser, st_node_member(root, "backup"),

@@ -91,7 +91,12 @@ class ServeTest(ClockTest):
                 shutil.copytree(self.path(self.made), self.path(name))
 
     def configure(self, *graphs, **more):
-        """A graph is a name, or a dict of what is configured for it."""
+        """A graph is a name, or a dict of what is configured for it.
+
+        A removed tenant is deleted at once, unless the test gives `keep_removed`, or None for the host's default.
+        """
+        if "directory" in more and more.setdefault("keep_removed", "0s") is None:
+            del more["keep_removed"]
         entries = [{"path": graph} if isinstance(graph, str) else graph for graph in graphs]
         self.write("c.json", {"socket": self.socket_path, "workers": 2, "stopped_seconds": 0, "graphs": entries, **more})
 
