@@ -6,6 +6,7 @@
 #include "query/graph/graph_undo.h"
 #include "query/graph/graph_unique.h"
 #include "store/format/mix.h"
+#include "store/schema/placement.h"
 
 /* The first id for the new rows of a table, if the statement shows their ids before a commit can assign any. It lies in
  * the upper half of a late block, which commits reach only after 2^39 rows, and below 2^53, so that JSON readers keep it
@@ -203,6 +204,27 @@ static sluice_status make_label_set(qy_graph *graph, const qy_names *labels, qy_
     return label_set(items, labels->count, ret_set, err);
 }
 
+/* A dump has all nodes before its first relationship, and each pair of their types may then need a type. So it adds only
+ * DUMP_TYPES of them, and stores nodes with further sets of labels among those without labels. */
+static sluice_status find_lasting_table(qy_graph *graph, const qy_names *lasting, qy_table **ret_table,
+                                        sluice_error *err)
+{
+    enum { DUMP_TYPES = 120 };
+    const st_schema *schema = graph->schema;
+    const char **texts;
+    qy_value set;
+    PF_TRY(make_label_set(graph, lasting, &set, err));
+    if (schema->type_count >= DUMP_TYPES && !schema->types[DUMP_TYPES - 1].edge) {
+        PF_TRY(PF_ARENA_NEW(&graph->scratch, texts, set.length, err));
+        for (uint32_t i = 0; i < set.length; i++)
+            if (!(texts[i] = pf_arena_copy(&graph->scratch, set.items[i].text, set.items[i].length)))
+                return pf_fail_memory(err);
+        if (!st_node_type_for(schema, texts, set.length))
+            set.length = 0;
+    }
+    return qy_node_table(graph, set, ret_table, err);
+}
+
 sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, const qy_names *lasting, qy_ref *ret_node,
                                    sluice_error *err)
 {
@@ -211,10 +233,8 @@ sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, cons
     qy_value set;
     PF_TRY(qy_check_writable(graph, err));
     pf_arena_reset(&graph->scratch);
-    if (lasting && graph->schema->open) {
-        PF_TRY(make_label_set(graph, lasting, &set, err));
-        PF_TRY(qy_node_table(graph, set, &table, err));
-    }
+    if (lasting && graph->schema->open)
+        PF_TRY(find_lasting_table(graph, lasting, &table, err));
     PF_TRY(make_label_set(graph, labels, &set, err));
     if (!table || !st_has_generated_key(table->type)) /* the node may not have a declared key yet */
         PF_TRY(qy_node_table(graph, set, &table, err));

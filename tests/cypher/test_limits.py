@@ -52,7 +52,7 @@ class Limits(unittest.TestCase):
             "WITH 1 AS x RETURN *, " + ", ".join(map(str, range(2001))),
             "RETURN [" + ", ".join(f"sum({i})" for i in range(2001)) + "]",
             "CREATE CONSTRAINT FOR (n:A) REQUIRE (" + ", ".join(f"n.p{i}" for i in range(99)) + ") IS UNIQUE",
-            "RETURN 1" + " " * 2**22,
+            "RETURN 1" + " " * 2**26,
         ):
             with self.subTest(text[:30]):
                 self.assertEqual(self.failure(text).code, "RESOURCE_LIMIT")

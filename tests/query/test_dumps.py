@@ -104,6 +104,19 @@ class Dumps(ProgramTest):
             result = self.pipe(text)
             self.assertEqual(result.code, 0, result.err)
 
+    def test_many_sets_of_labels_get_a_limited_number_of_types(self) -> None:
+        self.restore(":begin", *(f"CREATE (:L{i}:{LABEL} {{{ID}:{i}}});" for i in range(130)), REMOVAL, ":commit",
+                     CONSTRAINT, DROP)
+        self.assertEqual(len(json.loads(self.done("schema", "show", "G").out)["nodes"]), 121)
+        self.assertCountEqual(self.ask("MATCH (n) RETURN labels(n)"), [[[f"L{i}"]] for i in range(130)])
+        self.assertEqual(self.ask("MATCH (n:L129) RETURN count(n)"), [[1]])
+
+    def test_a_label_with_a_declared_key(self) -> None:
+        schema = {"open": True, "nodes": {"Person": {"key": "name", "properties": {"name": "string"}}}}
+        sluice.Graph.create(self.path("H"), schema).close()
+        self.done("shell", "H", "--restore", self.write("dump", "\n".join(DUMPS["shell"])))
+        self.assertEqual([row[:2] for row in self.ask(CONTENT, "H")], [row[:2] for row in WHOLE])
+
     def test_index_names_without_quotes(self) -> None:
         names = ["by-name", "2 words", "Ann's; // `", "a.b"]
         self.restore(f"CREATE RANGE INDEX {names[0]} FOR (n:A) ON (n.a);",
