@@ -1,6 +1,7 @@
 /*
  * host backup, restore, promote, list and verify: all graphs of a host, with their names, settings and tokens (host/backup/backup.h).
  */
+#include "cli/cmd_host_release.h"
 #include "cli/cmd_host_uncopied.h"
 #include "cli/error.h"
 #include "cli/render.h"
@@ -184,6 +185,15 @@ static sluice_status run_uncopied(cli_run *run, host_backup_call *call, sluice_e
     return cli_host_uncopied(run, call->config_file, cli_text_or(run, HOST_REMOVE, NULL), err);
 }
 
+static sluice_status run_release(cli_run *run, host_backup_call *call, sluice_error *err)
+{
+    if (call->archive && !call->config_file)
+        return cli_host_release(run, call->archive, err);
+    pf_fail(err, SLUICE_USAGE, "host: release takes a graph, and no --config");
+    pf_hint(err, "usage: sluice host release GRAPH");
+    return SLUICE_USAGE;
+}
+
 typedef struct host_verb {
     const char *name;
     sluice_status (*run)(cli_run *run, host_backup_call *call, sluice_error *err);
@@ -198,6 +208,7 @@ static const host_verb verbs[] = {
     {.name = "list", .run = run_list, .place_suffices = true},
     {.name = "verify", .run = run_verify, .place_suffices = true},
     {.name = "uncopied", .run = run_uncopied, .configured = "directory"},
+    {.name = "release", .run = run_release},
 };
 
 static const struct {
@@ -228,7 +239,7 @@ static bool parse_time(const char *text, int64_t *ret_us)
 static sluice_status read_arguments(cli_run *run, const host_verb *verb, host_backup_call *call, sluice_error *err)
 {
     const char *at = cli_text_or(run, HOST_AT, NULL);
-    if (!call->config_file && !(verb->place_suffices && call->archive))
+    if (!call->config_file && !(verb->place_suffices && call->archive) && verb->run != run_release)
         return pf_fail(err, SLUICE_USAGE, "host: --config is missing");
     if (call->archive && verb->configured)
         return pf_fail(err, SLUICE_USAGE, "host: %s uses the configured %s", verb->name, verb->configured);
@@ -258,7 +269,8 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
                              .graph = cli_text_or(run, HOST_GRAPH, NULL),
                              .name = cli_text_or(run, HOST_AS, NULL)};
     if (!verb)
-        pf_fail(err, SLUICE_USAGE, "host: the subcommands are backup, restore, promote, list, verify and uncopied");
+        pf_fail(err, SLUICE_USAGE,
+                "host: the subcommands are backup, restore, promote, list, verify, uncopied and release");
     else if (read_arguments(run, verb, &call, err) == SLUICE_OK)
         return verb->run(run, &call, err);
     pf_hint(err, "usage: sluice host %s", run->command->operands);
@@ -266,9 +278,8 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
 }
 
 const cli_command cli_host = {.name = "host",
-                              .operands = "backup|restore|promote|list|verify|uncopied [PLACE] --config FILE",
-                              .summary =
-                                  "Back up or restore a host's graphs, settings and tokens, or promote its standby.",
+                              .operands = "backup|restore|promote|list|verify|uncopied|release [PLACE] [--config FILE]",
+                              .summary = "Back up or restore a host, promote its standby, or release a graph from it.",
                               .options = host_options,
                               .option_count = HOST_OPTIONS,
                               .least = 1,

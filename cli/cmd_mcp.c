@@ -2,7 +2,7 @@
  * mcp: checks its flags, and hands over to the Model Context Protocol server of the Python package (sluice.mcp), which
  * is built on the protocol's official SDK.
  */
-#include "cli/command.h"
+#include "cli/hosted.h"
 #include "platform/process/program.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -40,6 +40,7 @@ static sluice_status run_mcp(cli_run *run, sluice_error *err)
     pf_arena arena = {0};
     char *arguments[MCP_OPTIONS + 6] = {0};
     unsigned count = 0;
+    PF_TRY(cli_check_name(run->arguments.operands[0], cli_option_value(run, MCP_WRITE)->given, &(bool){false}, err));
 #define ADD(...) (arguments[count++] = pf_arena_format(&arena, __VA_ARGS__))
     ADD("%s", python && *python ? python : "python3");
     ADD("-c");

@@ -92,7 +92,8 @@ static sluice_status read_statement(cli_run *run, sluice_error *err)
     PF_TRY(read_query(run, err));
     if (!run->hosted) /* there the supervisor has decided */
         op_query_route(&run->call);
-    op_value *directory = op_set(&run->call, "import-dir"); /* only if it is needed, since it bypasses a host */
+    op_value *directory =
+        op_set(&run->call, "import-dir"); /* only if it is needed, since a host may then ask for its files */
     *directory = op_query_loads(op_text(&run->call, "query"))
                      ? (op_value){.given = true, .text = directory->text ? directory->text : "."}
                      : (op_value){0};

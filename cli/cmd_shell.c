@@ -5,6 +5,7 @@
  * statement runs: the statement sees them and ends, and the shell discards them afterwards.
  */
 #include "cli/error.h"
+#include "cli/hosted.h"
 #include "cli/output.h"
 #include "cli/shell_restore.h"
 #include "cli/shell_sql.h"
@@ -313,6 +314,7 @@ static sluice_status begin(cli_shell_state *shell, bool defers_unique, sluice_er
     PF_TRY(check_no_transaction(shell, ":begin", err));
     if (shell->settings[SHELL_AT])
         return pf_fail(err, SLUICE_USAGE, "a transaction starts at the head; :at alone returns there");
+    PF_TRY(cli_check_name(shell->run->graph, true, &(bool){false}, err));
     const pf_id operation = shell->restore ? op_id_of_text(shell->restore->operation) : (pf_id){0};
     const sluice_status status =
         op_is_url(shell->run->graph)

@@ -6,18 +6,22 @@
 #include "cli/output.h"
 #include "host/request/copy.h"
 #include "host/request/files.h"
+#include "ops/preview.h"
 #include "ops/remote/remote.h"
 #include "ops/remote/upload.h"
 #include "ops/table.h"
 #include "platform/files/decode.h"
 #include "platform/files/path.h"
 #include "platform/files/spill.h"
+#include "platform/files/user_tree.h"
 #include "platform/net/local_socket.h"
 #include "platform/s3/s3.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define HINT_MAX 4096u
+#define HINT_MAX    4096u
+#define PATIENCE_MS 2000 /* of a read, which needs no host */
 #define SEPARATE_MAX                                                                                                   \
     (PF_SOCKET_DESCRIPTORS_MAX - 4) /* inputs, besides the bundle, the output, the folder and "confirm" */
 
@@ -31,14 +35,10 @@ typedef struct cli_handover { /* what goes over, and what has to be closed after
     pf_scratch *output;  /* HOST_OUTPUT */
 } cli_handover;
 
-char *cli_find_socket(const char *graph, bool *ret_hinted)
+char *cli_read_hint(const char *graph)
 {
-    const char *named = getenv("SLUICE_SOCKET");
     pf_buffer path = {0}, hint = {0};
     char *socket = NULL;
-    *ret_hinted = !(named && *named);
-    if (!*ret_hinted)
-        return strdup(named);
     if (graph && pf_buffer_append_format(&path, NULL, "%s/cache/host%c", graph, '\0') == SLUICE_OK &&
         pf_input_read_all((const char *)path.data, HINT_MAX, &hint, NULL) == SLUICE_OK && hint.length > 0 &&
         !memchr(hint.data, '\0', hint.length))
@@ -46,6 +46,13 @@ char *cli_find_socket(const char *graph, bool *ret_hinted)
     pf_buffer_free(&path);
     pf_buffer_free(&hint);
     return socket;
+}
+
+char *cli_find_socket(const char *graph, bool *ret_hinted)
+{
+    const char *named = getenv("SLUICE_SOCKET");
+    *ret_hinted = !(named && *named);
+    return *ret_hinted ? cli_read_hint(graph) : strdup(named);
 }
 
 sluice_status cli_connect(const cli_run *run, const char *given, const char *graph, co_call **ret_call,
@@ -250,13 +257,68 @@ static sluice_status hand_over(cli_run *run, co_call *connection, cli_handover *
     return status;
 }
 
-/* A read of a graph whose files are accessible bypasses the host, so it waits for nobody. So do an import and
- * LOAD CSV. */
+/* A read of a graph whose files are accessible bypasses the host, so it waits for nobody. The preview of an import or of a
+ * new schema only reads. */
 static bool prefers_files(const op_call *call)
 {
-    return !(call->op->traits & OP_WRITES) || call->op == &op_import_def ||
-           (call->op->fields == op_query_def.fields && op_given(call, "import-dir")) ||
-           (call->op == &op_schema_apply_def && op_given(call, "dry-run"));
+    if (call->op == &op_import_def || call->op == &op_schema_apply_def)
+        return op_is_preview(call);
+    return !(call->op->traits & OP_WRITES);
+}
+
+static bool has_file(const char *directory, const char *name)
+{
+    char path[HINT_MAX];
+    return (size_t)snprintf(path, sizeof path, "%s/%s", directory, name) < sizeof path && pf_path_exists(path);
+}
+
+static sluice_status fail_ambiguous(const char *name, const char *socket, sluice_error *err)
+{
+    pf_fail_private(err, SLUICE_USAGE, "the name means both a hosted graph and a local one",
+                    "\"%s\" means both the graph of that name on the host at %s and the local graph ./%s", name, socket,
+                    name);
+    pf_hint(err, "for the local graph, write ./%s; for the hosted one, rename that directory or run this in another",
+            name);
+    return SLUICE_USAGE;
+}
+
+static sluice_status fail_undecided(const char *name, const char *socket, sluice_error *err)
+{
+    pf_error_clear(err);
+    pf_fail_private(err, SLUICE_NOT_FOUND, "no host answers, so the name may mean a hosted graph or a local one",
+                    "no host answers at %s, so \"%s\" may mean a graph of that host or the local graph ./%s", socket,
+                    name, name);
+    pf_hint(err, "start the host; for the local graph, write ./%s or unset SLUICE_SOCKET", name);
+    return SLUICE_NOT_FOUND;
+}
+
+sluice_status cli_check_name(const char *graph, bool writes, bool *ret_hidden, sluice_error *err)
+{
+    const char *socket = getenv("SLUICE_SOCKET");
+    co_call_job by_name = {.call = &(op_call){.path = graph}}, by_directory = by_name;
+    co_call *connection = NULL;
+    sluice_error cause = {0};
+    bool visible = false;
+    *ret_hidden = false;
+    if (!socket || !*socket || strchr(graph, '/') || strcmp(graph, ".") == 0 || strcmp(graph, "..") == 0 ||
+        pf_folder_identity(graph, &by_directory.device, &by_directory.inode, &visible, NULL) != SLUICE_OK)
+        return SLUICE_OK;
+    const bool is_graph = !visible || has_file(graph, "FORMAT");
+    sluice_status status = co_call_open(socket, false, &connection, &cause);
+    if (status == SLUICE_NOT_FOUND && writes && visible && !has_file(graph, "cache/host"))
+        return fail_undecided(graph, socket, err);
+    if (status == SLUICE_OK && !writes)
+        status = co_call_bound(connection, PATIENCE_MS, &cause);
+    if (status == SLUICE_OK)
+        status = co_call_find_graph(connection, &by_name, &cause);
+    const bool has_two_meanings = status == SLUICE_OK && !co_call_names_directory(connection, &by_directory);
+    co_call_close(connection);
+    if (has_two_meanings && is_graph)
+        return fail_ambiguous(graph, socket, err);
+    *ret_hidden = has_two_meanings;
+    if (!writes || status == SLUICE_OK || status == SLUICE_NOT_FOUND || status == SLUICE_PERMISSION)
+        return SLUICE_OK;
+    return fail_undecided(graph, socket, err);
 }
 
 /* An operation that no host runs. A tenant may have given it a hosted graph's name, as for other commands. */
@@ -288,14 +350,17 @@ static sluice_status dispatch_once(cli_run *run, sluice_error *err)
     cli_handover handover = {
         .job = {.call = call, .inputs = handover.names, .descriptors = handover.descriptors, .folder = -1}};
     co_call *connection = NULL;
-    bool hinted = false, visible = false;
+    bool hinted = false, visible = false, hidden = false;
     if (op_is_url(call->path) && destination_of(call))
         return host_run_on_copy(NULL, &handover.job, destination_of(call), &(bool){true}, err);
     if (op_is_url(call->path) || call->op->traits & OP_NO_GRAPH || pf_is_s3_url(call->path))
         return op_run(call, err);
+    if (call->op != &op_init_def)
+        PF_TRY(cli_check_name(call->path, call->op->traits & OP_WRITES && !op_is_preview(call), &hidden, err));
     if (call->op->traits & OP_LOCAL && !destination_of(call))
         return run_local(call, err);
-    (void)pf_folder_identity(call->path, &handover.job.device, &handover.job.inode, &visible, NULL);
+    if (!hidden)
+        (void)pf_folder_identity(call->path, &handover.job.device, &handover.job.inode, &visible, NULL);
     char *socket = visible && prefers_files(call) ? NULL : cli_find_socket(visible ? call->path : NULL, &hinted);
     if (!socket)
         return visible ? op_run(call, err) : run_without_access(call, err);

@@ -28,6 +28,13 @@ ABSENT(token);
 ABSENT(tenant);
 ABSENT(host);
 
+sluice_status cli_check_name(const char *graph, bool writes, bool *ret_hidden, sluice_error *err)
+{
+    (void)graph, (void)writes, (void)err;
+    *ret_hidden = false;
+    return SLUICE_OK;
+}
+
 sluice_status cli_dispatch(cli_run *run, sluice_error *err)
 {
     return op_run(&run->call, err);

@@ -14,12 +14,13 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/process/tally.h"
+#include "store/graph/guard.h"
 #include "store/graph/term.h"
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
 
-/* Refuses the graph of a host that is not the primary. The check follows the gates, whose wait may be long, and shares
- * their read of name events. Its error precedes theirs and has the phase `prepare`, since no wait could have helped. */
+/* Refuses a fenced or guarded graph. The check follows the gates, whose wait may be long, and shares their read of name
+ * events. Its error precedes theirs and has the phase `prepare`, since no wait could have helped. */
 static sluice_status take_gates(co_run *run, sluice_error *err)
 {
     const sluice_status status = co_stage_gates(run, err);
@@ -171,6 +172,19 @@ static void init_run(co_run *run, st_graph *graph, const co_request *request)
         run->request.actor = default_actor;
 }
 
+/* This precedes the stages, because neither a leader of the commit queue nor the receipt of an earlier attempt may acknowledge
+ * a write that the guard refuses. */
+static sluice_status check_guard(st_graph *graph, const co_request *request, sluice_error *err)
+{
+    if (request->dry_run || st_guard_check(st_graph_volume(graph), err) == SLUICE_OK)
+        return SLUICE_OK;
+    if (err) {
+        err->phase = SLUICE_PHASE_PREPARE;
+        co_write_not_begun(graph, request, err);
+    }
+    return SLUICE_FENCED;
+}
+
 sluice_status co_write_run(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
                            const co_adapter *adapter, void *context, co_receipt *ret_receipt, sluice_error *err)
 {
@@ -178,6 +192,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     co_run run;
     PF_ASSERT(!pf_id_is_nil(&request->operation));
     PF_TRY(co_adapter_check(graph, adapter, err));
+    PF_TRY(check_guard(graph, request, err));
     init_run(&run, graph, request);
     run.adapter = adapter;
     run.context = context;

@@ -6,6 +6,7 @@
 #include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "ops/outcome.h"
+#include "ops/preview.h"
 #include "ops/remote/remote.h"
 #include "ops/spell.h"
 #include "ops/waiting.h"
@@ -18,6 +19,7 @@
 #include "platform/s3/s3.h"
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/guard.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 #include <string.h>
@@ -27,15 +29,44 @@ sluice_status op_graph_open(const char *path, pf_access access, st_graph **ret_g
     return co_graph_open(path, access, &ad_registry, ret_graph, err);
 }
 
-sluice_status op_open(op_call *call, pf_access access, sluice_error *err)
+static bool is_set(const op_call *call, const char *name)
 {
-    if (call->graph)
+    return op_field_index(call->op, name) >= 0 && op_given(call, name);
+}
+
+bool op_is_preview(const op_call *call)
+{
+    return is_set(call, "dry-run") || is_set(call, "plan-out");
+}
+
+/* Each commit checks the guard too. But some writes make none, and a retry may answer from its receipt, which the host's
+ * copy may lack. A local operation, such as a backup, may only read the graph. */
+static sluice_status check_guard(const op_call *call, sluice_error *err)
+{
+    const bool writes = call->op && call->op->traits & OP_WRITES && !(call->op->traits & OP_LOCAL);
+    if (!writes || op_is_preview(call) || st_guard_check(st_graph_volume(call->graph), err) == SLUICE_OK)
         return SLUICE_OK;
+    if (err && is_set(call, "op-id") && !call->has_generated_id) { /* an earlier attempt may have committed */
+        pf_id_text(&op_arg(call, "op-id")->id, err->operation_id);
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    }
+    return SLUICE_FENCED;
+}
+
+static sluice_status open_for_call(op_call *call, pf_access access, sluice_error *err)
+{
     PF_TRY(op_graph_open(call->path, access, &call->graph, err));
     if (!call->owns_process) /* a child that the program forks must not inherit the locks */
         pf_volume_leave_to_parent(st_graph_volume(call->graph));
     st_bucket_set_fresh(st_graph_volume(call->graph), true);
     return SLUICE_OK;
+}
+
+sluice_status op_open(op_call *call, pf_access access, sluice_error *err)
+{
+    if (!call->graph)
+        PF_TRY(open_for_call(call, access, err));
+    return access == PF_WRITE ? check_guard(call, err) : SLUICE_OK;
 }
 
 sluice_status op_pin(op_call *call, sluice_error *err)

@@ -16,6 +16,7 @@
 #include "platform/s3/store_failure.h"
 #include "platform/sabotage.h"
 #include "store/bucket/heartbeat.h"
+#include "store/graph/guard.h"
 #include "store/state/page.h"
 #include <string.h>
 
@@ -169,6 +170,7 @@ static sluice_status publish_once(void *context, sluice_error *err)
     restore(state);
     settle_guests(run, CO_SWAP_UNDONE);
     state->appended = state->expired = false;
+    PF_TRY(st_guard_check(run->volume, err));
     PF_TRY(co_reservation_blocks(run, &run->write, &state->blocked, err));
     if (state->blocked)
         return SLUICE_OK;

@@ -12,6 +12,7 @@
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/owner.h"
+#include "store/graph/guard.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -121,6 +122,8 @@ sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err)
         transfer->config = *transfer->call->config;
     else
         PF_TRY(host_config_read(transfer->call->config_file, &transfer->config, err));
+    if (config->socket) /* else the configuration is yet to be restored */
+        st_guard_act_for(config->socket);
     PF_TRY(host_archive_place(config, transfer->call->archive, &path, err));
     if (config->directory) {
         PF_TRY(open_directory(transfer, err));

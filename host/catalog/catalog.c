@@ -12,12 +12,14 @@
  * Creating and removing are jobs, because they wait for the disk. Other changes have an editor (host/manage/edits.h).
  */
 #include "host/catalog/catalog.h"
+#include "host/catalog/guards.h"
 #include "host/disk/change.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 #include "platform/flush_ban.h"
+#include "store/graph/guard.h"
 #include "store/schema/property_rules.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -209,6 +211,7 @@ void host_catalog_tick(host_server *host)
 {
     enum { RETRY_SECONDS = 60 };
     uint64_t now = (uint64_t)(pf_wall_us() / 1000000);
+    host_guards_tick(host);
     if (host->next_purge == 0 || host->next_purge > now || host->draining || host->catalog_lost)
         return;
     host->next_purge = 0;
@@ -307,6 +310,8 @@ void host_catalog_read(host_server *host)
 sluice_status host_catalog_open(host_server *host, sluice_error *err)
 {
     const char *directory = host->config.directory;
+    if (!host_is_guest(host))
+        st_guard_act_for(host->config.socket);
     if (!directory)
         return SLUICE_OK;
     if (pf_folder_is_missing(directory))

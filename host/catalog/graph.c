@@ -3,6 +3,7 @@
  */
 #include "host/access/access.h"
 #include "host/catalog/catalog.h"
+#include "host/catalog/guards.h"
 #include "host/disk/change.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
@@ -96,6 +97,7 @@ void host_graph_open(host_server *host, host_graph *graph)
     pf_id_text(&graph->id, id);
     if (!host_is_guest(host))
         leave_hint(host, graph);
+    host_guard_update(host, graph);
     host_log("info", "graph-hosted", "graph=%u weight=%u max_jobs=%u graph_id=%s", graph->number, graph->config.weight,
              graph->config.max_jobs, id);
 }
@@ -212,6 +214,7 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
         graph->config = *config;
         *config = (host_graph_config){0};
         host_jobs_refuse_read_only(host, graph);
+        host_guard_update(host, graph);
     } else if (!(graph = host_graph_add(host, config))) {
         host_log("error", "graph-not-hosted", "code=RESOURCE_LIMIT");
         return NULL;
@@ -230,9 +233,6 @@ static void free_graph(host_server *host, host_graph *graph)
         if (job->graph == graph)
             job->graph = NULL; /* it has ended */
     }
-    if (host_graph_is_ready(graph) && !host_is_guest(host) &&
-        (graph->volume || host_graph_open_home(graph, NULL) == SLUICE_OK))
-        (void)pf_remove(graph->volume, HINT_FILE, NULL);
     host_graph_deactivate(host, graph);
     host_graph_replace_shared(graph, NULL);
     host_usage_forget(host, graph);
@@ -255,12 +255,16 @@ void host_graphs_sweep(host_server *host)
         *at = graph->next;
         host->leaving--;
         host_log("info", "graph-left", "graph=%u", graph->number);
+        if (host_graph_is_ready(graph) && !host_is_guest(host) &&
+            (graph->volume || host_graph_open_home(graph, NULL) == SLUICE_OK))
+            (void)pf_remove(graph->volume, HINT_FILE, NULL);
         free_graph(host, graph);
     }
 }
 
 void host_graphs_close(host_server *host)
 {
+    host_guards_stop();
     while (host->graphs) {
         host_graph *graph = host->graphs;
         host->graphs = graph->next;

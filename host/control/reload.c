@@ -3,6 +3,7 @@
  */
 #include "host/backup/backup.h"
 #include "host/catalog/catalog.h"
+#include "host/catalog/guards.h"
 #include "host/control/control.h"
 #include "host/copier/schedule.h"
 #include "host/scheduler/scheduler.h"
@@ -26,11 +27,14 @@ void host_graphs_apply(host_server *host, host_config *config)
     }
     host_catalog_read(host);
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
-        if (!graph->listed)
+        if (!graph->listed) {
             host_graph_leave(host, graph);
-        else if (graph->volume && !host_graph_is_leaving(graph))
+            host_guard_update(host, graph);
+        } else if (graph->volume && !host_graph_is_leaving(graph)) {
             host_runner_ahead(host, graph);
+        }
     }
+    host_guards_update_buckets(host);
 }
 
 static void report_not_reloaded(const host_server *host, const char *event, const sluice_error *error)

@@ -11,7 +11,8 @@
 #include "store/graph/sharing.h"
 #include <stdio.h>
 
-#define LATEST_MS UINT64_C(253402300799000) /* the end of the year 9999 */
+#define LATEST_MS    UINT64_C(253402300799000) /* the end of the year 9999 */
+#define WEEK_SECONDS (UINT64_C(7) * 86400)
 
 /* ---- finding ---- */
 
@@ -23,7 +24,7 @@ typedef struct aside_search {
 } aside_search;
 
 /* `rest` follows .NAME. */
-static bool parse_suffix(const char *rest, uint64_t keep_seconds, host_aside *aside)
+static bool parse_suffix(const char *rest, host_aside *aside)
 {
     char *end = NULL;
     *aside = (host_aside){.kind = HOST_ASIDE_DRAFT, .expires_us = INT64_MAX};
@@ -35,9 +36,21 @@ static bool parse_suffix(const char *rest, uint64_t keep_seconds, host_aside *as
         return false;
     aside->kind = *end ? HOST_ASIDE_GONE : HOST_ASIDE_KEPT;
     aside->time_us = (int64_t)time_ms * 1000;
-    if (keep_seconds < (LATEST_MS - time_ms) / 1000)
-        aside->expires_us = aside->time_us + (int64_t)keep_seconds * 1000000;
     return !*end || strcmp(end, HOST_GONE) == 0;
+}
+
+static sluice_status find_expiry(const host_config *config, host_aside *aside, sluice_error *err)
+{
+    uint64_t keep_seconds = config->backup.keep_uncopied;
+    char *mark = NULL;
+    if (asprintf(&mark, "%s/" HOST_UNACKNOWLEDGED, aside->path) < 0)
+        return pf_fail_memory(err);
+    if (keep_seconds == UINT64_MAX && pf_path_exists(mark))
+        keep_seconds = WEEK_SECONDS;
+    free(mark);
+    if (aside->kind != HOST_ASIDE_DRAFT && keep_seconds < (LATEST_MS - (uint64_t)aside->time_us / 1000) / 1000)
+        aside->expires_us = aside->time_us + (int64_t)keep_seconds * 1000000;
+    return SLUICE_OK;
 }
 
 static sluice_status add_if_of_graph(const aside_search *search, const char *name, const char *graph, pf_id key,
@@ -45,15 +58,14 @@ static sluice_status add_if_of_graph(const aside_search *search, const char *nam
 {
     const size_t length = strnlen(graph, HOST_STEM_MAX);
     host_aside aside;
-    if (strncmp(name + 1, graph, length) != 0 ||
-        !parse_suffix(name + 1 + length, search->config->backup.keep_uncopied, &aside))
+    if (strncmp(name + 1, graph, length) != 0 || !parse_suffix(name + 1 + length, &aside))
         return SLUICE_OK;
     PF_TRY(PF_ARRAY_RESERVE(search->asides, 1, err));
     pf_id_text(&key, aside.key);
     if (asprintf(&aside.path, "%s%s", search->directory, name) < 0)
         return pf_fail_memory(err);
     search->asides->items[search->asides->count++] = aside;
-    return SLUICE_OK;
+    return find_expiry(search->config, &search->asides->items[search->asides->count - 1], err);
 }
 
 static bool is_in_directory(const char *path, const char *directory)

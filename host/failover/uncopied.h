@@ -4,7 +4,10 @@
  * Each is a directory .NAME.uncopied-TIME beside the graph NAME, where TIME is in milliseconds since 1970. Its note,
  * uncopied.json, lists what the copy lacked at that time. Without a valid note, it is compared with the graph NAME instead.
  *
- * Invariant: only an operator's command or "keep_uncopied" deletes one.
+ * The empty file HOST_UNACKNOWLEDGED in it says that the host has acknowledged none of those commits. Such a directory expires
+ * after a week, unless "keep_uncopied" is set.
+ *
+ * Invariant: only an operator's command or "keep_uncopied" deletes any other.
  * Crash rule: a deletion holds the key's lock, and commits by appending ".gone" to the name. The next one finishes it.
  */
 #ifndef HOST_FAILOVER_UNCOPIED_H
@@ -13,6 +16,7 @@
 #include "host/backup/archive.h"
 
 #define HOST_UNCOPIED_INFIX ".uncopied-"
+#define HOST_UNACKNOWLEDGED "uncopied.unacknowledged"
 #define HOST_STEM_MAX       200 /* bytes of NAME */
 
 typedef enum host_aside_kind { HOST_ASIDE_KEPT, HOST_ASIDE_GONE, HOST_ASIDE_DRAFT } host_aside_kind;
@@ -30,7 +34,7 @@ typedef PF_ARRAY(host_aside) host_asides;
 
 /* ---- uncopied.c ---- */
 
-/* Reads only names, and orders them by path. The caller frees the list, also after an error. */
+/* Opens no file, and orders them by path. The caller frees the list, also after an error. */
 sluice_status host_uncopied_find(const host_config *config, host_asides *asides, sluice_error *err);
 void host_uncopied_free(host_asides *asides);
 /* Deletes those that are unwanted, and what crashes have left. The transfer needs only its configuration and catalog. */

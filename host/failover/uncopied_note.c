@@ -4,6 +4,8 @@
  */
 #include "host/disk/entry.h"
 #include "host/failover/uncopied.h"
+#include "store/graph/guard.h"
+#include "store/graph/internal.h"
 #include <stdio.h>
 
 #define NOTE       "uncopied"
@@ -17,7 +19,8 @@ typedef struct note_writer {
     char *branch; /* whose object is open; NULL: none */
     uint64_t commits, branch_commits;
     pf_id since;
-    int64_t oldest_us, newest_us;
+    int64_t oldest_us, newest_us; /* of that branch */
+    int64_t earliest_us;          /* of all */
     bool is_uncertain;
     pf_buffer names[2]; /* of branches and of checkpoints, each with its NUL */
 } note_writer;
@@ -53,6 +56,8 @@ static sluice_status put_commit(void *context, const co_uncopied *commit, sluice
     note->branch_commits++;
     note->since = commit->parent;
     note->oldest_us = commit->time_us;
+    if (commit->time_us < note->earliest_us)
+        note->earliest_us = commit->time_us;
     note->is_uncertain |= commit->is_uncertain;
     if (note->commits++ >= LISTED_MAX)
         return SLUICE_OK;
@@ -96,11 +101,11 @@ static void put_tenant(st_json *json, const host_transfer *transfer, const char 
     pf_buffer_free(&text);
 }
 
-/* Damage ends the list, and becomes the note's "problem". */
+/* Damage ends the list, and becomes the note's "problem". No uncopied commit is older than *ret_earliest_us. */
 static sluice_status encode_note(const host_transfer *transfer, const char *key, const char *path, const char *copy,
-                                 pf_buffer *text, sluice_error *err)
+                                 pf_buffer *text, int64_t *ret_earliest_us, sluice_error *err)
 {
-    note_writer note = {0};
+    note_writer note = {.earliest_us = INT64_MAX};
     st_json *json = &note.json;
     st_graph *graph = NULL;
     st_json_begin(json, text);
@@ -120,6 +125,7 @@ static sluice_status encode_note(const host_transfer *transfer, const char *key,
     op_put_bool(json, "uncertain", note.is_uncertain);
     op_put_text(json, "problem", status == SLUICE_OK ? NULL : err->message);
     st_json_object_end(json);
+    *ret_earliest_us = status == SLUICE_OK ? note.earliest_us : 0;
     pf_buffer_free(&note.names[false]);
     pf_buffer_free(&note.names[true]);
     if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND && status != SLUICE_UNSUPPORTED_FORMAT)
@@ -128,15 +134,27 @@ static sluice_status encode_note(const host_transfer *transfer, const char *key,
     return st_json_end(json, true, err);
 }
 
+/* A commit from before the guard may be an acknowledged one: of a direct writer, of "local", or of an earlier release. */
+static sluice_status mark_if_unacknowledged(pf_volume *volume, int64_t earliest_us, sluice_error *err)
+{
+    const int64_t since_us = st_guard_read(volume).copied_since_us;
+    PF_TRY(pf_remove_if_there(volume, HOST_UNACKNOWLEDGED, err)); /* of an abandoned rewind */
+    if (since_us == 0 || earliest_us < since_us)
+        return SLUICE_OK;
+    return st_make_file(volume, HOST_UNACKNOWLEDGED, NULL, 0, err);
+}
+
 sluice_status host_uncopied_write_note(const host_transfer *transfer, const char *key, const char *path,
                                        const char *copy, sluice_error *err)
 {
     pf_buffer text = {0};
     pf_volume *volume = NULL;
+    int64_t earliest_us = 0;
     sluice_status status;
-    PF_GOTO(status, done, encode_note(transfer, key, path, copy, &text, err));
+    PF_GOTO(status, done, encode_note(transfer, key, path, copy, &text, &earliest_us, err));
     PF_GOTO(status, done, pf_volume_open(path, PF_WRITE, &volume, err));
-    status = host_entry_write(volume, NOTE, &text, err);
+    PF_GOTO(status, done, mark_if_unacknowledged(volume, earliest_us, err));
+    status = host_entry_write(volume, NOTE, &text, err); /* which flushes the directory */
 done:
     pf_volume_close(volume);
     pf_buffer_free(&text);
@@ -176,8 +194,8 @@ sluice_status host_uncopied_read_note(const host_transfer *transfer, const host_
     if (*ret_note)
         return SLUICE_OK;
     char *current = host_transfer_path(transfer, aside->key);
-    sluice_status status =
-        current ? encode_note(transfer, aside->key, aside->path, current, &text, err) : pf_fail_memory(err);
+    sluice_status status = current ? encode_note(transfer, aside->key, aside->path, current, &text, &(int64_t){0}, err)
+                                   : pf_fail_memory(err);
     if (status == SLUICE_OK)
         status = parse_note(&text, ret_note, err);
     pf_buffer_free(&text);

@@ -5,10 +5,12 @@
 #include "host/base/host.h"
 #include "host/request/files.h"
 #include "host/request/statement.h"
+#include "ops/cypher/statement.h"
 #include "ops/operation.h"
 #include "ops/remote/follow.h"
 #include "ops/remote/protocol.h"
 #include "platform/check.h"
+#include "platform/net/lent_directory.h"
 #include "platform/reason.h"
 #include "store/value/scalar.h"
 #include <stdlib.h>
@@ -19,6 +21,7 @@
 #define LOOK_MS     1000 /* between looks at whether the reader of a quiet feed has left */
 #define TAG_SOCKET  1u
 #define TAG_CONFIRM 2u
+#define TAG_LENDER  3u
 
 struct co_call {
     int fd;
@@ -277,11 +280,10 @@ sluice_status co_call_ask(co_call *call, const char *method, const char *params,
 
 /* ---- a job ---- */
 
-sluice_status co_call_find_graph(co_call *call, const co_call_job *job, sluice_error *err)
+static sluice_status list_jobs(co_call *call, const co_call_job *job, st_tree **ret_tree, const st_node **ret_result,
+                               sluice_error *err)
 {
     pf_buffer params = {0};
-    st_tree *tree = NULL;
-    const st_node *result = NULL;
     st_json json;
     sluice_status status;
     st_json_begin(&json, &params);
@@ -290,11 +292,30 @@ sluice_status co_call_find_graph(co_call *call, const co_call_job *job, sluice_e
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
     PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
-    status = co_call_ask(call, "list", (const char *)params.data, &tree, &result, err);
+    status = co_call_ask(call, "list", (const char *)params.data, ret_tree, ret_result, err);
 done:
-    st_tree_free(tree);
     pf_buffer_free(&params);
     return status;
+}
+
+sluice_status co_call_find_graph(co_call *call, const co_call_job *job, sluice_error *err)
+{
+    st_tree *tree = NULL;
+    const st_node *result = NULL;
+    const sluice_status status = list_jobs(call, job, &tree, &result, err);
+    st_tree_free(tree);
+    return status;
+}
+
+bool co_call_names_directory(co_call *call, const co_call_job *job)
+{
+    st_tree *tree = NULL;
+    const st_node *result = NULL;
+    const bool is_hosted = list_jobs(call, job, &tree, &result, &(sluice_error){0}) == SLUICE_OK;
+    const char *name = is_hosted ? op_member_text(result, "graph") : NULL;
+    const bool is_same = name && strcmp(name, job->call->path) == 0;
+    st_tree_free(tree);
+    return is_same;
 }
 
 typedef struct call_listener {
@@ -303,6 +324,8 @@ typedef struct call_listener {
     pf_buffer lines[2];    /* the unfinished line of each stream */
     sluice_error failure;  /* from the job's error event */
     int confirm[2];        /* our end and the job's of the socket of pf_inputs_confirm_with */
+    int lender;            /* our end of the socket of OP_DIRECTORY_INPUT, or -1 */
+    sluice_error unopened; /* why the last file that the job asked for could not be opened */
     bool done, hosted;
     bool refused; /* the error is the host's, and so is its `committed` */
 } call_listener;
@@ -454,6 +477,8 @@ static sluice_status await_end(co_call *call, pf_watch *watch, call_listener *to
         } else if (event.kind == PF_EVENT_DESCRIPTOR && event.tag == TAG_CONFIRM) {
             PF_TRY(pf_pipe_read(to->confirm[0], ends, sizeof ends, &count, &again, err));
             unconfirmed += count;
+        } else if (event.kind == PF_EVENT_DESCRIPTOR && event.tag == TAG_LENDER) {
+            PF_TRY(pf_lent_directory_answer(to->lender, op_text(to->call, "import-dir"), &to->unopened, err));
         } else if (event.kind == PF_EVENT_DESCRIPTOR) {
             PF_TRY(co_call_receive(call, err));
             PF_TRY(take_lines(call, to, err));
@@ -478,10 +503,22 @@ static void explain_loss(const op_call *call, sluice_error *err)
         pf_hint(err, "retry with the same --op-id to learn the outcome; without one, see `sluice log GRAPH`");
 }
 
-static sluice_status run_job(co_call *call, const co_call_job *job, op_follower *follower, bool *ret_hosted,
+/* The job knows only that it got no file. */
+static sluice_status explain_unopened(const sluice_error *cause, sluice_error *err)
+{
+    if (err) {
+        err->code = cause->code;
+        memcpy(err->message, cause->message, sizeof err->message);
+        memcpy(err->text, cause->text, sizeof err->text);
+        memcpy(err->hint, cause->hint, sizeof err->hint);
+    }
+    return cause->code;
+}
+
+static sluice_status run_job(co_call *call, const co_call_job *job, int lender, op_follower *follower, bool *ret_hosted,
                              sluice_error *err)
 {
-    call_listener to = {.call = job->call, .follower = follower, .confirm = {-1, -1}, .hosted = true};
+    call_listener to = {.call = job->call, .follower = follower, .confirm = {-1, -1}, .lender = lender, .hosted = true};
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t count = job->input_count + (job->folder >= 0) + job->once;
     pf_buffer line = {0};
@@ -498,6 +535,8 @@ static sluice_status run_job(co_call *call, const co_call_job *job, op_follower 
     PF_GOTO(status, done, encode(job, &line, err));
     PF_GOTO(status, done, pf_watch_open(&watch, err));
     PF_GOTO(status, done, pf_watch_descriptor(watch, call->fd, TAG_SOCKET, true, false, err));
+    if (lender >= 0)
+        PF_GOTO(status, done, pf_watch_descriptor(watch, lender, TAG_LENDER, true, false, err));
     if (job->once) {
         PF_GOTO(status, done, pf_socket_pair(to.confirm, err));
         PF_GOTO(status, done, pf_watch_descriptor(watch, to.confirm[0], TAG_CONFIRM, true, false, err));
@@ -507,6 +546,8 @@ static sluice_status run_job(co_call *call, const co_call_job *job, op_follower 
     status = await_end(call, watch, &to, err);
     if (status != SLUICE_OK && !to.refused && err)
         explain_loss(job->call, err);
+    if (status == SLUICE_USAGE && to.unopened.code != SLUICE_OK)
+        status = explain_unopened(&to.unopened, err);
     *ret_hosted = to.hosted;
     pf_buffer_free(&to.lines[0]);
     pf_buffer_free(&to.lines[1]);
@@ -528,26 +569,40 @@ static sluice_status request_feed(op_call *call, op_follower *follower, sluice_e
 {
     feed_connection *connection = follower->connection;
     connection->job.call = call;
-    return run_job(connection->call, &connection->job, follower, &connection->hosted, err);
+    return run_job(connection->call, &connection->job, -1, follower, &connection->hosted, err);
 }
 
-/* Restores the fields, because the caller may yet run the statement itself. */
-static sluice_status run_large_statement(co_call *call, co_call_job job, bool *ret_hosted, sluice_error *err)
+/* Adds the inputs of a statement: its import directory, and the fields that do not fit into a request. Restores the fields,
+ * because the caller may yet run the statement itself. */
+static sluice_status run_statement(co_call *call, co_call_job job, bool *ret_hosted, sluice_error *err)
 {
-    static const char *const names[] = {HOST_BUNDLE};
+    const char *names[2];
+    int descriptors[2], lent[2] = {-1, -1};
+    sluice_status status = SLUICE_OK;
     host_statement_inputs inputs = {0};
     op_value values[OP_FIELDS_MAX];
     memcpy(values, job.call->values, sizeof values);
     *ret_hosted = true;
-    sluice_status status = host_statement_move_fields(&inputs, job.call, err);
-    const int descriptor = inputs.file ? pf_scratch_descriptor(inputs.file) : -1;
     job.inputs = names;
-    job.descriptors = &descriptor;
-    job.input_count = inputs.file != NULL;
+    job.descriptors = descriptors;
+    job.input_count = 0;
+    if (op_given(job.call, "import-dir")) {
+        PF_TRY(pf_socket_pair(lent, err));
+        names[job.input_count] = OP_DIRECTORY_INPUT;
+        descriptors[job.input_count++] = lent[1];
+    }
+    if (!co_call_fits(&job))
+        status = host_statement_move_fields(&inputs, job.call, err);
+    if (inputs.file) {
+        names[job.input_count] = HOST_BUNDLE;
+        descriptors[job.input_count++] = pf_scratch_descriptor(inputs.file);
+    }
     job.parts = inputs.parts;
     job.part_count = inputs.count;
     if (status == SLUICE_OK)
-        status = run_job(call, &job, NULL, ret_hosted, err);
+        status = run_job(call, &job, lent[0], NULL, ret_hosted, err);
+    pf_descriptor_close(&lent[0]);
+    pf_descriptor_close(&lent[1]);
     memcpy(job.call->values, values, sizeof values);
     host_statement_inputs_free(&inputs);
     return status;
@@ -555,10 +610,10 @@ static sluice_status run_large_statement(co_call *call, co_call_job job, bool *r
 
 sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
 {
-    if (host_is_statement(job->call->op) && !co_call_fits(job))
-        return run_large_statement(call, *job, ret_hosted, err);
+    if (host_is_statement(job->call->op) && (op_given(job->call, "import-dir") || !co_call_fits(job)))
+        return run_statement(call, *job, ret_hosted, err);
     if (!op_can_resume(job->call))
-        return run_job(call, job, NULL, ret_hosted, err);
+        return run_job(call, job, -1, NULL, ret_hosted, err);
     feed_connection connection = {call, *job, true};
     sluice_status status = op_follow(job->call, request_feed, &connection, err);
     *ret_hosted = connection.hosted;

@@ -31,6 +31,8 @@ typedef struct co_call_job {
 
 /* NOT_FOUND if the job's graph is not hosted there for this user. */
 sluice_status co_call_find_graph(co_call *call, const co_call_job *job, sluice_error *err);
+/* Is call->path also the name under which the host serves the job's directory? */
+bool co_call_names_directory(co_call *call, const co_call_job *job);
 /* Would this request fit into one line? Else its text has to go as an input. */
 bool co_call_fits(const co_call_job *job);
 /* op_run, by the host. NOT_FOUND with *ret_hosted false: the graph is not hosted there. SIGINT asks for the job to be

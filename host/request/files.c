@@ -1,5 +1,6 @@
 /* See host/request/files.h. */
 #include "host/request/files.h"
+#include "ops/cypher/statement.h"
 #include "ops/document.h"
 #include "platform/files/stream_record.h"
 #include "platform/reason.h"
@@ -85,8 +86,9 @@ void host_files_end(host_files *files)
 bool host_files_are_repeatable(const st_node *params)
 {
     for (const st_node *name = op_member_first(params, "inputs"); name; name = name->next) {
-        const bool is_read_by_ranges = strcmp(name->text, HOST_BUNDLE) == 0;
-        if (!is_read_by_ranges && strcmp(name->text, HOST_OUTPUT) != 0 && !pf_input_is_repeatable(name->text))
+        const bool has_no_position =
+            strcmp(name->text, HOST_BUNDLE) == 0 || strcmp(name->text, OP_DIRECTORY_INPUT) == 0;
+        if (!has_no_position && strcmp(name->text, HOST_OUTPUT) != 0 && !pf_input_is_repeatable(name->text))
             return false;
     }
     return true;

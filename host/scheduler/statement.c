@@ -19,6 +19,7 @@
 #define SLOW_KEPT    16u   /* of each graph */
 #define MASKED_BYTES 1024u /* of a text */
 #define BATCH_ROWS   100u
+#define LOAD_SECONDS (365u * 86400u)
 
 static uint64_t hash_after(uint64_t hash, const char *text)
 {
@@ -118,16 +119,29 @@ static void mask(host_statement *statement, const char *text)
     statement->fingerprint = hash_after(0, statement->masked);
 }
 
+/* A write with LOAD CSV takes as long as its files need, like a load. Other users could escape the limit by that. */
+static bool is_operators_load(const host_job *job, const st_node *request)
+{
+    const bool is_operator = job->user == pf_user() || job->user == 0;
+    return is_operator && job->command == &op_query_write_def && job->lane == HOST_POOL &&
+           op_member_text(request, "import_dir");
+}
+
 void host_job_describe(host_job *job, const st_node *params)
 {
     const st_node *request = op_member(params, "words") ? NULL : op_member(params, "request");
     const char *branch = op_member_text(request, "branch"), *text = op_member_text(request, "query");
     const bool is_cypher = host_is_statement(job->command);
-    const uint64_t seconds = op_member_number(request, "timeout");
+    uint64_t seconds = op_member_number(request, "timeout"), most_seconds = OP_HOSTED_SECONDS;
     host_statement *statement = &job->statement;
     job->branch = hash_after(0, branch ? branch : ST_MAIN_BRANCH);
     statement->timed = is_cypher || job->command == &op_sql_def;
-    statement->timeout_given = statement->timed && seconds > 0 && seconds <= OP_HOSTED_SECONDS;
+    if (is_operators_load(job, request)) {
+        most_seconds = LOAD_SECONDS;
+        if (seconds == 0 || seconds > most_seconds)
+            seconds = most_seconds;
+    }
+    statement->timeout_given = statement->timed && seconds > 0 && seconds <= most_seconds;
     if (statement->timeout_given)
         statement->deadline_ns = pf_monotonic_ns() + (int64_t)seconds * SECOND_NS;
     if (is_cypher && text) {

@@ -164,7 +164,8 @@ static void set_submitter(host_job *job, const host_token *token, uint32_t user)
 static bool statement_asks_for_pool(const st_node *params)
 {
     const st_node *request = op_member(params, "request");
-    return op_member_number(request, "workers") > 1 && !op_member(request, "transaction");
+    const bool is_large = op_member_number(request, "workers") > 1 || op_member_text(request, "import_dir");
+    return is_large && !op_member(request, "transaction");
 }
 
 /* Any other job takes its graph's whole share of the workers, so the tasks of a cluster would run one at a time. */
@@ -393,6 +394,8 @@ static void list(const rpc_request *request)
     host_rpc_begin(&json, request->client, &request->id);
     st_json_name(&json, "result");
     st_json_object(&json);
+    if (only && !name)
+        op_put_text(&json, "graph", only->config.name);
     st_json_name(&json, "jobs");
     st_json_array(&json);
     for (const host_job *job = request->host->oldest; job; job = job->next) {

@@ -247,6 +247,14 @@ static void renew_kept(const op_call *call, op_statement *statement)
         statement->keeper = NULL;
 }
 
+/* A host opens no path that a request names. Its client may lend it a directory. */
+static const char *find_import_directory(const op_call *call)
+{
+    if (!call->hosted && !call->hosting)
+        return op_text(call, "import-dir");
+    return pf_input_is_given(OP_DIRECTORY_INPUT) ? OP_DIRECTORY_INPUT : NULL;
+}
+
 sluice_status op_statement_start(op_call *call, const char *parameters, op_statement *statement, sluice_error *err)
 {
     const char *text = op_text(call, "query");
@@ -265,8 +273,7 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
                                       .unstreamed = call->hosting && call->hosting->on_trial,
                                       .read_only = !writes && !pinned, /* those have their own refusal */
                                       .no_constraints = call->op == &op_query_write_def,
-                                      .import_directory =
-                                          call->hosted || call->hosting ? NULL : op_text(call, "import-dir"),
+                                      .import_directory = find_import_directory(call),
                                       .at = op_text(call, "at"),
                                       .snapshot = call->snapshot,
                                       .transaction = statement->transaction,

@@ -20,6 +20,7 @@
 #define OP_TEXT_INPUT       "<query>"
 #define OP_PARAMETERS_INPUT "<params>"
 #define OP_STATEMENTS_INPUT "<statements>"
+#define OP_DIRECTORY_INPUT  "<import-dir>" /* platform/net/lent_directory.h */
 #define OP_QUERY_INPUT_MAX  ((size_t)4 << 30)
 
 extern const op_def op_query_write_def, op_query_schema_def;

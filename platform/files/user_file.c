@@ -13,6 +13,7 @@
 #include "platform/linux/kernel.h"
 #include "platform/s3/s3.h"
 #ifdef __linux__
+#include "platform/net/lent_directory.h"
 #include "platform/volume/volume_posix.h"
 #endif
 
@@ -270,11 +271,29 @@ static int open_resolved(const char *path)
 #endif
 }
 
+#ifdef __linux__
+static sluice_status open_lent(int socket, const char *name, pf_input **ret_input, sluice_error *err)
+{
+    struct stat st;
+    int fd = -1;
+
+    PF_TRY(pf_lent_directory_ask(socket, name, &fd, err));
+    if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
+        return adopt(fd, NULL, name, ret_input, err);
+    (void)close(fd);
+    return pf_fail(err, SLUICE_USAGE, "the client has sent no regular file");
+}
+#endif
+
 sluice_status pf_input_open_below(const char *directory, const char *name, pf_input **ret_input, sluice_error *err)
 {
     char root[PATH_MAX], joined[PATH_MAX], path[PATH_MAX];
     struct stat st;
 
+#ifdef __linux__
+    if (pf_input_is_given(directory))
+        return open_lent(find_given(directory), name, ret_input, err);
+#endif
     if (!realpath(directory, root))
         return fail_input(errno, directory, err);
     const size_t length = strlen(root) - (root[strlen(root) - 1] == '/');

@@ -1,4 +1,5 @@
 #include "platform/s3/s3.h"
+#include "platform/digest.h"
 #include "platform/percent.h"
 #include "platform/reason.h"
 #include "platform/s3/s3_impl.h"
@@ -339,6 +340,14 @@ sluice_status pf_s3_open(const char *url, pf_objects **ret_objects, sluice_error
 const char *pf_s3_location(const pf_objects *objects)
 {
     return ((const pf_s3 *)objects)->location;
+}
+
+uint64_t pf_s3_address_hash(const pf_objects *objects)
+{
+    if (!pf_objects_is_s3(objects))
+        return 0;
+    const pf_s3 *s3 = (const pf_s3 *)objects;
+    return pf_xxh64_of(s3->bucket, strlen(s3->bucket)) - pf_xxh64_of(s3->prefix, strlen(s3->prefix));
 }
 
 uint64_t pf_s3_credentials_hash(const pf_objects *objects)

@@ -23,6 +23,8 @@ sluice_status pf_s3_check(const char *url, const char *profile, sluice_error *er
 
 /* The endpoint, bucket and prefix as one URL without secrets, for naming a cache. Valid until the handle is closed. */
 const char *pf_s3_location(const pf_objects *objects);
+/* A hash of the bucket and prefix, which is the same at every endpoint; 0 for another backend. */
+uint64_t pf_s3_address_hash(const pf_objects *objects);
 /* A hash of the handle's current credentials; 0 for another backend. */
 uint64_t pf_s3_credentials_hash(const pf_objects *objects);
 

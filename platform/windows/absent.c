@@ -50,6 +50,11 @@ const char *pf_s3_location(const pf_objects *objects)
     return "";
 }
 
+uint64_t pf_s3_address_hash(const pf_objects *objects)
+{
+    return 0;
+}
+
 uint64_t pf_s3_credentials_hash(const pf_objects *objects)
 {
     return 0;

@@ -5,6 +5,7 @@
 #include "platform/reason.h"
 #include "store/bucket/bucket.h"
 #include "store/fragment/table_files.h"
+#include "store/graph/guard.h"
 #include "store/graph/internal.h"
 
 #define FENCE_FILE "cache/fenced"
@@ -75,11 +76,17 @@ sluice_status st_fence_set(pf_volume *volume, bool fenced, sluice_error *err)
 }
 
 /* A damaged cache/ denies nothing. A simulated disk has no host, and its recorded schedules count every call. */
-sluice_status st_fence_check(pf_volume *volume, sluice_error *err)
+sluice_status st_fence_check_role(pf_volume *volume, sluice_error *err)
 {
     if (st_is_bucket(volume) || pf_volume_is_sim(volume) || !has(volume, FENCE_FILE))
         return SLUICE_OK;
     pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER, "the graph belongs to a standby or a replaced host");
-    pf_hint(err, "write at the primary; if the graph has left that host, delete its file " FENCE_FILE);
+    pf_hint(err, "write at the primary; if the graph has left that host, run `sluice host release GRAPH`");
     return SLUICE_FENCED;
+}
+
+sluice_status st_fence_check(pf_volume *volume, sluice_error *err)
+{
+    PF_TRY(st_fence_check_role(volume, err));
+    return st_guard_check(volume, err);
 }

@@ -21,6 +21,8 @@ sluice_status st_term_raise(pf_volume *volume, st_term writer, sluice_error *err
 /* The fence of a graph in a directory refuses every change but a backup into it. It is neither synced nor copied. Setting it
  * does nothing where there is no graph. */
 sluice_status st_fence_set(pf_volume *volume, bool fenced, sluice_error *err);
-sluice_status st_fence_check(pf_volume *volume, sluice_error *err); /* FENCED */
+sluice_status st_fence_check_role(pf_volume *volume, sluice_error *err); /* FENCED */
+/* FENCED if the fence or the guard (store/graph/guard.h) refuses this process. Call it just before a change. */
+sluice_status st_fence_check(pf_volume *volume, sluice_error *err);
 
 #endif

@@ -14,6 +14,7 @@ import random
 import threading
 import time
 from dataclasses import dataclass
+from pathlib import Path
 
 from gateway import CSV, entry
 from serving import SCHEMA
@@ -32,18 +33,39 @@ class Write:
     acknowledged: float = math.inf
 
 
+@dataclass
+class CommandReply:
+    """The result of a command, in the form of a reply over HTTP."""
+
+    status: int
+    body: str
+
+    @property
+    def document(self):
+        return json.loads(self.body)
+
+
+def directory_of(machine, tenant):
+    entries = Path(machine.path("tenants")).glob("*-*.json")
+    return next(str(path.with_suffix("")) for path in entries if json.loads(path.read_text())["name"] == tenant)
+
+
 def settings_of(tenant):
     """A tenant's name is also its token."""
     return {"tokens": [entry(tenant, "admin")]}
 
 
 class Client(threading.Thread):
-    """With `owner` it first creates its tenant, and may finally remove it or revoke its token."""
+    """With `owner` it first creates its tenant, and may finally remove it or revoke its token.
 
-    def __init__(self, machine, tenant, number, seed, owner=False):
+    With `by_directory` its imports name the tenant's directory, which only a host may then write.
+    """
+
+    def __init__(self, machine, tenant, number, seed, owner=False, by_directory=False):
         super().__init__(daemon=True)
         self.machine, self.tenant, self.number, self.owner = machine, tenant, number, owner
         self.random, self.stopping = random.Random(f"{seed}/{number}"), threading.Event()
+        self.by_directory = by_directory
         self.first = None if owner else {"main": {}}
         self.writes, self.acknowledged, self.refusal = [], 0, None
 
@@ -60,18 +82,19 @@ class Client(threading.Thread):
         if state is None:
             return Write(address, json.dumps({"schema": SCHEMA, **settings_of(self.tenant)}), {}, {"main": {}}, "PUT")
         branch, key = self.random.choice(["main", *state]), self.number * KEYS
-        weights = {"append": 12, "load": 4, "branch": 3, "optimize": 1, "gc": 1, "close": 2 * self.owner}
+        weights = {"append": 12, "load": 3, "import": 4, "branch": 3, "optimize": 1, "gc": 1}
+        weights["close"] = 2 * self.owner
         rows = state[branch]
         kind = self.random.choices(list(weights), list(weights.values()))[0]
         if kind == "append":  # shows in the value if it is applied twice
             rows[key] = f"{rows.get(key, '')}{step},"
             text = f"MERGE (p:P {{id: {key}}}) SET p.v = coalesce(p.v, '') + '{step},'"
             return Write("query", text, {"branch": branch}, state)
-        if kind == "load":
+        if kind in ("load", "import"):
             added = {key + 10 * step + row: str(step) for row in range(1, 4)}
             rows.update(added)
             text = "id,v\n" + "".join(f"{key},{value}\n" for key, value in added.items())
-            return Write("load", text, {"branch": branch, "type": "P"}, state)
+            return Write(kind, text, {"branch": branch, "type": "P"}, state)
         if kind == "branch" and branch == "main":
             name = f"c{self.number}-{step}"
             return Write("branch_create", None, {"name": name}, {**state, name: dict(rows)})
@@ -86,8 +109,20 @@ class Client(threading.Thread):
             return Write(address, None, {}, None, "DELETE")
         return Write(address + "/token_revoke", None, {"name": self.tenant}, None)
 
+    def run_import(self, machine, step):
+        write, name = self.writes[step], f"{self.number}/{step}"
+        graph = directory_of(machine, self.tenant) if self.by_directory else self.tenant
+        words = ["P=" + machine.write(f"{self.number}-{step}.csv", write.body), "--branch", write.query["branch"]]
+        env = {} if self.by_directory else {"SLUICE_SOCKET": machine.socket_path}
+        result = machine.say(machine.start("import", graph, *words, "--op-id", name, "--json", env=env))
+        if result.code != 0 and machine.is_killed:
+            raise ConnectionError(result.err)
+        return CommandReply(500 if result.code else 200, result.out)
+
     def send(self, machine, step):
         write = self.writes[step]
+        if write.route == "import":
+            return self.run_import(machine, step)
         headers = dict(CSV) if write.route == "load" else {}
         if write.route != "gc" and write.state is not None:
             headers["Idempotency-Key"] = f"{self.number}/{step}"

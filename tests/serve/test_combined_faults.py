@@ -121,6 +121,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
     def drop_history(self, primary: Any, path: str, key: int) -> None:
         """Adds three rows, and drops the commit at which the other host ends. No round pins it meanwhile."""
         primary.end()
+        primary.command("host", "release", path)
         tail = re.findall(r'"commit": ?"([^"]+)"', primary.command("log", path, "--json").out)[0]
         for each in key, key + 1:
             primary.command("query", path, f"CREATE (:P {{id: {each}}})")
@@ -146,6 +147,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         self.assertEqual((listed(a), listed(b)), ([], []))
 
         b.end()
+        b.command("host", "release", self.new)
         b.command("query", self.new, "CREATE (:P {id: -1})")
         a.run_host("promote")
         self.drop_history(a, self.old, 30)

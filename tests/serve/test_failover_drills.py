@@ -6,6 +6,7 @@
   - with "copied", the old host acknowledges no write that was sent after the promotion;
   - the backup is intact afterwards, and brings the old machine, as a standby, to the new host's state.
 
+Half of the seeds, those that leave 0 or 1 when divided by 4, run with the shortest configuration that has a standby.
 A seed fixes the scenario and each client's writes, but not their timing. These drills promote by command, and those
 of unattended_drills.py leave it to the standbys. Two and one run, or 100 of each with SLUICE_LONG=1.
 In that form the store also fails 5% of all requests, and stalls a few.
@@ -62,7 +63,8 @@ class Drills(MachinesTest):
     leaks = False
 
     def faulty_machine(self):
-        machine = self.machine(lag_seconds=0.2, acknowledge="copied" if self.copied else "local", **self.backup)
+        machine = self.machine(lag_seconds=0.2, **self.backup)
+        machine.is_killed = False
         dice = random.Random(self.random.random())
         machine.proxy.rule = lambda request: dice.choice(FAULTS) if dice.random() < self.fault_rate else None
         if LONG:
@@ -74,7 +76,7 @@ class Drills(MachinesTest):
         """None stands for a new tenant."""
         for tenant in tenants:
             number = len(self.clients)
-            self.clients.append(Client(machine, tenant or f"n{number}", number, self.seed, owner=not tenant))
+            self.clients.append(Client(machine, tenant or f"n{number}", number, self.seed, not tenant, self.copied))
             self.addCleanup(self.clients[-1].stopping.set)
             self.clients[-1].start()
         return self.clients[-len(tenants) :]
@@ -98,6 +100,10 @@ class Drills(MachinesTest):
             reached.wait(1)
             action()
             done.set()
+
+    def kill(self, machine):
+        machine.is_killed = True
+        machine.kill()
 
     def start_promotion(self, machine):
         return machine.start("host", "promote", "--config", "c.json", "--json")
@@ -215,6 +221,10 @@ class Drills(MachinesTest):
         }
         if self.random.random() < 0.4:  # these backups collect garbage in the copies
             self.backup["every_seconds"] = 1
+        if seed % 4 < 2:
+            self.backup = {}
+        if not self.copied:
+            self.backup["acknowledge"] = "local"
         print(f"old host {loss}, promotion {promotion}, copied {self.copied}, {self.backup}", flush=True)
         old, new = self.faulty_machine(), self.faulty_machine()
         old.boot()
@@ -229,7 +239,8 @@ class Drills(MachinesTest):
         self.await_writes(before, self.random.randrange(3, 12))
         before += self.start_clients(old, None)
         if loss != "alive":
-            self.during_requests(old, self.random.randrange(1, 25), old.kill if loss == "killed" else old.freeze)
+            freeze_or_kill = (lambda: self.kill(old)) if loss == "killed" else old.freeze
+            self.during_requests(old, self.random.randrange(1, 25), freeze_or_kill)
         if "image" in promotion:
             old.image_to(new)
             if loss == "alive":

@@ -2,6 +2,7 @@
 """Disk images, old backups, direct writers and replaced hosts change nothing that belongs to the primary."""
 
 import json
+import itertools
 import os
 import shutil
 import socket
@@ -210,6 +211,7 @@ class Fencing(MachinesTest):
         a.boot()
         token, path = a.tenant("t", 1), path_of(a)
         a.end()
+        a.command("host", "release", path)
         a.command("query", path, "CREATE (:P {id: 2})")
         a.boot("--standby")
         a.run_host("promote", env={"SLUICE_FAILPOINT": "host_term.after_swap=kill"}, code=-9)
@@ -245,7 +247,7 @@ class Fencing(MachinesTest):
         self.assertEqual(write(a, token, 2, "later"), "ok")
 
     def test_direct_writers_are_refused_except_on_the_primary(self) -> None:
-        a, b = self.host(), self.host()
+        a, b = self.host(acknowledge="local"), self.host(acknowledge="local")
         a.boot()
         token, released = a.tenant("t", 1), threading.Event()
         self.addCleanup(released.set)
@@ -255,13 +257,14 @@ class Fencing(MachinesTest):
         released.set()
         b.until("it is healthy", lambda: b.fetch("/healthz")[1].startswith("ok"))
         self.assertEqual(b.ids("t", token), [1])
-        path = path_of(a)
+        path, keys = path_of(a), itertools.count(10)
         with sluice.Graph.open(path) as old, sluice.Graph.open(path_of(b)) as new:
             old.query("CREATE (:P {id: 2})")
             b.fails("FENCED", new.query, "CREATE (:P {id: 9})")
             b.run_host("promote")
             new.query("CREATE (:P {id: 3})")
-            self.assertEqual(write(a, token, 8), "FENCED")
+            a.until("it is fenced", lambda: write(a, token, next(keys)) == "FENCED")
+            a.until("it refuses direct writers", lambda: os.path.exists(path + "/cache/fenced"))
             a.fails("FENCED", old.query, "CREATE (:P {id: 9})")
         a.end()
         a.write("p.csv", "id,v\n9,x\n")

@@ -213,6 +213,7 @@ class Unreachable(CopyTest):
         graph = "tenants/" + self.host.operator.show("t")["entry"]
         self.host.kill()
         self.cut_off()
+        self.host.command("host", "release", graph)
         before = time.time()
         self.host.command("query", graph, "CREATE (:P {id: 1})")
         after = time.time()

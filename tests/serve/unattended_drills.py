@@ -328,8 +328,8 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
     # ---- a series ----
 
     def start_machines(self, on_small_disks: bool) -> None:
-        self.machines = self.peers(3, {"idle_seconds": 2}, lag_seconds=0.2, acknowledge="copied",
-                                   heartbeat_seconds=0.25, rejoin=True, hand_over=True)
+        self.machines = self.peers(3, {"idle_seconds": 2}, lag_seconds=0.2, heartbeat_seconds=0.25, rejoin=True,
+                                   hand_over=True)
         self.disks: dict[Any, Any] = {}
         for machine in self.machines if on_small_disks else ():
             self.disks[machine] = disk.SmallDisk(machine.path("image"), machine.path("tenants"), 128)

@@ -1,0 +1,178 @@
+/* See host/catalog/guards.h. */
+#include "host/catalog/guards.h"
+#include "host/disk/bucket.h"
+#include "host/scheduler/scheduler.h"
+#include "platform/s3/s3.h"
+#include "store/bucket/bucket.h"
+#include "store/bucket/owner.h"
+#include "store/graph/guard.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WAIT_MS  2000 /* of a start or reload, for the object store */
+#define RETRY_MS 10000
+
+static struct { /* a process has one supervisor */
+    co_background child;
+    int64_t retry_ns; /* 0: nothing has failed */
+} guards;
+
+static bool needs_guard(const host_server *host, const host_graph *graph)
+{
+    if (host_graph_is_leaving(graph) && !graph->created)
+        return false;
+    return graph->config.refuses_writes || host_acknowledges_copied(host, graph);
+}
+
+/* A listed graph may be another host's too, so a host that shares the graph leaves that host's guard. */
+static sluice_status update_guard(const host_server *host, const host_graph *graph, pf_volume *volume,
+                                  sluice_error *err)
+{
+    const st_guard old = st_guard_read(volume);
+    st_guard next = {.is_set = needs_guard(host, graph)};
+    if (!next.is_set) {
+        const bool is_own = old.is_set && (graph->created || st_guard_admits(&old));
+        return is_own ? st_guard_store(volume, &next, err) : SLUICE_OK;
+    }
+    (void)snprintf(next.host, sizeof next.host, "%s", host->config.socket);
+    (void)snprintf(next.name, sizeof next.name, "%s", graph->config.name);
+    if (host_acknowledges_copied(host, graph))
+        next.copied_since_us = old.copied_since_us ? old.copied_since_us : pf_wall_us();
+    if (next.copied_since_us == old.copied_since_us && strcmp(next.host, old.host) == 0 &&
+        strcmp(next.name, old.name) == 0)
+        return SLUICE_OK;
+    return st_guard_store(volume, &next, err);
+}
+
+static void log_failure(const host_graph *graph, sluice_status status)
+{
+    host_log("error", "guard-not-updated", "graph=%u code=%s", graph->number, sluice_status_name(status));
+}
+
+static void retry_later(void)
+{
+    guards.retry_ns = pf_deadline_in_ms(RETRY_MS).monotonic_ns;
+}
+
+void host_guard_update(const host_server *host, const host_graph *graph)
+{
+    pf_volume *volume = NULL;
+    if (host_is_guest(host) || !host_graph_is_ready(graph) || pf_is_s3_url(graph->config.path))
+        return;
+    sluice_status status = pf_volume_open(graph->config.path, PF_WRITE, &volume, NULL);
+    if (status == SLUICE_OK)
+        status = update_guard(host, graph, volume, NULL);
+    pf_volume_close(volume);
+    if (status == SLUICE_OK || status == SLUICE_NOT_FOUND) /* host_graphs_check reports a lost directory */
+        return;
+    log_failure(graph, status);
+    retry_later();
+}
+
+/* ---- on an object store ---- */
+
+static sluice_status open_home(const host_graph *graph, pf_volume **ret_home, sluice_error *err)
+{
+    char *path = NULL;
+    PF_TRY(host_home_of(graph->config.path, &path, err));
+    const sluice_status status = pf_volume_open(path, PF_WRITE, ret_home, err);
+    free(path);
+    return status;
+}
+
+static bool may_have_guard_in_bucket(const host_server *host, const host_graph *graph)
+{
+    pf_volume *home = NULL;
+    if (!pf_is_s3_url(graph->config.path) || !host_graph_is_ready(graph))
+        return false;
+    const bool is_noted = open_home(graph, &home, NULL) == SLUICE_OK && st_guard_read(home).is_set;
+    pf_volume_close(home);
+    return is_noted || needs_guard(host, graph);
+}
+
+/* The note in the home comes first, and goes last. */
+static sluice_status update_in_bucket(const host_server *host, const host_graph *graph, sluice_error *err)
+{
+    pf_volume *home = NULL, *bucket = NULL;
+    sluice_status status;
+    pf_s3_use_profile(graph->config.aws_profile);
+    PF_GOTO(status, done, open_home(graph, &home, err));
+    if (needs_guard(host, graph))
+        PF_GOTO(status, done, update_guard(host, graph, home, err));
+    PF_GOTO(status, done, st_bucket_open(graph->config.path, PF_WRITE, &bucket, err));
+    if (st_bucket_sequence(bucket) > 0 && !st_bucket_term(bucket).guarded) /* else there is no graph to write */
+        PF_GOTO(status, done, update_guard(host, graph, bucket, err));
+    status = update_guard(host, graph, home, err);
+done:
+    pf_volume_close(bucket);
+    pf_volume_close(home);
+    return status;
+}
+
+static void leave_supervisor(void *host)
+{
+    host_regions_leave(host, NULL, false);
+}
+
+/* The result is a bool: have all succeeded? */
+static void update_all_buckets(void *context, void *result)
+{
+    const host_server *host = context;
+    bool succeeded = true;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        sluice_error error = {0};
+        if (may_have_guard_in_bucket(host, graph) && update_in_bucket(host, graph, &error) != SLUICE_OK) {
+            log_failure(graph, error.code);
+            succeeded = false;
+        }
+    }
+    *(bool *)result = succeeded;
+}
+
+static void start_child(host_server *host)
+{
+    const co_background_work work = {host, sizeof(bool), leave_supervisor, update_all_buckets};
+    const host_graph *graph = host->graphs;
+    sluice_error error = {0};
+    host_guards_stop(); /* it has earlier settings */
+    while (graph && !may_have_guard_in_bucket(host, graph))
+        graph = graph->next;
+    if (graph && co_background_start(&guards.child, work, &error) != SLUICE_OK) {
+        log_failure(graph, error.code);
+        retry_later();
+    }
+}
+
+static void await_child(pf_deadline deadline)
+{
+    if (!co_background_await(&guards.child, deadline))
+        return;
+    if (!*(const bool *)guards.child.results.address)
+        retry_later();
+    host_guards_stop();
+}
+
+void host_guards_update_buckets(host_server *host)
+{
+    if (host_is_guest(host))
+        return;
+    start_child(host);
+    await_child(pf_deadline_in_ms(WAIT_MS));
+}
+
+void host_guards_tick(host_server *host)
+{
+    await_child(PF_AT_ONCE);
+    if (guards.retry_ns == 0 || pf_monotonic_ns() < guards.retry_ns || guards.child.is_running)
+        return;
+    guards.retry_ns = 0;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+        host_guard_update(host, graph);
+    start_child(host);
+}
+
+void host_guards_stop(void)
+{
+    co_background_end(&guards.child);
+}

@@ -1,0 +1,25 @@
+/*
+ * Keeps the guard (store/graph/guard.h) on exactly those graphs that only this host may write: the read-only ones, and
+ * those whose writes it acknowledges once they are copied. A guest sets no guard, and is refused by them.
+ *
+ * The guards are derived from the settings. The supervisor checks a graph's guard when it opens the graph and whenever it takes
+ * its settings, so before it answers the request that changed them. A guard stays when the host exits, and on a removed tenant.
+ * It goes when a reload takes a listed graph off the list.
+ *
+ * The supervisor does not talk to an object store, so there a child does the work. A start or reload waits briefly for it. A
+ * guard in the graph's home (host/disk/bucket.h) notes that the graph may have one, so other graphs cost no request.
+ *
+ * Crash rule: the guard of a directory is not flushed, and each start sets it again. After any failure, all guards are checked
+ * again a little later.
+ */
+#ifndef HOST_CATALOG_GUARDS_H
+#define HOST_CATALOG_GUARDS_H
+
+#include "host/base/host.h"
+
+void host_guard_update(const host_server *host, const host_graph *graph); /* it skips a graph on an object store */
+void host_guards_update_buckets(host_server *host); /* while the graphs that leave are still listed */
+void host_guards_tick(host_server *host);
+void host_guards_stop(void);
+
+#endif
