@@ -29,7 +29,7 @@ foreach(layer ${layers})
 endforeach()
 
 # Only where it is used, so that a new version does not recompile everything.
-set_property(SOURCE cli/cmd_help.c cli/cmd_version.c cli/delegate.c host/base/config.c host/monitor/metrics.c host/monitor/page.c host/monitor/status.c lib/handle.c
+set_property(SOURCE cli/cmd_help.c cli/cmd_version.c cli/delegate.c host/backup/archive.c host/base/config.c host/monitor/metrics.c host/monitor/page.c host/monitor/status.c lib/handle.c
   APPEND PROPERTY COMPILE_DEFINITIONS SLUICE_VERSION="${PROJECT_VERSION}")
 
 target_link_libraries(sluice_cli PUBLIC sluice_allocator)

@@ -6,7 +6,7 @@
  * The loop flushes nothing (platform/flush_ban.h). host/README.md lists the exceptions, and its other uses of the disk.
  */
 #include "host/api/server.h"
-#include "host/backup/backup.h"
+#include "host/backup/destination.h"
 #include "host/base/audit.h"
 #include "host/bolt/tls.h"
 #include "host/catalog/catalog.h"
@@ -217,6 +217,7 @@ static sluice_status open_gateway(host_server *host, host_protocol protocol, hos
 static sluice_status open_host(host_server *host, sluice_error *err)
 {
     host_log_as(host->config.log_json);
+    PF_TRY(host_destination_admit(&host->config, err));
     PF_TRY(pf_shared_memory_make(sizeof(uint32_t) * PF_FAILPOINT_COUNT, &host->failpoints, err));
     pf_failpoints_share(host->failpoints.address);
     PF_TRY(pf_watch_open(&host->watch, err));
@@ -384,7 +385,7 @@ sluice_status co_serve_check(const char *config_file, co_serve_role role, co_mis
     if (status == SLUICE_OK && config.bolt.key)
         status = bolt_tls_load(&config.bolt, err);
     if (status == SLUICE_OK)
-        status = host_backup_check(config.directory, config.backup.destination, err);
+        status = host_destination_check(&config, err);
     if (status == SLUICE_OK)
         status = host_catalog_check(&config, missing, ret_graphs, err);
     if (status == SLUICE_OK)

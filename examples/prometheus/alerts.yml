@@ -54,6 +54,14 @@ groups:
         annotations:
           summary: Writes fail for lack of space. Run gc, remove a tenant or add space.
 
+      - alert: SluiceBackupOld
+        expr: time() - sluice_backup_last_success_timestamp_seconds > 1.5 * sluice_backup_interval_seconds
+          and sluice_backup_interval_seconds > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: A scheduled backup is overdue, or none has succeeded yet. The log has the cause.
+
       - alert: SluiceCopyBehind
         expr: sluice_copy_lag_seconds > 30
         for: 1m

@@ -199,6 +199,7 @@ static sluice_status decode_head(const cJSON *document, host_archive *head, slui
     head->owner = (host_owner){0};
     head->changes.count = 0;
     head->heartbeat_ms = 0;
+    head->has_release = st_json_field(document, "release") != NULL;
     PF_TRY(st_json_check_format(document, owned ? FORMAT_OWNED : FORMAT, err));
     if (owned)
         PF_TRY(decode_owner(document, head, err));
@@ -445,6 +446,7 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
         op_put_id(json, "directory", &described->directory);
     put_u64(json, "time", (uint64_t)(part == HOST_SAVE_TIME || !stored.time_us ? archive->time_us : stored.time_us));
     op_put_text(json, "configuration", described->configuration);
+    op_put_text(json, "release", SLUICE_VERSION);
     if (archive->writer.term) {
         put_changes(json, part == HOST_SAVE_CHANGES ? &archive->changes : &stored.changes);
         if (part == HOST_SAVE_DELETED && archive->deleted > stored.deleted)

@@ -1,7 +1,8 @@
 /*
  * The backup of a host, in a directory or below a prefix of an object store, and what backup and restore share.
  *
- *   host.json          {"format", "directory": ID, "time", "configuration": TEXT}; the time is that of the last complete backup
+ *   host.json          {"format", "directory": ID, "time", "configuration": TEXT, "release"}; the time is that of the last
+ *                      complete backup
  *   graphs/KEY/        a copy, which is an ordinary graph
  *   records/KEY.json   {"state", "time", "listed", "entry": TEXT}
  *   hosts/             heartbeats (host/backup/heartbeat.h)
@@ -62,6 +63,7 @@ typedef struct host_archive {
     pf_id nonce;         /* of the swap that began the term; the writer's during that swap */
     uint64_t deleted;    /* the highest revision number of a record that was deleted */
     bool headless;       /* it was opened with records or copies, but without host.json */
+    bool has_release;    /* host.json names the release that wrote it, which those up to 0.6.0 did not */
     host_changes changes;
     uint64_t heartbeat_ms;     /* the interval of heartbeats that the owner promises, as last read; 0: none */
     uint64_t own_heartbeat_ms; /* that the writer promises */

@@ -5,6 +5,7 @@
  */
 #include "coord/backup/sweeper.h"
 #include "host/backup/archive.h"
+#include "host/backup/destination.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
@@ -390,6 +391,8 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
 {
     int64_t began_us = pf_wall_us();
     PF_TRY(host_transfer_begin(transfer, err));
+    if (transfer->call->scheduled) /* the destination may have been unreachable at the start, or be that of a reload */
+        PF_TRY(host_destination_check_release(&transfer->config, &transfer->archive, err));
     PF_TRY(host_term_resume(transfer, err));
     if (transfer->lost_head && transfer->call->scheduled)
         return host_fail_lost_head(err);

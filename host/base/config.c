@@ -18,6 +18,8 @@
 
 #define HEARTBEAT_MS 5000
 #define RESTART_MS   60000
+#define DAY_SECONDS  UINT64_C(86400)
+#define YEAR_SECONDS (365 * DAY_SECONDS)
 
 #define CONFIG_BYTES_MAX (UINT64_C(16) << 20)
 #define CONFIG_NODES_MAX (UINT32_C(1) << 20)
@@ -283,6 +285,40 @@ static sluice_status read_failover(const config_parser *parser, const st_node *o
     return config_read_flag(parser, object, "rejoin", &backup->rejoin);
 }
 
+/* Does the text begin like an address, such as gs://bucket or s3:/bucket? */
+static bool has_scheme(const char *text)
+{
+    const size_t length = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-");
+    return length > 0 && strncmp(text + length, ":/", 2) == 0;
+}
+
+static sluice_status read_destination(const config_parser *parser, const st_node *node, char **ret_destination)
+{
+    if (pf_is_s3_url(node->text))
+        return config_copy_text(parser, node->text, ret_destination);
+    if (has_scheme(node->text)) /* it is not quoted, since an address may hold keys */
+        return config_plain_fault(parser, node,
+                                  "this kind of address is not supported: give a directory or s3://BUCKET/PATH");
+    if (node->text[0] == '~')
+        return config_plain_fault(parser, node, "\"~\" is not expanded: give the directory's full path");
+    return config_read_path(parser, node, ret_destination);
+}
+
+/* A continuous copy needs no backups besides. Earlier states outlast two backups, so that one backup after a mistake
+ * does not replace the last good state. */
+static sluice_status read_schedule(const config_parser *parser, const st_node *object, host_backup_config *backup)
+{
+    PF_TRY(read_lag(parser, st_node_member(object, "lag_seconds"), &backup->lag_ms));
+    backup->has_default_schedule = !backup->lag_ms && !st_node_member(object, "every_seconds");
+    if (backup->has_default_schedule)
+        backup->every_seconds = DAY_SECONDS;
+    PF_TRY(config_read_number(parser, object, "every_seconds", 0, YEAR_SECONDS, &backup->every_seconds));
+    backup->keep_seconds = 2 * backup->every_seconds;
+    if (backup->keep_seconds < DAY_SECONDS)
+        backup->keep_seconds = DAY_SECONDS;
+    return config_read_number(parser, object, "keep_seconds", 0, 2 * YEAR_SECONDS, &backup->keep_seconds);
+}
+
 static sluice_status read_backup(const config_parser *parser, const st_node *object, host_backup_config *backup)
 {
     static const char *const names[] = {
@@ -296,20 +332,16 @@ static sluice_status read_backup(const config_parser *parser, const st_node *obj
         return SLUICE_OK;
     PF_TRY(config_expect_members(parser, object, names));
     PF_TRY(config_require_text(parser, object, "destination", &destination));
-    PF_TRY(config_read_number(parser, object, "every_seconds", 1, 31536000, &backup->every_seconds));
+    PF_TRY(read_schedule(parser, object, backup));
     PF_TRY(config_read_duration(parser, st_node_member(object, "keep_removed"), &backup->keep_removed));
     PF_TRY(config_read_duration(parser, st_node_member(object, "keep_uncopied"), &backup->keep_uncopied));
-    PF_TRY(read_lag(parser, st_node_member(object, "lag_seconds"), &backup->lag_ms));
     backup->scrub_requests = (uint64_t)pf_test_switch("SLUICE_TEST_SCRUB_REQUESTS", 1200);
     PF_TRY(config_read_number(parser, object, "scrub_requests", 0, 1000000000, &backup->scrub_requests));
-    backup->keep_seconds = backup->lag_ms ? 86400 : 0;
-    PF_TRY(config_read_number(parser, object, "keep_seconds", 0, 31536000, &backup->keep_seconds));
     if (backup->lag_ms)
         backup->acknowledge = HOST_ACK_COPIED;
     PF_TRY(config_read_acknowledge(parser, object, &backup->acknowledge));
     PF_TRY(read_failover(parser, object, backup));
-    return pf_is_s3_url(destination->text) ? config_copy_text(parser, destination->text, &backup->destination)
-                                           : config_read_path(parser, destination, &backup->destination);
+    return read_destination(parser, destination, &backup->destination);
 }
 
 static sluice_status read_max_statement(const config_parser *parser, const st_node *root, uint64_t *size)

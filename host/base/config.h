@@ -167,13 +167,14 @@ static inline bool host_fits_quota(const host_graph_config *config)
 #define HOST_DURATION_MAX_MS UINT64_C(86400000) /* of a lag, an interval of heartbeats, or a wait for them */
 
 typedef struct host_backup_config {
-    char *destination;       /* absolute, or s3://; NULL: none */
-    uint64_t every_seconds;  /* 0: only on request */
-    uint64_t keep_removed;   /* seconds for which the copy of a removed graph stays */
-    uint64_t keep_uncopied;  /* seconds for which what a rewind has set aside stays; UINT64_MAX: for ever */
-    uint64_t lag_ms;         /* "lag_seconds": a change is copied within this time; 0: no continuous copy */
-    uint64_t keep_seconds;   /* for which the copy keeps earlier states */
-    uint64_t scrub_requests; /* an hour, to check the continuous copy; 0: none */
+    char *destination;         /* absolute, or s3://; NULL: none */
+    uint64_t every_seconds;    /* 0: only on request */
+    bool has_default_schedule; /* the file states neither that nor "lag_seconds" */
+    uint64_t keep_removed;     /* seconds for which the copy of a removed graph stays */
+    uint64_t keep_uncopied;    /* seconds for which what a rewind has set aside stays; UINT64_MAX: for ever */
+    uint64_t lag_ms;           /* "lag_seconds": a change is copied within this time; 0: no continuous copy */
+    uint64_t keep_seconds;     /* for which the copy keeps earlier states */
+    uint64_t scrub_requests;   /* an hour, to check the destination; 0: none */
     host_acknowledge acknowledge;
     uint64_t heartbeat_ms; /* 0: none, as always without a continuous copy */
     uint64_t restart_ms;   /* for which standbys wait longer after an orderly exit */

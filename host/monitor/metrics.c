@@ -432,6 +432,10 @@ static void put_health(pf_buffer *page, const host_server *host)
     put_head(page, "sluice_backup_last_success_timestamp_seconds", "gauge",
              "When the last complete backup began; 0 if none is known.");
     PUT("sluice_backup_last_success_timestamp_seconds %lld\n", (long long)(host->backups.last.time_us / 1000000));
+    put_head(page, "sluice_backup_interval_seconds", "gauge",
+             "Time between this host's backups; 0 if it schedules none.");
+    const uint64_t interval = host->role == HOST_PRIMARY ? host->config.backup.every_seconds : 0;
+    PUT("sluice_backup_interval_seconds %llu\n", (unsigned long long)interval);
 }
 
 static void put_copy(pf_buffer *page, const host_server *host)

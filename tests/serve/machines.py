@@ -156,7 +156,12 @@ class MachinesTest(S3Test, ClockTest):
             self.assertEqual(send(self.server.port, "PUT", target, sign("PUT", target, headers), content)[0], 200)
 
     def machine(self, host=None, **backup):
-        """A configured host that does not run yet. `backup` and `host` are members of its configuration."""
+        """A configured host that does not run yet. `backup` and `host` are members of its configuration.
+
+        It makes backups only on request, unless `every_seconds` is given, or is None for the default.
+        """
+        if backup.setdefault("every_seconds", 0) is None:
+            del backup["every_seconds"]
         return Machine(self, {"destination": self.url("backup"), **backup}, host or {})
 
     def peers(self, count, bolt=None, host=None, **backup):

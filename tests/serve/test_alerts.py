@@ -26,6 +26,10 @@ CASES = [
     ("sluice_client_connections_limit", "100x30", "90x30", "ConnectionsNearLimit"),
     ("sluice_disk_free_bytes", "11x30", "9x30", "DiskLow"),
     ("sluice_disk_size_bytes", "100x30", "200x30", "DiskLow"),
+    ("sluice_backup_last_success_timestamp_seconds", "0x9 540x9 1140x10", "0x30", "BackupOld"),
+    ("sluice_backup_interval_seconds", "600x30", "10x30", "BackupOld"),
+    ('sluice_backup_last_success_timestamp_seconds{instance="b"}', "0x30", "1x30", ""),
+    ('sluice_backup_interval_seconds{instance="b"}', "0x30", "600x30", "BackupOld"),  # it has never made one
     ("sluice_copy_lag_seconds", "5x30", "0+60x30", "CopyBehind"),
     ("sluice_graph_unrepaired_files", "_x30", "1x30", "CopyDamaged"),
     ("sluice_scrub_repairs_total", "3x30", "0x20 1x9", "CopyRepaired"),

@@ -149,7 +149,7 @@ class Described(ApiTest):
         return reply.document
 
     def test_the_result_of_every_route_fits_its_schema(self):
-        self.configure_api(host={"directory": "catalog", "backup": {"destination": "copies"}})
+        self.configure_api(host={"directory": "catalog", "backup": {"destination": "copies", "every_seconds": 0}})
         self.serve()
         document = self.ok("GET", "/v1/openapi.json").document
         self.components = closed(document["components"])

@@ -14,7 +14,7 @@ from support.program import end_of_orphans, main
 from support.s3 import shared_server, without_aws
 
 TENANTS = 200 if os.environ.get("SLUICE_LONG") else 4
-BACKUP = {"destination": "bk"}
+BACKUP = {"destination": "bk", "every_seconds": 0}
 
 
 class Backups(ManagedTest):
@@ -226,7 +226,7 @@ class Backups(ManagedTest):
         address = f"s3://{bucket}/G"
         self.init(SCHEMA, address)
         graph_id = self.done("status", address, "--json").document["graph_id"]
-        backup = {"destination": f"s3://{bucket}/bk/", "keep_removed": "0s"}
+        backup = {"destination": f"s3://{bucket}/bk/", "every_seconds": 0, "keep_removed": "0s"}
         self.configure_api("G", host={"directory": "tenants", "backup": backup})
         self.write("c.json", self.read("c.json").replace('"path": "G"', f'"path": "{address}"'))
         self.restart()

@@ -12,7 +12,7 @@ from support.program import main
 from support.s3 import shared_server, without_aws
 from support.trees import remove_in_use
 
-BACKUP = {"destination": "bk", "keep_removed": "0s"}
+BACKUP = {"destination": "bk", "every_seconds": 0, "keep_removed": "0s"}
 FAILED = "degraded: the last backup failed\n"
 
 
@@ -107,9 +107,9 @@ class Losses(ManagedTest):
         self.assertIn("move the file away", self.fails("ALREADY_EXISTS", self.operator.backup).hint)
         self.host("backup", "elsewhere")
         self.end()
+        os.remove(self.path("bk"))
         self.restart()
         self.assertEqual((self.health(), last_success()), (FAILED, 0))
-        os.remove(self.path("bk"))
         self.host("backup", "bk")
         self.assertEqual(self.health(), "ok\n")
         self.assertAlmostEqual(last_success(), os.path.getmtime(self.path("bk/host.json")), delta=600)

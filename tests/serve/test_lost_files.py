@@ -22,7 +22,7 @@ class LostFiles(ManagedTest):
         self.command("load", graph, "P=" + self.write("p.csv", CSV))
 
     def test_a_lost_file_is_reported_and_stays_in_the_copy(self) -> None:
-        self.manage(backup={"destination": "bk"})
+        self.manage(backup={"destination": "bk", "every_seconds": 0})
         token = self.tenant("a")
         entry = self.operator.show("a")["entry"]
         self.ok("POST", "load", CSV, {"Content-Type": "text/csv"}, graph="a", token=token, type="P")
@@ -69,7 +69,7 @@ class LostFiles(ManagedTest):
         self.command("verify", f"s3://{bucket}/D")
 
     def test_hints_name_the_restore_and_the_branch(self) -> None:
-        self.manage(backup={"destination": "bk"})
+        self.manage(backup={"destination": "bk", "every_seconds": 0})
         token = self.tenant("a", 1)
         limited = {"SLUICE_TOKEN": self.operator.grant("a", "job", branches="x/*")["token"]}
         for branch in ("x/1", "x/2"):

@@ -17,7 +17,7 @@ from support.trees import remove_in_use
 class RestoredAccess(ManagedTest):
     def setUp(self) -> None:
         super().setUp()
-        self.manage(backup={"destination": "bk"})
+        self.manage(backup={"destination": "bk", "every_seconds": 0})
         self.token = self.tenant("a", 1, readers=[4321], uids=[4322, 4323])
         self.former = self.operator.grant("a", "former")["token"]
         self.id = self.operator.show("a")["entry"]

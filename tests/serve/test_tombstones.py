@@ -14,7 +14,7 @@ DAY = 86400
 class Tombstones(ManagedTest):
     def setUp(self) -> None:
         super().setUp()
-        self.manage(backup={"destination": "bk"})
+        self.manage(backup={"destination": "bk", "every_seconds": 0})
         self.token = self.tenant("a", 1)
         self.id = self.operator.show("a")["entry"]
         self.host("backup")
