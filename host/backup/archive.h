@@ -300,6 +300,15 @@ sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t 
 
 sluice_status host_restore_configuration(host_transfer *transfer, sluice_error *err); /* if its file is missing */
 
+/* ---- retention.c ---- */
+
+/* Appends the entry of a graph that is restored under `name`: the settings of `document`, and a retention if this host's
+ * default would expire history that the original has kept. */
+sluice_status host_retention_carry(const host_transfer *transfer, const host_record *record,
+                                   const host_document *document, const char *name, pf_buffer *entry,
+                                   sluice_error *err);
+void host_put_retention(st_json *json, const host_retention *retention); /* as that member of a graph's settings */
+
 /* ---- revocations.c ---- */
 
 /* A merge patch for the settings of `saved`, the entry of the record `key`, that withdraws the access which the host has

@@ -205,14 +205,6 @@ static void choose_id(const host_transfer *transfer, const host_known_entry *own
         memcpy(ret_id, own->id, PF_ID_TEXT);
 }
 
-/* A listed graph's record has no settings. Its copy must not inherit a retention that the original may not have. */
-static bool must_keep_history(const host_config *config, const host_record *record, const char *name)
-{
-    const host_graph_config *original = find_listed(config, name);
-    return record->listed && host_retention_has_limit(&config->defaults.retention) &&
-           (!original || original->stated & HOST_SET_RETENTION || !original->maintenance.gc.on);
-}
-
 /* Its files are kept like its copy, since they may hold what the successor lacks. */
 static sluice_status remove_pending(host_transfer *transfer, const char *key, sluice_error *err)
 {
@@ -229,9 +221,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
                                      const char *name, const char *replaced, sluice_error *err)
 {
     host_document checked = {0};
-    static const char no_retention[] = "{\"retention\": false}";
-    const st_node *settings = document->settings;
-    st_tree *patch = NULL, *replacement = NULL;
+    st_tree *patch = NULL;
     pf_buffer entry = {0};
     char id[PF_ID_TEXT];
     bool copied = false;
@@ -243,13 +233,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     if (own->trace != HOST_IN_ARCHIVE && !chooses_state(transfer->call) && !replaced &&
         (!transfer->call->graph || (!transfer->call->name && strcmp(own->name, name) == 0)))
         return complete_graph(transfer, record, own->name, err);
-    if (must_keep_history(&transfer->config, record, document->config.name)) {
-        const char *problem = NULL;
-        uint64_t line = 0;
-        PF_TRY(st_tree_parse(no_retention, strlen(no_retention), HOST_NODES_MAX, &replacement, &problem, &line, err));
-        settings = st_tree_root(replacement);
-    }
-    PF_GOTO(status, done, host_document_encode(name, settings, NULL, &entry, err));
+    PF_GOTO(status, done, host_retention_carry(transfer, record, document, name, &entry, err));
     PF_GOTO(status, done, host_document_parse("--as", &entry, &checked, err));
     if ((host_transfer_find(transfer, NULL, name) && !replaced) || find_listed(&transfer->config, name))
         PF_GOTO(status, done, refuse_name(err));
@@ -260,7 +244,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     /* Only now, so that a revocation during the copy counts. */
     PF_GOTO(status, done, host_revocations_find(transfer, record->key, document, &patch, err));
     entry.length = 0;
-    PF_GOTO(status, done, host_document_encode(name, settings, st_tree_root(patch), &entry, err));
+    PF_GOTO(status, done, host_document_encode(name, checked.settings, st_tree_root(patch), &entry, err));
     PF_ALWAYS(!replaced || strcmp(id, replaced) != 0);
     if (replaced)
         PF_GOTO(status, done, remove_pending(transfer, replaced, err));
@@ -270,7 +254,6 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     transfer->call->report.graphs++;
 done:
     host_document_free(&checked);
-    st_tree_free(replacement);
     st_tree_free(patch);
     pf_buffer_free(&entry);
     return status;

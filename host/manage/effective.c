@@ -1,6 +1,7 @@
 /*
  * Reports the settings that are in force for a graph after the host's defaults, in the form of the configuration.
  */
+#include "host/backup/archive.h"
 #include "host/manage/manage.h"
 
 static void put_if_given(st_json *json, const char *name, uint64_t number)
@@ -53,7 +54,6 @@ static void put_maintenance(st_json *json, const host_maintenance_config *mainte
 
 void host_put_effective(st_json *json, const host_graph_config *config)
 {
-    const host_retention *retention = &config->retention;
     op_put_object(json, "effective");
     put_limit(json, "weight", config->weight);
     put_limit(json, "max_jobs", config->max_jobs);
@@ -64,14 +64,6 @@ void host_put_effective(st_json *json, const host_graph_config *config)
     if (config->refuses_writes)
         op_put_bool(json, "read_only", true);
     put_maintenance(json, &config->maintenance);
-    if (begin_setting(json, "retention", host_retention_has_limit(retention))) {
-        put_if_given(json, "keep", retention->keep);
-        if (retention->older_than[0])
-            op_put_text(json, "older_than", retention->older_than);
-        op_put_bool(json, "drop_metadata", retention->drop_metadata);
-        if (retention->fit_quota)
-            op_put_bool(json, "fit_quota", true);
-        st_json_object_end(json);
-    }
+    host_put_retention(json, &config->retention);
     st_json_object_end(json);
 }
