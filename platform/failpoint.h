@@ -143,6 +143,7 @@
     X(CATALOG_AFTER_EXCHANGE, "catalog.after_exchange")                                                                \
     X(SCRUB_BEFORE_REWRITE, "scrub.before_rewrite")                                                                    \
     X(SCRUB_DURING_CLEAR, "scrub.during_clear")                                                                        \
+    X(RESTORE_DURING_OMIT, "restore.during_omit")                                                                      \
     X(HOST_BACKUP_AFTER_DELETE, "host_backup.after_delete")                                                            \
     X(HOST_RESTORE_AFTER_COPY, "host_restore.after_copy")                                                              \
     X(HOST_RESTORE_AFTER_ENTRY, "host_restore.after_entry")                                                            \

@@ -8,7 +8,7 @@
  *   3 a first backup: backup.new says that this is one in the making, the layout is made. Another one: where its logs
  *     end and its names go into backup.before, and from then on rule for all readers
  *   4 files are copied, then logs, then names; all synced
- *   5 what is new in the copy is looked at, every byte
+ *   5 what is new in the copy is looked at, every byte. A restore replaces damaged runs and adjacency with placeholders
  *   6 a first backup: FORMAT. Another one: backup.before goes. That is the moment in which the folder changes from the
  *     one whole state to the other
  *   7 what nothing names any more is collected
@@ -443,6 +443,8 @@ sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error
 static sluice_status run(co_backup_job *job, sluice_error *err)
 {
     unsigned format = 0; /* read after the cut, so it covers an upgrade since the handle was opened */
+    if (!job->hooks.restores)
+        PF_TRY(pf_is_there(st_graph_volume(job->source), ST_BACKUP_FILE, &job->hooks.restores, err));
     PF_TRY(look_at_folder(job, err));
     PF_TRY(co_backup_take_cut(job, err));
     PF_TRY(st_format_read(st_graph_volume(job->source), &format, err));

@@ -16,9 +16,14 @@ typedef struct co_backup_report {
     uint64_t all_files;                  /* that the copy has in the end, a few small ones aside; known from the first
                                           * call of progress on */
     uint32_t branches;
-    uint64_t lost_files; /* that the graph needs and has lost since an earlier backup; the copy still has them */
-    char lost[160];      /* the path of the first */
+    uint64_t lost_files;    /* that the graph needs and has lost since an earlier backup; the copy still has them */
+    uint64_t omitted_files; /* runs and adjacency that a restore has found lost or damaged (store/state/omitted.h) */
+    char lost[160];         /* the path of the first */
 } co_backup_report;
+#define CO_OMITTED_WARNING /* takes the number of files */                                                             \
+    "the restore has omitted %llu lost or damaged runs or adjacency files; all rows are intact, and `sluice index "    \
+    "GRAPH` rebuilds them"
+
 /* Called after each file, and before each that is verified; false ends the backup (CANCELLED). */
 typedef bool co_backup_progress_fn(void *context, const co_backup_report *so_far);
 
@@ -50,6 +55,7 @@ typedef struct co_backup_hooks { /* either may be NULL */
     bool shares_term;      /* perhaps, with a follower whose uploads have no lease, so co_backup deletes no object */
     uint64_t keep_seconds; /* for which the copy keeps earlier states */
     bool drops_past;       /* if that is 0, they are deleted; else they are left as they are */
+    bool restores;         /* the source may be an original, but this is a restore; a copy as the source implies it */
     bool fetches;          /* the caller is the standby to which the destination belongs, so its fence does not apply */
     int64_t tidy_ms;       /* from a follower's change to its tidying; 0: co_tidy_interval_ms of `keep_seconds` */
     struct co_garbage *garbage; /* co_backup leaves the sweep of an object store to the caller; may be NULL */

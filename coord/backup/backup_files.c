@@ -19,9 +19,11 @@
 #include "platform/volume/free_space.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/upload.h"
+#include "store/fragment/sealed.h"
 #include "store/read/snapshot.h"
 #include "store/schema/files.h"
 #include "store/state/ledger.h"
+#include "store/state/omitted.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -159,12 +161,31 @@ static sluice_status end_batch(co_backup_job *job, upload_batch *batch, sluice_s
     return status;
 }
 
+/* A bad block of a disk fails the read. A restore skips such a file if it can do without, and its check then omits it. */
+static sluice_status skip_if_unreadable(co_backup_job *job, const char *path, uint64_t size, sluice_status status,
+                                        sluice_error *err)
+{
+    pf_volume *source = st_graph_volume(job->source);
+    pf_file *file = NULL;
+    char block[4096];
+    if (status == SLUICE_OK || !job->hooks.restores || job->is_increment || !st_may_omit(path) || st_is_bucket(source))
+        return status;
+    sluice_status reading = pf_open(source, path, PF_READ, &file, NULL);
+    for (uint64_t at = 0; at < size && reading == SLUICE_OK; at += sizeof block)
+        reading = pf_read(file, at, block, sizeof block, &(size_t){0}, NULL);
+    (void)pf_close(file, NULL); /* only read */
+    if (reading != SLUICE_IO && reading != SLUICE_CORRUPT)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 /* The caller ends the last batch. */
 static sluice_status copy_object(co_backup_job *job, upload_batch *batch, const char *path, uint64_t size,
                                  sluice_error *err)
 {
     if (!st_is_bucket(job->to))
-        return copy_file(job, path, size, err);
+        return skip_if_unreadable(job, path, size, copy_file(job, path, size, err), err);
     PF_TRY(begin_copy(job, path, path, size, &batch->files[batch->count++], err));
     batch->bytes += size;
     return batch->count < ST_UPLOADS_MAX && batch->bytes < BATCH_BYTES ? SLUICE_OK
@@ -523,6 +544,7 @@ sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas
 
 typedef struct checking {
     co_backup_job *job;
+    st_path_set *omitted; /* collects the damaged files that a restore can do without; NULL: they are problems */
     uint64_t problems;
     sluice_error first;
     bool cancelled;
@@ -544,9 +566,10 @@ static sluice_status on_problem(void *context, const char *object, const char *t
                                 sluice_error *err)
 {
     (void)type;
-    (void)err;
     checking *check = context;
-    bool derived = strstr(object, "/keys/") || strstr(object, "/indexes/");
+    const bool derived = st_may_omit(object);
+    if (derived && check->omitted && !was_verified(check->job, object))
+        return st_path_set_add(check->omitted, object, &(bool){false}, err);
     if (check->problems++ == 0) {
         pf_fail(&check->first, SLUICE_CORRUPT, "%s: %s", object, problem);
         pf_hint(&check->first, derived ? "remove that file: `sluice index GRAPH` rebuilds it; then run the backup again"
@@ -564,9 +587,9 @@ static sluice_status on_problem(void *context, const char *object, const char *t
     return SLUICE_OK;
 }
 
-static sluice_status check_share(co_backup_job *job, sluice_error *err)
+static sluice_status check_share(co_backup_job *job, st_path_set *omitted, sluice_error *err)
 {
-    checking check = {.job = job};
+    checking check = {.job = job, .omitted = omitted};
     st_graph *copy = NULL;
     uint64_t checked = 0;
     PF_TRY(st_graph_at(job->to, &job->cut, &copy, err));
@@ -577,6 +600,42 @@ static sluice_status check_share(co_backup_job *job, sluice_error *err)
     return status == SLUICE_OK && check.problems ? hand_on(&check.first, err) : status;
 }
 
+/* A placeholder that a crash has left incomplete is a damaged file, which the next attempt omits again. */
+static sluice_status omit_file(co_backup_job *job, const char *path, sluice_error *err)
+{
+    char folder[ST_PATH_MAX];
+    pf_file *file = NULL;
+    sluice_status status;
+    PF_ALWAYS(job->hooks.restores && st_may_omit(path) && !was_verified(job, path));
+    (void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
+    PF_TRY(st_table_make_folders(job->to, strtoull(path + strlen("tables/"), NULL, 10), err));
+    PF_TRY(pf_remove_if_there(job->to, path, err));
+    PF_TRY(pf_create(job->to, path, &file, err));
+    PF_GOTO(status, failed, PF_FAILPOINT(RESTORE_DURING_OMIT, err));
+    PF_GOTO(status, failed, pf_write(file, 0, ST_OMITTED_CONTENT, ST_OMITTED_BYTES, err));
+    PF_GOTO(status, failed, pf_sync(file, err));
+    PF_TRY(pf_close(file, err));
+    job->report->omitted_files++;
+    return pf_sync_dir(job->to, folder, err);
+failed:
+    (void)pf_close(file, NULL);
+    return status;
+}
+
+/* The second check shows that nothing else was wrong with the commits that name those files. */
+static sluice_status check_and_omit(co_backup_job *job, sluice_error *err)
+{
+    st_path_set omitted = {0};
+    sluice_status status = check_share(job, job->hooks.restores ? &omitted : NULL, err);
+    for (uint64_t i = 0; i < omitted.room && status == SLUICE_OK; i++)
+        if (omitted.paths[i])
+            status = omit_file(job, omitted.paths[i], err);
+    if (status == SLUICE_OK && omitted.count > 0)
+        status = check_share(job, NULL, err);
+    st_path_set_free(&omitted);
+    return status;
+}
+
 sluice_status co_backup_check(co_backup_job *job, sluice_error *err)
 {
     bool ran = false;
@@ -585,7 +644,7 @@ sluice_status co_backup_check(co_backup_job *job, sluice_error *err)
     if (status != SLUICE_OK && status != SLUICE_CORRUPT)
         return status;
     pf_error_clear(err); /* one process reports the first damage, and removes all that is damaged */
-    return ran && status == SLUICE_OK ? SLUICE_OK : check_share(job, err);
+    return ran && status == SLUICE_OK ? SLUICE_OK : check_and_omit(job, err);
 }
 
 sluice_status co_backup_run_share(const co_backup_job *job, const co_backup_share *share, sluice_error *err)
@@ -594,10 +653,11 @@ sluice_status co_backup_run_share(const co_backup_job *job, const co_backup_shar
     own.source = share->source;
     own.share = share->index;
     own.shares = share->count;
-    own.hooks = (co_backup_hooks){.progress = share->progress, .context = share->context};
+    own.hooks =
+        (co_backup_hooks){.progress = share->progress, .context = share->context, .restores = job->hooks.restores};
     own.report = &(co_backup_report){0};
     PF_TRY(pf_volume_open(job->destination, job->verifying ? PF_READ : PF_WRITE, &own.to, err));
-    sluice_status status = job->verifying ? check_share(&own, err) : copy_share(&own, err);
+    sluice_status status = job->verifying ? check_share(&own, NULL, err) : copy_share(&own, err);
     pf_volume_close(own.to);
     return status;
 }

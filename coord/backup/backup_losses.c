@@ -8,6 +8,7 @@
 #include "coord/backup/backup_job.h"
 #include "store/bucket/bucket.h"
 #include "store/read/snapshot.h"
+#include "store/state/omitted.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -58,7 +59,9 @@ static sluice_status note_loss(void *context, const char *object, const char *ty
     (void)type, (void)problem;
     if (!differs(job, path_of(object, path)) || is_listed(job, path))
         return SLUICE_OK;
-    if (job->report->lost_files++ == 0)
+    if (job->hooks.restores && st_may_omit(path)) /* an earlier attempt has copied the file, or omitted it */
+        job->report->omitted_files += st_is_omitted(job->to, path);
+    else if (job->report->lost_files++ == 0)
         memcpy(job->report->lost, path, sizeof path);
     return pf_buffer_append(&job->lost, path, sizeof path, err);
 }

@@ -194,13 +194,26 @@ void host_hint_at_damaged_copy(const char *key, sluice_error *err)
             key);
 }
 
-static void count_copied(const host_transfer *transfer, const co_backup_report *report)
+static void warn_of_omitted(const host_transfer *transfer, const host_record *record, uint64_t files)
+{
+    host_document entry = {0};
+    sluice_error warning = {0};
+    if (record->entry.length > 0)
+        (void)host_document_parse(record->key, &record->entry, &entry, NULL); /* only for its name */
+    pf_fail(&warning, SLUICE_CORRUPT, CO_OMITTED_WARNING, (unsigned long long)files);
+    transfer->call->failed(record->key, entry.config.name ? entry.config.name : record->key, &warning);
+    host_document_free(&entry);
+}
+
+static void count_copied(const host_transfer *transfer, const host_record *record, const co_backup_report *report)
 {
     host_backup_report *total = &transfer->call->report;
     total->files += report->files;
     total->bytes += report->bytes;
     total->reused_files += report->reused_files;
     total->reused_bytes += report->reused_bytes;
+    if (transfer->restores && report->omitted_files > 0)
+        warn_of_omitted(transfer, record, report->omitted_files);
 }
 
 static sluice_status check_owner(void *archive, sluice_error *err)
@@ -236,6 +249,7 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
     op_call call = {.op = &op_backup_watched_def, .path = restores ? copy : path, .context = &watch};
     watch.hooks.term = transfer->archive.writer.term;
     watch.hooks.min_term = record->min_term;
+    watch.hooks.restores = restores;
     transfer->complete = false;
     if (!copy)
         return pf_fail_memory(err);
@@ -273,7 +287,7 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
         pf_hint(err, "copy them back from graphs/%s of the backup, or remove the graph and restore it with --graph",
                 key);
     transfer->complete = watch.complete;
-    count_copied(transfer, &watch.report);
+    count_copied(transfer, record, &watch.report);
     return status;
 }
 
@@ -324,7 +338,7 @@ sluice_status host_transfer_round(host_transfer *transfer, const host_record *re
     if (report.first) /* a later owner may have deleted the copy, which only its record shows */
         link->recorded = 0;
     transfer->changed |= report.changed;
-    count_copied(transfer, &report);
+    count_copied(transfer, record, &report);
     return status;
 }
 

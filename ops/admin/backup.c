@@ -130,6 +130,8 @@ static sluice_status open_source(op_call *call, sluice_error *err)
 static sluice_status put_report(op_call *call, const co_backup_report *report, int64_t began_ns, sluice_error *err)
 {
     PF_TRY(report_losses(report, err));
+    if (report->omitted_files > 0)
+        op_note(call, "warning: " CO_OMITTED_WARNING, (unsigned long long)report->omitted_files);
     st_json *json = op_begin(call);
     op_put_id(json, "graph", st_graph_id(call->graph));
     op_put_bool(json, "first", report->first);

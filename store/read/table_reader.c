@@ -16,6 +16,7 @@
 #include "store/read/key_tiers.h"
 #include "store/read/memos.h"
 #include "store/read/nearby.h"
+#include "store/state/omitted.h"
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -288,7 +289,7 @@ static bool is_missing(pf_volume *volume, uint64_t table, const char *name)
     char path[160];
     pf_stat stat;
     (void)snprintf(path, sizeof(path), "tables/%llu/keys/%s", (unsigned long long)table, name);
-    return pf_stat_path(volume, path, &stat, NULL) == SLUICE_NOT_FOUND;
+    return pf_stat_path(volume, path, &stat, NULL) == SLUICE_NOT_FOUND || st_is_omitted(volume, path);
 }
 
 static bool runs_are_off(void)

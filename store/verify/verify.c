@@ -23,6 +23,7 @@
 #include "store/state/commit_edit.h"
 #include "store/state/ledger.h"
 #include "store/state/lineage.h"
+#include "store/state/omitted.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
 #include <stdarg.h>
@@ -94,6 +95,8 @@ sluice_status st_verify_judge(st_verify *verify, const char *object, sluice_stat
     if (status == SLUICE_OK)
         return SLUICE_OK;
     if (status == SLUICE_CORRUPT && file_of(found, file)) {
+        if (st_is_omitted(st_graph_volume(verify->graph), file))
+            return SLUICE_OK;
         const char *shown =
             without_prefix(without_prefix(found->message, file), DAMAGED); /* the report names the file */
         return report_once(verify, verify->each, file, shown + strspn(shown, ": "), err);
