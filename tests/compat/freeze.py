@@ -25,7 +25,7 @@ from compat.recording import RELEASES, pack, shape
 # Each has a script freeze_TOPIC.py.
 TOPICS = ("blocks borrowed converted derived dropped failover formats id_ranges imports increments intents joined "
           "ledger links merge_rules notes parts pattern_ids points rdf readings replay supplied tenants text_marks "
-          "undo").split()
+          "undo upgrade").split()
 VALUES = {
     "bool": True,
     "int32": -(2**31),
