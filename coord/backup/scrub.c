@@ -20,16 +20,19 @@ typedef struct needed_file {
     uint64_t offset; /* of a suspect's difference */
     bool is_suspect;
     bool is_reached, is_rejected; /* by the verification of the source */
+    bool is_alone;                /* the copy lags, and the source no longer has the file */
+    bool is_due, is_damaged;      /* for the verification of a lagging copy, and by it */
 } needed_file;
 
 typedef struct scrubbing {
     co_scrub *scrub;
     st_graph *source;
+    st_graph *view; /* a lagging copy as of its cut; else NULL */
     pf_volume *from, *to;
     st_path_set paths;
     PF_ARRAY(needed_file) files; /* ordered by path, once complete */
     pf_buffer ours, theirs;
-    bool has_problem;
+    bool has_problem, lacks_memory;
 } scrubbing;
 
 static bool is_data(const char *path)
@@ -97,6 +100,26 @@ done:
     return status;
 }
 
+static bool add_and_skip(void *context, const char *path)
+{
+    scrubbing *run = context;
+    if (is_data(path) && !strchr(path, ' '))
+        run->lacks_memory |= add_file(run, path, NULL) != SLUICE_OK;
+    return !is_list(path);
+}
+
+/* If the logs are damaged, the check of their images repairs them, and a later check finds the data files. */
+static sluice_status add_files_of_lagging_copy(scrubbing *run, const st_cut *cut, sluice_error *err)
+{
+    sluice_status status = st_graph_at(run->to, cut, &run->view, err);
+    if (status == SLUICE_OK)
+        status = st_graph_verify_new(run->view, add_and_skip, add_lost, run, &(uint64_t){0}, err);
+    if (status != SLUICE_OK && status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return run->lacks_memory ? pf_fail_memory(err) : SLUICE_OK;
+}
+
 /* ---- comparing ---- */
 
 static sluice_status measure_file(pf_volume *volume, const char *path, uint64_t *ret_size, sluice_error *err)
@@ -134,6 +157,7 @@ static sluice_status compare_sizes(scrubbing *run, sluice_error *err)
         if (is_data(file->path))
             PF_TRY(measure_file(run->from, file->path, &size, err));
         file->is_suspect = file->size == ABSENT || file->size != size;
+        file->is_alone = run->view && is_data(file->path) && size == ABSENT;
     }
     return SLUICE_OK;
 }
@@ -192,7 +216,10 @@ static sluice_status recheck_spot(scrubbing *run, sluice_error *err)
     co_scrub_spot spot = run->scrub->recheck;
     for (size_t i = 0; spot.path_hash && i < run->files.count; i++) {
         needed_file *file = &run->files.items[i];
-        if (!file->is_suspect && spot.offset <= file->size && spot_of(file).path_hash == spot.path_hash)
+        if (spot_of(file).path_hash != spot.path_hash)
+            continue;
+        file->is_due = true;
+        if (!file->is_suspect && spot.offset <= file->size)
             return compare_piece(run, file, &spot.offset, err);
     }
     return SLUICE_OK;
@@ -207,8 +234,15 @@ static sluice_status compare_content(scrubbing *run, sluice_error *err)
         if (strcmp(cursor->path, file->path) != 0 || cursor->offset > file->size)
             cursor->offset = 0;
         memcpy(cursor->path, file->path, sizeof cursor->path);
+        if (file->is_alone && file->size != ABSENT) { /* it is read whole */
+            if (pieces >= run->scrub->budget)
+                return SLUICE_OK;
+            file->is_due = true;
+            pieces += 1 + file->size / CO_SCRUB_REQUEST_BYTES;
+            run->scrub->cost += !st_is_bucket(run->to) + file->size / CO_SCRUB_REQUEST_BYTES;
+        }
         while (!file->is_suspect) {
-            if (pieces++ == run->scrub->budget)
+            if (pieces++ >= run->scrub->budget)
                 return SLUICE_OK;
             PF_TRY(compare_piece(run, file, &cursor->offset, err));
             if (cursor->offset == file->size)
@@ -217,6 +251,40 @@ static sluice_status compare_content(scrubbing *run, sluice_error *err)
     }
     *cursor = (co_scrub_cursor){0};
     return SLUICE_OK;
+}
+
+/* A file without an original is always a suspect, so it waits for its turn in the reading pass. */
+static bool needs_verifying(const needed_file *file)
+{
+    return is_data(file->path) && file->is_suspect && (file->is_due || !file->is_alone || file->size == ABSENT);
+}
+
+static bool skip_undue(void *run, const char *path)
+{
+    const needed_file *file = find_file(run, path);
+    return !is_list(path) && !(file && needs_verifying(file));
+}
+
+static sluice_status note_damaged(void *run, const char *object, const char *type, const char *problem,
+                                  sluice_error *err)
+{
+    needed_file *file = find_file(run, object);
+    (void)type, (void)problem, (void)err;
+    if (file)
+        file->is_damaged = true;
+    return SLUICE_OK;
+}
+
+static sluice_status verify_suspects(scrubbing *run, sluice_error *err)
+{
+    bool is_needed = false;
+    for (size_t i = 0; run->view && i < run->files.count; i++) {
+        if (!needs_verifying(&run->files.items[i]))
+            continue;
+        is_needed = true;
+        (void)st_bucket_evict(run->to, run->files.items[i].path); /* so the store's bytes are read */
+    }
+    return is_needed ? st_graph_find_damage(run->view, skip_undue, note_damaged, run, err) : SLUICE_OK;
 }
 
 /* ---- repairing ---- */
@@ -291,6 +359,8 @@ static sluice_status repair_data(scrubbing *run, const needed_file *file, sluice
 {
     if (file->is_rejected || (run->has_problem && !file->is_reached))
         return pf_fail(err, SLUICE_CORRUPT, "the graph's own file is lost or damaged");
+    if (file->is_damaged && !file->is_reached)
+        return pf_fail(err, SLUICE_CORRUPT, "the graph no longer has this file, so only a new backup replaces it");
     return file->is_reached || is_list(file->path) ? rewrite_data(run, file, err) : SLUICE_OK;
 }
 
@@ -340,13 +410,26 @@ static sluice_status repair_suspects(scrubbing *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* An owner's round writes it after verifying the copy. No backup without a term does. */
+static sluice_status rewrite_claim(scrubbing *run, sluice_error *err)
+{
+    co_scrub *scrub = run->scrub;
+    if (!scrub->lacks_claim || scrub->term > 0)
+        return SLUICE_OK;
+    PF_TRY(scrub->owner.run(scrub->owner.context, err));
+    PF_TRY(pf_objects_put(st_bucket_objects(run->to), ST_BUCKET_CLAIM, "\n", 1, err));
+    scrub->lacks_claim = false;
+    scrub->report(scrub->owner.context, ST_BUCKET_CLAIM, NULL);
+    return SLUICE_OK;
+}
+
 static sluice_status check_files(scrubbing *run, const st_cut *cut, sluice_error *err)
 {
-    PF_TRY(st_graph_open(run->scrub->source, PF_READ, &run->source, err));
+    PF_TRY(co_scrub_open_source(run->scrub, &run->source, err));
     run->from = st_graph_volume(run->source);
     if (!pf_id_equal(&cut->graph, st_graph_id(run->source)))
         return pf_fail(err, SLUICE_ALREADY_EXISTS, "the copy is of another graph");
-    PF_TRY(add_data_files(run, cut, err));
+    PF_TRY(run->scrub->lags ? add_files_of_lagging_copy(run, cut, err) : add_data_files(run, cut, err));
     if (st_is_bucket(run->to))
         PF_TRY(st_bucket_each_image(run->to, add_file, run, err));
     PF_ARRAY_SORT(&run->files, by_path); /* a file begins with its path */
@@ -354,6 +437,8 @@ static sluice_status check_files(scrubbing *run, const st_cut *cut, sluice_error
     PF_TRY(recheck_spot(run, err));
     if (run->scrub->budget > 0)
         PF_TRY(compare_content(run, err));
+    PF_TRY(verify_suspects(run, err));
+    PF_TRY(rewrite_claim(run, err));
     return repair_suspects(run, err);
 }
 
@@ -364,6 +449,7 @@ sluice_status co_scrub_check(co_scrub *scrub, sluice_error *err)
     sluice_status status = co_scrub_open_copy(scrub, &run.to, &cut, err);
     if (status == SLUICE_OK && !scrub->is_broken)
         status = check_files(&run, &cut, err);
+    st_graph_close(run.view);
     co_scrub_close_copy(scrub, run.to);
     st_graph_close(run.source);
     st_cut_free(&cut);

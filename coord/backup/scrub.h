@@ -11,6 +11,9 @@
  *      object, such a copy is *broken*: its owner clears the metadata, and the next round is a first backup that
  *      reuses the data files.
  *
+ * A backup *lags*: the source may have dropped the logs of its cut, and some of its files. So its own logs name the files
+ * that it needs, and a file that the source no longer has is verified by its checksums. Nothing can repair that file.
+ *
  * Crash rule: a killed check leaves each file as it was, missing or repaired, and a cleared copy is an unfinished first
  * backup. The next check or round continues.
  */
@@ -32,9 +35,11 @@ typedef struct co_scrub_spot { /* zero: none */
 } co_scrub_spot;
 
 typedef struct co_scrub {
-    const char *source, *copy; /* their paths */
-    uint64_t term, min_term;   /* as in co_backup_hooks */
-    co_owner_check owner;      /* precedes each write */
+    const char *source, *copy;  /* their paths */
+    const char *source_profile; /* of AWS; may be NULL */
+    bool lags;
+    uint64_t term, min_term; /* as in co_backup_hooks */
+    co_owner_check owner;    /* precedes each write */
     /* Reports a file that was repaired, or with a cause one that was not. It gets the owner's context. */
     void (*report)(void *context, const char *path, const sluice_error *cause);
     uint64_t budget;        /* for reading; 0: none */
@@ -54,6 +59,7 @@ sluice_status co_scrub_check(co_scrub *scrub, sluice_error *err);
 
 /* Sets is_broken, or else reads the cut. The caller closes the volume and frees the cut, also on failure. */
 sluice_status co_scrub_open_copy(co_scrub *scrub, pf_volume **ret_copy, st_cut *ret_cut, sluice_error *err);
+sluice_status co_scrub_open_source(const co_scrub *scrub, st_graph **ret_source, sluice_error *err);
 /* Clears the metadata if the copy is still broken, and sets is_broken accordingly. The caller excludes rounds, and has
  * verified the source. The copy's earlier states are lost. */
 sluice_status co_scrub_clear(co_scrub *scrub, sluice_error *err);

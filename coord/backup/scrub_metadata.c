@@ -103,6 +103,14 @@ sluice_status co_scrub_open_copy(co_scrub *scrub, pf_volume **ret_copy, st_cut *
     return SLUICE_OK;
 }
 
+sluice_status co_scrub_open_source(const co_scrub *scrub, st_graph **ret_source, sluice_error *err)
+{
+    pf_s3_use_profile(scrub->source_profile);
+    const sluice_status status = st_graph_open(scrub->source, PF_READ, ret_source, err);
+    pf_s3_use_profile(NULL);
+    return status;
+}
+
 void co_scrub_close_copy(co_scrub *scrub, pf_volume *copy)
 {
     scrub->cost += copy && st_is_bucket(copy) ? pf_objects_counts(st_bucket_objects(copy)).tries : 1;
@@ -127,7 +135,7 @@ static sluice_status clear_directory(const co_scrub *scrub, pf_volume *copy, slu
     pf_file *locks = NULL;
     sluice_status status;
     PF_TRY(scrub->owner.run(scrub->owner.context, err));
-    PF_TRY(st_graph_open(scrub->source, PF_READ, &source, err));
+    PF_TRY(co_scrub_open_source(scrub, &source, err));
     const st_cut nothing = {.graph = *st_graph_id(source)};
     st_graph_close(source);
     PF_TRY(st_backup_make_locks(copy, err));
@@ -135,7 +143,7 @@ static sluice_status clear_directory(const co_scrub *scrub, pf_volume *copy, slu
     PF_GOTO(status, done, pf_lock(locks, LK_GRAPH_BACKUP, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
     PF_GOTO(status, done, st_term_admit(copy, &(st_term){true, scrub->term}, err));
     PF_GOTO(status, done, st_cut_write(copy, ST_BACKUP_NEW, &nothing, err));
-    PF_ALWAYS(scrub->is_broken && scrub->term > 0);
+    PF_ALWAYS(scrub->is_broken);
     PF_GOTO(status, done, st_cut_remove(copy, ST_FORMAT_FILE, err));
     PF_GOTO(status, done, PF_FAILPOINT(SCRUB_DURING_CLEAR, err));
     PF_GOTO(status, done, pf_list(copy, "", remove_metadata, copy, err));
@@ -167,7 +175,7 @@ done:
 static sluice_status clear_bucket(const co_scrub *scrub, pf_volume *copy, sluice_error *err)
 {
     PF_TRY(scrub->owner.run(scrub->owner.context, err));
-    PF_ALWAYS(scrub->is_broken && scrub->term > 0);
+    PF_ALWAYS(scrub->is_broken);
     PF_TRY(st_bucket_clear(copy, err));
     return PF_FAILPOINT(SCRUB_DURING_CLEAR, err);
 }

@@ -53,13 +53,13 @@ static void store_outcome(host_server *host, backup_result *result)
 static void run_backup(host_server *host, void *context, void *results)
 {
     const host_backup_config *config = &host->config.backup;
+    const bool is_urgent = host->backups.requested || host->backup_failed || host_scrubs_need_backup(host);
     host_backup_call call = {.config_file = host->config_file,
                              .archive = config->destination,
                              .failed = log_failure,
                              .supervised = true,
                              .scheduled = !host->backups.requested,
-                             .fresh_seconds =
-                                 host->backups.requested || host->backup_failed ? 0 : config->every_seconds};
+                             .fresh_seconds = is_urgent ? 0 : config->every_seconds};
     backup_result *result = results;
     (void)context;
     if (host_backup(&call, &result->error) == SLUICE_OK)
@@ -133,8 +133,9 @@ void host_backups_tick(host_server *host, int64_t now)
     host_backups *own = &host->backups;
     if (co_background_await(&own->child, PF_AT_ONCE))
         take_result(host, now);
-    if (!own->child.is_running && !host->draining && host_follow_allows_backup(host) &&
-        (own->requested || (host->config.backup.every_seconds != 0 && pf_schedule_at(now) >= own->due_ns)))
+    const bool is_scheduled = host->config.backup.every_seconds != 0 && pf_schedule_at(now) >= own->due_ns;
+    const bool is_due = own->requested || is_scheduled || host_scrubs_need_backup(host);
+    if (is_due && !own->child.is_running && !host->draining && host_follow_allows_backup(host))
         start(host, now);
     host_sweeps_tick(host);
     host_scrubs_tick(host, now);
@@ -156,6 +157,8 @@ void host_backups_apply(host_server *host, host_backup_config *config)
     *config = old;
     const char *destination = host->config.backup.destination;
     host_follow_apply(host, &old);
+    if (!host->config.backup.lag_ms != !old.lag_ms) /* a check's findings hold for one kind of copy */
+        host_scrubs_stop(host);
     if (!destination || !old.destination || strcmp(destination, old.destination) != 0) {
         host_backups_stop(host);
         host->backups = (host_backups){0};

@@ -1,5 +1,6 @@
 /* See host/copier/scrubs.h. */
 #include "host/copier/scrubs.h"
+#include "host/backup/destination.h"
 #include "host/backup/scrub.h"
 #include "host/copier/child.h"
 #include "host/copier/follow.h"
@@ -36,10 +37,12 @@ typedef struct host_scrubs {
     host_server *host;
     co_background child;
     scrub_pass passes[PASSES + 1];
-    int64_t lead;                  /* by which the reading pass has cost more than the listing pass */
-    int64_t checked_ns;            /* when the last check ended, */
-    uint64_t owed;                 /* and the steps of its pause */
-    unsigned failures[PASSES + 1]; /* in a row */
+    int64_t lead;                         /* by which the reading pass has cost more than the listing pass */
+    int64_t checked_ns;                   /* when the last check ended, */
+    uint64_t owed;                        /* and the steps of its pause */
+    unsigned failures[PASSES + 1];        /* in a row */
+    bool needs_backup, lacks_destination; /* without a continuous copy */
+    int64_t backup_ended_us;              /* of the last backup before those findings */
     /* Of the running or the last check: */
     pass_kind kind;
     pf_id key;
@@ -55,17 +58,33 @@ static double seconds_of(const host_server *host, uint64_t steps)
 
 /* ---- the passes ---- */
 
+/* The graph's key in the archive; nil if it is not to be checked. A check finds out whether a backup has the graph. */
+static pf_id key_of(const host_server *host, const host_graph *graph)
+{
+    pf_id key = {0};
+    if (host->config.backup.lag_ms) {
+        const bool has_had_round = graph->copy.failed || graph->copy.copied > 0;
+        return host_follow_key(graph) && has_had_round ? *host_follow_key(graph) : key;
+    }
+    if (!graph->created)
+        return host_listed_key(graph->config.name);
+    return pf_id_parse(host_catalog_id(graph), &key) ? key : (pf_id){0};
+}
+
 /* The graph with the lowest key after this one, or from this one on. */
 static host_graph *find_graph(const host_server *host, const pf_id *key, bool includes_key, bool only_failing)
 {
     host_graph *found = NULL;
+    pf_id lowest = {0};
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
-        const pf_id *own = host_follow_key(graph);
-        if (!own || !host_graph_is_served(graph) || (!graph->copy.failed && (only_failing || graph->copy.copied == 0)))
+        if (!host_graph_is_served(graph) || (only_failing && !graph->copy.failed))
             continue;
-        if (memcmp(own, key, sizeof *key) >= (includes_key ? 0 : 1) &&
-            (!found || memcmp(own, host_follow_key(found), sizeof *key) < 0))
+        const pf_id own = key_of(host, graph);
+        const bool is_in_range = !pf_id_is_nil(&own) && memcmp(&own, key, sizeof own) >= (includes_key ? 0 : 1);
+        if (is_in_range && (!found || memcmp(&own, &lowest, sizeof own) < 0)) {
             found = graph;
+            lowest = own;
+        }
     }
     return found;
 }
@@ -73,7 +92,8 @@ static host_graph *find_graph(const host_server *host, const pf_id *key, bool in
 static host_graph *find_checked_graph(const host_scrubs *scrubs) /* NULL: it has been removed */
 {
     host_graph *graph = find_graph(scrubs->host, &scrubs->key, true, false);
-    return graph && pf_id_equal(host_follow_key(graph), &scrubs->key) ? graph : NULL;
+    const pf_id key = graph ? key_of(scrubs->host, graph) : (pf_id){0};
+    return pf_id_equal(&key, &scrubs->key) ? graph : NULL;
 }
 
 static void advance_pass(host_scrubs *scrubs, const co_scrub_cursor *cursor)
@@ -105,7 +125,8 @@ static void load_passes(host_scrubs *scrubs)
 {
     pf_buffer text = {0};
     cJSON *document = NULL;
-    if (host_entry_read(scrubs->host->catalog, PROGRESS, PROGRESS_MAX, &text, NULL) == SLUICE_OK && text.length > 0 &&
+    if (scrubs->host->catalog &&
+        host_entry_read(scrubs->host->catalog, PROGRESS, PROGRESS_MAX, &text, NULL) == SLUICE_OK && text.length > 0 &&
         st_json_parse(text.data, text.length, &document, NULL) == SLUICE_OK)
         for (unsigned kind = 0; kind < PASSES; kind++)
             if (decode_pass(st_json_field(document, pass_names[kind]), &scrubs->passes[kind]) != SLUICE_OK)
@@ -142,15 +163,33 @@ static sluice_status store_passes(const host_scrubs *scrubs, pf_volume *catalog,
     return status;
 }
 
+/* A host that has yet to make its first backup has nothing to check, and *ret_exists is false. */
+static sluice_status open_archive(const host_server *host, host_transfer *transfer, bool *ret_exists, sluice_error *err)
+{
+    const bool is_continuous = host->config.backup.lag_ms > 0;
+    const sluice_status status = host_join_own_archive(transfer, err);
+    *ret_exists = status != SLUICE_NOT_FOUND || is_continuous || host->backups.last.time_us != 0;
+    if (!*ret_exists) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    if (is_continuous && transfer->archive.writer.term == 0)
+        return host_fail_lost_head(err);
+    return host_destination_check_release(&transfer->config, &transfer->archive, err);
+}
+
 static sluice_status check_key(const host_scrubs *scrubs, host_transfer *transfer, host_scrub_report *report,
                                sluice_error *err)
 {
     const uint64_t slice = 1 + transfer->config.backup.scrub_requests / 20;
     const uint64_t budget = scrubs->kind != READING ? 0 : slice < SLICE_MAX ? slice : SLICE_MAX;
     char key[PF_ID_TEXT];
-    PF_TRY(host_join_own_archive(transfer, err));
-    if (transfer->archive.writer.term == 0)
-        return host_fail_lost_head(err);
+    bool exists = false;
+    const sluice_status status = open_archive(scrubs->host, transfer, &exists, err);
+    report->lacks_archive = status != SLUICE_OK;
+    if (status != SLUICE_OK || !exists)
+        return status;
     if (pf_id_equal(&scrubs->passes[scrubs->kind].key, &scrubs->key))
         report->cursor = scrubs->passes[scrubs->kind].cursor;
     pf_id_text(&scrubs->key, key);
@@ -168,7 +207,7 @@ static void run_check(host_server *host, void *context, void *shared)
     result->report.cost += transfer.archive.objects ? pf_objects_counts(transfer.archive.objects).tries : 2;
     result->finished = true;
     advance_pass(scrubs, &result->report.cursor);
-    if (result->status == SLUICE_OK && store_passes(scrubs, transfer.catalog, &error) != SLUICE_OK)
+    if (result->status == SLUICE_OK && transfer.catalog && store_passes(scrubs, transfer.catalog, &error) != SLUICE_OK)
         host_log("warn", "scrub-not-kept", "code=%s", sluice_status_name(error.code));
     host_transfer_leave(&transfer);
 }
@@ -183,7 +222,11 @@ static void apply_report(host_scrubs *scrubs, host_graph *graph, const host_scru
         host_log_repair(graph, "record");
         scrubs->host->scrubbed.repairs++;
     }
-    if (report->has_other_entry || report->needs_round) {
+    if (!scrubs->host->config.backup.lag_ms) {
+        scrubs->backup_ended_us = scrubs->host->backups.ended_us;
+        scrubs->needs_backup = report->needs_round;
+        scrubs->lacks_destination = report->lacks_archive;
+    } else if (report->has_other_entry || report->needs_round) {
         host_follow_recopy(graph);
         scrubs->awaited = graph->copy.changes;
     }
@@ -225,7 +268,7 @@ static bool start_check(host_scrubs *scrubs, pass_kind kind)
     }
     scrubs->kind = kind;
     scrubs->awaited = 0;
-    scrubs->key = *host_follow_key(graph);
+    scrubs->key = key_of(scrubs->host, graph);
     scrubs->copied = graph->copy.copied;
     scrubs->is_last = !find_graph(scrubs->host, &scrubs->key, false, kind == OUT_OF_TURN);
     const sluice_status status =
@@ -243,9 +286,22 @@ static bool awaits_round(const host_scrubs *scrubs)
            graph->copy.changes >= scrubs->awaited;
 }
 
+bool host_scrubs_need_backup(const host_server *host)
+{
+    return host->scrubs && host->scrubs->needs_backup && host->scrubs->backup_ended_us == host->backups.ended_us;
+}
+
+bool host_scrubs_lack_destination(const host_server *host)
+{
+    return host->scrubs && host->scrubs->lacks_destination && host->scrubs->backup_ended_us == host->backups.ended_us;
+}
+
 static void start_next_check(host_scrubs *scrubs)
 {
+    const host_server *host = scrubs->host;
     const bool lists = is_due(scrubs, LISTING), reads = is_due(scrubs, READING);
+    if (!host->config.backup.lag_ms && (host->backups.child.is_running || host_scrubs_need_backup(host)))
+        return;
     if (awaits_round(scrubs) || (scrubs->kind != OUT_OF_TURN && start_check(scrubs, OUT_OF_TURN)))
         return;
     if (!lists || !reads) /* a pass that rests saves nothing up */
@@ -261,7 +317,7 @@ bool host_scrubs_are_busy(const host_server *host)
 
 void host_scrubs_tick(host_server *host, int64_t now)
 {
-    if (host->role != HOST_PRIMARY || host->draining || !host->follow || !host->config.backup.lag_ms ||
+    if (host->role != HOST_PRIMARY || host->draining || !host->config.backup.destination ||
         !host->config.backup.scrub_requests) {
         host_scrubs_stop(host);
         return;
@@ -291,7 +347,7 @@ static void interrupt_check(host_scrubs *scrubs)
     pf_child_kill(&scrubs->child.child);
     (void)co_background_await(&scrubs->child, PF_FOREVER); /* it cannot survive */
     host_graph *graph = scrubs->host->follow && scrubs->host->role == HOST_PRIMARY ? find_checked_graph(scrubs) : NULL;
-    if (graph && result->report.needs_round)
+    if (graph && host_follow_key(graph) && result->report.needs_round)
         host_follow_recopy(graph);
 }
 

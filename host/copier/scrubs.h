@@ -1,5 +1,5 @@
 /*
- * Schedules the scrubbing of a primary's continuous copy (host/backup/scrub.h): one check at a time, in a child process.
+ * Schedules the scrubbing of a primary's backup or continuous copy (host/backup/scrub.h): one check at a time, in a child process.
  *
  * Two passes go through the keys in order and share the budget equally. The listing pass finds lost files soon, and the
  * reading pass finds damaged ones in time. A graph whose rounds fail is also listed out of turn.
@@ -15,6 +15,9 @@
 #include "host/base/host.h"
 
 bool host_scrubs_are_busy(const host_server *host); /* a check runs */
+/* Both report a finding of the last checks, until a backup ends. They are false with a continuous copy. */
+bool host_scrubs_need_backup(const host_server *host);      /* to complete a repair */
+bool host_scrubs_lack_destination(const host_server *host); /* it is unreachable, or its backup is gone */
 void host_scrubs_tick(host_server *host, int64_t now);
 void host_scrubs_stop(host_server *host);
 

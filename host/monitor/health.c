@@ -8,6 +8,7 @@
  */
 #include "host/copier/follow.h"
 #include "host/copier/presence.h"
+#include "host/copier/scrubs.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
@@ -33,6 +34,7 @@ static const struct {
     [HOST_FAULT_FAILOVER] = {"failover", "automatic failover is not armed", NULL, false},
     [HOST_FAULT_DISK] = {"disk", "a disk is full", NULL, false},
     [HOST_FAULT_SCRUB] = {"scrub", "files of ", "differ from the copy, and cannot be repaired", false},
+    [HOST_FAULT_DESTINATION] = {"destination", "the backup is unreachable or gone", NULL, false},
 };
 
 const char *host_fault_name(host_fault fault)
@@ -95,6 +97,7 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     counts[HOST_FAULT_FAILOVER] = presence.obstacle != NULL;
     counts[HOST_FAULT_DISK] = host->space.is_full;
     counts[HOST_FAULT_SCRUB] = 0;
+    counts[HOST_FAULT_DESTINATION] = host_scrubs_lack_destination(host) && !host->backup_failed;
     uint32_t graphs = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         graphs += !host_graph_is_leaving(graph);

@@ -47,6 +47,7 @@ typedef enum host_fault {
     HOST_FAULT_FAILOVER,
     HOST_FAULT_DISK,
     HOST_FAULT_SCRUB,
+    HOST_FAULT_DESTINATION,
     HOST_FAULTS
 } host_fault;
 const char *host_fault_name(host_fault fault);

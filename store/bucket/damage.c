@@ -82,7 +82,7 @@ sluice_status st_bucket_clear_damaged_root(pf_objects *objects, const char *etag
     pf_object_request put = {.verb = PF_OBJECT_PUT, .key = ST_BUCKET_ROOT, .if_match = etag};
     pf_buffer body = {0}, bytes = {0};
     sluice_status status;
-    PF_ALWAYS(*etag && term > 0);
+    PF_ALWAYS(*etag);
     PF_GOTO(status, done, bk_body_encode(&(bk_volume){0}, &body, err));
     PF_GOTO(status, done, bk_root_encode(&header, &body, &bytes, err));
     put.bytes = bytes.data;

@@ -227,7 +227,8 @@ class Isolation(ManagedTest):
 
     def test_marked_data_stays_with_its_tenant(self) -> None:
         self.bolt_port, self.spare_keys = free_port(), itertools.count(-1, -1)
-        host = {"directory": "tenants", "http": self.http_path, "open_graphs": 2, "backup": {"destination": "backup", "every_seconds": 0}}
+        backup = {"destination": "backup", "every_seconds": 0}
+        host = {"directory": "tenants", "http": self.http_path, "open_graphs": 2, "backup": backup}
         host["bolt"] = {"listen": f"127.0.0.1:{self.bolt_port}"}
         self.configure_api(host=host, access_log=True, idle_seconds=TIMEOUT)
         self.restart(env={"SLUICE_LOG": "debug"})
