@@ -59,7 +59,7 @@ static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_NEO4J_IDS] = {"neo4j-ids", 0, OP_FLAG, NULL,
                          "show element ids in Neo4j's form, and ids that fit a JavaScript number", 0},
     [SERVE_NEO4J_EXPLAIN] = {"neo4j-explain", 0, OP_FLAG, NULL,
-                             "answer EXPLAIN over Bolt in Neo4j's form: the statement's columns, and no rows", 0},
+                             "has no effect: EXPLAIN over Bolt always has Neo4j's form", 0},
 };
 
 static void warn_of_missing(const char *what, const char *path)
@@ -257,7 +257,6 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
                                         .serves_http = http_port->given,
                                         .as_neo4j = is_given(run, SERVE_AS_NEO4J),
                                         .neo4j_ids = is_given(run, SERVE_NEO4J_IDS),
-                                        .neo4j_explain = is_given(run, SERVE_NEO4J_EXPLAIN),
                                         .run_words = cli_run_words,
                                         .ready = announce,
                                         .context = &served};

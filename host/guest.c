@@ -29,7 +29,7 @@
 /* Drivers pool up to 100 connections each, and nothing else would compact the graph or build its index files. */
 #define BOLT_SETTINGS                                                                                                  \
     "\"queue\": 1024, \"maintenance\": {\"every_seconds\": 60, \"optimize\": {\"fragments\": 64, \"edits\": 48}}, "
-#define BOLT_MEMBERS ", \"connections\": 1024, \"as_neo4j\": %s, \"neo4j_ids\": %s%s"
+#define BOLT_MEMBERS ", \"connections\": 1024, \"as_neo4j\": %s, \"neo4j_ids\": %s"
 
 typedef struct ui_guest {
     const ui_options *options;
@@ -143,8 +143,7 @@ static sluice_status put_gateways(const bolt_guest_options *options, pf_buffer *
     if (options->serves_http)
         PF_TRY(pf_buffer_append_format(text, err, GATEWAY("api", PLAIN_TEXT), options->address, options->http_port));
     PF_TRY(pf_buffer_append_format(text, err, GATEWAY("bolt", PLAIN_TEXT BOLT_MEMBERS), options->address, options->port,
-                                   options->as_neo4j ? "true" : "false", options->neo4j_ids ? "true" : "false",
-                                   options->neo4j_explain ? ", \"explain\": \"neo4j\"" : ""));
+                                   options->as_neo4j ? "true" : "false", options->neo4j_ids ? "true" : "false"));
     return pf_buffer_append(text, "", 1, err);
 }
 

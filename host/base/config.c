@@ -153,15 +153,23 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
 
 #define NEO4J_AGENT "Neo4j/5.26.0"
 
+/* Earlier releases had two forms of EXPLAIN. */
+static sluice_status check_explain(const config_parser *parser, const st_node *bolt)
+{
+    const st_node *form = st_node_member(bolt, "explain");
+    if (!form || (form->kind == ST_NODE_STRING && strcmp(form->text, "neo4j") == 0))
+        return SLUICE_OK;
+    return config_plain_fault(parser, form,
+                              "EXPLAIN over Bolt no longer returns its plan as rows; remove \"explain\", "
+                              "and read summary.plan in your programs");
+}
+
 static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
                                host_api_config *bolt)
 {
     static const char *const names[] = {"listen",      "tls",          "proxy",      "server_agent",     "max_results",
                                         "connections", "idle_seconds", "access_log", "advertise",        "peers",
                                         "as_neo4j",    "neo4j_ids",    "explain",    "manage_databases", NULL};
-    enum { EXPLAIN_ROWS, EXPLAIN_NEO4J, EXPLAIN_FORMS };
-    static const char *const explain_forms[] = {[EXPLAIN_ROWS] = "rows", [EXPLAIN_NEO4J] = "neo4j"};
-    uint32_t explain = EXPLAIN_ROWS;
     const st_node *agent;
     if (!object)
         return SLUICE_OK;
@@ -177,8 +185,7 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
     PF_TRY(read_peers(parser, object, bolt));
     PF_TRY(config_read_flag(parser, object, "as_neo4j", &bolt->as_neo4j));
     PF_TRY(config_read_flag(parser, object, "neo4j_ids", &bolt->neo4j_ids));
-    PF_TRY(config_read_choice(parser, object, "explain", explain_forms, EXPLAIN_FORMS, &explain));
-    bolt->neo4j_explain = explain == EXPLAIN_NEO4J;
+    PF_TRY(check_explain(parser, object));
     PF_TRY(config_read_flag(parser, object, "manage_databases", &bolt->manage_databases));
     if (bolt->as_neo4j)
         memcpy(bolt->server_agent, NEO4J_AGENT, sizeof NEO4J_AGENT);

@@ -110,7 +110,6 @@ typedef struct host_api_config {
     bool proxy, access_log;
     bool as_neo4j;          /* of Bolt: dbms.components() gives Neo4j's name */
     bool neo4j_ids;         /* of Bolt: query/graph/id_form.h */
-    bool neo4j_explain;     /* of Bolt: EXPLAIN has the statement's columns, and no rows */
     bool has_idle_seconds;  /* it is configured, and not the default */
     bool manage_databases;  /* of Bolt: host/bolt/operator.h */
     char server_agent[64];  /* of Bolt */

@@ -1,4 +1,4 @@
-"""Neo4j's forms of notifications, and of the names of its two databases."""
+"""Neo4j's forms of notifications, of the names of its two databases, and the setting that chose one for EXPLAIN."""
 
 import logging
 from typing import Any
@@ -42,6 +42,13 @@ class Forms(BoltTest):
             self.assertEqual(notify(drop)["IndexOrConstraintDoesNotExist"]["severity"], "INFORMATION")
             self.assertEqual(notify(drop, notifications_min_severity="WARNING"), {})
         self.end()
+
+    def test_a_configuration_cannot_ask_for_the_plan_as_rows(self) -> None:
+        self.command("init", "G", "--open")
+        for form, code in ("neo4j", 0), ("rows", 4):
+            self.configure_bolt("G", explain=form)
+            result = self.say(self.start("serve", "--config", "c.json", "--check"))
+            self.assertEqual((result.code, "summary.plan" in result.err), (code, code != 0), result.err)
 
     def test_the_case_of_a_database_matters_only_if_a_graph_has_that_name(self) -> None:
         self.host("G", "NEO4J")
