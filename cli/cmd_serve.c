@@ -12,6 +12,7 @@
 #include "platform/files/decode.h"
 #include "platform/files/secret_file.h"
 #include "platform/net/local_socket.h"
+#include "platform/percent.h"
 #include "platform/s3/s3.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -115,7 +116,11 @@ static sluice_status print_addresses(const single *served, const char *bolt, con
     PF_TRY(cli_print(run, err, "address:  %s\n", bolt));
     if (http_port) {
         PF_TRY(cli_print(run, err, "http:     %s\n", http));
-        PF_TRY(cli_print(run, err, "explorer: http://%s:%u/v1/ui/#graph=" UI_GRAPH "\n", served->address, http_port));
+        char name[UI_TITLE_BYTES], encoded[3 * UI_TITLE_BYTES];
+        ui_name_graph(run->arguments.operands[0], name);
+        encoded[pf_percent_encode(name, strlen(name), "-._", encoded)] = '\0';
+        PF_TRY(
+            cli_print(run, err, "explorer: http://%s:%u" UI_PATH "#graph=%s\n", served->address, http_port, encoded));
     }
     PF_TRY(cli_print(run, err, "user:     neo4j\n"));
     if (served->token_file && strcmp(served->token_file, "-") == 0)

@@ -14,6 +14,7 @@
 #include "platform/net/local_socket.h"
 #include "platform/process/process.h"
 #include "platform/s3/s3.h"
+#include "store/format/utf8.h"
 #include "store/graph/graph.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,6 +103,7 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     PF_TRY(check(options->graph, err));
     PF_TRY(pf_shared_memory_make(sizeof(ui_session), &memory, err));
     ui_session *session = memory.address;
+    session->has_ticket = true;
     session->writes = options->writes;
     (void)snprintf(session->title, sizeof session->title, "%s", options->graph);
     host_token_make(guest.ticket, digest);
@@ -147,19 +149,39 @@ static sluice_status put_gateways(const bolt_guest_options *options, pf_buffer *
     return pf_buffer_append(text, "", 1, err);
 }
 
+void ui_name_graph(const char *path, char ret_name[UI_TITLE_BYTES])
+{
+    size_t end = strlen(path);
+    while (end > 0 && path[end - 1] == '/')
+        end--;
+    size_t start = end;
+    while (start > 0 && path[start - 1] != '/')
+        start--;
+    const char *name = path + start;
+    const size_t length = end - start;
+    const bool fits_url = length < UI_TITLE_BYTES && strspn(name, ".") < length && st_utf8_is_valid(name, length);
+    if (fits_url)
+        (void)snprintf(ret_name, UI_TITLE_BYTES, "%.*s", (int)length, name);
+    else
+        (void)snprintf(ret_name, UI_TITLE_BYTES, "%s", UI_GRAPH);
+}
+
 sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *err)
 {
     const pf_sha256 hash = pf_sha256_of(options->token, strlen(options->token));
     host_config config = {0};
+    ui_session session = {0};
     pf_buffer gateways = {0}, text = {0};
     char digest[PF_SHA256_TEXT];
     sluice_status status;
     pf_sha256_text(&hash, digest);
     PF_GOTO(status, done, put_gateways(options, &gateways, err));
     PF_GOTO(status, done,
-            pf_buffer_append_format(&text, err, CONFIG(BOLT_SETTINGS) "%c", (const char *)gateways.data, "bolt",
+            pf_buffer_append_format(&text, err, CONFIG(BOLT_SETTINGS) "%c", (const char *)gateways.data, "serve",
                                     host_role_names[HOST_ADMIN], digest, '\0'));
     PF_GOTO(status, done, configure((const char *)text.data, options->graph, &config, err));
+    ui_name_graph(options->graph, session.title);
+    config.api.session = &session;
     status = co_serve_guest(&config, options->run_words, options->ready, options->context, err);
     if (status == SLUICE_ALREADY_EXISTS)
         pf_hint(err, "choose another --port%s", options->serves_http ? " or --http-port" : "");

@@ -104,6 +104,23 @@ sluice_status pf_duck_fail(const char *message, sluice_status code, sluice_error
     return pf_fail_private(err, code, "DuckDB reported an error", "%.*s", (int)length, line);
 }
 
+sluice_status pf_duck_fail_located(const char *message, sluice_error *err)
+{
+    sluice_error head = {0};
+    const char *excerpt = message ? strstr(message, "\n\nLINE ") : NULL;
+    const char *caret = excerpt ? strchr(excerpt + 2, '\n') : NULL;
+    const sluice_status status = pf_duck_fail(message, SLUICE_USAGE, &head);
+    const char *head_end = strstr(head.text, " LINE ");
+
+    if (status != SLUICE_USAGE || !caret || !head_end || strlen(message) >= sizeof head.text ||
+        caret[1 + strspn(caret + 1, " ^")] != '\0')
+        return pf_duck_fail(message, SLUICE_USAGE, err);
+    pf_fail_private(err, status, "DuckDB reported an error", "%.*s%s", (int)(head_end - head.text), head.text,
+                    excerpt + 1);
+    pf_details(err, "{\"class\":\"SqlError\",\"line\":%lu}", strtoul(excerpt + strlen("\n\nLINE "), NULL, 10));
+    return status;
+}
+
 sluice_status pf_duck_open(unsigned threads, uint64_t memory, const char *spill, pf_duck *ret_db, sluice_error *err)
 {
     char count[16], limit[32], *problem = NULL;

@@ -173,6 +173,9 @@ sluice_status pf_duck_connect(pf_duck *db, sluice_error *err);                  
 sluice_status pf_duck_execute(void *connection, const char *sql, sluice_error *err); /* ignores the result */
 /* Fails with one of DuckDB's messages: as `code`, unless memory or disk space ran out. */
 sluice_status pf_duck_fail(const char *message, sluice_status code, sluice_error *err);
+/* The same for a user's query, as USAGE. If DuckDB marks a place in the query, the text ends with an excerpt and a caret on
+ * lines of their own, like the error of an openCypher statement. */
+sluice_status pf_duck_fail_located(const char *message, sluice_error *err);
 /* Appends an SQL literal (quote ') or identifier (quote "). */
 sluice_status pf_duck_quote(pf_buffer *sql, char quote, const char *text, sluice_error *err);
 

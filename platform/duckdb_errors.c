@@ -45,7 +45,9 @@ const char *pf_duck_missing_table(const char *message, size_t *ret_length)
 
 static size_t length_before_query(const char *text)
 {
-    const char *query = strstr(text, " LINE ");
+    const char *query = strstr(text, "\nLINE ");
+    if (!query)
+        query = strstr(text, " LINE ");
     return query ? (size_t)(query - text) : strlen(text);
 }
 

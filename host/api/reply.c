@@ -116,6 +116,13 @@ static void await_output(api_request *request)
     }
 }
 
+/* A browser may drop the last bytes of a response that breaks off, and with them the event that has the error. */
+static bool ends_normally(const api_request *request)
+{
+    return request->error.code == SLUICE_OK ||
+           (request->framed && strstr(api_header(request, "Accept"), "finish=true"));
+}
+
 static ssize_t produce(void *context, uint64_t position, char *bytes, size_t room)
 {
     api_request *request = context;
@@ -133,7 +140,7 @@ static ssize_t produce(void *context, uint64_t position, char *bytes, size_t roo
     }
     size_t left = request->pending.length - request->sent, length = left < room ? left : room;
     if (length == 0)
-        return request->error.code == SLUICE_OK ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
+        return ends_normally(request) ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
     memcpy(bytes, request->pending.data + request->sent, length);
     request->sent += length;
     return (ssize_t)length;

@@ -158,6 +158,7 @@ static sluice_status begin_request(api_request *request, const char *verb, const
     if (strcmp(path, API_OPENAPI) == 0 && strcmp(verb, "GET") == 0)
         return pf_buffer_append(&request->pending, server.openapi.data, server.openapi.length, &request->error);
     PF_TRY(api_find_route(request, verb, path));
+    ui_resolve_graph(server.config->session, request->graph, sizeof request->graph);
     PF_TRY(authorize(request, announced <= API_INLINE_MAX));
     PF_TRY(check_size(request, announced == UINT64_MAX ? 0 : announced));
     PF_TRY(api_read_query(request));

@@ -5,6 +5,7 @@
 #include "host/explorer/files.h"
 #include "ops/document.h"
 #include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 
 #define BEARER "Bearer "
@@ -38,11 +39,22 @@ static bool is_local(struct MHD_Connection *http)
     return false;
 }
 
+static bool has_ticket(const ui_session *session)
+{
+    return session && session->has_ticket;
+}
+
+void ui_resolve_graph(const ui_session *session, char *name, size_t size)
+{
+    if (session && strcmp(name, session->title) == 0)
+        (void)snprintf(name, size, "%s", UI_GRAPH);
+}
+
 bool ui_intercepts(const ui_session *session, struct MHD_Connection *http, const char *path)
 {
     size_t length = strlen(UI_PATH) - 1;
     return (strncmp(path, UI_PATH, length) == 0 && (path[length] == '/' || path[length] == '\0')) ||
-           (session && !is_local(http));
+           (has_ticket(session) && !is_local(http));
 }
 
 static enum MHD_Result send_bytes(struct MHD_Connection *http, unsigned status, const char *type, const void *bytes,
@@ -121,12 +133,12 @@ static enum MHD_Result trade_ticket(ui_session *session, struct MHD_Connection *
 
 enum MHD_Result ui_respond(ui_session *session, struct MHD_Connection *http, const char *verb, const char *path)
 {
-    if (session && !is_local(http))
+    if (has_ticket(session) && !is_local(http))
         return send_text(http, MHD_HTTP_FORBIDDEN, "Only a page at 127.0.0.1 or localhost may use this address.\n");
     if (strlen(path) < strlen(UI_PATH))
         return send_text(http, MHD_HTTP_MOVED_PERMANENTLY, "");
     const char *name = path + strlen(UI_PATH);
-    if (session && strcmp(name, "session") == 0) /* a GET tells the page that this is no host */
+    if (has_ticket(session) && strcmp(name, "session") == 0) /* a GET tells the page that this is no host */
         return strcmp(verb, "POST") == 0 ? trade_ticket(session, http) : send_text(http, MHD_HTTP_OK, "");
     if (strcmp(verb, "GET") != 0 && strcmp(verb, "HEAD") != 0)
         return send_text(http, MHD_HTTP_METHOD_NOT_ALLOWED, "The explorer's files take GET.\n");

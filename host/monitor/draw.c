@@ -199,7 +199,7 @@ static void put_row(pf_buffer *page, const lineage_rows *all, uint32_t row, bool
         const char *text = text_of(said, words[i]);
         PUT("<td%s>", i == 0 ? " class=\"n\"" : "");
         host_put_escaped(page, text, i == 2 && strlen(text) > 19 ? 19 : strlen(text));
-        PUT("</td>");
+        PUT("%s</td>", i == 2 ? " UTC" : "");
     }
     if (names) {
         PUT("<td><bdi>");

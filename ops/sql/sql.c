@@ -153,7 +153,7 @@ static sluice_status fail_preparing(const query *q, const char *text, sluice_err
     const char *missing = pf_duck_missing_table(problem, &length);
     if (missing)
         return fail_missing(q, missing, length, err);
-    sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
+    sluice_status status = pf_duck_fail_located(problem, err);
     if (pf_duck_error_is(problem, PF_DUCK_BARE_ENDPOINT))
         pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
     else if (begins_with(text, "MATCH OPTIONAL UNWIND RETURN"))
@@ -178,7 +178,7 @@ static sluice_status execute(query *q, sluice_error *err)
         const char *problem = duck.result_error(&q->result);
         unsigned untried = problem && q->parameters.number > 0 ? sql_fallback_for(problem) & ~q->fallbacks : 0;
         if (!untried)
-            return pf_duck_fail(problem, SLUICE_USAGE, err);
+            return pf_duck_fail_located(problem, err);
         q->fallbacks |= untried;
         sql_begin_binding(q->session, untried != SQL_FLOATS); /* which changes how parameters compare */
         duck.destroy_result(&q->result);

@@ -40,6 +40,7 @@ class Browser:
     def __init__(self) -> None:
         self.requests: list[str] = []  # the addresses that pages asked for
         self.faults: list[str] = []  # exceptions, warnings and violations of the policy
+        self.dialogs: list[str] = []  # their kinds; each is accepted
         self._profile = tempfile.TemporaryDirectory(prefix="sluice-browser-", dir="/tmp", ignore_cleanup_errors=True)
         (theirs, self._commands), (self._replies, ours) = os.pipe(), os.pipe()
         ends = [fcntl.fcntl(end, fcntl.F_DUPFD_CLOEXEC, 10) for end in (theirs, ours)]
@@ -87,6 +88,10 @@ class Browser:
             event, about = message.get("method"), message.get("params")
             if event == "Network.requestWillBeSent":
                 self.requests.append(about["request"]["url"])
+            elif event == "Page.javascriptDialogOpening":
+                self.dialogs.append(about["type"])
+                agree = {"id": 0, "method": "Page.handleJavaScriptDialog", "params": {"accept": True}, **self._session}
+                os.write(self._commands, json.dumps(agree).encode() + b"\0")
             elif event in ("Runtime.exceptionThrown", "Runtime.consoleAPICalled") or (
                     event == "Log.entryAdded" and about["entry"]["source"] in ("security", "javascript")):
                 self.faults.append(json.dumps(about)[:1500])
@@ -138,17 +143,18 @@ class Browser:
     def text(self, selector: str) -> str:
         return "\n".join(self.texts(selector))
 
-    def click_at(self, point: dict[str, float]) -> None:
+    def click_at(self, point: dict[str, float], count: int = 1) -> None:
+        """The second click of a double click has the count 2."""
         for kind in ("mousePressed", "mouseReleased"):
-            self.call("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+            self.call("Input.dispatchMouseEvent", type=kind, button="left", clickCount=count, **point)
 
-    def click(self, selector: str, text: str = "", settles: bool = True) -> None:
+    def click(self, selector: str, text: str = "", settles: bool = True, count: int = 1) -> None:
         """The first such element that has this text in it."""
         self.click_at(self.evaluate(f"""
             const e = all({json.dumps(selector)}).find((e) => e.innerText.includes({json.dumps(text)}));
             e.scrollIntoView({{block: "nearest"}});
             const box = e.getBoundingClientRect();
-            ({{x: box.x + box.width / 2, y: box.y + box.height / 2}})"""))
+            ({{x: box.x + box.width / 2, y: box.y + box.height / 2}})"""), count)
         if settles:
             self.settle()
 
@@ -160,10 +166,10 @@ class Browser:
             ({{x: box.x + at.x, y: box.y + at.y}})"""))
         self.settle()
 
-    def press(self, key: str, modifiers: int = 0, settles: bool = True) -> None:
+    def press(self, key: str, modifiers: int = 0, settles: bool = True, held: bool = False) -> None:
         text = "" if modifiers else "\r" if key == "Enter" else key if len(key) == 1 else ""
         for kind in ("keyDown", "keyUp"):
-            self.call("Input.dispatchKeyEvent", type=kind, key=key, modifiers=modifiers,
+            self.call("Input.dispatchKeyEvent", type=kind, key=key, modifiers=modifiers, autoRepeat=held,
                       windowsVirtualKeyCode=KEY_CODES.get(key, 0), text=text if kind == "keyDown" else "")
         if settles:
             self.settle()
@@ -175,12 +181,13 @@ class Browser:
             editor ? editor.setValue("") : e.select()""")
         self.call("Input.insertText", text=text)
 
-    def choose(self, selector: str, text: str) -> None:
+    def choose(self, selector: str, text: str, settles: bool = True) -> None:
         """The first option that has this text in it. A headless browser opens no menu."""
         self.evaluate(f"""const [e] = all({json.dumps(selector)});
             [...e.options].find((option) => option.text.includes({json.dumps(text)})).selected = true;
             e.dispatchEvent(new Event("change"))""")
-        self.settle()
+        if settles:
+            self.settle()
 
     def shoot(self, name: str) -> None:
         """Saves a screenshot, if SLUICE_SCREENSHOTS names a directory."""

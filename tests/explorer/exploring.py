@@ -4,6 +4,7 @@ import json
 import pathlib
 import subprocess
 import sys
+import time
 import unittest
 import urllib.parse
 from typing import Any
@@ -51,6 +52,10 @@ class PageTest(ExplorerTest):
         cls.browser = Browser()
         cls.addClassCleanup(cls.browser.close)
 
+    def setUp(self):
+        super().setUp()
+        self.origins = []  # that pages may ask, besides the API's own port
+
     def leave_nobody(self):
         if self.server:
             self.server.terminate()
@@ -61,12 +66,24 @@ class PageTest(ExplorerTest):
         self.addCleanup(self.browser.requests.clear)
         self.browser.open("about:blank?left", settles=False)  # so that no late request counts for the next test
         self.assertEqual(self.browser.faults, [])
-        elsewhere = [url for url in self.browser.requests if not url.startswith(f"http://127.0.0.1:{self.port}/v1/")]
+        own = (f"http://127.0.0.1:{self.port}/v1/", *self.origins)
+        elsewhere = [url for url in self.browser.requests if not url.startswith(own)]
         self.assertEqual(elsewhere, [])
 
     def run_statement(self, text, settles=True):
         self.browser.type("#statement", text)
         self.browser.press("Enter", CONTROL, settles)
+
+    def download(self, name: str) -> bytes:
+        path, deadline = pathlib.Path(self.path(name)), time.monotonic() + TIMEOUT
+        self.browser.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=self.path(""))
+        self.browser.click("#" + path.suffix[1:])
+        self.assertEqual(self.browser.text("#error"), "")
+        while not (path.exists() and (content := path.read_bytes())):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.05)
+        path.unlink()
+        return content
 
     def search(self, text):
         self.browser.type("#search", text)

@@ -6,9 +6,8 @@ import json
 import math
 import pathlib
 import struct
-import time
 
-from browser import CONTROL, TIMEOUT
+from browser import CONTROL
 from captions import CAPTIONS, SCHEMA, create_captioned
 from exploring import PageTest
 from support.program import main
@@ -36,21 +35,10 @@ class Analysis(PageTest):
     def field(self, name: str = "statement") -> str:
         return self.browser.evaluate(f"all('#{name}')[0].firstChild.CodeMirror.getValue()")
 
-    def download(self, name: str) -> bytes:
-        path, deadline = pathlib.Path(self.path(name)), time.monotonic() + TIMEOUT
-        self.browser.click("#" + path.suffix[1:])
-        self.assertEqual(self.browser.text("#error"), "")
-        while not (path.exists() and (content := path.read_bytes())):
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
-        path.unlink()
-        return content
-
     def test_each_function(self):
         self.command("init", "G", "--schema", self.write("schema.json", SCHEMA))
         self.command("query", "G", PORTS + create_captioned(), "--param", "odd=" + HOSTILE)
         process, self.link = self.ui("G", "--write")
-        self.browser.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=self.path(""))
         self.browser.open(self.link)
         for step in (self.follow_fields, self.see_matches, self.export, self.refuse_exports, self.complete, self.bind,
                      self.recall):
@@ -104,7 +92,7 @@ class Analysis(PageTest):
 
     def refuse_exports(self, page):
         for text, refusal in (("UNWIND range(0, 100000) AS i RETURN null", "exports up to 100,000 rows"),
-                              ("CREATE (:Once) WITH 1 AS one UNWIND range(0, 300) AS i RETURN i", "may write")):
+                              ("CREATE (:Once) WITH 1 AS one UNWIND range(0, 100000) AS i RETURN i", "exports up to")):
             self.run_statement(text)
             page.click("#csv")
             self.assertIn(refusal, page.text("#error"))

@@ -316,7 +316,9 @@ class Page(PageTest):
         page.click("#refresh")
         page.choose("#branch", "agent")
         page.click("#tab-changes")
-        self.assertEqual(self.rows("#difference")[1], ["update", "T", '({name: "b"})', '\ncode: "Needle" → 2'])
+        self.assertEqual(
+            self.rows("#difference")[1], ["update", "T", '({name: "b"})', '\ncode: "Needle" (string) → 2 (int64)']
+        )
         self.stop(process)
 
     def test_the_page_of_a_host(self):

@@ -6,13 +6,16 @@ import json
 import os
 import re
 import signal
+import socket
 import subprocess
 import urllib.parse
+from pathlib import Path
 
 from serving import ServeTest
 from support.ports import free_port
 from support.program import TIMEOUT, process_state
 
+ROOT = Path(__file__).resolve().parents[2]
 ROLES = ("read", "write", "admin")
 CSV = {"Content-Type": "text/csv"}
 ARROW = "application/vnd.apache.arrow.stream"
@@ -69,6 +72,28 @@ class ApiTest(ServeTest):
         words += " -addext subjectAltName=IP:127.0.0.1 -out cert.pem"
         subprocess.run(["openssl", *words.split()], cwd=self.folder, check=True, capture_output=True)
         return {"certificate": "cert.pem", "key": "key.pem"}
+
+    def start_nginx(self):
+        """With the manual's block, on loopback."""
+        port = free_port()
+        self.certify()
+        block = re.search(r"```nginx\n(.*?)```", (ROOT / "docs/guides/hosting.md").read_text(), re.S)[1]
+        for old, new in (("443", f"127.0.0.1:{port}"), ("8080", str(self.port)), ("/etc/ssl/sluice", self.folder)):
+            self.assertIn(old, block)
+            block = block.replace(old, new, 1 if old.isdigit() else 2)
+        paths = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        self.write("nginx.conf", f"daemon off; master_process off; user root; pid nginx.pid; events {{}}\n"
+                                 f"http {{ access_log off; {paths}\n{block} }}")
+        nginx = subprocess.Popen([ROOT / "build/nginx/usr/sbin/nginx", "-p", self.folder, "-c", "nginx.conf"])
+        self.addCleanup(lambda: (nginx.kill(), nginx.wait()))
+
+        def listens():
+            self.assertIsNone(nginx.poll())
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", port)) == 0
+
+        self.until("nginx listens", listens)
+        return port
 
     def reload(self):
         before = self.read("log").count("event=reloaded")

@@ -7,11 +7,8 @@ import http.client
 import json
 import re
 import signal
-import socket
 import ssl
-import subprocess
 import threading
-from pathlib import Path
 
 import pyarrow.ipc
 import support.package  # noqa: F401
@@ -23,7 +20,6 @@ from support.s3_proxy import FaultProxy
 
 import sluice
 
-ROOT = Path(__file__).resolve().parents[2]
 EVENTS = {"Accept": "application/vnd.sluice.events"}
 
 
@@ -190,28 +186,6 @@ class Restarts(Operated):
 
 
 class Nginx(Operated):
-    def start_nginx(self):
-        """With the manual's block, on loopback."""
-        port = free_port()
-        self.certify()
-        block = re.search(r"```nginx\n(.*?)```", (ROOT / "docs/guides/hosting.md").read_text(), re.S)[1]
-        for old, new in (("443", f"127.0.0.1:{port}"), ("8080", str(self.port)), ("/etc/ssl/sluice", self.folder)):
-            self.assertIn(old, block)
-            block = block.replace(old, new, 1 if old.isdigit() else 2)
-        paths = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        self.write("nginx.conf", f"daemon off; master_process off; user root; pid nginx.pid; events {{}}\n"
-                                 f"http {{ access_log off; {paths}\n{block} }}")
-        nginx = subprocess.Popen([ROOT / "build/nginx/usr/sbin/nginx", "-p", self.folder, "-c", "nginx.conf"])
-        self.addCleanup(lambda: (nginx.kill(), nginx.wait()))
-
-        def listens():
-            self.assertIsNone(nginx.poll())
-            with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", port)) == 0
-
-        self.until("nginx listens", listens)
-        return port
-
     def test_the_manuals_block_carries_large_loads_and_live_feeds(self):
         self.monitored()
         port = self.start_nginx()

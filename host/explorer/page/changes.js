@@ -1,10 +1,11 @@
 // The changes view: how the commit that is shown differs from an earlier one, its fork, or another branch's head.
 
 import { cell } from "./details.js";
+import { differenceCell } from "./differences.js";
 import { button, counted, fill, find, make, number, table } from "./dom.js";
 import { titleOf } from "./places.js";
 import { Task } from "./tasks.js";
-import { asMap, literal, parse, shorten, show, untag } from "./values.js";
+import { asMap, literal, parse, shorten, show } from "./values.js";
 
 /**
  * @import {Api} from "./api.js"
@@ -14,34 +15,6 @@ import { asMap, literal, parse, shorten, show, untag } from "./values.js";
 
 const PAGE = 200;
 const ROWS_MAX = 5000;
-
-/** A row's columns as properties. @param {unknown} row */
-function propertiesOf(row) {
-  const columns = [...asMap(row)].filter(([name]) => !["_id", "_label", "_extra", "_twins"].includes(name));
-  return new Map([...columns, ...asMap(untag(asMap(row).get("_extra")))]);
-}
-
-/** @param {Map<string, unknown>} change */
-function valuesOf(change) {
-  const [before, after] = [propertiesOf(change.get("before")), propertiesOf(change.get("after"))];
-  const updated = change.get("change") === "update";
-  const endpoints = change.has("from") ? ["from", "to"] : []; // the key's column shows them
-  const names = [...new Set([...before.keys(), ...after.keys()])].filter(
-    (name) => !endpoints.includes(name) && literal(before.get(name)) !== literal(after.get(name)),
-  );
-  const text = (/** @type {unknown} */ value) => shorten(show(literal(value)), 120);
-  const lines = names.map((name) =>
-    make(
-      "div",
-      "",
-      make("span", "dim", `${show(name)}: `),
-      ...(updated
-        ? [make("del", "", text(before.get(name))), " → ", make("ins", "", text(after.get(name)))]
-        : [text(before.get(name) ?? after.get(name))]),
-    ),
-  );
-  return make("td", "", ...lines);
-}
 
 export class ChangesView {
   #api;
@@ -61,6 +34,11 @@ export class ChangesView {
     this.#api = api;
     this.#open = open;
     this.#menu.onchange = () => this.#compare(PAGE);
+  }
+
+  clear() {
+    this.#task.cancel();
+    for (const element of [this.#menu, this.#body, find("shown", HTMLElement)]) fill(element);
   }
 
   /**
@@ -101,11 +79,12 @@ export class ChangesView {
         fill(this.#body, base ? null : make("p", "dim", "There is no earlier commit or other branch to compare with."));
       if (!base) return;
       const request = { ...base, to_branch: branch, to: at, captions: true };
-      const [counts, lines] = await Promise.all([
+      const [counts, lines, ...schemas] = await Promise.all([
         this.#counts(base, signal),
         this.#api.lines("snapshot_diff", request, { limit: limit + 1, signal }),
+        ...[base, { branch, at }].map((place) => this.#schemaAt(place, signal)),
       ]);
-      const rows = lines.slice(0, limit).map((line) => this.#row(asMap(parse(line))));
+      const rows = lines.slice(0, limit).map((line) => this.#row(asMap(parse(line)), schemas));
       const more =
         limit < ROWS_MAX
           ? button("", () => this.#compare(limit * 5), "More rows")
@@ -143,8 +122,13 @@ export class ChangesView {
     return rows.length > 0 ? table(["type", "inserted", "updated", "deleted", "schema"], rows) : null;
   }
 
-  /** @param {Map<string, unknown>} change */
-  #row(change) {
+  /** @param {Pinned} place @param {AbortSignal} signal */
+  async #schemaAt(place, signal) {
+    return asMap(parse((await this.#api.lines("schema_show", place, { signal })).join("\n")));
+  }
+
+  /** @param {Map<string, unknown>} change @param {Map<string, unknown>[]} schemas */
+  #row(change, schemas) {
     const kind = String(change.get("change"));
     const key = change.get("key") ?? change.get("_row_id");
     const ends = change.has("from") ? `${show(change.get("from"))} → ${show(change.get("to"))}` : "";
@@ -155,7 +139,7 @@ export class ChangesView {
       make("td", kind, kind),
       cell(change.get("type")),
       make("td", "", named, ends && change.has("key") && !change.has("id") ? make("div", "dim", show(key)) : null),
-      valuesOf(change),
+      differenceCell(change, schemas),
     ];
   }
 }

@@ -13,7 +13,8 @@ import { shorten, show } from "./values.js";
  * @import {Entry} from "./history.js"
  * @import {Routines} from "./language.js"
  * @import {Schema} from "./schema.js"
- * @typedef {{api: Api, schema: Schema, place: () => Place, run: (statement: statements.Statement) => void}} Page
+ * @typedef {{api: Api, schema: Schema, place: () => Place, run: (statement: statements.Statement) => void,
+ *   changed: () => void}} Page
  */
 
 const EXAMPLE = "MATCH (a)-[r]->(b) RETURN a, r, b LIMIT 25";
@@ -39,6 +40,7 @@ export class Editor {
     this.#parameters = this.#makeField("parameters", 'Parameters as JSON, such as {"name": "Ann", "ids": [1, 2]}');
     this.#statement.addKeyMap({ "Ctrl-Space": () => this.#complete(true) });
     this.#statement.on("change", () => this.#adapt());
+    for (const field of [this.#statement, this.#parameters]) field.on("change", page.changed);
     this.#statement.on("inputRead", (field, { origin }) => {
       const { line, ch } = field.getCursor();
       const typed = field.getLine(line).slice(Math.max(ch - 2, 0), ch);
@@ -101,7 +103,7 @@ export class Editor {
   }
 
   /** @returns {Entry} */
-  #current() {
+  current() {
     const parameters = find("parameters", HTMLElement).hidden ? "" : this.#parameters.getValue().trim();
     return { text: this.#statement.getValue(), parameters };
   }
@@ -115,13 +117,13 @@ export class Editor {
   }
 
   #remember() {
-    this.#history.add(this.#current());
+    this.#history.add(this.current());
     this.#position = this.#history.entries.length - (this.#statement.getValue().trim() ? 1 : 0);
   }
 
   #run() {
     if (!this.#statement.getValue().trim()) this.set(EXAMPLE);
-    const { text, parameters } = this.#current();
+    const { text, parameters } = this.current();
     this.#statement.closeHint();
     this.#remember();
     this.#page.run({ text, params: parameters || undefined });
@@ -137,7 +139,7 @@ export class Editor {
   /** @param {number} step */
   #recall(step) {
     const shown = this.#history.entries[this.#position];
-    const current = this.#current();
+    const current = this.current();
     // An entry without parameters is shown with those that the field already had.
     if (!same(shown?.parameters ? current : { ...current, parameters: "" }, shown)) this.#remember();
     const { entries } = this.#history;

@@ -1,43 +1,53 @@
 // The page as a whole: its views, and the running of statements.
 //
 // Each run first finds the commit to read, and names it in every request. So a result, its further rows and its
-// expansions agree, and the server refuses a statement that writes. Only "Allow writes" leaves the commit out.
+// expansions agree, and the server refuses a statement that writes before it runs. With "Allow writes", that refusal
+// makes the statement a write (write.js), which has the page to itself until it ends.
+//
+// All that the page shows of the graph is of the commit in `#place`, except for the result of a write, which is of its own
+// commit. While that place is not known, the page shows nothing of the graph.
 
 import { Api, ApiError } from "./api.js";
 import { ChangesView } from "./changes.js";
-import { cell } from "./details.js";
-import { button, counted, dot, fill, find, make, table } from "./dom.js";
+import { button, counted, fill, find, make } from "./dom.js";
 import { Editor } from "./editor.js";
 import * as files from "./export.js";
 import { GraphView } from "./graph.js";
 import { Places } from "./places.js";
+import { entryOf, ResultView } from "./result.js";
 import { Schema } from "./schema.js";
 import { search } from "./search.js";
 import * as statements from "./statements.js";
 import { Task } from "./tasks.js";
-import { Entity, entitiesOf, show } from "./values.js";
+import { shorten, show } from "./values.js";
+import { Write } from "./write.js";
 
 /**
- * @import {Place, Reading, Result, Session} from "./api.js"
- * @typedef {statements.Statement & {limit?: number, opens?: string}} Request  `opens` is a node to expand.
+ * @import {Place, Reading, Session} from "./api.js"
+ * @import {Pinned} from "./changes.js"
+ * @import {Request, Shown} from "./result.js"
  */
 
 const VIEWS = ["schema", "graph", "table", "changes"];
 const PAGE = 200;
-const ROWS_MAX = 5000;
 const EXPORTED_MAX = 100000;
 
-/** @param {Result} result */
-function summarize({ columns, rows, more, summary }) {
-  const changes = Object.entries(summary.changes ?? {}).filter(([, count]) => count > 0);
-  const rowCount =
-    columns.length === 0 && summary.changes ? [] : [`${more ? "the first " : ""}${counted(rows.length, "row")}`];
-  const parts = [
-    ...rowCount,
-    ...changes.map(([name, count]) => `${name.replace("_", " ")}: ${count}`),
-    ...(summary.warnings ?? []).map(show),
-  ];
-  return parts.join(" · ") || "no changes";
+/** @param {Write} write one that has failed */
+function describeOutcome({ committed, wasCancelled }) {
+  if (committed === null) return "The write may have committed.";
+  if (committed) return "The write has committed.";
+  return wasCancelled ? "Stopped. Nothing was written." : "Nothing was written.";
+}
+
+/** A double click or a held key is one command, even if its first part has already ended. @param {Event} event */
+function dropRepetition(event) {
+  const isOnCommand = event.target instanceof Element && event.target.matches("#run, #stop, #unsettled button");
+  let isRepeated = event instanceof MouseEvent && event.detail > 1 && isOnCommand;
+  if (event instanceof KeyboardEvent && event.repeat)
+    isRepeated = event.key === "Escape" || (event.key === "Enter" && (isOnCommand || event.ctrlKey || event.metaKey));
+  if (!isRepeated) return;
+  event.preventDefault();
+  event.stopPropagation();
 }
 
 export class Explorer {
@@ -45,26 +55,36 @@ export class Explorer {
   #places;
   #schema;
   #graph;
+  #result;
   #changes;
   #editor;
-  #task = new Task();
+  #task = new Task({ isMain: true });
   #searching = new Task();
+  #saving = new Task();
   #view = "schema";
-  #place = { branch: "", at: "" };
-  /** @type {Request | null} the last read, which is run again at another commit */
-  #shown = null;
-  /** @type {Result | null} */
-  #result = null;
+  /** @type {Pinned | null} */
+  #place = null;
+  /** @type {{request: Request, limit: number} | null} the last run, if it was a read; it is repeated at another commit */
+  #lastRead = null;
+  /** @type {AbortSignal | null} of the main work in progress */
+  #working = null;
+  /** What that work is doing, or how it has ended. */
+  #note = "";
+  /** @type {Write | null} in progress */
+  #write = null;
+  /** @type {Map<string, Write>} by branch and statement. Running one again keeps its operation id. */
+  #unacknowledged = new Map();
   #writes = find("writes", HTMLInputElement);
-  #status = find("status", HTMLElement);
   #search = find("search", HTMLInputElement);
-  #more = find("more-rows", HTMLButtonElement);
   #stop = find("stop", HTMLButtonElement);
 
   /** @param {Session} session */
   constructor(session) {
     this.#api = new Api(session);
-    this.#places = new Places(this.#api, () => this.#refresh());
+    this.#places = new Places(this.#api, () => {
+      this.#leave();
+      this.#refresh();
+    });
     this.#schema = new Schema((type) => {
       this.#editor.set(statements.sample(type));
       this.#run({ text: statements.sample(type) });
@@ -72,10 +92,12 @@ export class Explorer {
     this.#editor = new Editor({
       api: this.#api,
       schema: this.#schema,
-      place: () => this.#place,
-      run: (statement) => this.#run(statement, this.#writes.checked && !this.#writes.disabled),
+      place: () => this.#place ?? { branch: this.#places.branch },
+      run: (statement) => this.#run(statement, this.#writes.checked),
+      changed: () => this.#update(),
     });
     this.#graph = new GraphView(this.#api, this.#schema);
+    this.#result = new ResultView(this.#graph, this.#schema);
     this.#changes = new ChangesView(this.#api, (id) => this.#open(id));
     this.#listen();
     this.#choose("schema");
@@ -90,15 +112,19 @@ export class Explorer {
     find("csv", HTMLElement).onclick = () => this.#exportRows("csv");
     find("json", HTMLElement).onclick = () => this.#exportRows("json");
     find("png", HTMLElement).onclick = () => this.#exportPicture();
+    find("more-rows", HTMLElement).onclick = () => this.#showMore();
     find("search-form", HTMLElement).onsubmit = (event) => {
       event.preventDefault();
-      this.#find();
+      if (this.#place) this.#find();
+      else this.#refresh(); // which then searches
     };
     this.#search.oninput = () => this.#search.value || this.#find();
-    this.#stop.onclick = () => this.#task.cancel();
-    this.#more.onclick = () =>
-      this.#shown && this.#run({ ...this.#shown, limit: (this.#shown.limit ?? PAGE) * 5 }, false, true);
+    this.#stop.onclick = () => this.#cancel();
     document.onkeydown = (event) => this.#press(event);
+    for (const kind of ["click", "keydown"]) document.addEventListener(kind, dropRepetition, true);
+    addEventListener("beforeunload", (event) => {
+      if (this.#write || this.#unsettled().length > 0) event.preventDefault(); // only this page has their operation ids
+    });
   }
 
   /** @param {KeyboardEvent} event */
@@ -131,37 +157,103 @@ export class Explorer {
     }
     find("tools", HTMLElement).hidden = !this.#drawing();
     for (const id of ["appearance", "legend"]) find(id, HTMLElement).inert = chosen !== "graph";
-    if (chosen === "changes") this.#changes.show(this.#places, this.#place);
+    this.#compare();
+    this.#update();
     return find(chosen, HTMLElement);
   }
 
-  /** Finds the commit to show, and drops what belongs to another. @param {AbortSignal} signal */
-  async #locate(signal) {
-    const place = await this.#places.refresh(signal);
-    this.#writes.disabled = !this.#places.atHead;
-    if (place.at === this.#place.at && place.branch === this.#place.branch) return false;
-    await this.#schema.load(this.#api, place, signal);
-    this.#place = place;
-    this.#clear();
-    this.#find();
-    return true;
+  #compare() {
+    if (this.#view === "changes" && this.#place) this.#changes.show(this.#places, this.#place);
   }
 
-  #clear() {
-    this.#graph.clear(this.#place);
-    this.#more.hidden = true;
-    this.#result = null;
-    find("exports", HTMLElement).hidden = true;
-    fill(this.#status);
-    fill(find("table", HTMLElement));
+  /** Brings the controls into line with the state. */
+  #update() {
+    const isBusy = this.#working !== null;
+    this.#result.updateFooter({ view: this.#view, editor: this.#editor.current(), isBusy, note: this.#note });
+    this.#stop.hidden = !isBusy;
+    this.#stop.textContent = this.#write?.isStopping ? "Stop waiting" : "Stop";
+    this.#writes.disabled = !this.#places.atHead;
+    for (const id of ["run", "branch", "commit", "refresh"])
+      find(id, HTMLElement).toggleAttribute("disabled", this.#write !== null);
+    for (const id of ["types", "hits", "unsettled"]) find(id, HTMLElement).inert = this.#write !== null;
+  }
+
+  /** @param {string} note */
+  #report(note) {
+    this.#note = note;
+    this.#update();
+  }
+
+  /**
+   * Starts the page's main work, in place of any other but a write. The work may return a note of how it has ended.
+   * @param {string} activity
+   * @param {(signal: AbortSignal) => Promise<string | void>} work
+   */
+  #start(activity, work) {
+    if (this.#write) return;
+    this.#task.start(async (signal) => {
+      let ending = "";
+      this.#working = signal;
+      try {
+        const working = work(signal);
+        this.#report(activity);
+        ending = (await working) ?? "";
+      } finally {
+        if (this.#working === signal) {
+          this.#working = null;
+          this.#report(this.#note === activity ? ending : this.#note);
+        }
+      }
+    });
+  }
+
+  #cancel() {
+    if (this.#write?.isStopping) {
+      this.#write.abandon();
+    } else if (this.#write) {
+      this.#write.stop((error) => this.#report(`The write could not be stopped yet: ${error}`));
+      this.#report("Stopping…");
+    } else {
+      this.#task.cancel();
+      this.#working = null;
+      this.#report(this.#result.shown?.result.summary.changes ? "" : "Stopped."); // that write was not stopped
+    }
+  }
+
+  /** Drops what belongs to the commit that was shown. */
+  #leave({ keepsResult = false } = {}) {
+    this.#place = null;
+    this.#schema.clear();
+    this.#changes.clear();
+    this.#find();
+    if (!keepsResult) this.#result.clear();
+  }
+
+  /** Finds the commit to show, and shows its schema. @param {AbortSignal} signal */
+  async #locate(signal, { keepsResult = false } = {}) {
+    try {
+      const place = await this.#places.refresh(signal);
+      if (place.at === this.#place?.at && place.branch === this.#place.branch) return this.#place;
+      this.#leave({ keepsResult });
+      await this.#schema.load(this.#api, place, signal);
+      this.#place = place;
+      this.#find();
+      return place;
+    } catch (error) {
+      if (!signal.aborted) {
+        this.#places.forgetCommits();
+        this.#leave({ keepsResult });
+      }
+      throw error;
+    } finally {
+      if (!signal.aborted) this.#compare();
+    }
   }
 
   #refresh() {
-    this.#writes.disabled = true; // until it is known where a write would go
-    this.#task.start(async (signal) => {
-      const moved = await this.#locate(signal);
-      if (this.#view === "changes") this.#changes.show(this.#places, this.#place);
-      if (moved && this.#shown) await this.#execute(this.#shown, false, signal);
+    this.#start("Loading…", async (signal) => {
+      const place = await this.#locate(signal);
+      if (this.#lastRead && !this.#result.shown) await this.#read({ ...this.#lastRead, place }, signal, false);
     });
   }
 
@@ -175,54 +267,35 @@ export class Explorer {
     const page = {
       api: this.#api,
       schema: this.#schema,
-      place: this.#place,
+      place: this.#place ?? { branch: "" },
       open: this.#open.bind(this),
       again: this.#find.bind(this),
     };
-    this.#searching.start((signal) => search(page, this.#search.value.trim(), signal, limit));
+    const text = this.#place ? this.#search.value.trim() : "";
+    this.#searching.start((signal) => search(page, text, signal, limit));
   }
 
-  /**
-   * @param {Request} request
-   * @param {boolean} mayWrite
-   * @param {boolean} stays at this commit and in this view
-   */
-  #run(request, mayWrite = false, stays = false) {
-    this.#task.start(async (signal) => {
-      if (!stays) await this.#locate(signal);
-      const drawn = await this.#execute(request, mayWrite, signal);
-      if (!stays) this.#choose(drawn ? "graph" : "table");
+  /** @param {Request} request */
+  #run(request, mayWrite = false) {
+    this.#start("Running…", async (signal) => {
+      this.#lastRead = null;
+      this.#result.clear();
+      const place = await this.#locate(signal);
+      try {
+        return await this.#read({ request, place, limit: PAGE }, signal, true);
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.reason !== "read_only") throw error;
+        if (!mayWrite || !this.#places.atHead) throw this.#refuseWrite(error);
+      }
+      await this.#commit(request, place, signal);
     });
   }
 
-  /**
-   * Returns whether the result has nodes or edges.
-   * @param {Request} request
-   * @param {boolean} mayWrite
-   * @param {AbortSignal} signal
-   */
-  async #execute(request, mayWrite, signal) {
-    const { limit = PAGE } = request;
-    const writes = mayWrite && statements.sqlOf(request.text) === null;
-    const began = performance.now();
-    const place = writes ? { branch: this.#place.branch } : this.#place;
-    const result = await this.#running(writes, signal, this.#send(request, place, { limit, signal }));
-    const elapsed = Math.round(performance.now() - began);
-    if (writes) await this.#locate(signal);
-    const repeatable = !writes || !(result.more || result.summary.changes);
-    const entities = entitiesOf(result.rows);
-    this.#clear();
-    this.#result = result;
-    find("exports", HTMLElement).hidden = result.columns.length === 0;
-    this.#shown = repeatable ? request : null;
-    this.#more.hidden = !result.more || !repeatable || limit >= ROWS_MAX;
-    this.#status.textContent = request.opens ? "" : `${summarize(result)} · ${elapsed} ms`;
-    const rows = result.rows.map((row) => row.map((value) => this.#cell(value)));
-    fill(find("table", HTMLElement), result.columns.length > 0 ? table(result.columns.map(show), rows) : null);
-    await this.#graph.draw(result, signal, !request.opens);
-    if (request.opens && entities.length === 0) this.#status.textContent = "This commit does not have that node.";
-    else if (request.opens) this.#graph.open(request.opens);
-    return entities.length > 0;
+  /** The server's message speaks of a past commit, because the request has named one. @param {ApiError} cause */
+  #refuseWrite(cause) {
+    const remedy =
+      this.#api.session.writes === false ? "Start sluice ui with --write" : 'Check "Allow writes" at the latest commit';
+    return new Error(`The statement writes, but the explorer is read-only. ${remedy} to run it.`, { cause });
   }
 
   /** @param {statements.Statement} statement @param {Place} place @param {Reading} reading */
@@ -233,72 +306,127 @@ export class Explorer {
       : this.#api.sql({ ...statement, text }, place, reading);
   }
 
-  /** All rows or none: if only some are shown, the read runs again at its commit. @param {"csv" | "json"} format */
-  #exportRows(format) {
-    this.#task.join(async (signal) => {
-      let result = this.#result;
-      if (!result) return;
-      if (result.more) {
-        if (!this.#shown)
-          throw new Error('Only some rows are here, and the statement may write. Read them without "Allow writes".');
-        result = await this.#running(
-          false,
-          signal,
-          this.#send(this.#shown, this.#place, { limit: EXPORTED_MAX, signal }),
-        );
+  /**
+   * @param {{request: Request, place: Place, limit: number}} read
+   * @param {AbortSignal} signal
+   * @param {boolean} choosesView
+   */
+  async #read({ request, place, limit }, signal, choosesView) {
+    const began = performance.now();
+    const result = await this.#send(request, place, { limit, signal });
+    this.#lastRead = { request, limit };
+    await this.#show(
+      { request, place, result, limit, elapsed: Math.round(performance.now() - began) },
+      signal,
+      choosesView,
+    );
+  }
+
+  /** @param {Shown} shown @param {AbortSignal} signal @param {boolean} choosesView */
+  async #show(shown, signal, choosesView) {
+    const { view, drawn } = this.#result.show(shown, signal);
+    if (choosesView) this.#choose(view);
+    await drawn;
+    if (shown.request.opens) this.#graph.open(shown.request.opens);
+  }
+
+  /** @param {Request} request @param {Pinned} base @param {AbortSignal} signal */
+  async #commit(request, base, signal) {
+    const { branch } = base;
+    const key = JSON.stringify([branch, entryOf(request)]);
+    const write = this.#unacknowledged.get(key) ?? new Write(this.#api, request, base);
+    const began = performance.now();
+    let result;
+    this.#write = write;
+    this.#unacknowledged.set(key, write);
+    this.#report("Writing…");
+    try {
+      result = await write.run(EXPORTED_MAX);
+    } catch (error) {
+      this.#note = describeOutcome(write);
+      if (write.wasCancelled) return;
+      if (write.committed !== false) {
+        this.#places.forgetCommits();
+        this.#leave();
       }
-      if (result.more)
+      throw error;
+    } finally {
+      this.#write = null;
+      if (write.acknowledged) this.#unacknowledged.delete(key);
+      this.#listUnsettled();
+    }
+    const { summary } = result;
+    if (write.isStopping) summary.warnings = ["Stop came too late", ...(summary.warnings ?? [])];
+    const place = { branch, at: summary.commit?.id ?? base.at };
+    const shown = { request, place, result, limit: PAGE, elapsed: Math.round(performance.now() - began) };
+    this.#note = "";
+    await Promise.all([this.#show(shown, signal, true), this.#locate(signal, { keepsResult: true })]);
+  }
+
+  /** The writes that have or may have committed without an acknowledgement. */
+  #unsettled() {
+    return [...this.#unacknowledged].filter(([, write]) => write.committed !== false);
+  }
+
+  #listUnsettled() {
+    const notices = this.#unsettled().map(([key, { statement, branch, id, committed }]) => {
+      const { text, parameters } = entryOf(statement);
+      const repeat = () => {
+        this.#places.chooseHead(branch);
+        this.#leave();
+        this.#editor.set(text, parameters);
+        this.#run(statement, true);
+      };
+      const dismiss = () => {
+        this.#unacknowledged.delete(key);
+        this.#listUnsettled();
+      };
+      const outcome = committed ? "has committed, but the server has not confirmed it" : "may have committed";
+      return make(
+        "div",
+        "error",
+        `This write to ${show(branch)} ${outcome}. It is safe to send again: it commits at most once.`,
+        make("pre", "", shorten(show(text), 300), make("div", "dim", `operation id ${id}`)),
+        button("", repeat, "Send again"),
+        button("", dismiss, "Dismiss"),
+      );
+    });
+    fill(find("unsettled", HTMLElement), ...notices);
+  }
+
+  #showMore() {
+    const { shown } = this.#result;
+    if (!shown) return;
+    const limit = shown.limit * 5;
+    this.#start("Running…", async (signal) => {
+      if (this.#lastRead) this.#lastRead.limit = limit;
+      if (shown.result.total !== null || shown.result.rows.length > limit)
+        return this.#show({ ...shown, limit }, signal, false);
+      this.#result.clear();
+      await this.#read({ ...shown, limit }, signal, false);
+    });
+  }
+
+  /** All rows or none: if only some are here, the read runs again at its commit. @param {"csv" | "json"} format */
+  #exportRows(format) {
+    const { shown } = this.#result;
+    if (!shown) return;
+    this.#start("Exporting…", async (signal) => {
+      let { result } = shown;
+      if (result.total === null) result = await this.#send(shown.request, shown.place, { limit: EXPORTED_MAX, signal });
+      if (result.total === null || result.total > EXPORTED_MAX)
         throw new Error(
           `The explorer exports up to ${counted(EXPORTED_MAX, "row")}. Add a LIMIT, or use sluice query or sluice sql.`,
         );
       files.download(`rows.${format}`, format === "csv" ? files.csv(result) : files.json(result));
-      this.#status.textContent = `${counted(result.rows.length, "row")} exported`;
+      return `${counted(result.total, "row")} exported`;
     });
   }
 
   #exportPicture() {
     const drawing = this.#drawing();
     const legend = this.#view === "graph" ? this.#graph.appearance.legend : [];
-    if (drawing) this.#task.join(async () => files.download(`${this.#view}.png`, await files.png(drawing.cy, legend)));
-  }
-
-  /**
-   * Offers to stop a statement until it ends.
-   * @param {boolean} writes
-   * @param {AbortSignal} signal
-   * @param {Promise<Result>} result
-   */
-  async #running(writes, signal, result) {
-    const offer = (/** @type {boolean} */ running, /** @type {string} */ status) => {
-      this.#stop.hidden = !running;
-      this.#status.textContent = status;
-    };
-    const stopped = () => offer(false, writes ? "Stopped. A write may still commit: refresh to see." : "Stopped.");
-    offer(true, "Running…");
-    signal.addEventListener("abort", stopped);
-    try {
-      return await result;
-    } catch (error) {
-      if (writes || !(error instanceof ApiError) || error.reason !== "read_only") throw error;
-      // The server's message speaks of a past commit, because the request has named one.
-      const remedy =
-        this.#api.session.writes === false
-          ? "Start sluice ui with --write"
-          : 'Check "Allow writes" at the latest commit';
-      throw new Error(`The statement writes, but the explorer is read-only. ${remedy} to run it.`, { cause: error });
-    } finally {
-      signal.removeEventListener("abort", stopped);
-      if (!signal.aborted) offer(false, "");
-    }
-  }
-
-  /** @param {unknown} value */
-  #cell(value) {
-    if (!(value instanceof Entity)) return cell(value);
-    return make(
-      "td",
-      "",
-      button("link", () => this.#graph.describe(value), dot(this.#schema.styleOf(value)), value.caption),
-    );
+    if (drawing)
+      this.#saving.start(async () => files.download(`${this.#view}.png`, await files.png(drawing.cy, legend)));
   }
 }

@@ -69,6 +69,13 @@ export class Schema {
     return color;
   }
 
+  clear() {
+    this.types = this.shown = [];
+    fill(find("types", HTMLElement));
+    this.#drawing.cy.elements().remove();
+    this.#drawing.changed();
+  }
+
   /**
    * @param {Api} api
    * @param {Place} place

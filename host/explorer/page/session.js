@@ -6,6 +6,7 @@
 import { Api, ApiError } from "./api.js";
 import { find } from "./dom.js";
 import { forgetHostedHistories } from "./history.js";
+import { forgetPlace } from "./places.js";
 
 /** @import {Session} from "./api.js" */
 
@@ -18,8 +19,12 @@ async function trade(ticket) {
     throw new Error("The server does not answer. If it is still running, reload the page.", { cause });
   });
   history.replaceState(null, "", location.pathname); // not earlier, so that a reload can try the ticket again
-  if (response.ok) localStorage.setItem(KEY, await response.text());
-  else if (response.status !== 410 || !localStorage.getItem(KEY)) throw new Error(await response.text());
+  if (response.ok) {
+    forgetPlace();
+    localStorage.setItem(KEY, await response.text());
+  } else if (response.status !== 410 || !localStorage.getItem(KEY)) {
+    throw new Error(await response.text());
+  }
 }
 
 /** @param {Session} session */
@@ -41,6 +46,7 @@ async function resume() {
 
 export function forget() {
   forgetHostedHistories();
+  forgetPlace();
   sessionStorage.removeItem(KEY);
   localStorage.removeItem(KEY);
 }
@@ -69,11 +75,15 @@ function ask(graph) {
       check(session).then(
         () => {
           sessionStorage.setItem(KEY, JSON.stringify(session));
+          forgetPlace();
           form.reset();
           form.hidden = true;
           resolve(session);
         },
-        (error) => refuse(error, true),
+        (error) => {
+          const isRefused = error instanceof ApiError && error.status === 401; // a host does not say which is wrong
+          refuse(isRefused ? "There is no graph of this name, or the token is not valid for it." : error, true);
+        },
       );
     };
   });

@@ -1,4 +1,4 @@
-// Requests in progress, and their errors.
+// Requests in progress, and their errors. An error stays until the work that had it is tried again, or the page's main work is.
 
 import { ApiError } from "./api.js";
 import { fill, find, make } from "./dom.js";
@@ -6,6 +6,8 @@ import { show } from "./values.js";
 
 const banner = find("error", HTMLElement);
 let running = 0;
+/** @type {Task | null} whose error the banner has */
+let reporter = null;
 
 /** @param {unknown} error */
 function report(error) {
@@ -22,6 +24,11 @@ function report(error) {
 /** One kind of work. Starting it cancels its earlier run, so that a late response never replaces a newer one. */
 export class Task {
   #controller = new AbortController();
+  #isMain;
+
+  constructor({ isMain = false } = {}) {
+    this.#isMain = isMain;
+  }
 
   /** @param {(signal: AbortSignal) => Promise<void>} work */
   start(work) {
@@ -32,12 +39,15 @@ export class Task {
   /** Runs beside the current run, and is cancelled with it. @param {(signal: AbortSignal) => Promise<void>} work */
   async join(work) {
     const { signal } = this.#controller;
-    if (running++ === 0) banner.hidden = true;
+    if (this.#isMain || reporter === this) banner.hidden = true;
+    running++;
     document.body.setAttribute("aria-busy", "true");
     try {
       await work(signal);
     } catch (error) {
-      if (!signal.aborted) report(error);
+      if (signal.aborted) return;
+      reporter = this;
+      report(error);
     } finally {
       document.body.setAttribute("aria-busy", String(--running > 0));
     }
