@@ -1,5 +1,6 @@
 /* See worker/ingest/odd_rows.h. */
 #include "worker/ingest/odd_rows.h"
+#include "platform/reason.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/csv.h"
 #include "worker/ingest/natural.h"
@@ -22,12 +23,15 @@
 #define TERMS_MIN     2u /* numbers below a unit, or above their sum */
 #define FEW_DIGITS    3u /* of sums, in a row that has another sign of a total */
 #define MANY_DIGITS   5u /* in a row that has none */
+#define MANY_TERMS    6u /* in all columns of such a row, if it has only sums */
+#define SECTION_ROWS  2u /* at least, below a heading */
 #define ROUNDING      1e-3
 #define EXACT         1e-9
 
 #define TOTAL_WORDS                                                                                                    \
     "total totals totale totaal totalt subtotal sum suma summa summe somme gesamt insgesamt celkem razem toplam "      \
     "Összesen yhteensä Итого Всего 合計 合计 总计 합계 average mean"
+#define COUNT_WORDS "count rows records lines entries anzahl"
 #define NOTE_WORDS  "source sources note notes quelle total" /* before a colon */
 #define STAMP_WORDS "exported generated printed copyright"
 #define END_WORDS   "end eof trailer" /* in capitals */
@@ -213,6 +217,16 @@ typedef struct table {
     bool numbers_columns; /* the first row is 1,2,3 and so on */
     uint32_t fewest;      /* values in a row that is data */
     bool has_other_table; /* so the footer goes on to the end */
+    bool repeats_names;   /* the first row has only usual names, and no later row has any */
+    struct {              /* lone words, each above complete rows, from the first row on */
+        bool is_possible;
+        uint64_t count, last; /* `last` is the number of a row */
+    } headings;
+    struct {               /* a column without a name or any value, between two others */
+        uint32_t at;       /* 0: there is none */
+        bool has_ended[2]; /* a row has had no value on that side of it */
+        bool keys_differ;  /* the first column recurs after it, with other values */
+    } spacer;
     wk_odd_row top, footer;
 } table;
 
@@ -356,6 +370,7 @@ static void check_first_row(table *t)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row has only dashes, as for columns without a unit; remove it");
     if (types > 2 && types == r->filled)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row names the types of the columns; remove it");
+    t->repeats_names = usual > 1 && usual == t->seen;
     if (usual > 1 && usual * 2 > r->filled && !t->has_usual_name)
         set_odd(t, &t->top, WK_ODD_TITLE, t->header_line,
                 "this row may be a title, since the next looks like a header row; remove it if it is one");
@@ -407,6 +422,91 @@ static void check_units(table *t)
                 wk_shown(first->name, strlen(first->name), shown[1]));
 }
 
+/* ---- the middle ---- */
+
+static void follow_names(table *t)
+{
+    for (uint32_t i = 0; i < t->seen && t->repeats_names && t->rows > 1; i++)
+        t->repeats_names = !wk_is_usual_name(t->row.cells[i].text, t->row.cells[i].length);
+}
+
+/* A row that lacks all values but its name looks like a heading too. So the whole table must consist of such sections. */
+static void follow_headings(table *t)
+{
+    const row *r = &t->row;
+    bool is_heading = r->filled == 1 && r->forms[0] == WK_FORM_TEXT && t->seen > 1;
+
+    for (uint32_t i = 1; i < t->seen && is_heading; i++)
+        is_heading = r->cells[i].length == 0;
+    /* Beside only one other column, a missing value is too common. */
+    if (t->rows == 1)
+        t->headings.is_possible = is_heading && t->seen > 2;
+    else if (is_heading)
+        t->headings.is_possible &= t->rows - t->headings.last > SECTION_ROWS;
+    else
+        t->headings.is_possible &= r->filled == t->seen;
+    if (is_heading) {
+        t->headings.count++;
+        t->headings.last = t->rows;
+    }
+}
+
+/* In the header row. Each side has at least two columns. */
+static uint32_t find_spacer(const table *t)
+{
+    for (uint32_t i = 2; i + 2 < t->seen; i++)
+        if (!t->columns[i].name[0] && t->columns[i - 1].name[0])
+            return i;
+    return 0;
+}
+
+static bool have_same_text(const wk_cell *a, const wk_cell *b)
+{
+    return a->length == b->length && memcmp(a->text, b->text, a->length) == 0;
+}
+
+/* Two tables side by side both begin in the first row, and neither goes on once it has ended. */
+static void follow_sides(table *t)
+{
+    const row *r = &t->row;
+    const uint32_t at = t->spacer.at;
+    uint32_t second = at, filled[2] = {0};
+
+    while (second + 1 < t->seen && !t->columns[second].name[0])
+        second++;
+    for (uint32_t i = 0; i < t->seen; i++)
+        filled[i > at] += r->cells[i].length > 0;
+    for (int side = 0; side < 2; side++) {
+        const bool resumes = filled[side] > 0 && t->spacer.has_ended[side];
+        if (r->cells[at].length > 0 || resumes || (filled[side] < 2 && t->rows == 1))
+            t->spacer.at = 0;
+        t->spacer.has_ended[side] |= filled[side] == 0;
+    }
+    t->spacer.keys_differ |= t->columns[0].name[0] && strcasecmp(t->columns[0].name, t->columns[second].name) == 0 &&
+                             !have_same_text(&r->cells[0], &r->cells[second]);
+}
+
+/* A sample can only give cause to read all rows. */
+static void check_middle(table *t)
+{
+    const bool has_sections = t->headings.count > 1 && t->rows - t->headings.last >= SECTION_ROWS;
+
+    if (t->repeats_names && t->rows > TERMS_MIN)
+        set_odd(
+            t, &t->top, WK_ODD_WORDS, t->top_line,
+            "this row may be a second header row, since it has only usual names of columns; remove it if it is one");
+    if (t->headings.is_possible && (has_sections || t->is_sample))
+        set_odd(t, &t->footer, WK_ODD_FOOTER, t->top_line,
+                "this row may be a heading, since lone words like it divide the complete rows; if it is one, move each "
+                "heading into a column of its rows");
+    if (t->spacer.at && (t->spacer.keys_differ || t->spacer.has_ended[0] != t->spacer.has_ended[1]))
+        set_odd(
+            t, &t->footer, WK_ODD_FOOTER, t->header_line,
+            "the empty column %u may separate two tables, since their rows do not belong together; if it does, save "
+            "each in a file of its own",
+            t->spacer.at + 1);
+}
+
 /* ---- totals ---- */
 
 /* A spreadsheet saves numbers as it shows them, so each may be rounded by up to a half. A sample can only rule a sum out. */
@@ -443,6 +543,8 @@ static const column *find_sum(const table *t)
     const bool is_hinted = is_named || r->begins_total || r->is_nameless || begins_with(name, "all");
     const column *found = NULL;
     uint32_t numbers = 0, agreeing = 0, digits = 0;
+    uint32_t plain_sums = 0; /* of terms that are not negative */
+    uint64_t terms = 0;      /* of those */
 
     for (uint32_t i = 0; i < t->seen; i++) {
         const column *c = &t->columns[i];
@@ -455,7 +557,13 @@ static const column *find_sum(const table *t)
             found = c;
         if (has_sum && c->changes > TERMS_MIN)
             digits += count_significant_digits(&r->cells[i]);
+        if (has_sum && c->changes > TERMS_MIN && c->sums[POINT_IS_DECIMAL] >= c->magnitudes[POINT_IS_DECIMAL]) {
+            plain_sums++;
+            terms += c->changes;
+        }
     }
+    if (plain_sums == numbers && terms >= MANY_TERMS)
+        return found;
     if (is_hinted)
         return is_named || agreeing * 2 > numbers || digits >= FEW_DIGITS ? found : NULL;
     return agreeing * 2 >= numbers && digits >= (is_unlike ? FEW_DIGITS : MANY_DIGITS) ? found : NULL;
@@ -472,6 +580,22 @@ static bool has_means(const table *t)
             means += t->is_sample || is_mean(&t->columns[i], t->row.amounts[i]);
         }
     return means * 2 > numbers && t->summed + 1 == t->rows;
+}
+
+/* As in Count,4 below four rows. */
+static bool has_count(const table *t)
+{
+    const row *r = &t->row;
+    const bool is_named = r->forms[r->first] == WK_FORM_TEXT && ends_with(&r->cells[r->first], COUNT_WORDS);
+    uint32_t counts = 0;
+
+    if ((!is_named && !r->ends_total) || r->typed + 1 != r->filled || t->summed < TERMS_MIN)
+        return false;
+    for (uint32_t i = 0; i < t->seen; i++) {
+        const double amount = r->amounts[i][POINT_IS_DECIMAL], above = (double)t->summed;
+        counts += t->is_sample ? amount >= above : amount == above;
+    }
+    return counts > 0 && counts == r->typed;
 }
 
 static void report_sum(table *t, uint64_t line, const char *role, const column *c)
@@ -526,16 +650,27 @@ static bool is_note(const table *t)
     return is_labelled || (stands_out && t->lone == 0);
 }
 
-/* After a gap or a note, it has words in all columns of numbers or dates. */
+/* It has words in all columns of numbers or dates. Unless it follows a gap or a note, no two of them are equal, as placeholders are. */
 static bool heads_other_table(const table *t)
 {
+    const row *r = &t->row;
     uint32_t typed = 0;
+    bool are_names = true;
 
-    if (t->row.typed > 0 || t->row.filled < t->seen || !(t->row.follows_gap || t->footer.kind))
+    if (r->typed > 0 || r->filled < t->seen)
         return false;
-    for (uint32_t i = 0; i < t->seen; i++)
-        typed += is_typed(&t->columns[i]);
-    return typed > 0 && t->seen > 1;
+    for (uint32_t i = 0; i < t->seen; i++) {
+        if (!is_typed(&t->columns[i]))
+            continue;
+        typed++;
+        are_names &=
+            measure_word(r->cells[i].text, r->cells[i].length) > 0 && count_significant_digits(&r->cells[i]) == 0;
+        for (uint32_t other = 0; other < i; other++)
+            are_names &= !have_same_text(&r->cells[i], &r->cells[other]);
+    }
+    if (r->follows_gap || t->footer.kind)
+        return typed > 0 && t->seen > 1;
+    return typed > 1 && are_names;
 }
 
 /* A footer begins with a total or a note, and goes on only with more of those, or with rows of fewer values than any above it. */
@@ -551,6 +686,10 @@ static void follow_footer(table *t)
         report_sum(t, r->line, "a footer", summed);
     else if (r->ends_total && r->names <= 1 && (r->has_hole || has_means(t)))
         cause = "it is named like a total, and is unlike the rows above";
+    else if (r->is_nameless && has_means(t))
+        cause = "it has no name, and has the means of the rows above";
+    else if (has_count(t))
+        cause = "it has the number of the rows above";
     else if (is_note(t))
         cause = "it has only a note";
     else if (t->has_other_table)
@@ -582,6 +721,7 @@ static void take_header(table *t, wk_record *record)
             (void)snprintf(t->columns[i].name, sizeof t->columns[i].name, "column%u", i + 1);
         t->has_usual_name |= wk_is_usual_name(cell->text, cell->length);
     }
+    t->spacer.at = find_spacer(t);
 }
 
 static void take_row(table *t, wk_record *record, bool follows_empty_line)
@@ -599,6 +739,10 @@ static void take_row(table *t, wk_record *record, bool follows_empty_line)
     }
     for (uint32_t i = 0; t->rows == 1 && r->ends_total && i < t->seen; i++)
         memcpy(t->columns[i].top, r->amounts[i], sizeof r->amounts[i]);
+    follow_names(t);
+    follow_headings(t);
+    if (t->spacer.at)
+        follow_sides(t);
     follow_footer(t);
     if (!t->footer.kind && (t->fewest == 0 || r->filled < t->fewest))
         t->fewest = r->filled;
@@ -659,6 +803,7 @@ static sluice_status read_table(table *t, const wk_odd_search *search, bool may_
     if (t->is_sample)
         PF_TRY(read_rows(t, search->input->source.size - TAIL_BYTES - TAIL_ROWS * t->longest, false, err));
     check_units(t);
+    check_middle(t);
     for (const column *c = t->columns; c < t->columns + t->seen; c++)
         if (is_sum(t, c, c->top, ROUNDING))
             report_sum(t, t->top_line, "a total", c);
@@ -678,7 +823,8 @@ sluice_status wk_find_odd_row(const wk_odd_search *search, wk_odd_row *ret_row, 
         status = read_table(t, search, false, &cause);
     *ret_row = t->top.kind ? t->top : t->footer;
     free(t);
-    if (status == SLUICE_RESOURCE_LIMIT) { /* of a record, which the caller's reader reports by its line */
+    if (status == SLUICE_RESOURCE_LIMIT && pf_reason_of(&cause) != PF_REASON_NO_MEMORY) {
+        /* A record is too long, which the caller's reader reports by its line. */
         ret_row->kind = 0;
         return SLUICE_OK;
     }

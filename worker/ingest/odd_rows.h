@@ -1,10 +1,10 @@
 /*
- * Finds the rows of a CSV table that were written for its readers and are no data: units or a rule below the header row, and totals
- * or notes at the end. Imports, loads and LOAD CSV all ask here. docs/reference/table-shapes.md lists the signs.
+ * Finds the rows of a CSV table that were written for its readers and are no data: units or a rule below the header row, headings,
+ * another table, and totals or notes at the end. Imports, loads and LOAD CSV all ask here. docs/reference/table-shapes.md lists the signs.
  *
  * Invariants:
  *   1. Only the first and last rows are read, unless they give cause to read all.
- *   2. A total or a note is reported only after all rows were read.
+ *   2. A heading, another table, a total or a note is reported only after all rows were read.
  *   3. A malformed record is no evidence, since the caller's reader reports or skips it.
  */
 #ifndef WORKER_INGEST_ODD_ROWS_H
@@ -20,7 +20,7 @@ typedef enum wk_oddity {
     WK_ODD_TITLE = 1,  /* the header row, above the true one */
     WK_ODD_WORDS = 2,  /* the row below it has units or more names, and may be the true one too */
     WK_ODD_TOP = 4,    /* that row is a rule or the like, or both were saved in a wrong way */
-    WK_ODD_FOOTER = 8, /* a total, a note or another table */
+    WK_ODD_FOOTER = 8, /* a total, a note, a heading or another table */
     WK_ODD_ANY = 15
 } wk_oddity;
 
