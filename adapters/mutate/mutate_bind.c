@@ -79,6 +79,7 @@ static sluice_status run_pass(mut_job *job, mut_text *text, mut_bound *bound, sl
         st_source_close(binder.names.items[i]->source);
     free(binder.names.items);
     pf_number_map_free(&binder.name_map);
+    pf_number_map_free(&binder.filled_vectors);
     pf_buffer_free(&binder.packing);
     mut_known_free(&binder.known);
     return status;

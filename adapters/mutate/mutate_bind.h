@@ -89,14 +89,15 @@ typedef struct mut_known { /* mutate_known.c */
 typedef struct mut_binder {
     mut_job *job; /* its schema is the base's, and its record is the one at hand */
     mut_bound *bound;
-    const st_schema *schema;    /* as it has grown */
-    uint32_t growth;            /* the number of changes to it */
-    pf_arena *arena;            /* lasts for the record at hand, at least */
-    pf_buffer packing;          /* scratch for keys */
-    mut_name type_name;         /* of the record at hand, if it names a type */
-    PF_ARRAY(mut_name *) names; /* all others */
-    pf_number_map name_map;     /* by the hash of the text */
-    bool reads_points;          /* as in the binding of the record at hand */
+    const st_schema *schema;      /* as it has grown */
+    uint32_t growth;              /* the number of changes to it */
+    pf_arena *arena;              /* lasts for the record at hand, at least */
+    pf_buffer packing;            /* scratch for keys */
+    mut_name type_name;           /* of the record at hand, if it names a type */
+    PF_ARRAY(mut_name *) names;   /* all others */
+    pf_number_map name_map;       /* by the hash of the text */
+    pf_number_map filled_vectors; /* the ids of vector columns that are known to have a value */
+    bool reads_points;            /* as in the binding of the record at hand */
     mut_known known;
 } mut_binder;
 

@@ -7,6 +7,7 @@
 #include "store/labels/declared.h"
 #include "store/labels/first_value.h"
 #include "store/labels/source_impl.h"
+#include "store/labels/spilled_vectors.h"
 #include "store/schema/copy.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
@@ -218,8 +219,37 @@ sluice_status mut_relabel(mut_binder *binder, mut_draft *draft, const st_labels 
 
 /* ---- growth for values ---- */
 
+/* The vector indexes of earlier releases added their property as a vector<N>, which nobody has asked to round. So while such a column
+ * is empty, a vector that needs float64 makes it a list, as it does in a statement or a load by label. */
+static sluice_status keep_vector_exact(mut_binder *binder, uint64_t table, const st_node *member, sluice_error *err)
+{
+    const st_type_def *type = mut_type_of(binder, table);
+    const int index = member->kind == ST_NODE_ARRAY ? st_type_find_property(type, member->name) : -1;
+    st_snapshot *base = binder->job->write->base;
+    bool is_empty = false;
+
+    if (index < 0 || member->count == 0)
+        return SLUICE_OK;
+    const st_property *property = &type->properties[index];
+    if (st_vector_length(property->type) != member->count || !st_property_is_inferred(property) ||
+        pf_number_map_find(&binder->filled_vectors, property->id) != PF_NO_POSITION)
+        return SLUICE_OK;
+    if (!st_vector_needs_float64(member) ||
+        !st_property_may_retype(binder->schema, type, (uint32_t)index, ST_EXACT_VECTORS))
+        return SLUICE_OK;
+    /* A mutation adds no vector column, so the base has this one. */
+    PF_TRY(st_column_is_empty(base, table, (uint32_t)index, &is_empty, err));
+    if (!is_empty)
+        return pf_number_map_add(&binder->filled_vectors, property->id, 0, err);
+    PF_TRY(co_read_set_add(&binder->bound->reads, &(co_read){.kind = CO_READ_WHOLE_TABLE, .set.table = table}, err));
+    PF_TRY(begin_growth(binder, err));
+    return st_fit_grow(st_snapshot_view(base), binder->bound->grown, table, &(st_offer){.property = index},
+                       (st_fit){ST_FIT_RETYPE, ST_EXACT_VECTORS}, err);
+}
+
 sluice_status mut_make_room(mut_binder *binder, const mut_binding *binding, const st_node *member, sluice_error *err)
 {
+    PF_TRY(keep_vector_exact(binder, binding->table, member, err));
     const st_type_def *type = mut_type_of(binder, binding->table);
     st_offer offer;
     const st_fit fit = mut_fit(binder->schema, type, binding, member, &offer);

@@ -82,6 +82,16 @@ bool st_number_needs_float64(double number)
     return isfinite(number) && !is_float32 && !reads_back_from_float32(number);
 }
 
+bool st_vector_needs_float64(const st_node *list)
+{
+    for (const st_node *item = list->first; item; item = item->next) {
+        double number = 0;
+        if (read_number(item, &number) && st_number_needs_float64(number))
+            return true;
+    }
+    return false;
+}
+
 /* ---- the survey ---- */
 
 typedef struct surveyor {

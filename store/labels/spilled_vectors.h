@@ -28,6 +28,7 @@ bool st_vector_fits_exactly(const st_node *member, st_type column);
 bool st_has_exact_vectors(const st_type_def *type, const char *name);
 /* Is it finite and no float32, neither as a number nor by its shortest text? */
 bool st_number_needs_float64(double number);
+bool st_vector_needs_float64(const st_node *list); /* has it such an item? */
 
 typedef struct st_spilled_vectors {
     uint64_t fitting, others; /* rows whose vector the column holds exactly, and only after a conversion */

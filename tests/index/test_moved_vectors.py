@@ -58,6 +58,16 @@ class MovedVectors(ProgramTest):
     def embed(self, vector: list[Any], name: str = ":Doc", **options: Any) -> int:
         return self.graph.embed(name, "v", **{"source": "t", "using": constant(vector), "model": "m", **options})
 
+    def test_a_mutation_does_not_round_the_first_vector_of_an_inferred_column(self) -> None:
+        """The indexes of release 0.6.0 left such columns."""
+        self.create(rows=2)
+        schema = self.declare("vector<2>?")
+        schema["nodes"]["Doc"]["inferred"].append("v")
+        self.graph = self.enterContext(sluice.Graph.temporary(schema))
+        self.graph.query("CREATE (:Doc {id: 0}), (:Doc {id: 1})")
+        self.put(WIDE, NARROW)
+        self.assertEqual(self.column(), [WIDE, NARROW])
+
     def test_a_statement_moves_what_fits_exactly(self) -> None:
         stored = [WIDE, [1e-300, -0.0], [1, 0.5], "none", [0.5]]
         for schema, type in (None, "Doc"), ({"shared_types": True}, "shared"):
