@@ -10,12 +10,16 @@
 
 bool imp_strip_suffix(char *text, const char *words)
 {
-    for (char *at = text + (*text != '\0'); *at; at++)
-        if (wk_is_one_of(at, strlen(at), words)) {
-            *at = '\0';
-            return true;
-        }
-    return false;
+    const size_t length = strlen(text);
+    size_t longest = 0;
+
+    for (size_t size; *words; words += size + (words[size] == ' ')) {
+        size = strcspn(words, " ");
+        if (size > longest && size < length && strncasecmp(text + length - size, words, size) == 0)
+            longest = size;
+    }
+    text[length - longest] = '\0';
+    return longest > 0;
 }
 
 bool imp_has_word(const wk_heading *heading, const char *words)
