@@ -1,4 +1,5 @@
-/* See load_supplied.h. The text of a note is a tab and a name for each property. */
+/* See load_supplied.h. The text of a note is a tab and a name for each property, and a tab, `_` and the id for each
+ * that has a column. No noted name begins with `_`. */
 #include "adapters/load/load_supplied.h"
 #include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
@@ -7,8 +8,8 @@
 #include <inttypes.h>
 
 #define KEY_HEAD       "columns-"
-#define NOTES_MAX      8u     /* of one type */
-#define TEXT_BYTES_MAX 65536u /* a wider file is not noted */
+#define NOTES_MAX      8u      /* of one type */
+#define TEXT_BYTES_MAX 131072u /* a wider file is not noted */
 #define KEY_BYTES      (sizeof KEY_HEAD + 16)
 
 bool co_load_is_columns_note(const st_note *note, uint64_t table)
@@ -41,10 +42,26 @@ static st_note name_note(const st_type_def *type, uint64_t origin, const char *l
 
 /* ---- reading ---- */
 
-static sluice_status add_noted(const st_note *note, pf_arena *arena, load_name_list *names, sluice_error *err)
+/* The present name of a noted property, or "". */
+static wk_name find_name(const st_type_def *type, const char *item)
+{
+    if (item[0] != '_')
+        return (wk_name){item, strcspn(item, "\t")};
+    const uint64_t id = strtoull(item + 1, NULL, 10);
+    for (const st_property *own = type->properties; own < type->properties + type->property_count; own++)
+        if (own->id == id)
+            return (wk_name){own->name, strlen(own->name)};
+    return (wk_name){"", 0};
+}
+
+static sluice_status add_noted(const st_note *note, const st_type_def *type, pf_arena *arena, load_name_list *names,
+                               sluice_error *err)
 {
     for (const char *tab = strchr(note->text, '\t'); tab; tab = strchr(tab + 1, '\t')) {
-        const char *name = pf_arena_copy(arena, tab + 1, strcspn(tab + 1, "\t"));
+        const wk_name found = find_name(type, tab + 1);
+        if (found.length == 0)
+            continue;
+        const char *name = pf_arena_copy(arena, found.text, found.length);
         if (!name)
             return pf_fail_memory(err);
         PF_TRY(PF_ARENA_RESERVE(arena, names, 1, err));
@@ -63,10 +80,10 @@ sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st
     /* The spilled members of records are not noted, and nor are records without a name. */
     *ret_is_known = own && !st_type_spills(type) && origin > CO_LOAD_FROM_PARTS;
     if (own)
-        return add_noted(own, arena, names, err);
+        return add_noted(own, type, arena, names, err);
     for (size_t i = 0; origin == CO_LOAD_FROM_PARTS && i < notes->count; i++)
         if (co_load_is_columns_note(&notes->items[i], type->table))
-            PF_TRY(add_noted(&notes->items[i], arena, names, err));
+            PF_TRY(add_noted(&notes->items[i], type, arena, names, err));
     return SLUICE_OK;
 }
 
@@ -171,12 +188,17 @@ static int compare_names(const void *left, const void *right)
     return strcmp(*(const char *const *)left, *(const char *const *)right);
 }
 
-static sluice_status join_names(load_name_list *names, pf_buffer *text, sluice_error *err)
+static sluice_status join_names(load_name_list *names, const st_type_def *type, pf_buffer *text, sluice_error *err)
 {
     PF_ARRAY_SORT(names, compare_names);
-    for (size_t i = 0; i < names->count; i++)
-        if (i == 0 || strcmp(names->items[i - 1], names->items[i]) != 0)
-            PF_TRY(pf_buffer_append_format(text, err, "\t%s", names->items[i]));
+    for (size_t i = 0; i < names->count; i++) {
+        if (i > 0 && strcmp(names->items[i - 1], names->items[i]) == 0)
+            continue;
+        const int at = st_type_find_property(type, names->items[i]);
+        PF_TRY(pf_buffer_append_format(text, err, "\t%s", names->items[i]));
+        if (at >= 0)
+            PF_TRY(pf_buffer_append_format(text, err, "\t_%" PRIu64, type->properties[at].id));
+    }
     return pf_buffer_append(text, "", 1, err);
 }
 
@@ -213,9 +235,13 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
     const st_note *found = st_notes_find(&n->notes, &note), *earlier = found && found->text[0] ? found : NULL;
     bool has_header;
 
-    if (origin <= CO_LOAD_FROM_PARTS && (!is_sync || options->where))
+    const bool is_first = !stored || stored->rows == 0;
+    const bool gives_all_rows = is_first || (replaces && !options->where);
+    if (origin == CO_LOAD_FROM_STREAM && !gives_all_rows)
         return SLUICE_OK;
-    if (!earlier && !replaces && stored && stored->rows > 0)
+    if (origin == CO_LOAD_FROM_PARTS && (!is_sync || options->where))
+        return SLUICE_OK;
+    if (!earlier && !replaces && !is_first)
         return SLUICE_OK;
     n->names.count = text->length = 0;
     PF_TRY(add_given(n, type, input, &has_header, err));
@@ -223,8 +249,8 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
     if (n->names.count == 0 && (!earlier || !type->edge || load_commits_parts(n->job) || options->inputs[input].route))
         return SLUICE_OK;
     if (earlier && !(replaces && has_header && !options->where))
-        PF_TRY(add_noted(earlier, &n->arena, &n->names, err));
-    PF_TRY(join_names(&n->names, text, err));
+        PF_TRY(add_noted(earlier, type, &n->arena, &n->names, err));
+    PF_TRY(join_names(&n->names, type, text, err));
     note.text = (const char *)text->data;
     if (text->length > TEXT_BYTES_MAX || (earlier && strcmp(earlier->text, note.text) == 0))
         return SLUICE_OK;

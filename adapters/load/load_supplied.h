@@ -9,8 +9,11 @@
  *   | any other sync; a load into a type without rows          | is created, or gains the properties          |
  *   | any other                                                | gains the properties, if there is one        |
  *
- * Inputs without a name are noted only by a sync of all rows, since nothing shows that other ones have the same source. Records
- * without a header are noted only by a sync, since no other mode finds out which properties they give.
+ * Nothing shows that two inputs without a name have the same source. So they are noted only if they give all rows of the type: they
+ * replace those, or are the first. Records without a header are noted only by a sync, since no other mode finds out which properties
+ * they give.
+ *
+ * A note has the id of each property beside its name, so it still means the property after a rename.
  *
  * Invariants:
  *   1. A load that changes no row changes a note only if --keep has settled a vanished property.

@@ -209,6 +209,31 @@ class Syncs(Base):
         self.load("T=dump.csv", "--mode", "sync")
         self.clean()
 
+    def test_a_pipe_that_has_filled_a_type_counts_as_its_first_sync(self) -> None:
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?", "own": "string?"}}}})
+
+        def pipe(mode: str, *lines: str) -> Result:
+            with open(self.path(self.put("piped", *lines))) as file:
+                return self.run_program("load", "G", "T=-", "--mode", mode, stdin=file)
+
+        self.assertEqual(pipe("insert", "id,a", "1,x").code, 0)
+        self.assertEqual(pipe("upsert", "id,own", "1,mine").code, 0)
+        self.assertIn("lacks T.a,", pipe("sync", "id", "1").err)
+        self.assertEqual(pipe("sync", "id,a", "1,y").code, 0)
+        self.assertEqual(self.ask("MATCH (t:T) RETURN t.a, t.own"), ["y,mine"])
+
+    def test_a_renamed_property_is_still_missed(self) -> None:
+        self.imports(self.put("T.csv", "id,a,b", "1,x,y", "2,x,"))
+        schema = json.loads(self.done("schema", "show", "G").out)
+        properties = schema["nodes"]["T"]["properties"]
+        properties["c"] = {"type": properties.pop("b"), "renamed_from": "b"}
+        self.done("schema", "apply", "G", self.put("schema.json", schema))
+        self.put("T.csv", "id,a", "1,z")
+        for command in "load", "import":
+            self.assertIn("lacks T.c,", self.refusal(command, "T=T.csv", "--mode", "sync"))
+        self.sync("T.csv", "--keep", "c")
+        self.assertEqual(self.ask("MATCH (t:T) RETURN t.a, t.c"), ["z,y"])
+
     def test_labels_in_a_shared_type_each_remember_their_own_columns(self) -> None:
         shared = {"SLUICE_TEST_OWN_TYPES": "0"}
         self.done("init", "G", "--open")
