@@ -4,6 +4,7 @@
 #include "adapters/load/load_supplied.h"
 #include "adapters/notes/notes.h"
 #include "ops/input/import/record.h"
+#include "store/schema/labels.h"
 
 /* ---- show ---- */
 
@@ -116,6 +117,26 @@ static sluice_status forget_link(const imp_record *record, const char *name, st_
     return SLUICE_OK;
 }
 
+static bool has_unguessed_number(const st_type_def *type)
+{
+    for (const st_property *own = type->properties; own < type->properties + type->property_count; own++)
+        if (st_type_is_number(own->type) && !own->guess && !st_property_is_hidden(own))
+            return true;
+    return false;
+}
+
+/* That nobody has declared a type is no decision about files, so it outlasts the reading. Otherwise 02134 would become 2134. */
+static sluice_status keep_inferred(const imp_record *record, const imp_reading *reading, st_delta *delta,
+                                   sluice_error *err)
+{
+    const st_schema *schema = record->schema;
+
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        if (!reading->has_declared_types && imp_has_filled(reading, type) && has_unguessed_number(type))
+            PF_TRY(st_notes_put(delta, &(st_note){type->table, 0, IMP_INFERRED_KEY, "{}"}, err));
+    return SLUICE_OK;
+}
+
 static sluice_status forget_name(const imp_record *record, const st_notes *notes, const char *name, st_delta *delta,
                                  sluice_error *err)
 {
@@ -130,6 +151,7 @@ static sluice_status forget_name(const imp_record *record, const st_notes *notes
         PF_TRY(imp_reading_note(record, reading, &note, err));
         note.text = "";
         PF_TRY(st_notes_put(delta, &note, err));
+        PF_TRY(keep_inferred(record, reading, delta, err));
     }
     const st_type_def *type = st_schema_find(record->schema, name);
     for (const st_note *own = notes->items; type && own < notes->items + notes->count; own++)

@@ -93,7 +93,7 @@ static void write_property(st_json *json, const st_property *property, bool ids,
     }
     if (with_guess && property->guess) {
         st_json_name(json, "guessed");
-        st_json_u64(json, st_guessed_decimals(property));
+        st_json_u64(json, property->guess & ~ST_GUESSED);
     }
     st_schema_write_checks(json, property, &(st_check_form){write_constant, st_json_u64}, scratch);
     st_json_object_end(json);

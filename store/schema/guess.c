@@ -53,7 +53,7 @@ sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_
             if (!schema->open && each->type == ST_STRING && st_property_is_inferred(each))
                 st_json_null(&json);
             else
-                st_json_unsigned(&json, st_guessed_decimals(each));
+                st_json_unsigned(&json, each->guess & ~ST_GUESSED);
         }
         st_json_object_end(&json);
     }
@@ -61,10 +61,10 @@ sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_
     return st_json_end(&json, false, err);
 }
 
-static sluice_status parse_decimals(const st_schema_parser *parser, const st_node *node, uint64_t *ret_decimals)
+static sluice_status parse_bits(const st_schema_parser *parser, const st_node *node, uint64_t *ret_bits)
 {
     PF_TRY(st_schema_expect(parser, node, ST_NODE_NUMBER));
-    if (st_parse_u64(node->text, node->length, ret_decimals) != ST_PARSE_OK || *ret_decimals >= ST_GUESSED)
+    if (st_parse_u64(node->text, node->length, ret_bits) != ST_PARSE_OK || *ret_bits >= ST_GUESSED)
         return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "an integer below %u was expected", ST_GUESSED);
     return SLUICE_OK;
 }
@@ -74,12 +74,12 @@ static sluice_status parse_type(const st_schema_parser *parser, const st_node *n
     PF_TRY(st_schema_expect(parser, node, ST_NODE_OBJECT));
     for (const st_node *member = node->first; member; member = member->next) {
         const int at = st_type_find_property(type, member->name);
-        uint64_t decimals = 0;
+        uint64_t bits = 0;
         if (member->kind != ST_NODE_NULL)
-            PF_TRY(parse_decimals(parser, member, &decimals));
+            PF_TRY(parse_bits(parser, member, &bits));
         if (at < 0)
             continue;
-        type->properties[at].guess = st_make_guess((uint32_t)decimals);
+        type->properties[at].guess = (st_guess)(ST_GUESSED | bits);
         type->properties[at].inferred |= member->kind == ST_NODE_NULL;
     }
     return SLUICE_OK;

@@ -37,13 +37,15 @@ typedef struct st_value { /* a constant in a schema: default, minimum, enum memb
     size_t length;
 } st_value;
 
+typedef uint16_t st_guess; /* guess.h; 0: there is none */
+
 typedef struct st_property {
     uint64_t id; /* 0 before acceptance */
     char *name;
     st_type type;
     bool nullable;
-    bool inferred;          /* only before acceptance: it is to get a derived id (st_property_is_inferred) */
-    uint8_t guess;          /* guess.h; 0: there is none */
+    bool inferred; /* only before acceptance: it is to get a derived id (st_property_is_inferred) */
+    st_guess guess;
     st_value default_value; /* of rows that are written without a value */
     st_value initial;       /* of rows that were written before the property was added; frozen then. Absent: null */
     char *renamed_from;     /* NULL when absent; not part of the identity */

@@ -162,6 +162,63 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.done("load", "prices", *load[2:])
         self.assertEqual(self.values("prices"), [47.3, 1.25])
 
+    def test_a_version_is_refused_after_one_that_has_lost_its_zero(self) -> None:
+        for words in self.first_writes():
+            self.save(["1.10", "1.25"])
+            self.done(*words)
+            graph, name = words[1], "P=P.csv"
+            self.write("P.csv", "id,v\n3,1.1\n")
+            for command in "import", "load":
+                self.assertIn("trailing zeros", self.refused(4, command, graph, name).err)
+            self.done("load", graph, name, "--type", "P.v=float64")
+            self.write("P.csv", "id,v\n4,2.75\n5,2.50\n")
+            self.done("load", graph, name)
+            self.assertEqual(self.values(graph), [1.1, 1.25, 1.1, 2.75, 2.5])
+
+    def test_such_a_version_is_refused_after_the_sample_too(self) -> None:
+        self.write("P.csv", "id,v\n0,1.10\n")
+        self.done("import", "G", "P.csv")
+        self.save(["1.25"] * 11000 + ["1.1"])
+        self.assertIn("trailing zeros", self.refused(4, "import", "G", "P.csv").err)
+        self.save(["1.1", "1.25"])
+        self.done("import", "G", "P.csv", "--mode", "sync")
+        self.assertEqual(self.values(), [1.1, 1.25])
+
+    def test_numbers_after_a_single_word_for_null_are_not_stored_as_text(self) -> None:
+        for words in self.first_writes():
+            self.save(["NA"])
+            self.done(*words)
+            self.write("P.csv", "id,v\n2,5\n")
+            self.assertIn("word-as-null", self.refused(4, *words).err)
+            self.write("P.csv", "id,v\n2,ZA\n")
+            self.done(*words)
+            self.write("P.csv", "id,v\n3,5\n")
+            self.done(*words, "--type", "P.v=string")
+            self.assertEqual(self.values(words[1]), ["NA", "ZA", "5"])
+
+    def test_the_name_of_a_column_can_show_that_it_may_hold_lists(self) -> None:
+        for name in "tag_ids", "ParentIds":
+            self.write("P.csv", f'id,{name},list_price,bids\n1,"1,200","1,200","1,200"\n')
+            for words in self.first_writes():
+                self.assertIn("the items of a list", self.run_program(*words).err)
+                self.done(*words, "--type", f"P.{name}=string")
+                statement = f"MATCH (p:P) RETURN p.{name}, p.list_price, p.bids"
+                found = self.done("query", words[1], statement, "--format", "csv")
+                self.assertEqual(found.out.splitlines()[1], '"1,200",1200,1200')
+
+    def test_forgetting_an_import_declares_no_type(self) -> None:
+        self.save(["10115"])
+        self.done("import", "G", "P.csv", "--plan-out", "plan.json")
+        self.done("import", "planned", "--plan", "plan.json")
+        self.done("imports", "forget", "planned", "P")
+        self.done("export", "planned", "out")
+        self.done("import", "copy", "out")
+        self.save(["02134"])
+        for graph in "planned", "copy":
+            for command in "load", "import":
+                self.assertIn("leading zeros", self.refused(4, command, graph, "P=P.csv", "--mode", "upsert").err)
+            self.assertEqual(self.values(graph), [10115])
+
     def test_a_leading_zero_is_refused_unless_somebody_has_declared_the_number(self) -> None:
         self.save(["10115"])
         self.done("import", "G", "P.csv")

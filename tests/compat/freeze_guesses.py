@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""Records in releases/NAME a graph whose properties have guesses, but no record of imports.
+"""Records in releases/NAME graphs and an export whose properties have guesses, or notes that stand for them.
 
-It is run like freeze.py. Without the guesses, each later load would have another outcome.
+It is run like freeze.py. Without those, each later load would have another outcome.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import sys
 
@@ -18,29 +19,54 @@ FILES = {
     "code.csv": "id,version\n001,1.2\n",
     "version.csv": "id,version\n1,1.10\n",
     "price.csv": "id,price,owner\n1,1.10,NULL\n",
+    "Release.csv": "id,version,size,note,old\n1,1.10,NA,,x\n",
+    "short.csv": "id,version\n2,1.1\n",
+    "size.csv": "id,version,size,new\n2,1.25,7,y\n",
+    "note.csv": "id,version,size,note,new\n1,1.10,NA,5,x\n",
+    "later/Release.csv": "id,version,size,note\n1,1.10,NA,\n",
+    "Zip.csv": "id,zip\n1,10115\n",
+    "zero.csv": "id,zip\n2,02134\n",
 }
 COMMANDS = {
     "load G App=code.csv --mode upsert": 4,
     "load G App=version.csv --mode upsert": 4,
     "load G App=price.csv --mode upsert": 0,
     "scan G App": 0,
+    "load R Release=short.csv --evolve": 4,
+    "import R Release=size.csv --evolve": 4,
+    "load R Release=later/Release.csv --mode sync": 4,
+    "import copy exported": 0,
+    "import copy Release=note.csv --mode sync --evolve": 0,
+    "scan copy Release": 0,
+    "load Z Zip=zero.csv": 4,
 }
 
 
 class Freezer(Session):  # type: ignore[misc]
     def freeze(self, release: pathlib.Path) -> None:
+        os.mkdir(self.path("later"))
         for name, text in FILES.items():
             self.write(name, text)
         self.done("import", "G", "App.csv")
         self.done("imports", "forget", "G", "App")
-        self.done("gc", "G", "--keep", "1")
+        self.done("import", "R", "Release.csv")
+        schema = json.loads(self.done("schema", "show", "R").out)
+        properties = schema["nodes"]["Release"]["properties"]
+        properties["new"] = {"type": properties.pop("old") + "?", "renamed_from": "old"}
+        self.done("schema", "apply", "R", self.write("schema.json", json.dumps(schema)))
+        self.done("export", "R", "exported")
+        self.done("import", "Z", "Zip.csv", "--plan-out", "plan.json")
+        self.done("import", "Z", "--plan", "plan.json")
+        self.done("imports", "forget", "Z", "Zip")
+        for graph in "GRZ":
+            self.done("gc", graph, "--keep", "1")
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")
         with open(release / "commands.jsonl", "w") as file:
             for command, status in COMMANDS.items():
                 result = self.observe(command)
                 self.assertEqual(result["exit"], status, (command, result))
-                if command.startswith("load "):
+                if command.startswith(("load ", "import ")):
                     del result["output"]  # other recordings have its shape
                 print(json.dumps({"group": "guesses", "command": command, "result": result}), file=file)
 

@@ -38,7 +38,7 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     const wk_partition *partitions;
     bool is_sparse;     /* extracted rows may mark values as absent */
     bool guards_floats; /* no survey has looked for 1.10 beside 1.1 (guard.h) */
-    bool replaces_rows; /* as for wk_earlier_decimals there */
+    bool replaces_rows; /* as for wk_earlier_floats there */
     bool
         reads_guessed_nulls; /* NULL and \N are null in guessed text (store/schema/guess.h). An import sets the headings instead */
 } wk_remap;

@@ -37,11 +37,13 @@ bool wk_may_be_versions(uint32_t decimals)
     return __builtin_popcount(decimals) > 1 && decimals >> ST_MANY_DECIMALS == 0;
 }
 
-uint32_t wk_earlier_decimals(uint32_t decimals, bool replaces_rows)
+wk_earlier wk_earlier_floats(st_guess guess, bool replaces_rows)
 {
+    const uint32_t decimals = st_guessed_decimals(guess);
+
     if (!replaces_rows || decimals == 0)
-        return decimals;
-    return UINT32_C(1) << (31 - __builtin_clz(decimals));
+        return (wk_earlier){decimals, guess & ST_GUESS_ZEROS};
+    return (wk_earlier){.decimals = UINT32_C(1) << (31 - __builtin_clz(decimals))};
 }
 
 bool wk_guard_knows_float(const wk_guard *guard, const char *text, size_t length)

@@ -48,11 +48,13 @@ static wk_guard make_guard(const wk_rows *rows, const wk_target *target, st_type
     const bool is_checked = remap->inferred && remap->inferred[target->column] & WK_NO_CODES;
     const wk_column_type given = wk_find_column_type(rows->input->dialect, rows->columns->type->name, property->name);
     const bool is_stated = given.item.text && !given.is_found;
+    const wk_earlier earlier = wk_earlier_floats(property->guess, remap->replaces_rows);
     return (wk_guard){.refuses_codes = is_guessed || is_checked || remap->codes == WK_CODES_REFUSED,
                       .watches_floats = is_guessed && !is_stated && type == ST_FLOAT64 && remap->guards_floats &&
                                         rows->input->format->has_header,
                       .is_key = wk_rows_is_key(rows, target->column),
-                      .decimals = wk_earlier_decimals(st_guessed_decimals(property), remap->replaces_rows)};
+                      .has_zeros = earlier.has_zeros,
+                      .decimals = earlier.decimals};
 }
 
 static void set_quick(wk_rows *rows, const wk_target *target)

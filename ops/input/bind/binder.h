@@ -165,9 +165,10 @@ typedef struct bind_input {
     st_edge_ids edge_ids;
     uint64_t label_hash; /* of a relationship type */
     size_t label_length;
-    bool is_spelled;  /* its dates or fractions have a declared spelling */
-    bool starts_name; /* the input before it has another name */
-    bool may_repeat;  /* in an upsert: another input can name the same elements */
+    bool is_spelled;        /* its dates or fractions have a declared spelling */
+    bool starts_name;       /* the input before it has another name */
+    bool lists_connections; /* bind_lists_connections */
+    bool may_repeat;        /* in an upsert: another input can name the same elements */
 } bind_input;
 
 /* Is an object in this field a map, whatever its keys? A json column must load what its scan has written. */
@@ -217,6 +218,7 @@ typedef struct bind_element {
     uint64_t id;             /* its `_id`, or the row id of a node without a key */
     pf_buffer key;           /* instead, the text of a declared key */
     st_element stored;       /* its row in the base, if it was found there */
+    uint64_t row;            /* otherwise, of an endpoint: the row of the load that gives it */
 } bind_element;
 
 static inline bool bind_has_id(const st_type_def *type)
@@ -291,6 +293,7 @@ typedef struct bind_task {
     PF_ARRAY(bind_entry)
     by_values;                  /* copies of those, with the hashes of the values that its rows give, in that order */
     int64_t *remaining;         /* per input: the stored rows of its name that a sync has matched */
+    bind_texts connections;     /* end_labels.c */
     struct bind_writer *writer; /* bound_rows.c */
     struct bind_claimant *claimant; /* node_claims.c */
     struct bind_seeker *seeker;     /* seek.c */
@@ -544,8 +547,8 @@ st_type bind_prefer_integers(const bind_field *field, st_type own);
 sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err);
 void bind_apply_guess(const bind_state *binder, uint32_t column);                        /* once it has a type */
 sluice_status bind_guard_number(bind_state *binder, uint32_t column, sluice_error *err); /* may refuse the row */
-uint8_t bind_make_guess(const bind_input *input, const bind_field *field,
-                        st_type column);          /* for a column that it adds */
+st_guess bind_make_guess(const bind_input *input, const bind_field *field,
+                         st_type column);         /* for a column that it adds */
 void bind_doubt_values(const bind_state *binder); /* of all columns */
 
 /* ---- stored_values.c ---- */
@@ -635,6 +638,14 @@ void bind_forget_searches(bind_state *binder);
 sluice_status bind_open_end(bind_state *binder, bind_role end, sluice_error *err); /* once the fields are open */
 /* Sets binder->ends[end], or refuses the row. */
 sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err);
+
+/* ---- end_labels.c ---- */
+
+/* Does the input replace relationships by a bare name, and so must not delete those between other labels than it connects? */
+bool bind_spares_other_ends(const bind_state *binder, const bind_input *input);
+bool bind_lists_connections(const bind_state *binder,
+                            const bind_input *input);                      /* and do shared types hide those labels? */
+sluice_status bind_note_connection(bind_state *binder, sluice_error *err); /* of binder->ends, in such an input */
 
 /* ---- nodes.c, seek.c, edges.c, pairs.c ---- */
 

@@ -41,10 +41,10 @@ static bool is_unique_or_key(const bind_state *binder, const char *name)
 }
 
 /* The union of the guesses of the label's columns for the field's property, if they are of its kind. */
-static uint8_t find_guess(const bind_state *binder, const bind_field *field)
+static st_guess find_guess(const bind_state *binder, const bind_field *field)
 {
     const st_source *source = binder->input->source;
-    uint8_t guess = 0;
+    st_guess guess = 0;
 
     for (uint32_t i = 0; i < source->part_count; i++) {
         const st_type_def *type = source->parts[i].type;
@@ -55,13 +55,14 @@ static uint8_t find_guess(const bind_state *binder, const bind_field *field)
     return guess;
 }
 
-uint8_t bind_make_guess(const bind_input *input, const bind_field *field, st_type column)
+st_guess bind_make_guess(const bind_input *input, const bind_field *field, st_type column)
 {
-    if (column == ST_STRING)
-        return field->reads_null_words ? ST_GUESSED : 0;
     const bool is_stated = field->parts.typed && !field->is_respelled;
-    return st_type_is_number(column) && !is_stated && !input->as_stored ? st_make_guess(field->values.digits.decimals)
-                                                                        : 0;
+    const bool is_guessed_number = st_type_is_number(column) && !is_stated && !input->as_stored;
+
+    if (is_guessed_number || (column == ST_STRING && field->reads_null_words))
+        return imp_make_guess(column, &field->values);
+    return 0;
 }
 
 sluice_status bind_take_stated_type(bind_state *binder, uint32_t column, sluice_error *err)
@@ -162,7 +163,7 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
         given.is_found ? imp_recall_spelling(binder->job, &given) : find_spelling(binder, &field->values);
     if (given.is_found && found.spelling.date_format)
         PF_TRY(imp_check_recalled_spelling(binder->job, input->table, field->name, &field->values, &found, err));
-    if (found.is_doubtful || (found.may_be_lists && stored == WK_UNTYPED)) {
+    if (found.is_doubtful || (imp_may_be_lists(&found, &field->values, field->name) && stored == WK_UNTYPED)) {
         const char *hint,
             *text = imp_ask_of_spelling(binder->job, input->name, field->name, &field->values, &found, &hint);
         return imp_fail(input->table, field->values.untyped.line, SLUICE_INPUT_SYNTAX, hint, err, "%s", text);
@@ -222,7 +223,8 @@ static void choose_null_words(const bind_state *binder, uint32_t column)
 static void set_guard(const bind_state *binder, bind_field *field)
 {
     const imp_table *table = binder->input->table;
-    const uint8_t guess = find_guess(binder, field);
+    const st_guess guess = find_guess(binder, field);
+    const wk_earlier earlier = imp_earlier_floats(binder->job, guess);
 
     if (!guess && !imp_was_inferred(binder->job, binder->input->declared))
         return;
@@ -230,7 +232,8 @@ static void set_guard(const bind_state *binder, bind_field *field)
                               .watches_floats = field->type == ST_FLOAT64 && table->format == WK_FORMAT_CSV &&
                                                 imp_guards_floats(binder->job),
                               .is_key = field->identifies,
-                              .decimals = imp_earlier_decimals(binder->job, guess)};
+                              .has_zeros = earlier.has_zeros,
+                              .decimals = earlier.decimals};
 }
 
 void bind_apply_guess(const bind_state *binder, uint32_t column)
@@ -270,6 +273,8 @@ static void note_numbers_as_text(const bind_state *binder, const bind_field *fie
 {
     const st_type own = imp_values_type(&field->values);
 
+    warn(binder, imp_doubt_later_numbers(binder->job, binder->input->table, binder->input->name, field->name,
+                                         &field->values, find_guess(binder, field)));
     if (own != ST_STRING && own != WK_UNTYPED && field->values.typed > 1 && !field->is_key)
         op_warn(binder->job->call, OP_WARN_NUMBERS_AS_TEXT,
                 "%s.%s stays text, since the graph has only text there; to convert the column, add %s",
@@ -310,7 +315,7 @@ void bind_doubt_values(const bind_state *binder)
             field->scanned && field->scanned->type != ST_INT64 && !field->uniform && !field->is_key;
         const imp_floats floats = {field->stored_type, field->is_key,
                                    field->is_respelled ? strrchr(field->heading, '{') : NULL,
-                                   imp_earlier_decimals(binder->job, find_guess(binder, field))};
+                                   imp_earlier_floats(binder->job, find_guess(binder, field))};
         if ((field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64)) && !may_be_scanned)
             warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, floats));
         else if (field->type == ST_STRING && field->usual_type == ST_STRING)

@@ -390,6 +390,8 @@ static sluice_status take_edge(bind_state *binder, sluice_error *err)
     for (bind_role end = BIND_FROM; end <= BIND_TO; end++)
         if (input->ends[end].source)
             PF_TRY(bind_find_end(binder, end, err));
+    if (input->lists_connections)
+        PF_TRY(bind_note_connection(binder, err));
     if (binder->mode == CO_LOAD_INSERT || (named && !st_has_generated_key(named))) {
         PF_TRY(make_new_edge(binder, false, err));
         return bind_put_row(binder, err);
@@ -428,7 +430,8 @@ static sluice_status bind_edges(bind_state *binder, sluice_error *err)
     PF_TRY(bind_index_get(binder, BIND_LOADED_NODES, err));
     PF_TRY(bind_verdicts_get(binder, err));
     binder->element.key.length = 0;
-    return bind_write_rows(binder, (bind_walk){.look_ahead = prefetch_groups, .each = take_edge}, err);
+    PF_TRY(bind_write_rows(binder, (bind_walk){.look_ahead = prefetch_groups, .each = take_edge}, err));
+    return bind_texts_put(&binder->task->connections, &binder->task->result, err);
 }
 
 static sluice_status run_edges(void *context, co_task *task, sluice_error *err)

@@ -229,6 +229,10 @@ static sluice_status take_match(bind_state *binder, bind_role role, const bind_p
     binder->ends[role].type = type;
     binder->ends[role].id = probe->match->key;
     binder->ends[role].key.length = 0;
+    binder->ends[role].stored.reader = NULL;
+    binder->ends[role].row = probe->match->place;
+    if (probe->is_stored && binder->input->lists_connections)
+        PF_TRY(bind_stored_row(binder, probe->match, &binder->ends[role].stored, err));
     binder->task->summary.names_by_value = *ret_found = true;
     return log_match(binder, probe, err);
 }
@@ -310,7 +314,7 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
         return BIND_REFUSE(binder, SLUICE_CONSTRAINT_NULL, "an edge needs the columns from and to",
                            "column %s: there is no value, and it may not be null", word_of(end));
     const imp_key key = imp_key_digest(binder->job, ENDPOINTS), *known = imp_key_lookup(binder->job, &key);
-    if (known)
+    if (known && !binder->input->lists_connections) /* which needs the node's row */
         return recall(binder, known, node, err);
     node->type = NULL;
     PF_TRY(bind_search_end_name(&search, &name, err));
@@ -319,7 +323,7 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
     if (bind_has_misspelled_key(binder, &name, node))
         return refuse_misspelled_key(binder, end, name.cell, err);
     node->type = st_schema_find_table(binder->verdicts->schema, node->type->table);
-    return remember(binder, key, node, err);
+    return known ? SLUICE_OK : remember(binder, key, node, err);
 }
 
 sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err)

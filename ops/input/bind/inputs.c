@@ -362,6 +362,7 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     if (!input->edge)
         return SLUICE_OK;
     choose_matching(binder, input);
+    input->lists_connections = bind_lists_connections(binder, input);
     return check_edge_rules(binder, input, err);
 }
 

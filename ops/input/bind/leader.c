@@ -17,6 +17,7 @@ void bind_leader_free(bind_leader *leader)
     st_schema_free(leader->schema);
     free(leader->retyped.items);
     free(leader->unfilled.items);
+    bind_texts_free(&leader->connections);
     free(leader);
 }
 

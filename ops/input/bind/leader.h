@@ -35,7 +35,8 @@ typedef struct bind_leader {
     st_schema *schema;          /* private, and growing */
     PF_ARRAY(uint64_t) retyped; /* tables whose column was found empty */
     PF_ARRAY(bind_unfilled) unfilled;
-    bool is_complete; /* every row was bound */
+    bind_texts connections; /* of all tasks (end_labels.c) */
+    bool is_complete;       /* every row was bound */
 } bind_leader;
 
 /* A layout (adapters/load/load_bound.h) is a sequence of these items: a bind_layout_head, the grown schema, the routes, their chunks,
@@ -62,11 +63,17 @@ void bind_leader_free(bind_leader *leader); /* NULL allowed */
 /* column_formats.c: hands the formats of dates that were found to the record of an import. */
 void bind_remember_formats(const bind_state *binder);
 
+/* end_labels.c */
+sluice_status bind_take_connections(bind_leader *leader, co_result *result, sluice_error *err); /* of a task of edges */
+/* USAGE if the input's name has a stored relationship at a shared node type, between labels that no row of the load connects. */
+sluice_status bind_check_connections(const bind_state *binder, const bind_input *input, st_snapshot *base,
+                                     sluice_error *err);
+
 /* growth.c: grows leader->schema for the offers of a segment, whose table is known. */
 sluice_status bind_grow_columns(bind_state *binder, const bind_segment *segment, co_result wishes,
                                 pf_number_map *settled, sluice_error *err);
 
-/* names.c: USAGE if the input has a bare name, and that table has rows of its label. */
+/* names.c: USAGE if that table has rows of its label. */
 sluice_status bind_check_unfilled(const bind_state *binder, const bind_unfilled *unfilled, st_snapshot *base,
                                   sluice_error *err);
 

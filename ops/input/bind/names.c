@@ -297,12 +297,9 @@ sluice_status bind_check_unfilled(const bind_state *binder, const bind_unfilled 
     const bind_input *input = &binder->inputs[unfilled->input];
     const st_source *label = input->source;
     const st_type_def *type = st_schema_find_table(binder->base, unfilled->table);
-    const bool is_bare_label = !imp_is_label_name(input->name) && !input->only && !label->type && !label->alias;
     bool is_covered = false;
     uint64_t rows = 0;
 
-    if (!is_bare_label || !must_cover_labels(job, binder->base) || job->options.where)
-        return SLUICE_OK;
     PF_TRY(is_table_covered(job, label, type, BIND_ALWAYS, &is_covered, err));
     if (!is_covered)
         PF_TRY(count_part(base, label, type, &rows, err));

@@ -113,6 +113,8 @@ static sluice_status take_task(route_list *all, uint32_t task, pf_buffer *buffer
     co_take_copy(&result, &count, sizeof count);
     for (size_t i = 0; i < count; i++)
         PF_TRY(take_segment(all, &result, err));
+    if (!has_nodes)
+        PF_TRY(bind_take_connections(binder->leader, &result, err));
     return imp_check_in(binder->job, err);
 }
 
@@ -152,15 +154,15 @@ static sluice_status note_unfilled(const route_list *all, uint32_t number, uint6
     return filled ? PF_ARRAY_PUSH(&leader->unfilled, err, (bind_unfilled){number, table, filled}) : SLUICE_OK;
 }
 
-/* It must precede the empty routes. */
+/* It must precede the empty routes. The rows that a shared table gets may be of another relationship type. */
 static sluice_status find_unfilled(const route_list *all, uint32_t number, sluice_error *err)
 {
     const bind_input *input = &all->binder->inputs[number];
 
-    if (!bind_replaces(all->binder) || !input->edge || !input->starts_name)
+    if (!input->starts_name || !bind_spares_other_ends(all->binder, input))
         return SLUICE_OK;
     for (const st_part *part = input->source->parts; part < input->source->parts + input->source->part_count; part++)
-        if (pf_number_map_find(&all->tables, part->type->table) == PF_NO_POSITION)
+        if (part->type->shared || pf_number_map_find(&all->tables, part->type->table) == PF_NO_POSITION)
             PF_TRY(note_unfilled(all, number, part->type->table, err));
     return SLUICE_OK;
 }

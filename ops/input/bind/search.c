@@ -211,7 +211,7 @@ static sluice_status offer_stored(bind_search *search, st_element row, const bin
     if (!belongs)
         return SLUICE_OK;
     if (listed && bind_has_id(row.reader->type)) {
-        *candidate = (bind_element){row.reader->type, listed->key, candidate->key, row};
+        *candidate = (bind_element){row.reader->type, listed->key, candidate->key, .stored = row};
         candidate->key.length = 0;
     } else {
         PF_TRY(bind_read_element(binder, row, candidate, err));
@@ -256,7 +256,7 @@ static sluice_status offer_loaded(bind_search *search, const bind_entry *sought,
             continue;
         if (among && (among->type || among->alias) && !st_source_part(among, type->table))
             return SLUICE_OK;
-        binder->candidate = (bind_element){type, entry->key, .key = binder->candidate.key};
+        binder->candidate = (bind_element){type, entry->key, .key = binder->candidate.key, .row = entry->place};
         binder->candidate.key.length = 0;
         if (!bind_has_id(type))
             PF_TRY(read_loaded_key(binder, entry, &binder->candidate.key, err));

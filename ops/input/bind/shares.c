@@ -79,6 +79,9 @@ sluice_status bind_check_shares(load_job *job, st_snapshot *base, sluice_error *
     PF_TRY(bind_check_covered(binder->request->job, base, BIND_ALWAYS, err));
     for (size_t i = 0; i < binder->leader->unfilled.count; i++)
         PF_TRY(bind_check_unfilled(binder, &binder->leader->unfilled.items[i], base, err));
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        if (input->starts_name && input->lists_connections)
+            PF_TRY(bind_check_connections(binder, input, base, err));
     for (uint32_t i = 0; binder->limits_shares && i < binder->input_count; i++) {
         const bind_input *input = &binder->inputs[i];
         const uint64_t remaining = (uint64_t)binder->leader->remaining[i];

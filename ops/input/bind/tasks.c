@@ -122,6 +122,7 @@ sluice_status bind_task_run(load_job *job, co_task *task, uint32_t number, bind_
     pf_number_map_free(&own.deleted);
     pf_number_map_free(&own.hashed);
     free(own.by_values.items);
+    bind_texts_free(&own.connections);
     return status;
 }
 

@@ -312,13 +312,22 @@ static void drop_incomplete_links(imp_record *record)
             record->links.items[i] = record->links.items[--record->links.count];
 }
 
+static sluice_status read_inferred(imp_record *record, const st_note *note, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(record->schema, note->table);
+
+    if (!type || strcmp(note->key, IMP_INFERRED_KEY) != 0)
+        return SLUICE_OK;
+    return imp_stored_types_add(record->arena, &record->inferred, (imp_stored_type){.type = type}, err);
+}
+
 sluice_status imp_read_note(imp_record *record, const st_note *note, const st_node *text, sluice_error *err)
 {
     if (strncmp(note->key, IMP_LINK_KEY, strlen(IMP_LINK_KEY)) == 0)
         return read_link(&(note_reader){record, note}, text, err);
     if (strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0)
         return read_reading(&(note_reader){record, note}, text, err);
-    return SLUICE_OK;
+    return read_inferred(record, note, err);
 }
 
 static sluice_status read_notes(const st_view *view, bool with_readings, imp_record *record, sluice_error *err)
@@ -332,6 +341,8 @@ static sluice_status read_notes(const st_view *view, bool with_readings, imp_rec
         if (is_link || (with_readings && strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0))
             status = op_with_document(note->text, strlen(note->text), is_link ? read_link : read_reading,
                                       &(note_reader){record, note}, err);
+        else if (with_readings)
+            status = read_inferred(record, note, err);
     }
     st_notes_free(&notes);
     drop_incomplete_links(record);
@@ -346,6 +357,20 @@ sluice_status imp_record_read(const st_view *view, imp_record *record, sluice_er
 sluice_status imp_record_read_links(const st_view *view, imp_record *record, sluice_error *err)
 {
     return read_notes(view, false, record, err);
+}
+
+bool imp_has_filled(const imp_reading *reading, const st_type_def *type)
+{
+    return (reading->type && strcmp(reading->type->name, type->name) == 0) ||
+           imp_stored_types_have(&reading->filled, type->name) || imp_stored_types_have(&reading->implied, type->name);
+}
+
+bool imp_record_has_inferred(const imp_record *record, const st_type_def *type)
+{
+    for (size_t i = 0; i < record->readings.count; i++)
+        if (imp_has_filled(&record->readings.items[i], type) && !record->readings.items[i].has_declared_types)
+            return true;
+    return imp_stored_types_have(&record->inferred, type->name);
 }
 
 const imp_stored_link *imp_find_link(const imp_record *record, const st_property *column)

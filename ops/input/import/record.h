@@ -16,6 +16,7 @@
 #include "ops/input/import/import.h"
 #include "store/state/notes.h"
 
+#define IMP_INFERRED_KEY   "inferred" /* of the note of a type that a forgotten reading has inferred; its text is {} */
 #define IMP_LINK_KEY       ST_NOTE_LINK
 #define IMP_FORGOTTEN_LINK "{}" /* its text, which keeps an import from suggesting the link */
 
@@ -118,6 +119,7 @@ typedef struct imp_record { /* everything lies in the arena, or in the schema */
     PF_ARRAY(imp_stored_link) links;
     PF_ARRAY(const st_property *) unlinked; /* whose link was forgotten, or has lost its edges */
     PF_ARRAY(imp_reading) readings;
+    imp_stored_types inferred; /* those with the note IMP_INFERRED_KEY */
 } imp_record;
 
 /* ---- record.c ---- */
@@ -159,6 +161,9 @@ const imp_stored_endpoints *imp_find_endpoint_columns(const imp_reading *reading
 void imp_reading_override(imp_reading *reading, const imp_job *job, const wk_dialect *stated, bool is_delimited);
 sluice_status imp_stored_types_add(pf_arena *arena, imp_stored_types *types, imp_stored_type added, sluice_error *err);
 bool imp_stored_types_have(const imp_stored_types *types, const char *name);
+bool imp_has_filled(const imp_reading *reading, const st_type_def *type);
+/* Has an import created the type, without a schema? Those of earlier releases and of plans have no guesses to show that. */
+bool imp_record_has_inferred(const imp_record *record, const st_type_def *type);
 
 /* These texts lie in the record's arena, and are "" without memory. */
 const char *imp_link_name(const imp_record *record, const imp_stored_link *link);          /* TYPE.COLUMN */

@@ -58,6 +58,9 @@ static sluice_status list_notes(const imp_record *record, lines *all, sluice_err
         PF_TRY(imp_link_note(record, &link, &note, err));
         PF_TRY(add_line(record, link.node, link.column, &note, all, err));
     }
+    note = (st_note){.key = IMP_INFERRED_KEY, .text = "{}"};
+    for (size_t i = 0; i < record->inferred.count; i++)
+        PF_TRY(add_line(record, record->inferred.items[i].type, NULL, &note, all, err));
     PF_ARRAY_SORT(all, compare_lines);
     return SLUICE_OK;
 }
@@ -118,7 +121,7 @@ static sluice_status read_item(imp_record *exported, const st_node *item, sluice
     st_note note = {type ? type->table : 0, .key = op_member_text(item, "key")};
 
     if (!note.key || !text || text->kind != ST_NODE_OBJECT || (property && !type_name) ||
-        (type_name && !property && !op_member_text(text, "name")))
+        (type_name && !property && !op_member_text(text, "name") && strcmp(note.key, IMP_INFERRED_KEY) != 0))
         return pf_fail(err, SLUICE_INPUT_SYNTAX,
                        "an item of \"" IMP_EXPORTED_RECORD "\" in the export's schema is malformed");
     if (type_name && !type) /* its file is no input */
@@ -188,6 +191,11 @@ sluice_status imp_record_adopt(const imp_record *record, const char *schema_text
             continue;
         PF_TRY(imp_reading_note(record, &exported.readings.items[i], &note, err));
         PF_TRY(st_notes_put(delta, &note, err));
+    }
+    for (size_t i = 0; i < exported.inferred.count; i++) {
+        const st_type_def *type = exported.inferred.items[i].type;
+        if (!imp_stored_types_have(&record->inferred, type->name))
+            PF_TRY(st_notes_put(delta, &(st_note){type->table, 0, IMP_INFERRED_KEY, "{}"}, err));
     }
     for (size_t i = 0; i < exported.links.count; i++)
         PF_TRY(adopt_link(record, &exported, &exported.links.items[i], delta, err));

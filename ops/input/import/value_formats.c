@@ -88,19 +88,13 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
 
 /* ---- types that nobody has declared ---- */
 
-static bool has_filled(const imp_reading *reading, const st_type_def *type)
-{
-    return (reading->type && strcmp(reading->type->name, type->name) == 0) ||
-           imp_stored_types_have(&reading->filled, type->name) || imp_stored_types_have(&reading->implied, type->name);
-}
-
 /* The words for null belong to the properties, so they hold for every input, unlike the format of a file. */
 static bool reads_null_words(const imp_job *job, const st_type_def *type)
 {
     const imp_record *record = imp_recalled_record(job);
 
     for (size_t i = 0; type && record && i < record->readings.count; i++)
-        if (record->readings.items[i].dialect.null_words && has_filled(&record->readings.items[i], type))
+        if (record->readings.items[i].dialect.null_words && imp_has_filled(&record->readings.items[i], type))
             return true;
     return false;
 }
@@ -109,12 +103,7 @@ bool imp_was_inferred(const imp_job *job, const st_type_def *type)
 {
     const imp_record *record = imp_recalled_record(job);
 
-    for (size_t i = 0; type && record && i < record->readings.count; i++) {
-        const imp_reading *reading = &record->readings.items[i];
-        if (has_filled(reading, type) && !reading->has_declared_types)
-            return true;
-    }
-    return false;
+    return type && record && imp_record_has_inferred(record, type);
 }
 
 /* An export writes no leading zeros, so somebody has edited such a value. */
@@ -135,9 +124,25 @@ static bool replaces_rows(const imp_job *job)
     return (job->options.mode == CO_LOAD_SYNC || job->options.mode == CO_LOAD_OVERWRITE) && !job->options.where;
 }
 
-uint32_t imp_earlier_decimals(const imp_job *job, uint8_t guess)
+wk_earlier imp_earlier_floats(const imp_job *job, st_guess guess)
 {
-    return wk_earlier_decimals(guess & ~ST_GUESSED, replaces_rows(job));
+    return wk_earlier_floats(guess, replaces_rows(job));
+}
+
+static bool has_only_words(const imp_values *values)
+{
+    return values->null_words >= values->count && values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE);
+}
+
+st_guess imp_make_guess(st_type type, const imp_values *values)
+{
+    const imp_digits *digits = &values->digits;
+
+    if (type == ST_STRING)
+        return has_only_words(values) ? ST_GUESSED | ST_GUESS_WORDS : ST_GUESSED;
+    /* Zeros among unequal decimals were allowed, so they tell no values apart. */
+    const bool has_even_zeros = digits->changes & BIT(WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) == 1;
+    return (st_guess)(st_make_guess(digits->decimals) | (type == ST_FLOAT64 && has_even_zeros ? ST_GUESS_ZEROS : 0));
 }
 
 void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
@@ -194,7 +199,7 @@ static void mark_guess(imp_job *job, const imp_type *inferred, const imp_propert
         const int stored = known ? st_type_find_property(known, property->name) : -1;
         const bool is_text = property->type == ST_STRING;
         if (stored < 0 || (known->properties[stored].type == ST_STRING && !is_text))
-            type->properties[at].guess = st_make_guess(is_text ? 0 : property->values.digits.decimals);
+            type->properties[at].guess = imp_make_guess(property->type, &property->values);
     }
 }
 
@@ -280,6 +285,20 @@ imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_v
     if (is_csv && !are_dates && !stated->decimal_comma)
         return find_marks(table, values);
     return (imp_spelling){0};
+}
+
+bool imp_may_be_lists(const imp_spelling *found, const imp_values *values, const char *column)
+{
+    size_t start = strlen(column); /* of its last word, as in `tag_ids` or `ParentIds` */
+
+    while (start > 0 && islower((unsigned char)column[start - 1]))
+        start--;
+    while (start > 0 && isupper((unsigned char)column[start - 1]))
+        start--;
+    const bool are_integers = found->spelling.thousands && values->signs & IMP_SIGN_COMMAS &&
+                              ~values->marked[IMP_THOUSANDS_COMMA].unnatural & BIT(ST_INT64);
+    return found->may_be_lists ||
+           (are_integers && wk_is_one_of(column + start, strlen(column + start), "ids list codes keys tags"));
 }
 
 bool imp_points_may_separate(const imp_table *table, const imp_values *values)
@@ -380,7 +399,7 @@ const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *colu
         return imp_format(job, "column %s: all dates, such as %s, may begin with the day or with the month", column,
                           values->untyped.shown);
     }
-    if (found->may_be_lists) {
+    if (imp_may_be_lists(found, values, column)) {
         *ret_hint = imp_format(job, "for thousands, add %s; %s keeps the text",
                                imp_type_flag(job, type, column, "int64{thousands:comma}"), as_text);
         return imp_format(job, "column %s: the commas in %s may separate thousands, or the items of a list", column,
@@ -409,7 +428,7 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     const imp_digits *digits = &values->digits;
     const bool is_list = values->kinds & BIT(WK_CELL_LIST);
     op_warning code = OP_WARN_VALUE_ROUNDED;
-    const char *cause;
+    const char *cause, *subject = NULL;
     wk_change change;
 
     if (digits->changes & BIT(change = WK_CHANGE_DIGITS)) {
@@ -417,11 +436,15 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     } else if (digits->changes & BIT(change = WK_CHANGE_SHORTENED) && !digits->has_fraction && stored != ST_FLOAT64) {
         cause = "looks like an integer that a spreadsheet has rounded";
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) &&
-               wk_may_be_versions(digits->decimals | floats.decimals)) {
+               wk_may_be_versions(digits->decimals | floats.earlier.decimals)) {
         cause = "loses its trailing zeros as a float, although other values have more or fewer decimals";
         code = OP_WARN_SPELLING_LOST;
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && floats.is_key) {
         cause = "loses its trailing zeros as a float, so it may name the node of another key";
+        code = OP_WARN_SPELLING_LOST;
+    } else if (floats.earlier.has_zeros && wk_may_be_versions(digits->decimals | floats.earlier.decimals)) {
+        subject = "the first file had a value such as 1.10, which";
+        cause = "has lost its trailing zeros as a float, and may equal one of this input's, which have other decimals";
         code = OP_WARN_SPELLING_LOST;
     } else {
         return (imp_finding_note){0};
@@ -430,9 +453,10 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     const char *as_floats =
         imp_type_flag(job, type, column,
                       is_list ? "list<float64>" : imp_format(job, "float64%s", floats.options ? floats.options : ""));
-    return (imp_finding_note){
-        code, imp_format(job, "%s %s; if %s.%s holds floats, add %s%s", values->changed[change], cause, type, column,
-                         as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
+    return (imp_finding_note){code,
+                              imp_format(job, "%s %s; if %s.%s holds floats, add %s%s",
+                                         subject ? subject : values->changed[change], cause, type, column, as_floats,
+                                         stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
 }
 
 /* As in `date`, `start_date` and `OrderDate`, but not in `update`. */
@@ -473,7 +497,7 @@ imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table,
 
     if (!values->has_other_spelling || !found.options)
         return (imp_finding_note){0};
-    if (found.is_doubtful || found.may_be_lists) {
+    if (found.is_doubtful || imp_may_be_lists(&found, values, column)) {
         text = imp_ask_of_spelling(job, type, column, values, &found, &hint);
     } else {
         const char *kind =
@@ -512,14 +536,30 @@ imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const cha
     return doubt_words(job, table, type, column, words, "as null in other columns");
 }
 
-/* A single value shows nothing, or no row about Namibia could be the first. */
+/* A single value shows nothing, or no row about Namibia could be the first. Then imp_doubt_later_numbers asks. */
 imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                       const imp_values *values)
 {
-    if (values->count < 2 || values->null_words < values->count)
+    if (values->count < 2 || !has_only_words(values))
         return (imp_finding_note){0};
     return doubt_words(job, table, type, column, values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE),
                        "the column has no other value, so later numbers would be text too");
+}
+
+imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                         const imp_values *values, st_guess guess)
+{
+    const bool has_own_type = values->typed > 0 && imp_values_type(values) != ST_STRING;
+
+    if (!(guess & ST_GUESS_WORDS) || (!has_own_type && !imp_find_spelling(job, table, values).options))
+        return (imp_finding_note){0};
+    return (imp_finding_note){
+        OP_WARN_WORD_AS_NULL,
+        imp_format(job,
+                   "%s: column %s would be stored as text, only because its first file had a word "
+                   "such as NA; if that was null, drop the property with `schema apply` and add "
+                   "--evolve, and otherwise add %s",
+                   table->given.path, column, imp_type_flag(job, type, column, "string"))};
 }
 
 /* ---- files that quote every field ---- */

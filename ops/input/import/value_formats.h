@@ -42,7 +42,9 @@ bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
 void imp_mark_guesses(imp_job *job);        /* gives the new properties of job->schema theirs */
 bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
-uint32_t imp_earlier_decimals(const imp_job *job, uint8_t guess); /* wk_earlier_decimals of a property's guess */
+wk_earlier imp_earlier_floats(const imp_job *job, st_guess guess);
+st_guess imp_make_guess(st_type type,
+                        const imp_values *values); /* for a property of text or numbers, from its first values */
 void imp_guard_unsurveyed(const imp_job *job,
                           co_load_input *input); /* has the loader judge its values (worker/ingest/guard.h) */
 void imp_guard_input(const imp_job *job, co_load_input *input); /* also sets its codes and words for null */
@@ -68,6 +70,8 @@ typedef struct imp_spelling {
 
 imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values);
 /* A column such as 1.251, for which none was found, is doubtful if another column of its table has a decimal comma. */
+/* May these integers with commas be lists, by their values or by the column's name? */
+bool imp_may_be_lists(const imp_spelling *found, const imp_values *values, const char *column);
 bool imp_points_may_separate(const imp_table *table, const imp_values *values);
 bool imp_has_decimal_comma(const imp_values *values);
 /* Marks that were found hold only for files of the same name and delimiter. */
@@ -91,9 +95,12 @@ typedef struct imp_floats { /* a property whose values become floats */
     st_type stored;         /* WK_UNTYPED: it is new */
     bool is_key;
     const char *options; /* of its spelling; NULL */
-    uint32_t decimals;   /* of its first file (store/schema/guess.h) */
+    wk_earlier earlier;
 } imp_floats;
 
+/* Of a later file, for a property of text with this guess. */
+imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                         const imp_values *values, st_guess guess);
 imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
                                   imp_floats floats);
 /* Of a new property. */

@@ -68,7 +68,7 @@ static sluice_status check_digits(imp_inference *in, const imp_type *type, const
     const st_type stated = find_stated_type(given);
     const bool is_accepted = property->declared && !(stated >= ST_INT32 && stated <= ST_UINT64);
     const imp_floats floats = {stored ? stored->type : WK_UNTYPED, !type->edge && is_key(in->job, type, property),
-                               property->spelling->options, imp_earlier_decimals(in->job, stored ? stored->guess : 0)};
+                               property->spelling->options, imp_earlier_floats(in->job, stored ? stored->guess : 0)};
 
     if (is_accepted || !(may_widen || (of == ST_FLOAT64 && property->is_guessed)))
         return SLUICE_OK;
@@ -136,6 +136,10 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
     if (!property->declared && is_untyped && imp_is_stored(property))
         PF_TRY(check_first_values(in, table, type, property, err));
+    else if (!property->declared && stored && stored->type == ST_STRING)
+        PF_TRY(add_doubt(
+            in, imp_doubt_later_numbers(job, table, type->name, property->name, &property->values, stored->guess),
+            err));
     if (property->declared || job->schema_only || !imp_is_stored(property))
         return check_digits(in, type, property, stored, &given, err);
     const bool is_recalled = stored && given.is_found && imp_trusts_spelling(job, table, &given);
@@ -150,7 +154,8 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
             property->type = ST_STRING;
         *found = (imp_spelling){0};
     }
-    found->is_doubtful |= found->may_be_lists && (!stored || stored->type == ST_STRING);
+    found->is_doubtful |=
+        imp_may_be_lists(found, &property->values, property->name) && (!stored || stored->type == ST_STRING);
     if (found->options && (!found->is_settled || found->is_doubtful)) /* later rows may tell the formats apart */
         PF_TRY(imp_need_all_rows(job, err));
     if (found->is_doubtful) {
