@@ -373,8 +373,8 @@ static bool meets_evolved_schema(const import_run *run)
     st_snapshot *present = NULL;
     pf_sha256 planned;
 
-    if (run->kind != TABLES || !imp_evolves(job) || job->repeats || !pf_id_is_nil(&job->options.if_head) ||
-        run->failure.code != SLUICE_INPUT_SYNTAX)
+    const bool misfits = run->failure.code == SLUICE_INPUT_SYNTAX || run->failure.code == SLUICE_CONSTRAINT_TYPE;
+    if (run->kind != TABLES || !imp_evolves(job) || job->repeats || !pf_id_is_nil(&job->options.if_head) || !misfits)
         return false;
     if (st_schema_identity(job->base, &planned, NULL) != SLUICE_OK || imp_snapshot(job, &present, NULL) != SLUICE_OK)
         return false; /* the attempt's own failure is reported */

@@ -134,13 +134,22 @@ class NewColumns(ProgramTest):
 
 class ParallelParts(ProgramTest):
     def test_a_column_that_one_part_leaves_empty_gets_the_type_of_the_others(self) -> None:
-        parts = [self.write(f"p-{key}.csv", f"id,v\n{key},{v}\n") for key, v in enumerate(("", "4", "1.5"))]
-        for graph in (f"G{number}" for number in range(12)):  # who creates the graph, and who follows, varies
-            imports = [self.start("import", graph, f"P={part}", "--evolve") for part in parts]
-            for result in [self.finish(each) for each in imports]:
-                self.assertEqual(result.code, 0, result.err)
+        for number, (cell, total) in enumerate((("", "4"), ("NULL", "4"), ("7", "11"), ("1.5", "5.5"))):
+            graph, pipe = f"G{number}", f"late{number}.csv"
+            self.done("import", graph, "P=" + self.write("first.csv", "id,v\n0,\n"))
+            os.mkfifo(self.path(pipe))
+            late = self.start("import", graph, f"P={pipe}", "--evolve")
+            self.addCleanup(late.kill)
+            with open(self.path(pipe), "w") as file:  # the import opens it after it has read the schema
+                other = self.start("import", graph, "P=" + self.write("other.csv", "id,v\n1,4\n"), "--evolve")
+                self.assertEqual(self.finish(other).code, 0)
+                file.write(f"id,v\n2,{cell}\n")
+            result = self.finish(late)
+            self.assertEqual(result.code, 0, result.err)
+            if cell == "1.5":
+                self.assertEqual(result.err.count("P: nodes"), 2, "it infers again")
             found = self.done("query", graph, "MATCH (p:P) RETURN sum(p.v), count(*)", "--format", "csv")
-            self.assertEqual(found.out.splitlines()[1], "5.5,3")
+            self.assertEqual(found.out.splitlines()[1], f"{total},3")
 
 
 if __name__ == "__main__":
