@@ -6,6 +6,7 @@
 #include "ops/admin/readers.h"
 #include "ops/hosting.h"
 #include "platform/volume/allowance.h"
+#include "store/value/quantity.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -18,32 +19,6 @@ static const op_field fields[] = {
     {"if-frees", 0, OP_SIZE, "SIZE", "do nothing unless at least SIZE would be freed", 0},
     {0},
 };
-
-#define LONGEST_S INT64_C(1000000000000) /* longer than any graph is old */
-
-/* A whole number and one of s, m, h, d, w. */
-static bool parse_duration(const char *text, int64_t *ret_us)
-{
-    static const struct {
-        char letter;
-        int64_t seconds;
-    } units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}, {'w', 604800}};
-    int64_t number = 0;
-    size_t digits = strspn(text, "0123456789");
-    size_t most = text[digits] == 's' ? 13 : 9; /* sluice_gc gives its whole range in seconds */
-    if (digits == 0 || digits > most || strlen(text) != digits + 1)
-        return false;
-    for (size_t i = 0; i < digits; i++)
-        number = number * 10 + (text[i] - '0');
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (units[i].letter != text[digits])
-            continue;
-        number *= units[i].seconds; /* below 10^15 */
-        *ret_us = (number < LONGEST_S ? number : LONGEST_S) * 1000000;
-        return true;
-    }
-    return false;
-}
 
 /* A look first, where it is to free at least so much. Less: nothing is done, and nothing is what the report says. */
 static sluice_status collect(op_call *call, st_graph *graph, const co_gc_options *options, co_gc_report *ret_report,
@@ -127,9 +102,11 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
                              .context = &listing};
     co_gc_report report = {0};
     co_gc_fitted early = {0};
-    if (age && !parse_duration(age, &options.age_us))
+    uint64_t age_ms = 0;
+    if (age && !st_parse_span(age, &age_ms))
         return pf_fail_private(err, SLUICE_USAGE, "--older-than: not a duration",
                                "--older-than: \"%s\" is not a duration: a number and s, m, h, d or w, like 30d", age);
+    options.age_us = (int64_t)age_ms * 1000;
     PF_TRY(op_open(call, PF_WRITE, err));
     PF_TRY(op_check_cancelled(call, err));
     if (call->hosting && call->hosting->in_final_round && pf_allowance_is_scheduled())

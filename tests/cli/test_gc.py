@@ -53,8 +53,9 @@ class Gc(ProgramTest):
 
     def test_limits_that_are_none_are_refused(self):
         for words in (["--keep", "0"], ["--keep", "x"], ["--older-than", "30"], ["--older-than", "d"], ["--older-than", "-1d"],
-                      ["--older-than", "1.5h"], ["--older-than", ""], ["--older-than", "9999999999d"], ["--older-than", "3 d"]):
+                      ["--older-than", "1,5h"], ["--older-than", ""], ["--older-than", "9" * 21 + "d"], ["--older-than", "3M"]):
             self.refused(2, "gc", "G", *words)
+        self.done("gc", "G", "--older-than", "7 days")
         self.done("gc", "G", "--older-than", "999999999w")
         self.done("gc", "G", "--keep", "9223372036854775807")
 
