@@ -152,7 +152,8 @@ static sluice_status spill_content(api_request *request)
 static sluice_status refuse_fields(api_request *request)
 {
     pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "the parameters of this route have at most %u bytes", API_JSON_MAX);
-    pf_hint(&request->error, "split the request; only an openCypher statement and its \"params\" may be larger");
+    pf_hint(&request->error,
+            "split the request; only the text of a query, and the \"params\" of a statement, may be larger");
     return SLUICE_RESOURCE_LIMIT;
 }
 
@@ -165,7 +166,7 @@ static sluice_status store_content(void *context, const void *bytes, size_t leng
         return refuse_fields(request);
     PF_TRY(pf_buffer_append(&request->text, bytes, length, err));
     PF_TRY(convert_tail(request, &request->text, length));
-    bool spills = host_is_statement(request->route.op)
+    bool spills = host_has_query(request->route.op)
                       ? request->text.length > HOST_FIELD_MAX
                       : request->route.body == API_BODY_CONTENT && request->text.length > API_INLINE_MAX;
     return spills ? spill_content(request) : SLUICE_OK;
@@ -360,6 +361,8 @@ static sluice_status read_statement(api_request *request)
         return pf_fail(&request->error, SLUICE_IO, "a temporary file is truncated");
     pf_scratch_close(request->bundle);
     request->bundle = NULL;
+    if (!host_is_statement(request->route.op))
+        return SLUICE_OK;
     return host_statement_move_member(&request->statement, OP_PARAMETERS_INPUT, text, "params", &request->error);
 }
 

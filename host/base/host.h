@@ -566,6 +566,7 @@ struct host_client {
     struct host_asker *asker; /* of its edit, for which its next line waits (host/manage/edits.h); or NULL */
     bool closed;              /* nothing more comes from it; it goes when everything is answered */
     bool broken;              /* goes at once */
+    bool skips_line;          /* its current line was refused, and is dropped as it arrives */
     bool dirty;               /* in host->dirty */
     bool pending;             /* whole lines are left for its next turn; nothing more is read before */
     uint64_t told;            /* of host->changes: what it was told last */

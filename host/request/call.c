@@ -572,6 +572,11 @@ static sluice_status request_feed(op_call *call, op_follower *follower, sluice_e
     return run_job(connection->call, &connection->job, -1, follower, &connection->hosted, err);
 }
 
+static bool lends_directory(const op_call *call)
+{
+    return host_is_statement(call->op) && op_given(call, "import-dir");
+}
+
 /* Adds the inputs of a statement: its import directory, and the fields that do not fit into a request. Restores the fields,
  * because the caller may yet run the statement itself. */
 static sluice_status run_statement(co_call *call, co_call_job job, bool *ret_hosted, sluice_error *err)
@@ -586,7 +591,7 @@ static sluice_status run_statement(co_call *call, co_call_job job, bool *ret_hos
     job.inputs = names;
     job.descriptors = descriptors;
     job.input_count = 0;
-    if (op_given(job.call, "import-dir")) {
+    if (lends_directory(job.call)) {
         PF_TRY(pf_socket_pair(lent, err));
         names[job.input_count] = OP_DIRECTORY_INPUT;
         descriptors[job.input_count++] = lent[1];
@@ -610,7 +615,7 @@ static sluice_status run_statement(co_call *call, co_call_job job, bool *ret_hos
 
 sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
 {
-    if (host_is_statement(job->call->op) && (op_given(job->call, "import-dir") || !co_call_fits(job)))
+    if (host_has_query(job->call->op) && (lends_directory(job->call) || !co_call_fits(job)))
         return run_statement(call, *job, ret_hosted, err);
     if (!op_can_resume(job->call))
         return run_job(call, job, -1, NULL, ret_hosted, err);

@@ -2,6 +2,7 @@
 #include "host/request/statement.h"
 #include "host/request/files.h"
 #include "ops/cypher/statement.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/utf8_boundary.h"
 #include "store/format/tokens.h"
@@ -11,6 +12,11 @@
 bool host_is_statement(const op_def *op)
 {
     return op->fields == op_query_def.fields;
+}
+
+bool host_has_query(const op_def *op)
+{
+    return host_is_statement(op) || op == &op_sql_def;
 }
 
 void host_put_effect(st_json *json, const op_def *op)
@@ -116,6 +122,8 @@ static sluice_status move_parameters(host_statement_inputs *inputs, op_call *cal
 
 sluice_status host_statement_move_fields(host_statement_inputs *inputs, op_call *call, sluice_error *err)
 {
+    if (!host_is_statement(call->op))
+        return host_statement_move_text(inputs, &op_set(call, "query")->text, err);
     const char *record = op_text(call, "transaction");
     PF_TRY(move_parameters(inputs, call, err));
     PF_TRY(host_statement_move_text(inputs, &op_set(call, "query")->text, err));

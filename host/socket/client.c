@@ -196,12 +196,12 @@ static void take_lines(host_server *host, host_client *client)
     }
     if (client->in.length == 0) /* idle connections would keep its pages, in each runner too */
         pf_buffer_free(&client->in);
-    if (client->in.length == 0 || pending)
+    if ((client->in.length == 0 && !client->skips_line) || pending)
         client->begun_ns = 0;
     else if (start > 0 || client->begun_ns == 0)
         client->begun_ns = pf_monotonic_ns();
     set_pending(host, client, pending);
-    if (client->in.length > HOST_LINE_MAX || client->out.length - client->sent > HOST_UNSENT_MAX)
+    if (client->out.length - client->sent > HOST_UNSENT_MAX)
         client->broken = true;
 }
 
@@ -247,12 +247,36 @@ static bool holds_too_much(const host_server *host, const host_client *client)
     return descriptors > HOST_HELD_MAX || bytes > HOST_HELD_BYTES;
 }
 
+/* Refuses a line that exceeds a limit, and drops it as it arrives, so that the connection can go on. Nothing is read while a
+ * complete line waits, so only the first one can be longer than one read. */
+static void drop_refused_line(host_server *host, host_client *client, bool has_lost_descriptors)
+{
+    pf_buffer *in = &client->in;
+    const uint8_t *end = in->length > 0 ? memchr(in->data, '\n', in->length) : NULL;
+    const size_t length = end ? (size_t)(end - in->data) : in->length;
+    if (!client->skips_line && length <= HOST_LINE_MAX && !has_lost_descriptors)
+        return;
+    if (!client->skips_line)
+        host_rpc_refuse(host, client, (const char *)in->data, length);
+    host_client_close_descriptors(client, client->descriptor_count); /* it names an unknown number */
+    client->skips_line = !end;
+    in->length = end ? in->length - length - 1 : 0;
+    if (end) {
+        memmove(in->data, end + 1, in->length);
+        client->begun_ns = 0;
+    }
+}
+
 static void read_some(host_server *host, host_client *client)
 {
     const uint32_t held = client->descriptor_count;
     const bool is_large = client->in.length + client->out.length > READ_STEP;
     bool again = false;
-    client->broken |= host_client_receive(client, READ_STEP, &again) != SLUICE_OK;
+    const sluice_status status = host_client_receive(client, READ_STEP, &again);
+    if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
+        drop_refused_line(host, client, status == SLUICE_RESOURCE_LIMIT);
+    else
+        client->broken = true;
     if (client->descriptor_count > held || is_large)
         client->broken |= holds_too_much(host, client);
     if (!again && !client->broken)

@@ -58,7 +58,7 @@ sluice_status host_client_receive(host_client *client, size_t most, bool *ret_ag
     client->closed |= got == 0 && !*ret_again;
     if (count > 0 && client->order == HOST_ORDER_LEFT)
         client->order = HOST_ORDER_MIXED;
-    if (client->order == HOST_ORDER_LOST)
+    if (lost || client->order == HOST_ORDER_LOST)
         lose_order(client);
     return lost ? SLUICE_RESOURCE_LIMIT : SLUICE_OK;
 }

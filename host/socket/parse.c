@@ -3,7 +3,11 @@
  */
 #include "host/socket/rpc.h"
 #include "host/socket/socket.h"
+#include "ops/unchecked.h"
+#include "store/format/tokens.h"
 #include <string.h>
+
+#define ID_BYTES_MAX 256
 
 static sluice_status read_id(const st_node *id, pf_buffer *ret_id, sluice_error *err)
 {
@@ -30,6 +34,41 @@ static void call_unless_in_doubt(rpc_request *request, const char *method)
                      "files: connect again, and send each request with just the descriptors that it names");
 }
 
+/* Reads the id from the beginning of a line that cannot be parsed whole. `ret_id` stays empty if it is not there. */
+static void find_id(const char *line, size_t length, pf_buffer *ret_id)
+{
+    st_tokens tokens;
+    st_token name, value;
+    st_tokens_begin(&tokens, line, length);
+    bool valid = st_tokens_next(&tokens, &name) && name.kind == ST_TOKEN_OBJECT;
+    while (valid && st_tokens_next(&tokens, &name) && name.kind == ST_TOKEN_NAME) {
+        valid = st_tokens_next(&tokens, &value) && st_tokens_skip(&tokens, &value);
+        if (!valid || !st_token_is(&name, "id"))
+            continue;
+        const size_t quotes = value.kind == ST_TOKEN_STRING;
+        const bool is_complete = tokens.at < line + length;
+        if (is_complete && (quotes || value.kind == ST_TOKEN_NUMBER) && value.length <= ID_BYTES_MAX)
+            (void)pf_buffer_append(ret_id, value.text - quotes, value.length + 2 * quotes, NULL); /* else it is null */
+        return;
+    }
+}
+
+void host_rpc_refuse(host_server *host, host_client *client, const char *line, size_t length)
+{
+    sluice_error error = {0};
+    pf_buffer id = {0};
+    st_json json;
+    pf_fail(&error, SLUICE_RESOURCE_LIMIT, "a request has at most %u bytes, %u JSON values and %u descriptors",
+            HOST_LINE_MAX, HOST_NODES_MAX, PF_SOCKET_DESCRIPTORS_MAX);
+    pf_hint(&error, "split the request, or send its data as an input");
+    op_mark_unchecked(&error); /* it may repeat a request that has committed */
+    find_id(line, length, &id);
+    host_rpc_begin(&json, client, &id);
+    host_rpc_put_error(&json, &error, true, false);
+    host_rpc_end(host, client, &json);
+    pf_buffer_free(&id);
+}
+
 void host_rpc(host_server *host, host_client *client, const char *line, size_t length)
 {
     rpc_request request = {.host = host, .client = client, .line = line, .length = length};
@@ -38,7 +77,10 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
     uint64_t number = 0;
     const uint32_t held = client->descriptor_count;
     if (st_tree_parse(line, length, HOST_NODES_MAX, &tree, &problem, &number, NULL) != SLUICE_OK) {
-        host_rpc_answer_protocol(host, client, NULL, CODE_SYNTAX, problem ? problem : "the request is too large");
+        if (problem)
+            host_rpc_answer_protocol(host, client, NULL, CODE_SYNTAX, problem);
+        else
+            host_rpc_refuse(host, client, line, length);
         if (length > 0) /* it names an unknown number; an empty line only carries them */
             host_client_close_descriptors(client, held);
         return;
@@ -50,7 +92,7 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
     const st_node *params = object ? st_node_member(root, "params") : NULL;
     const st_node *id = object ? st_node_member(root, "id") : NULL;
     bool valid_id = !id || id->kind == ST_NODE_NULL ||
-                    ((id->kind == ST_NODE_STRING || id->kind == ST_NODE_NUMBER) && id->length <= 256);
+                    ((id->kind == ST_NODE_STRING || id->kind == ST_NODE_NUMBER) && id->length <= ID_BYTES_MAX);
     if (params && params->kind == ST_NODE_ARRAY && params->count == 0) /* how many clients spell "no parameters" */
         params = NULL;
     bool valid = version && version->kind == ST_NODE_STRING && strcmp(version->text, "2.0") == 0 && method &&

@@ -25,7 +25,8 @@ void host_clients_go_on(host_server *host);
 
 /* Closes the `count` oldest, or all if the client has fewer. */
 void host_client_close_descriptors(host_client *client, uint32_t count);
-/* Appends up to `most` bytes to client->in, and sets `closed` at the end of input. After a failure the client is unusable. */
+/* Appends up to `most` bytes to client->in, and sets `closed` at the end of input. RESOURCE_LIMIT if the current line
+ * has brought too many descriptors. After any other failure the client is unusable. */
 sluice_status host_client_receive(host_client *client, size_t most, bool *ret_again);
 
 /* ---- grant.c ---- */
@@ -43,5 +44,7 @@ bool host_token_is_unknown(const host_server *host, const st_node *params);
 /* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed.
  * Otherwise its descriptors are taken or closed. */
 void host_rpc(host_server *host, host_client *client, const char *line, size_t length);
+/* Answers a request that exceeds a limit with RESOURCE_LIMIT. `line` may be only its beginning. */
+void host_rpc_refuse(host_server *host, host_client *client, const char *line, size_t length);
 
 #endif

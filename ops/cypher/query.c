@@ -117,7 +117,7 @@ static int64_t timeout_of(const op_call *call)
     return given_ms > 0 && given_ms < left_ms ? given_ms : left_ms > 0 ? left_ms : 1;
 }
 
-static sluice_status read_long_text(op_call *call, pf_buffer *text, sluice_error *err)
+sluice_status op_read_long_query(op_call *call, pf_buffer *text, sluice_error *err)
 {
     if (!call->hosted || !pf_input_is_given(OP_TEXT_INPUT))
         return SLUICE_OK;
@@ -147,7 +147,7 @@ static sluice_status run_in(op_call *call, co_transaction *transaction, sluice_e
     st_unpacked_restrict(call->owns_process && op_given(call, "memory") && !(call->hosting && call->hosting->crowded));
     if (call->owns_process && !call->hosted && call->op->traits & OP_WRITES)
         pf_hold_interrupts();
-    PF_GOTO(status, done, read_long_text(call, &text, err));
+    PF_GOTO(status, done, op_read_long_query(call, &text, err));
     status = op_given(call, "transaction") ? op_transaction_resume(call, &statement, err) : SLUICE_OK;
     if (status != SLUICE_OK || statement.done)
         goto done;

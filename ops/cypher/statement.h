@@ -23,6 +23,9 @@
 #define OP_DIRECTORY_INPUT  "<import-dir>" /* platform/net/lent_directory.h */
 #define OP_QUERY_INPUT_MAX  ((size_t)4 << 30)
 
+/* If the job has the input OP_TEXT_INPUT, reads it into `text`, which the field "query" then borrows. */
+sluice_status op_read_long_query(op_call *call, pf_buffer *text, sluice_error *err);
+
 extern const op_def op_query_write_def, op_query_schema_def;
 
 /* The texts that end a transaction through a host. */

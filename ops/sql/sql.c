@@ -9,6 +9,7 @@
  * operation returns. A host abandons nothing, since it kills the runner.
  */
 #include "ops/sql/sql.h"
+#include "ops/cypher/statement.h"
 #include "ops/output/rows.h"
 #include "ops/output/table.h"
 #include "ops/read/shown.h"
@@ -734,7 +735,7 @@ done:
     return status;
 }
 
-static sluice_status run_sql(op_call *call, sluice_error *err)
+static sluice_status run_text(op_call *call, sluice_error *err)
 {
     op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
     if (strlen(op_text(call, "query")) > OP_QUERY_MAX)
@@ -755,6 +756,18 @@ static sluice_status run_sql(op_call *call, sluice_error *err)
     sluice_status status = run_query(call, q, &csv, call->out, err);
     if (status == SLUICE_OK && csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);
+    return status;
+}
+
+static sluice_status run_sql(op_call *call, sluice_error *err)
+{
+    pf_buffer text = {0};
+    const char *given = op_text(call, "query");
+    sluice_status status = op_read_long_query(call, &text, err);
+    if (status == SLUICE_OK)
+        status = run_text(call, err);
+    op_set_text(call, "query", given);
+    pf_buffer_free(&text);
     return status;
 }
 

@@ -58,10 +58,11 @@ class Protocol(ServeTest):
         self.assertEqual(self.raw(b'{"jsonrpc": "2.0", "method": "list"}\n'), [])
         self.end()
 
-    def test_a_line_without_an_end_is_cut_off(self):
+    def test_a_line_without_an_end_is_refused_once(self):
         self.configure("G")
         self.serve()
-        self.assertEqual(self.raw(*[b"x" * 65536] * 40), [])
+        (refusal,) = self.raw(*[b"x" * 65536] * 40)
+        self.assertEqual((refusal["id"], refusal["error"]["data"]["code"]), (None, "RESOURCE_LIMIT"))
         self.assertEqual(self.status()["state"], "serving")
         self.end()
 
