@@ -13,6 +13,7 @@
 #include "platform/files/secret_file.h"
 #include "platform/net/local_socket.h"
 #include "platform/percent.h"
+#include "platform/process/memory.h"
 #include "platform/s3/s3.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -22,6 +23,7 @@
 #define BOLT_PORT      7687
 #define URL_BYTES      128 /* with any numeric address */
 #define TOKEN_FILE_MAX 4096
+#define MEMORY_LEAST   (UINT64_C(64) << 20)
 
 enum {
     SERVE_CONFIG,
@@ -33,6 +35,7 @@ enum {
     SERVE_LISTEN,
     SERVE_ALLOW_PLAIN_TEXT,
     SERVE_TOKEN_FILE,
+    SERVE_MEMORY,
     SERVE_AS_NEO4J,
     SERVE_NEO4J_IDS,
     SERVE_NEO4J_EXPLAIN,
@@ -56,6 +59,8 @@ static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_TOKEN_FILE] = {"token-file", 0, OP_TEXT, "FILE",
                           "unless SLUICE_TOKEN is set, read the password from this file, which is generated if missing",
                           0},
+    [SERVE_MEMORY] = {"memory", 0, OP_SIZE, "SIZE",
+                      "memory limit of each statement (default: up to half of RAM, or of the container's limit)", 0},
     [SERVE_AS_NEO4J] = {"as-neo4j", 0, OP_FLAG, NULL, "give Neo4j's name to drivers that refuse other servers", 0},
     [SERVE_NEO4J_IDS] = {"neo4j-ids", 0, OP_FLAG, NULL,
                          "show element ids in Neo4j's form, and ids that fit a JavaScript number", 0},
@@ -165,7 +170,8 @@ static sluice_status check_address(const cli_run *run, const char *address, slui
     bool is_loopback = false;
     const int length = snprintf(place, sizeof place, "%s:0", address);
     if ((size_t)length >= sizeof place || !pf_address_is_valid(place, &is_loopback))
-        return pf_fail(err, SLUICE_USAGE, "--listen takes a numeric address without a port, such as 0.0.0.0 or [::1]");
+        return pf_fail(err, SLUICE_USAGE,
+                       "--listen takes localhost or a numeric address without a port, such as 0.0.0.0 or [::1]");
     if (is_loopback)
         return SLUICE_OK;
     if (!is_given(run, SERVE_ALLOW_PLAIN_TEXT)) {
@@ -177,6 +183,20 @@ static sluice_status check_address(const cli_run *run, const char *address, slui
              "(publish a container's ports on 127.0.0.1), or use --config with \"tls\"",
              address);
     return SLUICE_OK;
+}
+
+/* Beyond three quarters, the kernel might kill the server before a statement reaches its limit. */
+static sluice_status check_memory(const op_value *memory, sluice_error *err)
+{
+    const uint64_t available = pf_memory_available(), most = available / 4 * 3;
+    if (memory->given && memory->number < MEMORY_LEAST)
+        return pf_fail(err, SLUICE_USAGE, "--memory is at least 64M");
+    if (memory->number <= most)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "--memory is at most %lluM here, three quarters of the %lluM that the server may use",
+            (unsigned long long)(most >> 20), (unsigned long long)(available >> 20));
+    pf_hint(err, "in a container, raise its memory limit first");
+    return SLUICE_USAGE;
 }
 
 /* Bolt carries any text, but the clients of the HTTP API send only such tokens. */
@@ -197,14 +217,16 @@ static sluice_status read_token_file(single *served, const char *path, sluice_er
         return err->code;
     }
     PF_TRY(pf_input_read_text(path, TOKEN_FILE_MAX, text, err));
-    const size_t mark = pf_utf8_mark_length(text->data, text->length);
-    text->length -= mark;
-    memmove(text->data, text->data + mark, text->length);
-    while (text->length > 0 && (text->data[text->length - 1] == '\n' || text->data[text->length - 1] == '\r'))
+    size_t start = pf_utf8_mark_length(text->data, text->length);
+    while (start < text->length && isspace(text->data[start]))
+        start++;
+    text->length -= start;
+    memmove(text->data, text->data + start, text->length);
+    while (text->length > 0 && isspace(text->data[text->length - 1]))
         text->length--;
     if (!fits_http_header((const char *)text->data, text->length)) {
         pf_fail_private(err, SLUICE_USAGE, "the file of --token-file holds no valid password",
-                        "%s must hold one line of ASCII letters, digits and punctuation", path);
+                        "%s must hold one line of ASCII letters, digits and punctuation, without spaces in it", path);
         pf_hint(err, "correct the file, or remove it to have a password generated");
         return SLUICE_USAGE;
     }
@@ -251,6 +273,7 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
     if (op_is_url(path))
         return pf_fail(err, SLUICE_USAGE, "serve takes a directory or an s3:// address");
     PF_TRY(check_address(run, served.address, err));
+    PF_TRY(check_memory(cli_option_value(run, SERVE_MEMORY), err));
     if (setenv("SLUICE_LOG", "error", 0) != 0) /* clients get the errors of their statements */
         return pf_fail_memory(err);
     sluice_status status = prepare_graph_and_token(&served, err);
@@ -259,6 +282,7 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
                                         .address = served.address,
                                         .port = port->given ? (uint16_t)port->number : BOLT_PORT,
                                         .http_port = (uint16_t)http_port->number,
+                                        .memory = cli_option_value(run, SERVE_MEMORY)->number,
                                         .serves_http = http_port->given,
                                         .as_neo4j = is_given(run, SERVE_AS_NEO4J),
                                         .neo4j_ids = is_given(run, SERVE_NEO4J_IDS),

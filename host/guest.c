@@ -182,6 +182,8 @@ sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *
     PF_GOTO(status, done, configure((const char *)text.data, options->graph, &config, err));
     ui_name_graph(options->graph, session.title);
     config.api.session = &session;
+    config.graphs[0].memory = options->memory;
+    config.graphs[0].stated |= HOST_SET_MEMORY;
     status = co_serve_guest(&config, options->run_words, options->ready, options->context, err);
     if (status == SLUICE_ALREADY_EXISTS)
         pf_hint(err, "choose another --port%s", options->serves_http ? " or --http-port" : "");

@@ -27,6 +27,7 @@
 #include "host/serve.h"
 #include "host/socket/socket.h"
 #include "platform/failpoint.h"
+#include "platform/files/temporary.h"
 #include "platform/files/user_file.h"
 #include "platform/flush_ban.h"
 #include "platform/process/memory.h"
@@ -214,9 +215,25 @@ static sluice_status open_gateway(host_server *host, host_protocol protocol, hos
     return status;
 }
 
+/* Without temporary files, small statements would work and large ones fail, some of them after their commit. */
+static sluice_status prepare_temporary_files(const host_config *config, sluice_error *err)
+{
+    pf_temporary_offer(config->directory);
+    for (uint32_t i = 0; i < config->graph_count; i++)
+        pf_temporary_offer(config->graphs[i].path);
+    pf_temporary_offer("/tmp/."); /* if all graphs are on S3 */
+    pf_temporary_sweep();
+    const sluice_status status = pf_temporary_check(err);
+    if (status != SLUICE_NO_SPACE && status != SLUICE_QUOTA)
+        return status;
+    pf_error_clear(err); /* a host must start on a full disk, so that room can be made */
+    return SLUICE_OK;
+}
+
 static sluice_status open_host(host_server *host, sluice_error *err)
 {
     host_log_as(host->config.log_json);
+    PF_TRY(prepare_temporary_files(&host->config, err));
     PF_TRY(host_destination_admit(&host->config, err));
     PF_TRY(pf_shared_memory_make(sizeof(uint32_t) * PF_FAILPOINT_COUNT, &host->failpoints, err));
     pf_failpoints_share(host->failpoints.address);

@@ -53,6 +53,7 @@ typedef struct bolt_guest_options {
     const char *graph, *token; /* the token gets the role admin */
     const char *address;       /* numeric; the caller has decided that plain text is acceptable there */
     uint16_t port, http_port;  /* 0: any */
+    uint64_t memory;           /* of each job; 0: the default */
     bool serves_http, as_neo4j, neo4j_ids;
     co_host_words_fn *run_words;
     co_ready_fn *ready;

@@ -8,6 +8,7 @@
  *   body.c     the body, in memory or in temporary files; multipart.c splits one, and array.c a JSON array
  *   relay.c    the call to the supervisor, and its output
  *   document.c a list as one JSON document
+ *   probe.c    /healthz and /metrics of `sluice serve GRAPH`
  *   reply.c    responses; cors.c has their headers for browsers
  *
  * A request belongs to its connection's thread. What threads share is private to server.c.
@@ -26,6 +27,7 @@
 #include "host/request/statement.h"
 #include "ops/document.h"
 #include "ops/remote/protocol.h"
+#include "ops/sql/sql.h"
 #include "platform/files/decode.h"
 
 #define API_GRAPHS     "/v1/graphs/"
@@ -36,7 +38,8 @@
 #define API_JSON_LINES "application/x-ndjson"
 #define API_BYTES      "application/octet-stream"
 #define API_INLINE_MAX (UINT32_C(128) << 10) /* of content that travels in the request to the supervisor */
-#define API_JSON_MAX   (UINT32_C(512) << 10) /* of a body that is a request, without a statement's large fields */
+#define API_JSON_MAX   (UINT32_C(512) << 10) /* of a body that is a request, without a query's large fields */
+#define API_SQL_MAX    (6 * OP_QUERY_MAX + API_JSON_MAX) /* of a body with SQL, of which JSON may escape every byte */
 
 /* ---- routes.c ---- */
 
@@ -193,6 +196,12 @@ sluice_status api_document_reject(void *request, const st_node *event, sluice_er
 sluice_status api_document_report(api_request *request, sluice_error *err); /* extends the result in `held` */
 sluice_status api_document_end(api_request *request, sluice_error *err);    /* only after a success */
 sluice_status api_document_event(void *request, const st_node *event, sluice_error *err); /* an op_document_fn */
+
+/* ---- probe.c ---- */
+
+/* Each puts its reply into `pending`. `socket` is the supervisor's. */
+sluice_status api_answer_health(api_request *request, api_peer *peer, const char *socket);
+sluice_status api_answer_metrics(api_request *request, api_peer *peer, const char *socket);
 
 /* ---- cors.c ---- */
 

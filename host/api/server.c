@@ -5,6 +5,7 @@
 #include "host/api/api.h"
 #include "host/base/audit.h"
 #include "host/explorer/explorer.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/net/connection.h"
 #include "platform/net/local_socket.h"
@@ -120,6 +121,8 @@ static sluice_status check_size(api_request *request, uint64_t bytes)
 {
     if (host_is_statement(request->route.op) && bytes > server.config->max_statement)
         return host_refuse_statement_size(server.config->max_statement, &request->error);
+    if (request->route.op == &op_sql_def && bytes > API_SQL_MAX)
+        return pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "a query has at most %u bytes", OP_QUERY_MAX);
     if (bytes <= server.config->max_body)
         return SLUICE_OK;
     pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "a body has at most %llu bytes",
@@ -151,12 +154,22 @@ static sluice_status answer_preflight(api_request *request)
     return SLUICE_USAGE;
 }
 
+/* Is this the gateway of `sluice serve GRAPH`? */
+static bool serves_one_graph(void)
+{
+    return server.config->session && !server.config->session->has_ticket;
+}
+
 static sluice_status begin_request(api_request *request, const char *verb, const char *path, uint64_t announced)
 {
     if (api_is_preflight(request, verb))
         return answer_preflight(request);
     if (strcmp(path, API_OPENAPI) == 0 && strcmp(verb, "GET") == 0)
         return pf_buffer_append(&request->pending, server.openapi.data, server.openapi.length, &request->error);
+    if (serves_one_graph() && strcmp(verb, "GET") == 0 && strcmp(path, "/healthz") == 0)
+        return api_answer_health(request, &request->connection->peer, server.socket);
+    if (serves_one_graph() && strcmp(verb, "GET") == 0 && strcmp(path, "/metrics") == 0)
+        return api_answer_metrics(request, &request->connection->peer, server.socket);
     PF_TRY(api_find_route(request, verb, path));
     ui_resolve_graph(server.config->session, request->graph, sizeof request->graph);
     PF_TRY(authorize(request, announced <= API_INLINE_MAX));
@@ -225,7 +238,7 @@ static enum MHD_Result on_data(api_request *request, const char *bytes, size_t l
 
 static sluice_status end_body(api_request *request)
 {
-    const bool is_large = host_is_statement(request->route.op) && request->bundle;
+    const bool is_large = host_has_query(request->route.op) && request->bundle;
     api_peer_set_converting(&request->connection->peer, is_large);
     if (api_body_end(request) == SLUICE_OK)
         (void)api_negotiate(request);

@@ -220,7 +220,9 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         op_send_receipt(call);
     if (status == SLUICE_RESOURCE_LIMIT && pf_error_is(err, PF_REASON_MEMORY_LIMIT) && has_field(call, "memory") &&
         op_number(call, "memory") >= task->memory) {
-        pf_hint(err, "this host gives a job at most %llu MiB: ask its operator to raise the graph's \"memory\"",
+        pf_hint(err,
+                "this host gives a job at most %llu MiB: ask its operator to raise the graph's \"memory\", which is "
+                "--memory in `sluice serve GRAPH`",
                 (unsigned long long)(task->memory >> 20));
         pf_set_reason(err, PF_REASON_HOST_MEMORY_LIMIT);
     }

@@ -20,9 +20,9 @@
 
 /* Jobs of all graphs together stay below what there is: where shares would be too small to work with, jobs wait. One
  * may always run. */
-static bool has_memory(const host_server *host, const host_graph *graph)
+static bool has_memory(const host_server *host, uint64_t bytes)
 {
-    return host->memory_used == 0 || host->memory_used + host_job_memory(host, graph) <= host->memory / 4 * 3;
+    return host->memory_used == 0 || host->memory_used + bytes <= host->memory / 4 * 3;
 }
 
 static int64_t held_until(const host_job *job)
@@ -93,11 +93,13 @@ static host_job *first_of_lane(const host_graph *graph, host_lane lane, int64_t 
 /* The first waiting job of this lane that its graph lets start now. */
 static host_job *eligible(const host_server *host, const host_graph *graph, host_lane lane, int64_t now)
 {
-    if (!graph->queue || graph->not_before_ns > now || !has_memory(host, graph) ||
+    if (!graph->queue || graph->not_before_ns > now || !has_memory(host, host_job_memory(host, graph)) ||
         (host_graph_is_changing(graph) && graph->runners > 0) ||
         (lane == HOST_SMALL && (graph->throttled || !host_runner_can_start(host, graph))))
         return NULL;
     host_job *job = first_of_lane(graph, lane, now);
+    if (job && !has_memory(host, host_attempt_memory(host, job)))
+        return NULL;
     const host_job *large = job && lane == HOST_SMALL ? first_of_lane(graph, HOST_POOL, now) : NULL;
     /* Or a stream of small jobs would take each of max_jobs as it becomes free. */
     const bool yields = large && large->submitted_ns < job->submitted_ns && !is_patient(large, now) &&

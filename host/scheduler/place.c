@@ -25,6 +25,18 @@ uint64_t host_job_memory(const host_server *host, const host_graph *graph)
     return memory > MEMORY_LEAST ? memory : MEMORY_LEAST;
 }
 
+bool host_memory_can_grow(const host_server *host, const host_graph *graph)
+{
+    return host_is_guest(host) && !graph->config.memory && host->memory / 2 > host_job_memory(host, graph);
+}
+
+uint64_t host_attempt_memory(const host_server *host, const host_job *job)
+{
+    if (job->needs_new_runner && host_memory_can_grow(host, job->graph))
+        return host->memory / 2;
+    return host_job_memory(host, job->graph);
+}
+
 uint32_t host_jobs_counted(const host_graph *graph)
 {
     return graph->running - graph->in_lane[HOST_FOLLOW] - (host_is_serial(graph) ? graph->writing : 0);
@@ -79,7 +91,7 @@ void host_place_take(host_server *host, host_job *job)
     host->extra += job->extra;
     if (needs_reserve(job))
         host_reserve_lend(host, job->graph);
-    job->memory = host_job_memory(host, job->graph);
+    job->memory = host_attempt_memory(host, job);
     host->memory_used += reserved_by(job);
 }
 

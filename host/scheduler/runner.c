@@ -296,7 +296,8 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
         PF_TRY(fork_runner(host, job->graph, stays, runner, err));
     }
     host_group_gather(host, job, runner);
-    order.crowded = job->repeatable && !job->needs_new_runner && runner->jobs > 0;
+    order.crowded =
+        job->repeatable && !job->needs_new_runner && (runner->jobs > 0 || host_memory_can_grow(host, job->graph));
     order.on_trial = job->statement.may_try && (job->statement.beyond_max_jobs || job->companions);
     runner->orders.length = 0;
     if (pf_buffer_append(&runner->orders, &order, sizeof order, NULL) != SLUICE_OK ||

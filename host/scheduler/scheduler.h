@@ -93,7 +93,10 @@ bool host_is_serial(const host_graph *graph);
 /* Of one job: as configured, else its graph's share of half of what there is. Most graphs of a large host are idle,
  * so a share is never less than one part in SHARES_MAX; dispatch.c bounds the sum. */
 uint64_t host_job_memory(const host_server *host, const host_graph *graph);
-uint32_t host_jobs_counted(const host_graph *graph); /* running, towards its max_jobs */
+/* The only graph of a guest needs no fair share. Unless its memory is set, a job that runs out of it runs again with more. */
+bool host_memory_can_grow(const host_server *host, const host_graph *graph);
+uint64_t host_attempt_memory(const host_server *host, const host_job *job); /* for its next attempt */
+uint32_t host_jobs_counted(const host_graph *graph);                        /* running, towards its max_jobs */
 bool host_lane_is_full(const host_server *host, host_lane lane, uint32_t more);
 void host_place_take(host_server *host, host_job *job);
 void host_place_release(host_server *host, host_job *job);

@@ -526,8 +526,10 @@ static void call_method(rpc_request *request, const char *method)
     static const struct {
         const char *name;
         void (*run)(const rpc_request *request);
-    } methods[] = {{"submit", submit},    {"list", list},           {"watch", watch},  {"cancel", cancel},
-                   {"status", status_of}, {"authorize", authorize}, {"reload", reload}};
+    } methods[] = {
+        {"submit", submit},           {"list", list},           {"watch", watch},   {"cancel", cancel},
+        {"status", status_of},        {"authorize", authorize}, {"reload", reload}, {"probe", host_rpc_probe},
+        {"metrics", host_rpc_metrics}};
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (strcmp(methods[i].name, method) == 0) {
             methods[i].run(request);

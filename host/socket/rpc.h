@@ -59,6 +59,11 @@ void host_rpc_end_descriptors(const rpc_request *request, uint32_t held);
 /* True if the request must wait for its graph's takeover. Then it has set the client's `parked_on`. */
 bool host_rpc_park(const rpc_request *request, const char *method);
 
+/* ---- probe.c ---- */
+
+void host_rpc_probe(const rpc_request *request);
+void host_rpc_metrics(const rpc_request *request);
+
 /* ---- rest.c ---- */
 
 void host_rpc_await_rest(const rpc_request *request); /* only in builds with failpoints */

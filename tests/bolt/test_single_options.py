@@ -58,6 +58,13 @@ class SingleOptions(ProgramTest):
         self.stop()
         self.assertEqual(self.read("password"), password + "\n")
 
+    def test_ordinary_spellings_of_the_address_and_the_password_file(self) -> None:
+        with open(self.path("password"), "w", encoding="utf-8-sig") as file:
+            file.write(" mine \t\r\n\r\n")
+        served = self.serve("--listen", "localhost", "--token-file", "password")
+        self.query({"url": served["url"].replace("localhost", "127.0.0.1")}, "mine", "RETURN 1")
+        self.stop()
+
     def test_a_password_from_standard_input_opens_the_printed_addresses(self) -> None:
         with open(self.path(self.write("input", "piped\n"))) as password:
             self.server = self.start("serve", "G", "--port", "0", "--http-port", "0", "--token-file", "-",
@@ -101,7 +108,7 @@ class SingleOptions(ProgramTest):
             self.assertIn("--allow-plain-text", self.refused(2, *serve, address).err)
             allowed = self.run_program(*serve, address, "--allow-plain-text")
             self.assertRegex(allowed.err, r"^sluice: warning: .* not encrypted .*\nsluice: .*\(NOT_FOUND\)")
-        for address in "localhost", "127.0.0.1:80", "::1", "", '127.0.0.1"', "1" * 300:
+        for address in "example.com", "127.0.0.1:80", "::1", "", '127.0.0.1"', "1" * 300:
             self.assertIn("numeric address", self.refused(2, *serve, address, "--allow-plain-text").err)
         self.write("c.json", {"socket": "s", "graphs": [], "bolt": {"listen": "0.0.0.0:7687"}})
         self.assertIn("clear text", self.run_program("serve", "--config", "c.json", "--check").err)

@@ -37,7 +37,7 @@ BUILDAH = ("buildah", "--root", str(CACHE / "storage"), "--runroot", str(CACHE /
 OWN_PROCESS_IDS = ("unshare", "--pid", "--fork", "--mount-proc")
 AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"
 MANUAL = (ROOT / "docs/start/container.md").read_text(encoding="utf-8")
-(BUILD, SERVE, PASSWORD), (IMPORT, QUERY), (STOP, REMOVE, SERVE_AGAIN) = (
+(BUILD, SERVE, PASSWORD), (IMPORT, QUERY), (STOP, REMOVE, SERVE_AGAIN), (BACKUP,) = (
     block.splitlines() for block in re.findall(r"(?ms)^```sh\n(.*?)^```$", MANUAL))
 
 
@@ -232,6 +232,9 @@ class Image(ProgramTest):
         self.assertEqual([note[0] for note in notes], list(range(50)))
         self.assertIn("Radia Lamport", self.docker(QUERY))
         self.docker("docker exec db sluice verify graph")
+        restore = "tar -x -C /home/sluice && sluice verify /home/sluice/graph"
+        backup = BACKUP.removeprefix("docker exec db ").removesuffix(" >graph.tar")
+        self.docker(f"docker exec db sh -c '{backup} | {restore}'")
 
     def test_own_password_user_directory_and_flags(self) -> None:
         data = self.path("data")

@@ -309,7 +309,8 @@ sluice_status wk_sink_check_sizes(const st_type_def *type, const st_column *colu
         pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "a row is too large to be read back within the graph's memory",
                         "a row of %s would have %" PRIu64 " bytes, but the graph's memory allows %" PRIu64, type->name,
                         bytes, row_limit);
-        pf_hint(err, "split the values among several rows, or ask the host's operator to raise the graph's \"memory\"");
+        pf_hint(err, "split the values among several rows, or ask the host's operator to raise the graph's \"memory\", "
+                     "which is --memory in `sluice serve GRAPH`");
         return SLUICE_RESOURCE_LIMIT;
     }
     return SLUICE_OK;
