@@ -249,12 +249,23 @@ static bool are_refs_of(const co_roots *roots, const st_cut *cut)
     return same;
 }
 
+/* A backup copies no intents, and nothing can be written without their file. So a copy that has lost it has none. */
+static bool is_copy_without_intents(st_graph *graph)
+{
+    pf_volume *volume = st_graph_volume(graph);
+    pf_stat stat;
+    return st_graph_access(graph) == PF_READ &&
+           pf_stat_path(volume, ST_INTENTS_FILE, &stat, NULL) == SLUICE_NOT_FOUND &&
+           pf_stat_path(volume, ST_BACKUP_FILE, &stat, NULL) == SLUICE_OK;
+}
+
 static sluice_status collect(st_graph *graph, const st_cut *durable, co_roots *roots, co_roots *intents,
                              sluice_error *err)
 {
     pin_walk pins = {graph, roots};
     bool unknown = false;
-    PF_TRY(co_recovery_scopes(graph, on_scope, intents, &unknown, err));
+    if (!is_copy_without_intents(graph))
+        PF_TRY(co_recovery_scopes(graph, on_scope, intents, &unknown, err));
     PF_TRY(st_ref_list(graph, on_ref, roots, err));
     if (st_graph_access(graph) == PF_WRITE && !are_refs_of(roots, durable))
         PF_TRY(st_refs_sync(graph, err));

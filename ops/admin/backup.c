@@ -117,6 +117,11 @@ static void name_pair(st_json *json, const char *name, uint64_t files, uint64_t 
     st_json_object_end(json);
 }
 
+static bool is_copy(st_graph *graph)
+{
+    return pf_stat_path(st_graph_volume(graph), ST_BACKUP_FILE, &(pf_stat){0}, NULL) == SLUICE_OK;
+}
+
 /* For writing, so that what is copied is made durable first; for reading where that is impossible. */
 static sluice_status open_source(op_call *call, sluice_error *err)
 {
@@ -281,6 +286,24 @@ static sluice_status check_archive(const op_call *call, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Only writers need a graph's lock files and its slots for intents. They hold no data, so their loss stops no restore. */
+static sluice_status back_up_or_restore(op_call *call, co_backup_hooks hooks, co_backup_report *ret_report,
+                                        sluice_error *err)
+{
+    st_graph *writer = call->graph, *reader = NULL;
+    const char *destination = op_text(call, "destination");
+    sluice_status status = back_up(call, destination, hooks, ret_report, err);
+    if (status != SLUICE_NOT_FOUND || st_graph_access(writer) != PF_WRITE || !is_copy(writer) ||
+        op_graph_open(call->path, PF_READ, &reader, NULL) != SLUICE_OK)
+        return status;
+    pf_error_clear(err);
+    call->graph = reader;
+    status = back_up(call, destination, hooks, ret_report, err);
+    call->graph = writer;
+    st_graph_close(reader);
+    return status;
+}
+
 static sluice_status run_backup(op_call *call, sluice_error *err)
 {
     co_backup_report report = {0};
@@ -303,7 +326,7 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
         return op_hint_at_memory(follow(call, err), "increase --memory", err);
     if (is_archive(call))
         return op_hint_at_memory(write_archive(call, hooks, err), "increase --memory", err);
-    const sluice_status status = back_up(call, op_text(call, "destination"), hooks, &report, err);
+    const sluice_status status = back_up_or_restore(call, hooks, &report, err);
     PF_TRY(op_hint_at_memory(status, "increase --memory", err));
     return put_report(call, &report, call->began_ns, err);
 }

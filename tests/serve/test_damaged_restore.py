@@ -112,6 +112,13 @@ class DamagedRestore(MachinesTest):
         self.assertIn(f"omitted {count} ", self.run_line(f"backup {self.url('copy')} R"))
         self.check_graph("R", answers)
 
+    def test_files_without_data_are_not_needed(self) -> None:
+        answers = self.make_copy("copy")
+        for number, name in enumerate(("branches/1/locks", "control/locks", "locks/graph", "intents")):
+            os.remove(self.host.path("copy/" + name))
+            self.run_line(f"backup copy R{number}")
+        self.check_graph("R3", answers)
+
     def test_other_damage_still_fails(self) -> None:
         self.make_copy("copy")
         self.damage_directory("G")
