@@ -44,8 +44,11 @@ static const op_field tenant_options[TENANT_OPTIONS] = {
     {"sha256", 0, OP_TEXT, "HEX", "grant: accept the existing secret that has this digest, and make no new one", 0},
 };
 
+typedef enum tenant_stage { TENANT_UNSENT, TENANT_SENT, TENANT_REFUSED, TENANT_DONE } tenant_stage;
+
 typedef struct tenant_call {
     cli_run *run;
+    tenant_stage stage; /* of the request; in the last two, the host has answered it */
     const host_management *method;
     const char *graph; /* "": none */
     op_call call;      /* only its fields, whose lists are the run's */
@@ -199,15 +202,13 @@ static sluice_status render(void *context, const st_node *result, sluice_error *
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
         if (op_member_first(result, tables[i].member) || (i == 0 && op_member(result, "graphs")))
             PF_TRY(cli_render_table(own->run, tables[i].columns, op_member_first(result, tables[i].member), err));
-    for (const st_node *warning = op_member_first(result, "warnings"); warning; warning = warning->next)
-        if (warning->kind == ST_NODE_STRING)
-            cli_note("warning: %s", warning->text);
     return SLUICE_OK;
 }
 
 static sluice_status print_result(tenant_call *own, const st_node *result, sluice_error *err)
 {
     cli_json document;
+    own->stage = TENANT_DONE;
     cli_json_begin(&document);
     host_put_managed(&document.json, result, own->graph, own->secret);
     if (own->run->arguments.json)
@@ -221,15 +222,29 @@ static sluice_status print_result(tenant_call *own, const st_node *result, sluic
 
 /* ---- the control socket ---- */
 
+static sluice_status take_message(tenant_call *own, const st_node *message, sluice_error *err)
+{
+    if (op_member(message, "result"))
+        return print_result(own, op_member(message, "result"), err);
+    if (!op_member(message, "error"))
+        return pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
+    own->stage = TENANT_REFUSED;
+    return co_call_error(op_member(message, "error"), err);
+}
+
 static sluice_status ask_socket(tenant_call *own, sluice_error *err)
 {
     co_call *call = NULL;
     st_tree *tree = NULL;
-    const st_node *result = NULL;
     sluice_status status;
     PF_TRY(cli_connect(own->run, cli_text_or(own->run, TENANT_SOCKET, NULL), NULL, &call, err));
-    PF_GOTO(status, done, co_call_ask(call, own->call.op->name, (const char *)own->request.data, &tree, &result, err));
-    status = print_result(own, result, err);
+    PF_GOTO(status, done, co_call_send(call, own->call.op->name, (const char *)own->request.data, NULL, 0, err));
+    own->stage = TENANT_SENT;
+    while (!tree) {
+        PF_GOTO(status, done, co_call_receive(call, err));
+        PF_GOTO(status, done, co_call_next(call, &tree, err));
+    }
+    status = take_message(own, st_tree_root(tree), err);
 done:
     st_tree_free(tree);
     co_call_close(call);
@@ -293,13 +308,15 @@ static sluice_status take_reply(tenant_call *own, long code, sluice_error *err)
     sluice_status status =
         parse_object("url", own->reply.data ? (const char *)own->reply.data : "", own->reply.length, &tree, NULL);
     const st_node *error = status == SLUICE_OK ? op_member(st_tree_root(tree), "error") : NULL;
-    if (op_member_text(error, "code"))
+    if (op_member_text(error, "code")) {
+        own->stage = TENANT_REFUSED;
         status = op_read_error(error, err);
-    else if (status == SLUICE_OK && code / 100 == 2)
+    } else if (status == SLUICE_OK && code / 100 == 2) {
         status = print_result(own, st_tree_root(tree), err);
-    else
+    } else {
         status = pf_fail_for(err, SLUICE_IO, PF_REASON_HOST_REQUEST,
                              "the response, with HTTP status %ld, is not from a Sluice host", code);
+    }
     st_tree_free(tree);
     return status;
 }
@@ -321,13 +338,24 @@ static sluice_status ask_api(tenant_call *own, const char *host, sluice_error *e
                          .receive = receive,
                          .cancelled = is_cancelled};
     status = pf_http_run(&post, err);
+    if (status == SLUICE_OK || post.sent)
+        own->stage = TENANT_SENT;
     if (status == SLUICE_OK)
         status = take_reply(own, post.status, err);
-    else if (post.sent && own->call.op->traits & OP_WRITES)
-        err->committed = SLUICE_UNKNOWN;
 done:
     pf_buffer_free(&authorization);
     return status;
+}
+
+/* Only the host's own answer shows whether a change that was sent has taken effect. */
+static void report_outcome(tenant_stage stage, sluice_error *err)
+{
+    if (stage == TENANT_DONE)
+        err->committed = err->acknowledged = SLUICE_TRUE;
+    if (stage != TENANT_SENT)
+        return;
+    err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    pf_hint(err, "the change may have taken effect: repeat the command when the host answers again");
 }
 
 static sluice_status run_tenant(cli_run *run, sluice_error *err)
@@ -341,6 +369,8 @@ static sluice_status run_tenant(cli_run *run, sluice_error *err)
     if (!url)
         PF_GOTO(status, done, put_params(&own, err));
     status = url ? ask_api(&own, url, err) : ask_socket(&own, err);
+    if (status != SLUICE_OK && own.call.op->traits & OP_WRITES)
+        report_outcome(own.stage, err);
 done:
     st_tree_free(own.schema);
     st_tree_free(own.settings);

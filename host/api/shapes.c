@@ -164,8 +164,7 @@ static const struct {
     {"GraphChange", "create_graph remove_graph purge_graph ",
      "{graph:text,entry?:text,repeated?:bool,restorable_until?:time}", NULL},
     {"NewToken", "create_token ", "{token?:text," TOKEN "}", "token is the secret, unless the request gave sha256"},
-    {"Tokens", "expire_token revoke_token ", "{tokens:[Token],copied?:bool,warnings?:[text]}",
-     "copied is false if a fenced host has revoked the tokens only for itself"},
+    {"Tokens", "expire_token revoke_token ", "{tokens:[Token]}", NULL},
     {"BackupStatus", "start_backup show_backup ",
      "{state:text,time:?time,graphs:int,failed:int,skipped:int,deleted:int,copied:Files,reused:Files,"
      "failure?:Failure}", NULL},

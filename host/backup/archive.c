@@ -547,6 +547,10 @@ static sluice_status decode_record(const cJSON *document, host_record *record, s
     }
     if (st_json_field(document, "min_term"))
         PF_TRY(st_json_get_u64(document, "min_term", &record->min_term, err));
+    if (st_json_field(document, "kept_until"))
+        PF_TRY(st_json_get_u64(document, "kept_until", &record->kept_until, err));
+    if (record->kept_until >= INT64_MAX / 1000000)
+        return SLUICE_CORRUPT;
     record->state = HOST_NEW;
     record->entry.length = 0;
     while (record->state < HOST_DELETING && strcmp(state, states[record->state]) != 0)
@@ -591,6 +595,8 @@ static void put_record(st_json *json, const host_record *record)
     }
     if (record->min_term)
         put_u64(json, "min_term", record->min_term);
+    if (record->kept_until)
+        put_u64(json, "kept_until", record->kept_until);
 }
 
 /* A promotion may have missed a record that is absent or new, so only host.json can fence its writer. If that still names

@@ -12,7 +12,7 @@
  *
  *   new        the first copy is incomplete
  *   copied     the copy and the entry can be restored
- *   removed    likewise, but only by name: the backup of "time" found its removal recorded
+ *   removed    likewise, but only by name: its removal was recorded at "time"
  *   deleting   the copy is incomplete
  *
  * An archive may have an owner (host/backup/term.c). Then host.json has format 2, an "owner" and its recent "changes", and each
@@ -88,6 +88,7 @@ typedef enum host_saving {
     HOST_SAVE_TIME,
     HOST_SAVE_CHANGES,
     HOST_SAVE_DELETED,
+    HOST_SAVE_CONFIGURATION,
     HOST_SAVE_OWNER /* the writer replaces the owner that was last read; FENCED if another one already has */
 } host_saving;
 /* Writes that part of host.json, with the directory, the configuration, and the time if it has none. */
@@ -108,7 +109,8 @@ typedef struct host_record {
     host_record_state state;
     int64_t time_us;
     host_revision revision;
-    uint64_t min_term; /* in which the copy's ROOT was written before this record, if above 1; else 0 */
+    uint64_t min_term;   /* in which the copy's ROOT was written before this record, if above 1; else 0 */
+    uint64_t kept_until; /* of a removed graph's files on its host, as in host/disk/entry.h; 0: not known */
     bool listed;
     pf_buffer entry; /* the caller frees it, also after a failure */
 } host_record;
@@ -318,5 +320,8 @@ sluice_status host_revocations_find(host_transfer *transfer, const char *key, co
 /* Appends the record's entry, without the access that the directory's own last entry for that key lacks. */
 sluice_status host_revocations_apply(host_transfer *transfer, const host_record *record, pf_buffer *entry,
                                      sluice_error *err);
+/* Likewise in place, also for a removed graph that is kept, and only if the record grants more than that entry. */
+sluice_status host_revocations_reduce(host_transfer *transfer, host_record *record, bool *ret_reduced,
+                                      sluice_error *err);
 
 #endif

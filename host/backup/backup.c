@@ -4,8 +4,8 @@
  * So does the copy of a pending graph (host/disk/pending.h).
  */
 #include "coord/backup/sweeper.h"
-#include "host/backup/archive.h"
 #include "host/backup/destination.h"
+#include "host/backup/withdrawals.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
@@ -102,6 +102,22 @@ static sluice_status run_round(host_transfer *transfer, const host_record *recor
     return status;
 }
 
+/* The caller holds the document's lock, so no revocation comes between reading the entry and writing it. */
+static sluice_status record_entry(host_transfer *transfer, const host_graph_config *listed, const host_record *old,
+                                  host_record *record, sluice_error *err)
+{
+    if (listed)
+        PF_TRY(host_document_encode(listed->name, NULL, NULL, &record->entry, err));
+    else
+        PF_TRY(read_entry(transfer->catalog, record->key, &record->entry, err));
+    if (transfer->archive.objects && transfer->archive.writer.term > 1)
+        record->min_term = transfer->archive.writer.term;
+    transfer->changed |= old->state != HOST_COPIED || !host_entry_equal(&old->entry, &record->entry);
+    if (transfer->link && !transfer->changed) /* the same text needs no request */
+        record->time_us = old->time_us;
+    return write_record(transfer, record, err);
+}
+
 /* `listed`: NULL for a created graph. Its entry is read last, so that a token that was revoked before the rows' cut is
  * never in the backup. */
 static sluice_status back_up(host_transfer *transfer, const char *key, const char *path,
@@ -124,15 +140,11 @@ static sluice_status back_up(host_transfer *transfer, const char *key, const cha
     else if (host_transfer_copy(transfer, &record, path, listed, &failure) != SLUICE_OK && !transfer->complete)
         goto copied;
     PF_GOTO(status, done, PF_FAILPOINT(HOST_BACKUP_AFTER_COPY, err));
-    PF_GOTO(status, done,
-            listed ? host_document_encode(listed->name, NULL, NULL, &record.entry, err)
-                   : read_entry(transfer->catalog, key, &record.entry, err));
-    if (transfer->archive.objects && transfer->archive.writer.term > 1)
-        record.min_term = transfer->archive.writer.term;
-    transfer->changed |= old.state != HOST_COPIED || !host_entry_equal(&old.entry, &record.entry);
-    if (transfer->link && !transfer->changed) /* the same text needs no request */
-        record.time_us = old.time_us;
-    PF_GOTO(status, done, write_record(transfer, &record, err));
+    PF_GOTO(status, done, host_document_lock(transfer, key, err));
+    status = record_entry(transfer, listed, &old, &record, err);
+    host_document_unlock(transfer, key);
+    if (status != SLUICE_OK)
+        goto done;
 copied:
     status = failure.code;
     *err = failure;
@@ -248,11 +260,34 @@ static sluice_status read_gone_record(host_transfer *transfer, const char *key, 
     return host_entry_read_last(transfer->catalog, key, true, &ret_record->entry, &(bool){false}, err);
 }
 
+/* Also follows a purge, and a withdrawal of access that has reached the removed graph. */
+static sluice_status record_removal(host_transfer *transfer, host_record *record, sluice_error *err)
+{
+    bool changed = false;
+    PF_TRY(host_document_lock(transfer, record->key, err));
+    sluice_status status = host_record_withdraw(transfer, record, &changed, err);
+    changed &= record->state == HOST_REMOVED; /* else it has just been restored, and needs a round first */
+    if (status == SLUICE_OK && changed)
+        status = write_record(transfer, record, err);
+    host_document_unlock(transfer, record->key);
+    PF_TRY(status);
+    transfer->changed |= changed;
+    return changed ? host_archive_evict(&transfer->archive, record->key, err) : SLUICE_OK;
+}
+
+/* The standbys of a continuous copy need the record for as long as they keep the graph's files. */
+static int64_t copy_expires_us(const host_transfer *transfer, const host_record *record)
+{
+    const host_backup_config *config = &transfer->config.backup;
+    const int64_t own_us = record->time_us + (int64_t)config->keep_removed * 1000000;
+    const int64_t files_us = (int64_t)record->kept_until * 1000000;
+    return config->lag_ms > 0 && config->keep_removed > 0 && files_us > own_us ? files_us : own_us;
+}
+
 /* Copies of listed graphs stay, as their files do. */
 static sluice_status expire(host_transfer *transfer, host_record *record, const host_pending *pending,
                             sluice_error *err)
 {
-    int64_t now = pf_wall_us();
     bool removed = false, has_files = false;
     if (record->listed)
         return SLUICE_OK;
@@ -265,14 +300,11 @@ static sluice_status expire(host_transfer *transfer, host_record *record, const 
         return record->state == HOST_NEW || !is_gone(transfer->catalog, record->key) ? SLUICE_OK : report_lost(err);
     PF_TRY(host_revision_check(transfer->catalog, record, err));
     PF_ALWAYS(!pending->marked || pending->removed);
-    if (record->state == HOST_COPIED) {
-        record->state = HOST_REMOVED;
-        record->time_us = now;
-        PF_TRY(write_record(transfer, record, err));
-        PF_TRY(host_archive_evict(&transfer->archive, record->key, err));
-    }
-    const bool keeps_copy = record->state == HOST_REMOVED &&
-                            now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000;
+    if (record->state == HOST_COPIED || record->state == HOST_REMOVED)
+        PF_TRY(record_removal(transfer, record, err));
+    if (record->state == HOST_COPIED)
+        return SLUICE_OK;
+    const bool keeps_copy = record->state == HOST_REMOVED && pf_wall_us() < copy_expires_us(transfer, record);
     if (pending->marked && !(keeps_copy && has_files)) /* no older files can replace a newer copy any more */
         PF_TRY(host_term_admit_key(transfer, record->key, err));
     if (keeps_copy)
@@ -364,7 +396,7 @@ sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t 
     }
     transfer->link->recorded = 0;
     if (record.state == HOST_REMOVED)
-        *ret_expires_us = record.time_us + (int64_t)transfer->config.backup.keep_removed * 1000000;
+        *ret_expires_us = copy_expires_us(transfer, &record);
     pf_buffer_free(&record.entry);
     return status;
 }
@@ -384,6 +416,17 @@ sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err)
     archive->directory = transfer->directory;
     if (!host_backup_is_elsewhere(&transfer->config, transfer->call))
         archive->own_heartbeat_ms = transfer->config.backup.heartbeat_ms;
+    return status;
+}
+
+/* Reads the configuration again, since a reload may have withdrawn a token from it during the backup. */
+static sluice_status save_completion(host_transfer *transfer, sluice_error *err)
+{
+    PF_TRY(host_document_lock(transfer, HOST_CONFIGURATION_KEY, err));
+    sluice_status status = host_backup_describe(transfer, err);
+    if (status == SLUICE_OK)
+        status = host_archive_save(&transfer->archive, HOST_SAVE_TIME, err);
+    host_document_unlock(transfer, HOST_CONFIGURATION_KEY);
     return status;
 }
 
@@ -426,7 +469,7 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
                                       err));
     int64_t before_us = transfer->archive.time_us;
     transfer->archive.time_us = began_us;
-    sluice_status status = host_archive_save(&transfer->archive, HOST_SAVE_TIME, err);
+    sluice_status status = save_completion(transfer, err);
     if (status != SLUICE_OK)
         transfer->archive.time_us = before_us;
     return status;

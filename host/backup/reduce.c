@@ -1,23 +1,11 @@
 /* See host/backup/reduce.h. */
 #include "host/backup/reduce.h"
 #include "host/access/access.h"
+#include "host/access/withdrawn.h"
 #include "host/disk/entry.h"
 #include "platform/check.h"
 
 #define LOCK_MS 5000
-
-static bool covers_patterns(const char *granted, const char *own)
-{
-    return !granted || (own && strcmp(granted, own) == 0);
-}
-
-static bool is_still_granted(const host_token *own, const host_tokens *tokens)
-{
-    const host_token *granted = host_token_find(tokens, &own->digest);
-    return granted && granted->role >= own->role && granted->expires_us >= own->expires_us &&
-           covers_patterns(granted->branches, own->branches) &&
-           covers_patterns(granted->write_branches, own->write_branches);
-}
 
 /* Both of these return whether they have omitted any. */
 static bool put_tokens(st_json *json, const host_document *own, const host_graph_config *granted)
@@ -27,7 +15,7 @@ static bool put_tokens(st_json *json, const host_document *own, const host_graph
     op_put_array(json, "tokens");
     for (const st_node *token = op_member_first(own->settings, "tokens"); token; token = token->next, i++) {
         PF_ALWAYS(i < own->config.tokens.count); /* they were parsed in this order */
-        if (is_still_granted(&own->config.tokens.items[i], &granted->tokens))
+        if (host_token_is_still_granted(&own->config.tokens.items[i], &granted->tokens))
             op_put_node(json, token);
         else
             omits = true;
@@ -86,6 +74,21 @@ sluice_status host_withdraw_lock(pf_volume *catalog, pf_file **ret_lock, sluice_
 {
     PF_TRY(host_lock_open(catalog, HOST_BACKUP_LOCK, ret_lock, err));
     return pf_lock(*ret_lock, host_lock_byte("withdrawal"), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_MS), err);
+}
+
+/* No caller may take a NOT_FOUND of this for a sign that its token is gone. */
+sluice_status host_replace_removed_entry(pf_volume *catalog, const char *key, const pf_buffer *entry, sluice_error *err)
+{
+    pf_file *lock = NULL;
+    sluice_status status;
+    PF_GOTO(status, done, host_lock_open(catalog, HOST_BACKUP_LOCK, &lock, err));
+    PF_GOTO(status, done, pf_lock(lock, host_lock_byte("swap"), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_MS), err));
+    status = host_entry_exchange_removed(catalog, key, entry, err);
+    if (status == SLUICE_NOT_FOUND)
+        status = pf_fail(err, SLUICE_WRITER_BUSY, "a removed copy of the graph is being deleted");
+done:
+    (void)pf_close(lock, NULL); /* only locked */
+    return status;
 }
 
 sluice_status host_reduce_entry(host_transfer *transfer, const char *key, const host_graph_config *granted,

@@ -223,6 +223,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     host_document checked = {0};
     st_tree *patch = NULL;
     pf_buffer entry = {0};
+    pf_file *relatives_lock = NULL;
     char id[PF_ID_TEXT];
     bool copied = false;
     sluice_status status;
@@ -241,7 +242,8 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     /* Another host may have written the graph again since an earlier attempt to move it here. */
     const bool may_be_stale = strcmp(id, record->key) != 0 || host_takes_graph_of_other_host(transfer);
     PF_GOTO(status, done, restore_files(transfer, record, id, may_be_stale, &copied, err));
-    /* Only now, so that a revocation during the copy counts. */
+    /* Only now, so that a revocation during the copy counts. A later one finds the new entry. */
+    PF_GOTO(status, done, host_relatives_lock(transfer->config.directory, transfer->catalog, id, &relatives_lock, err));
     PF_GOTO(status, done, host_revocations_find(transfer, record->key, document, &patch, err));
     entry.length = 0;
     PF_GOTO(status, done, host_document_encode(name, checked.settings, st_tree_root(patch), &entry, err));
@@ -253,6 +255,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     PF_GOTO(status, done, notify_host(transfer, name, id, err));
     transfer->call->report.graphs++;
 done:
+    (void)pf_close(relatives_lock, NULL); /* only locked */
     host_document_free(&checked);
     st_tree_free(patch);
     pf_buffer_free(&entry);
@@ -345,6 +348,19 @@ static sluice_status restore_record(host_transfer *transfer, const host_record *
                : restore_or_replace(transfer, record, document, name ? name : document->config.name, err);
 }
 
+/* The host must know that its destination holds a backup, or a revocation would take an unplugged disk for an unused one. */
+static void remember_backup(const host_transfer *transfer)
+{
+    host_backups backups = {0};
+    if (!transfer->config.backup.destination || host_backup_is_elsewhere(&transfer->config, transfer->call))
+        return;
+    host_outcome_read(&transfer->config, &backups);
+    if (backups.last.time_us != 0)
+        return;
+    backups.last.time_us = transfer->archive.time_us;
+    host_outcome_write(&transfer->config, &backups);
+}
+
 static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
 {
     for (size_t at = 0; at < keys->length; at += PF_ID_TEXT) {
@@ -360,6 +376,7 @@ static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys,
         host_document_free(&document);
         pf_buffer_free(&record.entry);
     }
+    remember_backup(transfer);
     PF_TRY(host_transfer_check(transfer, "restored", err));
     if (!transfer->catalog || pf_id_is_nil(&transfer->archive.directory))
         return SLUICE_OK;

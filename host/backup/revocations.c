@@ -14,6 +14,7 @@
  * one in every respect. It gets only the access on which both agree, and a warning names the rest.
  */
 #include "host/access/access.h"
+#include "host/access/withdrawn.h"
 #include "host/backup/archive.h"
 #include "host/disk/ancestry.h"
 #include "host/disk/entry.h"
@@ -145,15 +146,11 @@ static bool moves_back(const host_transfer *transfer, const host_document *saved
     return saved->config.refuses_writes && host_takes_graph_of_other_host(transfer) && !latest->is_live;
 }
 
-static bool is_same_limit(const char *one, const char *other)
-{
-    return one && other ? strcmp(one, other) == 0 : one == other;
-}
-
 static bool grants_same_access(const host_token *one, const host_token *other)
 {
     return one->role == other->role && one->expires_us == other->expires_us &&
-           is_same_limit(one->branches, other->branches) && is_same_limit(one->write_branches, other->write_branches);
+           host_is_same_limit(one->branches, other->branches) &&
+           host_is_same_limit(one->write_branches, other->write_branches);
 }
 
 static void put_common_tokens(st_json *json, host_transfer *transfer, const host_document *saved,
@@ -262,6 +259,37 @@ sluice_status host_revocations_apply(host_transfer *transfer, const host_record 
     PF_GOTO(status, done, host_document_parse(record->key, &record->entry, &saved, err));
     PF_GOTO(status, done, make_patch(transfer, &saved, &latest, &patch, err));
     status = host_document_encode(saved.config.name, saved.settings, st_tree_root(patch), entry, err);
+done:
+    st_tree_free(patch);
+    host_document_free(&saved);
+    host_document_free(&latest.entry);
+    return status;
+}
+
+sluice_status host_revocations_reduce(host_transfer *transfer, host_record *record, bool *ret_reduced,
+                                      sluice_error *err)
+{
+    host_known_entry known = {.trace = HOST_IN_CATALOG};
+    latest_state latest = {0};
+    host_document saved = {0};
+    st_tree *patch = NULL;
+    sluice_status status = SLUICE_OK;
+    memcpy(known.id, record->key, sizeof known.id);
+    PF_TRY(read_entry(transfer->catalog, &known, &latest, &(bool){false}, err));
+    if (!latest.entry.tree)
+        return SLUICE_OK;
+    if (host_document_parse(record->key, &record->entry, &saved, err) != SLUICE_OK) {
+        if (err->code != SLUICE_RESOURCE_LIMIT) /* a restore cannot use that entry either */
+            pf_error_clear(err);
+        status = err->code;
+        goto done;
+    }
+    *ret_reduced = host_settings_withdraw_access(&saved.config, &latest.entry.config);
+    if (!*ret_reduced)
+        goto done;
+    PF_GOTO(status, done, make_patch(transfer, &saved, &latest, &patch, err));
+    record->entry.length = 0;
+    status = host_document_encode(saved.config.name, saved.settings, st_tree_root(patch), &record->entry, err);
 done:
     st_tree_free(patch);
     host_document_free(&saved);

@@ -120,3 +120,25 @@ sluice_status host_listen(const host_server *host, const char *place, bool tcp, 
         pf_backoff(attempt, deadline);
     }
 }
+
+uint64_t host_recorder_request(host_server *host)
+{
+    if (!host->config.backup.destination)
+        return 0;
+    host->next_tick_ns = 0;
+    return ++host->recorder.wanted;
+}
+
+sluice_status host_fail_unrecorded(const host_server *host, sluice_error *err)
+{
+    const sluice_error *cause = &host->recorder.error;
+    const bool has_cause = host->recorder.failures > 0;
+    pf_fail(err, SLUICE_IO, "the host's backup has not recorded the change, so a restore would undo it: %.150s",
+            has_cause ? cause->message : "its destination is slow");
+    pf_details(err, "{\"copied\":false}");
+    if (has_cause && cause->hint[0])
+        pf_hint(err, "%.200s; then repeat the request", cause->hint);
+    else
+        pf_hint(err, "repeat the request when the host can write to the backup's destination");
+    return SLUICE_IO;
+}

@@ -2,6 +2,7 @@
  * The graphs that a supervisor hosts (see host/base/host.h). They come from the configuration and from the catalog.
  */
 #include "host/access/access.h"
+#include "host/access/withdrawn.h"
 #include "host/catalog/catalog.h"
 #include "host/catalog/guards.h"
 #include "host/disk/change.h"
@@ -209,6 +210,8 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
     if (graph) {
         host_graph_stay(host, graph);
         prepare_settings(host, graph, config);
+        if (graph->created && host->config.backup.lag_ms == 0 && host_settings_withdraw_access(&graph->config, config))
+            graph->copy.recording = host->recorder.wanted + 1; /* the edit or the reload makes that request */
         keep_suspensions(&graph->config.tokens, &config->tokens);
         host_graph_config_free(&graph->config);
         graph->config = *config;

@@ -1,14 +1,17 @@
 /*
  * Applies a configuration to a running host. One that cannot be read leaves the old one in force.
  */
+#include "host/access/withdrawn.h"
 #include "host/backup/backup.h"
 #include "host/catalog/catalog.h"
 #include "host/catalog/guards.h"
 #include "host/control/control.h"
+#include "host/copier/copier.h"
 #include "host/copier/schedule.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/process/memory.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 void host_graphs_apply(host_server *host, host_config *config)
@@ -57,6 +60,27 @@ static bool needs_restart(const host_config *old, const host_config *config)
            old->connections != config->connections || old->http_public != config->http_public;
 }
 
+/* Without the memory to compare them, it may. */
+static bool may_withdraw_access(const host_server *host, const host_config *next)
+{
+    host_config current;
+    if (host_copier_configure(host, &current, NULL) != SLUICE_OK)
+        return true;
+    const bool withdraws = host_config_withdraws_access(&current, next);
+    free(current.graphs);
+    return withdraws;
+}
+
+/* The backup has the configuration and the entries, and a restore would bring their old tokens back. */
+static void record_withdrawals(host_server *host, bool of_configuration)
+{
+    bool of_entry = false;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+        of_entry |= graph->copy.recording > host->recorder.wanted;
+    if (host->role == HOST_PRIMARY && (of_configuration || of_entry))
+        host->recorder.of_reload = host->recorder.of_configuration = host_recorder_request(host);
+}
+
 static sluice_status reload(host_server *host, sluice_error *err)
 {
     host_config config;
@@ -70,6 +94,7 @@ static sluice_status reload(host_server *host, sluice_error *err)
     }
     if (needs_restart(&host->config, &config))
         host_log("warn", "restart-needed", "settings=socket,socket_mode,connections,directory,http,http_public");
+    const bool withdraws = may_withdraw_access(host, &config);
     host->config.workers = config.workers;
     host->config.requests_per_second = config.requests_per_second;
     host->config.stopped_seconds = config.stopped_seconds;
@@ -85,6 +110,7 @@ static sluice_status reload(host_server *host, sluice_error *err)
     host_graphs_set_defaults(host, &config.defaults);
     host_graphs_apply(host, &config);
     host_access_revoke(host);
+    record_withdrawals(host, withdraws);
     if (host_gateway_apply(host, HOST_HTTP, &config.api, err) != SLUICE_OK)
         report_not_reloaded(host, "api-not-reloaded", err);
     sluice_error second = {0}, *bolt_error = err->code == SLUICE_OK ? err : &second;

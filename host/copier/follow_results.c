@@ -29,6 +29,12 @@ static void note_change(const host_server *host, const pf_id *key)
     follow->head.wanted = true;
 }
 
+void host_follow_publish(host_server *host, const pf_id *key)
+{
+    if (is_on(host) && host->role == HOST_PRIMARY)
+        note_change(host, key);
+}
+
 static void take_view(host_server *host, const host_copy_result *result, const char *keys)
 {
     host_follow *follow = host->follow;

@@ -11,6 +11,7 @@
 #include "host/copier/child.h"
 #include "host/copier/follow.h"
 #include "host/copier/lag.h"
+#include "host/copier/recorder.h"
 #include "host/copier/scrubs.h"
 #include "host/copier/sweeps.h"
 #include "host/scheduler/scheduler.h"
@@ -137,6 +138,7 @@ void host_backups_tick(host_server *host, int64_t now)
     const bool is_due = own->requested || is_scheduled || host_scrubs_need_backup(host);
     if (is_due && !own->child.is_running && !host->draining && host_follow_allows_backup(host))
         start(host, now);
+    host_recorder_tick(host, now);
     host_sweeps_tick(host);
     host_scrubs_tick(host, now);
     host_lag_tick(host);
@@ -147,6 +149,7 @@ void host_backups_stop(host_server *host)
     host_sweeps_stop(host);
     host_scrubs_stop(host);
     host_lag_stop(host);
+    host_recorder_stop(host);
     co_background_end(&host->backups.child);
 }
 
@@ -159,6 +162,8 @@ void host_backups_apply(host_server *host, host_backup_config *config)
     host_follow_apply(host, &old);
     if (!host->config.backup.lag_ms != !old.lag_ms) /* a check's findings hold for one kind of copy */
         host_scrubs_stop(host);
+    if (host->config.backup.lag_ms == 0) /* the file may have lost tokens while the host was down */
+        host->recorder.of_configuration = host_recorder_request(host);
     if (!destination || !old.destination || strcmp(destination, old.destination) != 0) {
         host_backups_stop(host);
         host->backups = (host_backups){0};

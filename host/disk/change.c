@@ -2,6 +2,7 @@
  * What jobs do to the host's directory (host/catalog/catalog.c). The crash rules are those of entry.h.
  */
 #include "host/disk/change.h"
+#include "host/disk/ancestry.h"
 #include "host/disk/entry.h"
 #include "platform/failpoint.h"
 #include "store/graph/internal.h"
@@ -32,13 +33,21 @@ static sluice_status init_graph(const void *context, sluice_error *err)
     return st_graph_init_compact(graph->config.path, graph->change->schema, graph->id, err);
 }
 
-static sluice_status remove_graph(pf_volume *catalog, const char *id, uint64_t keep_until, sluice_error *err)
+static sluice_status remove_graph(const char *directory, pf_volume *catalog, const char *id, uint64_t keep_until,
+                                  sluice_error *err)
 {
     host_entry_name removed;
-    PF_TRY(host_entry_settle(catalog, id, err));
+    pf_file *lock = NULL;
+    sluice_status status;
+    PF_GOTO(status, done, host_relatives_lock(directory, catalog, id, &lock, err));
+    PF_GOTO(status, done, host_entry_settle(catalog, id, err));
     if (keep_until == 0)
-        return host_entry_remove(catalog, id, err);
-    return host_entry_move(catalog, id, HOST_LIVE, host_removed_suffix(keep_until, removed), err);
+        status = host_entry_remove(catalog, id, err);
+    else
+        status = host_entry_move(catalog, id, HOST_LIVE, host_removed_suffix(keep_until, removed), err);
+done:
+    (void)pf_close(lock, NULL); /* only locked */
+    return status;
 }
 
 sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err)
@@ -49,7 +58,7 @@ sluice_status host_change_run(const char *directory, const host_graph *graph, sl
     PF_TRY(pf_failpoints_init(err));
     PF_TRY(pf_volume_open(directory, PF_WRITE, &catalog, err));
     sluice_status status = change->schema ? host_entry_create(catalog, id, &change->entry, init_graph, graph, err)
-                                          : remove_graph(catalog, id, change->keep_until, err);
+                                          : remove_graph(directory, catalog, id, change->keep_until, err);
     pf_volume_close(catalog);
     return status;
 }

@@ -2,6 +2,7 @@
 #include "host/disk/entry.h"
 #include "host/disk/revision_file.h"
 #include "platform/failpoint.h"
+#include "platform/volume/full_disk.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #define REMOVED    ".removed-"
 #define TOMBSTONES ".removed"
 #define RETIRED    ".retired"
+#define SWAP       ".swap"
 
 const char *host_removed_suffix(uint64_t until, host_entry_name suffix)
 {
@@ -285,6 +287,24 @@ sluice_status host_entries_each(pf_volume *catalog, host_entry_fn *each, void *c
     return end_entry(&walk, err);
 }
 
+static sluice_status match_id(void *context, const host_entry *entry, sluice_error *err)
+{
+    host_entry *wanted = context;
+    (void)err;
+    if (strcmp(entry->id, wanted->id) == 0)
+        *wanted = *entry;
+    return SLUICE_OK;
+}
+
+/* A listing can miss an entry that is being replaced, so that is looked for by its name. */
+sluice_status host_entry_find(pf_volume *catalog, const char *id, host_entry *ret_entry, sluice_error *err)
+{
+    *ret_entry = (host_entry){0};
+    (void)snprintf(ret_entry->id, sizeof ret_entry->id, "%s", id);
+    PF_TRY(host_entry_exists(catalog, id, &ret_entry->live, err));
+    return ret_entry->live ? SLUICE_OK : host_entries_each(catalog, match_id, ret_entry, err);
+}
+
 /* Replaces the prefix with the first name that has it. */
 static sluice_status match_prefix(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
@@ -325,6 +345,36 @@ sluice_status host_entry_read_last(pf_volume *catalog, const char *id, bool list
         status = st_document_read(catalog, names[i], HOST_ENTRY_MAX, ret_text, err);
     }
     return status;
+}
+
+static sluice_status find_removed_file(pf_volume *catalog, const char *id, host_entry_name ret_name, sluice_error *err)
+{
+    bool found = false;
+    PF_TRY(has_prefix(catalog, "", id, REMOVED, ret_name, &found, err));
+    if (!found)
+        PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_GONE, ret_name), &found, err));
+    if (!found)
+        (void)host_entry_file(RETIRED "/", id, ret_name);
+    return SLUICE_OK;
+}
+
+/* An exchange cannot bring back a name that a concurrent purge has taken away. */
+sluice_status host_entry_exchange_removed(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err)
+{
+    host_entry_name name;
+    bool has_garbage = false;
+    PF_TRY(pf_is_there(catalog, SWAP, &has_garbage, err));
+    if (has_garbage)
+        PF_TRY(pf_remove(catalog, SWAP, err));
+    PF_TRY(st_make_file(catalog, SWAP, entry->data, entry->length, err));
+    PF_TRY(find_removed_file(catalog, id, name, err));
+    PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_EXCHANGE, err));
+    PF_TRY(pf_exchange(catalog, SWAP, name, err));
+    PF_TRY(PF_FAILPOINT(CATALOG_AFTER_EXCHANGE, err));
+    if (strchr(name, '/'))
+        PF_TRY(pf_sync_dir(catalog, RETIRED, err));
+    PF_TRY(pf_sync_dir(catalog, "", err));
+    return pf_remove(catalog, SWAP, err);
 }
 
 /* Checks the records in the order in which they replace each other. */

@@ -11,6 +11,7 @@
  *   ID.gone        its entry while it is deleted      garbage after a crash
  *   .removed/ID-N  its tombstone, an empty file       tells every backup that the graph was deleted at N, not lost
  *   .retired/ID    its last entry, as long as that    tells a restore which tokens were not revoked
+ *   .swap          the next text of a removed entry   garbage after a crash
  *
  * Creating syncs ID.new, makes the graph and its revision (host/disk/revision_file.h), and commits by renaming the entry
  * to ID.json. Removing commits by renaming it to ID.gone, then deletes the graph, and retires the entry last. So only a
@@ -32,6 +33,8 @@
  * not used for this long takes the graph for lost, and keeps its copy. */
 #define HOST_TOMBSTONE_SECONDS (INT64_C(400) * 86400)
 
+#define HOST_NOT_KEPT UINT64_C(1) /* as the end of a removed graph's time: it is to be deleted at once */
+
 const char *host_removed_suffix(uint64_t until, host_entry_name suffix); /* returns `suffix` */
 
 /* Creates the directory ID/ with a durable graph in it. */
@@ -52,6 +55,11 @@ sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *r
 sluice_status host_entry_read_last(pf_volume *catalog, const char *id, bool listed, pf_buffer *ret_text, bool *ret_live,
                                    sluice_error *err);
 
+/* Replaces the entry of a graph that is removed or was deleted, atomically. It fails if that has just been renamed. One
+ * process at a time may call it. */
+sluice_status host_entry_exchange_removed(pf_volume *catalog, const char *id, const pf_buffer *entry,
+                                          sluice_error *err);
+
 /* For these the caller holds the lock for backups. */
 
 /* Writes the entry of a restored graph, and deletes the records of its removal. It can be repeated. */
@@ -70,6 +78,8 @@ typedef struct host_entry { /* what a catalog holds under one id; or a directory
 } host_entry;
 typedef sluice_status host_entry_fn(void *context, const host_entry *entry, sluice_error *err);
 sluice_status host_entries_each(pf_volume *catalog, host_entry_fn *each, void *context, sluice_error *err);
+sluice_status host_entry_find(pf_volume *catalog, const char *id, host_entry *ret_entry,
+                              sluice_error *err); /* or zero */
 static inline bool host_entry_is_missing(const host_entry *entry)
 {
     return !entry->live && !entry->garbage && entry->removed_until == 0;

@@ -4,9 +4,11 @@
  * Unlike in a restore, the archive outranks the directory. But only a newer record adds access, and no commit is destroyed that only the directory has: such a
  * graph is rewound or set aside (host/failover/rewind.h). A new graph gets its entry after its files, except in a promotion that
  * cannot fetch them (tenant.c, room.c). A missing record is a removal only in an archive that has been complete, since a lost one is written again.
- * Even then the graph stays restorable for a while. Every step can be repeated after a crash.
+ * Even then the graph stays restorable for a while. A graph that the primary keeps after its removal is kept here for as long,
+ * with its last commits. Every step can be repeated after a crash.
  */
 #include "coord/backup/uncopied.h"
+#include "host/access/withdrawn.h"
 #include "host/disk/entry.h"
 #include "host/failover/failover.h"
 #include "host/failover/rewind.h"
@@ -15,6 +17,7 @@
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
+#include "store/format/document.h"
 #include "store/graph/format.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
@@ -285,11 +288,17 @@ static sluice_status keep_removed(host_transfer *transfer, const char *key, slui
     return SLUICE_OK;
 }
 
+static bool is_kept(const host_record *record)
+{
+    return record->state == HOST_REMOVED && record->kept_until > (uint64_t)(pf_wall_us() / 1000000);
+}
+
 static sluice_status drop(host_transfer *transfer, const host_record *record, const char *path, bool has_entry,
                           sluice_error *err)
 {
     const char *key = record->key;
     local_state state = LOCAL_ABSENT;
+    host_entry_name suffix;
     bool removed = false;
     PF_ALWAYS(record->state != HOST_COPIED && !record->listed && pf_id_parse(key, &(pf_id){0}));
     host_link_close(transfer->link);
@@ -304,11 +313,96 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     PF_TRY(state == LOCAL_AHEAD ? host_set_aside(transfer, key, path, err) : host_check_may_fetch(transfer, key, err));
     transfer->relists = true;
     PF_TRY(host_entry_settle(transfer->catalog, key, err));
+    if (has_entry && state != LOCAL_AHEAD && is_kept(record))
+        return host_entry_move(transfer->catalog, key, HOST_LIVE, host_removed_suffix(record->kept_until, suffix), err);
     if (has_entry && (state == LOCAL_FETCHED || state == LOCAL_WRITTEN) && record->state == HOST_NEW &&
         transfer->config.backup.keep_removed > 0)
         return keep_removed(transfer, key, err);
     PF_ALWAYS(state != LOCAL_AHEAD || transfer->call->set_aside > 0); /* no uncopied commit is destroyed */
     return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
+}
+
+static sluice_status set_kept_until(host_transfer *transfer, const host_entry *local, uint64_t until, sluice_error *err)
+{
+    host_entry_name from, to;
+    if (local->removed_until == 0 || local->removed_until == until)
+        return SLUICE_OK;
+    transfer->relists = true; /* so that the supervisor learns when to delete it */
+    return host_entry_move(transfer->catalog, local->id, host_removed_suffix(local->removed_until, from),
+                           host_removed_suffix(until, to), err);
+}
+
+/* A record that is not newer may only take access away. */
+static sluice_status update_kept_entry(host_transfer *transfer, const host_record *record, sluice_error *err)
+{
+    host_document own = {0}, recorded = {0};
+    pf_buffer text = {0};
+    bool is_newer = false;
+    sluice_status status;
+    PF_GOTO(status, done, host_entry_read_last(transfer->catalog, record->key, true, &text, &(bool){false}, err));
+    if (host_entry_equal(&text, &record->entry))
+        goto done;
+    PF_GOTO(status, done, host_revision_is_newer(transfer->catalog, record, &is_newer, err));
+    PF_GOTO(status, done, host_document_parse(record->key, &record->entry, &recorded, err));
+    if (is_newer || host_document_parse(record->key, &text, &own, NULL) != SLUICE_OK ||
+        host_settings_withdraw_access(&own.config, &recorded.config))
+        status = host_replace_removed_entry(transfer->catalog, record->key, &record->entry, err);
+done:
+    host_document_free(&own);
+    host_document_free(&recorded);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static sluice_status create_kept_entry(host_transfer *transfer, const host_record *record, sluice_error *err)
+{
+    host_entry_name suffix, name;
+    (void)host_entry_file(record->key, host_removed_suffix(record->kept_until, suffix), name);
+    transfer->relists = true;
+    PF_TRY(host_revision_file_create(transfer->catalog, record->key, err));
+    return st_document_create(transfer->catalog, "", name, record->entry.data, record->entry.length, err);
+}
+
+/* Fetches a removed graph that can still be restored. If its copy is damaged or the disk is full, the graph is not kept here,
+ * so that it holds up no promotion, and is never restored without its last commits. */
+static sluice_status fetch_kept(host_transfer *transfer, const host_record *record, const char *path, bool current,
+                                const host_entry *local, sluice_error *err)
+{
+    const bool has_entry = local->removed_until != 0;
+    if (has_entry)
+        PF_TRY(update_kept_entry(transfer, record, err));
+    else
+        PF_TRY(host_tombstones_expire(transfer->catalog, record->key, UINT64_MAX, err));
+    const sluice_status status = current && has_entry ? SLUICE_OK : fetch_files(transfer, record, path, err);
+    host_link_close(transfer->link);
+    if (status == SLUICE_OK && has_entry)
+        return set_kept_until(transfer, local, record->kept_until, err);
+    if (status == SLUICE_OK)
+        return create_kept_entry(transfer, record, err);
+    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND && status != SLUICE_NO_SPACE)
+        return status;
+    host_log("warn", "removed-graph-not-kept", "key=%s code=%s", record->key, sluice_status_name(status));
+    pf_error_clear(err);
+    if (has_entry)
+        return set_kept_until(transfer, local, HOST_NOT_KEPT, err);
+    return st_remove_tree(transfer->catalog, record->key, err);
+}
+
+/* The graph stops being served before anything is fetched. A record of an earlier release does not say how long it is kept. */
+static sluice_status follow_removal(host_transfer *transfer, const host_record *record, const char *path,
+                                    bool has_entry, bool current, sluice_error *err)
+{
+    host_entry local;
+    if (has_entry || !is_kept(record))
+        PF_TRY(drop(transfer, record, path, has_entry, err));
+    if (record->kept_until == 0)
+        return SLUICE_OK;
+    PF_TRY(host_entry_find(transfer->catalog, record->key, &local, err));
+    if (local.garbage || local.removed_until == HOST_NOT_KEPT) /* the supervisor is deleting it */
+        return SLUICE_OK;
+    if (!is_kept(record))
+        return set_kept_until(transfer, &local, HOST_NOT_KEPT, err);
+    return fetch_kept(transfer, record, path, current, &local, err);
 }
 
 static sluice_status raise_copy(const host_archive *archive, const host_record *record, const char *path,
@@ -351,7 +445,7 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
     if (record->state == HOST_NEW && exists && transfer->archive.time_us == 0)
         return keep(transfer, record, path, err);
     if (record->state != HOST_COPIED)
-        return drop(transfer, record, path, exists, err);
+        return follow_removal(transfer, record, path, exists, current, err);
     if (!exists && !pf_folder_is_missing(path))
         PF_TRY(host_standby_revive(transfer, record->key, err));
     if (!current || !exists)

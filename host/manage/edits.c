@@ -11,6 +11,7 @@
 #define EDITORS_MAX        16u
 #define URGENT_EDITORS_MAX 64u   /* with the others */
 #define EDITS_MAX          1024u /* a client has one at most, but those of clients that have left may pile up */
+#define RECORDING_MS       30000
 #define READ_STEP          16384u
 
 typedef struct host_edit {
@@ -25,13 +26,15 @@ typedef struct host_edit {
     uint32_t number; /* of the editor */
     int channel;
     pf_buffer received;
+    pf_deadline recording_end; /* once it waits for the recorder, */
+    sluice_error outcome;      /* with this reply */
 } host_edit;
 
 typedef struct editor_report { /* the members `entry` and `tokens` of host_stored follow it */
     sluice_error error;
     pf_sha256 subject;
     size_t entry_bytes, token_bytes;
-    bool attempted;
+    bool attempted, has_removed_relatives;
 } editor_report;
 
 /* ---- in the editor ---- */
@@ -56,6 +59,7 @@ static _Noreturn void become_editor(host_managing *request, int channel)
     report.entry_bytes = stored->entry.length;
     report.token_bytes = stored->tokens.length;
     report.attempted = stored->attempted;
+    report.has_removed_relatives = stored->has_removed_relatives;
     const bool sent = send_bytes(channel, &report, sizeof report) &&
                       send_bytes(channel, stored->entry.data, stored->entry.length) &&
                       send_bytes(channel, stored->tokens.data, stored->tokens.length);
@@ -132,6 +136,7 @@ static sluice_status take_report(host_edit *edit, sluice_error *err)
     PF_TRY(pf_buffer_append(&stored->entry, entry, report.entry_bytes, err));
     PF_TRY(pf_buffer_append(&stored->tokens, entry + report.entry_bytes, report.token_bytes, err));
     stored->attempted = report.attempted;
+    stored->has_removed_relatives = report.has_removed_relatives;
     edit->request.subject = report.subject;
     if (report.error.code != SLUICE_OK)
         *err = report.error;
@@ -180,17 +185,52 @@ static void suspend_again(host_server *host, const host_edit *edit)
             (void)host_manage_suspend(host, later->request.method, later->request.params);
 }
 
-static void finish_edit(host_server *host, host_edit *edit, sluice_status status, sluice_error *error)
+static bool is_recording(const host_edit *edit)
 {
-    status = host_manage_end(&edit->request, status, error);
-    suspend_again(host, edit);
+    return edit->request.recording != 0;
+}
+
+static void answer_edit(host_server *host, host_edit *edit)
+{
     if (edit->answer)
-        edit->answer(&edit->asker, &edit->request, status == SLUICE_OK ? NULL : error);
+        edit->answer(&edit->asker, &edit->request, edit->outcome.code == SLUICE_OK ? NULL : &edit->outcome);
     release_client(host, edit);
     free_edit(host, edit);
 }
 
-/* Frees the edit unless it has got an editor. */
+static void finish_edit(host_server *host, host_edit *edit, sluice_status status, sluice_error *error)
+{
+    status = host_manage_end(&edit->request, status, error);
+    suspend_again(host, edit);
+    edit->outcome = *error;
+    edit->outcome.code = status;
+    edit->recording_end = pf_deadline_in_ms(RECORDING_MS);
+    if (!is_recording(edit))
+        answer_edit(host, edit);
+}
+
+static void answer_recorded_edits(host_server *host)
+{
+    const host_recorder *recorder = &host->recorder;
+    for (host_edit *edit = host->edits, *next; edit; edit = next) {
+        const bool is_recorded = recorder->done >= edit->request.recording;
+        const bool may_succeed = recorder->failed < edit->request.recording && host->role == HOST_PRIMARY &&
+                                 !pf_deadline_passed(edit->recording_end);
+        next = edit->next;
+        if (!is_recording(edit) || (!is_recorded && may_succeed))
+            continue;
+        if (!is_recorded) {
+            const sluice_truth committed = edit->outcome.code == SLUICE_OK ? SLUICE_TRUE : SLUICE_FALSE;
+            pf_error_clear(&edit->outcome);
+            if (host_require_primary(host, &edit->outcome) == SLUICE_OK)
+                (void)host_fail_unrecorded(host, &edit->outcome);
+            edit->outcome.committed = committed;
+        }
+        answer_edit(host, edit);
+    }
+}
+
+/* Frees the edit unless it has got an editor, or waits for the recorder. */
 static void begin_edit(host_server *host, host_edit *edit)
 {
     sluice_error error = {0};
@@ -203,10 +243,12 @@ static void begin_edit(host_server *host, host_edit *edit)
 
 static bool may_begin(const host_server *host, const host_edit *edit)
 {
-    if (edit->editor.pid != 0 || host->editors >= (edit->is_urgent ? URGENT_EDITORS_MAX : EDITORS_MAX))
+    if (edit->editor.pid != 0 || is_recording(edit))
+        return false;
+    if (host->editors >= (edit->is_urgent ? URGENT_EDITORS_MAX : EDITORS_MAX))
         return false;
     for (const host_edit *earlier = host->edits; earlier != edit; earlier = earlier->next)
-        if (strcmp(name_of(earlier), name_of(edit)) == 0)
+        if (!is_recording(earlier) && strcmp(name_of(earlier), name_of(edit)) == 0)
             return false;
     return true;
 }
@@ -265,7 +307,7 @@ sluice_status host_edit_submit(host_server *host, host_client *client, const hos
     edit->request.caller = host_client_caller(client);
     edit->request.params = params && params->kind == ST_NODE_OBJECT ? params : NULL;
     edit->revokes = host_manage_suspend(host, method, edit->request.params);
-    if (changes_tenant)
+    if (changes_tenant || method == &host_confirm_reload)
         PF_GOTO(status, failed, enqueue(host, edit, err));
     edit->answer = answer;
     note_asker(&edit->asker, client);
@@ -283,6 +325,7 @@ failed:
 void host_edits_tick(host_server *host, int64_t now)
 {
     host_edit *edit = NULL;
+    answer_recorded_edits(host);
     if (host->clear_ns == 0 || now < host->clear_ns || host->draining)
         return;
     for (const host_edit *other = host->edits; other; other = other->next)

@@ -7,6 +7,8 @@
  *   store   in an *editor*      takes locks, and makes the change durable. An editor is a child that does only this
  *   apply   in the supervisor   puts the change in force. The reply follows
  *
+ * A reply that has no graph to hold it may then wait for the recorder (host/copier/recorder.h). That delays no other edit.
+ *
  * If no editor can be forked, or the main loop has ended, the supervisor runs the store step too. Other clients then wait for
  * the disk, but a host that is short of processes can still revoke a token.
  *
@@ -44,7 +46,7 @@ typedef void host_answer_fn(const host_asker *asker, const host_managing *reques
 sluice_status host_edit_submit(host_server *host, host_client *client, const host_management *method, const char *line,
                                size_t length, const pf_buffer *id, host_answer_fn *answer, sluice_error *err);
 void host_edit_event(host_server *host, uint32_t number); /* of HOST_TAG_EDITOR */
-void host_edits_tick(host_server *host, int64_t now);     /* starts host_finish_clearing when it is due */
+void host_edits_tick(host_server *host, int64_t now);     /* gives those replies; starts host_finish_clearing */
 void host_edits_close(host_server *host);                 /* kills the editors, and answers nobody */
 
 #endif

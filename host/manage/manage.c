@@ -6,6 +6,7 @@
 #include "host/catalog/catalog.h"
 #include "host/copier/follow.h"
 #include "host/copier/schedule.h"
+#include "host/disk/ancestry.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
@@ -136,8 +137,7 @@ static sluice_status read_keep(const host_managing *request, uint64_t *ret_keep,
         return pf_fail(err, SLUICE_USAGE, "--keep must be a duration: a number and s, m, h, d or w, like 30d");
     /* A gateway with the old settings may outlive a reload. */
     if (*ret_keep == 0 && op_member_bool(request->params, HOST_OF_STATEMENT))
-        return pf_fail(err, SLUICE_PERMISSION,
-                       "the host no longer has \"keep_removed\", so a drop could not be undone");
+        return pf_fail(err, SLUICE_PERMISSION, "the host's \"keep_removed\" is now 0, so a drop could not be undone");
     return SLUICE_OK;
 }
 
@@ -146,7 +146,8 @@ static sluice_status give_up_takeover(host_managing *request, sluice_error *err)
 {
     pf_file *lock = NULL;
     bool is_marked = false;
-    sluice_status status = host_lock_out_takeover(request, &lock, &is_marked, err);
+    sluice_status status =
+        host_lock_out_takeover(request->host->catalog, host_catalog_id(request->graph), &lock, &is_marked, err);
     request->stored.attempted = is_marked;
     if (status == SLUICE_OK && is_marked)
         status = host_pending_set_removed(request->host->catalog, host_catalog_id(request->graph), true, err);
@@ -258,6 +259,7 @@ static sluice_status match_removed(void *context, const host_entry *entry, sluic
 static sluice_status find_removed(host_managing *request, sluice_error *err)
 {
     removed_walk walk = {.request = request};
+    host_pending pending;
     PF_TRY(host_catalog_admit(request->host, request->name, err));
     PF_TRY(host_entries_each(request->host->catalog, match_removed, &walk, err));
     if (walk.count == 0)
@@ -267,6 +269,10 @@ static sluice_status find_removed(host_managing *request, sluice_error *err)
         pf_hint(err, "choose one with --entry; the list of graphs shows them");
         return SLUICE_USAGE;
     }
+    PF_TRY(host_pending_read(request->host->catalog, walk.found.id, &pending, err));
+    /* Its takeover may yet fetch the last commits, and would undo any change. */
+    if (pending.marked && !pending.removed && !pending.is_clearing)
+        return host_pending_refuse(&pending, err);
     request->removed = walk.found;
     return SLUICE_OK;
 }
@@ -274,9 +280,12 @@ static sluice_status find_removed(host_managing *request, sluice_error *err)
 /* After an error the rename may have happened. */
 static sluice_status move_removed(host_managing *request, const char *to, sluice_error *err)
 {
+    const host_server *host = request->host;
     host_entry_name from;
+    PF_TRY(
+        host_relatives_lock(host->config.directory, host->catalog, request->removed.id, &request->relatives_lock, err));
     request->stored.attempted = true;
-    return host_entry_move(request->host->catalog, request->removed.id,
+    return host_entry_move(host->catalog, request->removed.id,
                            host_removed_suffix(request->removed.removed_until, from), to, err);
 }
 
@@ -322,7 +331,7 @@ static sluice_status restore_graph(host_managing *request, sluice_error *err)
 static sluice_status store_purge(host_managing *request, sluice_error *err)
 {
     host_entry_name over;
-    return move_removed(request, host_removed_suffix(1, over), err);
+    return move_removed(request, host_removed_suffix(HOST_NOT_KEPT, over), err);
 }
 
 static sluice_status apply_purge(host_managing *request, sluice_status status, sluice_error *err)
@@ -352,7 +361,10 @@ static sluice_status adopt_graph(host_managing *request, sluice_error *err)
     if (op_given(&request->call, "entry") && request->host->catalog) {
         pf_id_text(&op_arg(&request->call, "entry")->id, id);
         PF_TRY(host_catalog_reopen(request->host, err));
-        return host_catalog_adopt(request->host, id, &request->graph, err);
+        PF_TRY(host_catalog_adopt(request->host, id, &request->graph, err));
+        if (request->host->config.backup.lag_ms == 0) /* its record may say that it is removed */
+            request->graph->copy.recording = host_recorder_request(request->host);
+        return SLUICE_OK;
     }
     PF_TRY(host_managed_graph(request, false, err));
     if (!host_graph_is_ready(request->graph) && !request->graph->created)
@@ -399,6 +411,14 @@ static sluice_status finish_clearing(host_managing *request, sluice_error *err)
     (void)err;
     request->store = store_clearings;
     request->apply = apply_clearings;
+    return SLUICE_OK;
+}
+
+static sluice_status confirm_reload(host_managing *request, sluice_error *err)
+{
+    (void)err;
+    op_put_bool(&request->json, "reloaded", true);
+    request->recording = host_recorder_request(request->host);
     return SLUICE_OK;
 }
 
@@ -460,6 +480,8 @@ const host_management host_managements[] = {
 const host_management host_finish_clearing = {
     READ("finish_clearing", op_no_fields), NULL, NULL, "/", false, finish_clearing};
 
+const host_management host_confirm_reload = {READ("reload", op_no_fields), NULL, NULL, "/", false, confirm_reload};
+
 const host_management *host_management_find(const char *method)
 {
     for (uint32_t i = 0; i < HOST_MANAGEMENTS; i++)
@@ -491,17 +513,28 @@ static sluice_status read_request(const host_management *method, host_managing *
     return SLUICE_OK;
 }
 
-static bool revokes_or_expires_token(const host_management *method)
-{
-    return method->run == host_revoke_token || method->run == host_expire_token;
-}
-
 /* A promotion must not give back access that was withdrawn, so those methods wait whatever the graph acknowledges. */
 static bool waits_for_copy(const host_management *method, const host_managing *request)
 {
-    const bool withdraws = revokes_or_expires_token(method) || method->run == update_graph;
+    const bool withdraws = request->withdraws || method->run == update_graph;
     return request->host->config.backup.lag_ms > 0 && request->graph->created && method->run != adopt_graph &&
            (withdraws || host_acknowledges_copied(request->host, request->graph));
+}
+
+/* Nor must a restore give it back, or lack a graph whose removal was undone. */
+static bool waits_for_records(const host_managing *request)
+{
+    const host_backup_config *backup = &request->host->config.backup;
+    const bool revives = request->method->run == restore_graph && backup->lag_ms == 0;
+    return backup->destination && (request->withdraws || revives);
+}
+
+/* The retry of a removal finds no graph. A purge concerns the standbys of a continuous copy, which keep the files too. */
+static bool waits_without_graph(const host_managing *request, sluice_status status)
+{
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND)
+        return false;
+    return request->method->run == (request->host->config.backup.lag_ms > 0 ? purge_graph : remove_graph);
 }
 
 /* Whether or not this request has made the graph read-only, so that its retry promises as much. */
@@ -520,7 +553,9 @@ static sluice_status hold_reply(host_managing *request, sluice_status status, sl
         return status;
     }
     job->hold.manages = true;
-    job->hold.withdraws = revokes_or_expires_token(request->method);
+    job->hold.withdraws = request->ends_token;
+    job->hold.records = waits_for_records(request);
+    job->hold.of_removed = request->stored.has_removed_relatives;
     job->hold.awaits_writes = waits_for_writes(request, status);
     job->code = status;
     if (status != SLUICE_OK)
@@ -572,18 +607,17 @@ static sluice_status apply_stored(host_managing *request, sluice_status status, 
     return request->apply(request, status, err);
 }
 
-/* NOT_FOUND needs the remedy too: the token may be one of the new primary's, or the request may be a retry. */
-static void report_local_effect(host_managing *request, sluice_status status, sluice_error *err)
+/* A revocation on a fenced host never succeeds, since the primary still has the token. Nor may it end with NOT_FOUND, which
+ * a retry takes for success. */
+static sluice_status refer_to_primary(sluice_status status, sluice_error *err)
 {
-    if (status == SLUICE_NOT_FOUND)
-        pf_hint(err, "another host has taken over from this one, so revoke the token at the primary host");
-    if (status != SLUICE_OK)
-        return;
-    op_put_bool(&request->json, "copied", false);
-    op_put_array(&request->json, "warnings");
-    st_json_text(&request->json, "another host has taken over from this one, and the token still works there: revoke "
-                                 "it at the primary host too");
-    st_json_array_end(&request->json);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    pf_fail(err, SLUICE_FENCED, "another host has taken over from this one, so the token may still work there");
+    pf_details(err, "{\"role\":\"%s\"}", host_server_role_names[HOST_FENCED]);
+    pf_hint(err, "%srevoke it at the primary host", status == SLUICE_OK ? "this host refuses the token now; " : "");
+    return SLUICE_FENCED;
 }
 
 void host_managing_free(host_managing *request)
@@ -592,6 +626,7 @@ void host_managing_free(host_managing *request)
     pf_buffer_free(&request->result);
     pf_buffer_free(&request->stored.entry);
     pf_buffer_free(&request->stored.tokens);
+    (void)pf_close(request->relatives_lock, NULL); /* only locked */
 }
 
 sluice_status host_manage_end(host_managing *request, sluice_status status, sluice_error *err)
@@ -601,7 +636,7 @@ sluice_status host_manage_end(host_managing *request, sluice_status status, slui
     if (request->apply)
         status = apply_stored(request, status, err);
     if (request->is_local)
-        report_local_effect(request, status, err);
+        status = refer_to_primary(status, err);
     if (method->op.traits & OP_WRITES && !request->job) { /* a job is logged when it ends */
         host_audit(request->caller, method->op.name, request->graph,
                    pf_sha256_equal(&request->subject, &none) ? NULL : &request->subject, status);
@@ -611,11 +646,15 @@ sluice_status host_manage_end(host_managing *request, sluice_status status, slui
         st_json_object_end(&request->json);
         status = st_json_end(&request->json, false, err);
     }
+    if (request->job && method->run == remove_graph)
+        request->job->hold.records = request->host->config.backup.lag_ms == 0;
+    if (!request->graph && waits_without_graph(request, status))
+        request->recording = host_recorder_request(request->host);
     if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || request->is_local ||
         (host_graph_is_pending(request->graph) && method->run != host_revoke_token))
         return status;
     host_copy_changed(request->graph);
-    if (waits_for_copy(method, request) || waits_for_writes(request, status))
+    if (waits_for_copy(method, request) || waits_for_records(request) || waits_for_writes(request, status))
         return hold_reply(request, status, err);
     return status;
 }

@@ -20,10 +20,11 @@ typedef sluice_status host_manage_fn(host_managing *request, sluice_error *err);
 /* `status` and *err are those of the store step. Returns the request's status. */
 typedef sluice_status host_apply_fn(host_managing *request, sluice_status status, sluice_error *err);
 
-typedef struct host_stored { /* all that a store step passes on, besides `subject` and its error */
-    bool attempted;          /* it may have changed something, even if it failed */
-    pf_buffer entry;         /* the graph's new one */
-    pf_buffer tokens;        /* the member of the result, as JSON; empty: none */
+typedef struct host_stored {    /* all that a store step passes on, besides `subject` and its error */
+    bool has_removed_relatives; /* whose entries it has changed (relatives.c) */
+    bool attempted;             /* it may have changed something, even if it failed */
+    pf_buffer entry;            /* the graph's new one */
+    pf_buffer tokens;           /* the member of the result, as JSON; empty: none */
 } host_stored;
 
 struct host_managing {
@@ -46,7 +47,11 @@ struct host_managing {
     host_manage_fn *store; /* its other two steps (host/manage/edits.h); NULL: it has none */
     host_apply_fn *apply;
     host_entry removed; /* that it restores or purges */
+    bool withdraws;     /* it may take access away, */
+    bool ends_token;    /* by a revocation or expiry */
+    uint64_t recording; /* the pass of the recorder that a reply without a job awaits (host/copier/recorder.h); or 0 */
     host_stored stored;
+    pf_file *relatives_lock; /* of the store step (host/disk/ancestry.h); or NULL */
 };
 
 typedef struct host_management {
@@ -62,6 +67,7 @@ typedef struct host_management {
 extern const host_management host_managements[HOST_MANAGEMENTS];
 const host_management *host_management_find(const char *method); /* NULL: unknown */
 extern const host_management host_finish_clearing;               /* the supervisor's own edit, for host->clear_ns */
+extern const host_management host_confirm_reload; /* answers a reload once the backup has what that has withdrawn */
 
 /* Before a request's turn: if it is a revocation that this host accepts, suspends its tokens and returns true. */
 bool host_manage_suspend(host_server *host, const host_management *method, const st_node *params);
@@ -82,15 +88,24 @@ void host_put_managed(st_json *json, const st_node *result, const char *graph, c
 void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool shares);
 /* Sets request->graph. With `created`, USAGE for a graph of the configuration. */
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err);
-void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tokens" */
+void host_put_tokens(st_json *json, const host_graph *graph);       /* the member "tokens" */
+void host_put_stored_token(st_json *json, const host_token *token); /* as an item of an entry's list */
 host_manage_fn host_update_settings, host_create_token, host_expire_token, host_revoke_token;
-/* Refuses a created graph's tokens with this name or id from now on, and stops their jobs. */
+/* Refuses a created graph's tokens with this name or id from now on, also in its relatives, and stops their jobs. */
 void host_suspend_tokens(host_server *host, host_graph *graph, const char *name);
 host_apply_fn host_apply_entry; /* the apply step of host_update_settings */
-/* In an editor: keeps takeovers away from the request's pending graph, and finds whether it still has its mark. The caller
+/* In an editor: keeps takeovers away from a pending graph, and finds whether it still has its mark. The caller
  * closes *ret_lock, also after an error. */
-sluice_status host_lock_out_takeover(const host_managing *request, pf_file **ret_lock, bool *ret_marked,
+sluice_status host_lock_out_takeover(pf_volume *catalog, const char *id, pf_file **ret_lock, bool *ret_marked,
                                      sluice_error *err);
+
+/* ---- relatives.c ---- */
+
+/* In an editor, before it replaces the tenant's settings. */
+sluice_status host_relatives_withdraw(host_managing *request, const host_graph_config *before,
+                                      const host_graph_config *after, sluice_error *err);
+/* If the graph has hosted relatives, puts in force the entries that all of them have on disk. */
+void host_relatives_adopt(host_server *host, host_graph *graph);
 
 /* ---- effective.c ---- */
 

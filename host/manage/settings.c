@@ -8,9 +8,11 @@
  * A revocation fails closed: the supervisor *suspends* its tokens when the request arrives, whatever becomes of it. They are
  * refused until the entry no longer has them, a later request grants them again, or the supervisor drops the graph or restarts.
  */
+#include "host/access/access.h"
 #include "host/backup/reduce.h"
 #include "host/base/audit.h"
 #include "host/catalog/catalog.h"
+#include "host/disk/ancestry.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
@@ -66,8 +68,11 @@ static sluice_status plan_steps(host_managing *request, host_manage_fn *store, h
 /* The caller frees *ret_entry, also on failure. */
 static sluice_status read_entry(host_managing *request, host_document *ret_entry, sluice_error *err)
 {
+    const host_server *host = request->host;
+    const char *id = host_catalog_id(request->graph);
     *ret_entry = (host_document){0};
-    PF_TRY(host_document_read(request->host->catalog, host_catalog_id(request->graph), NULL, ret_entry, err));
+    PF_TRY(host_relatives_lock(host->config.directory, host->catalog, id, &request->relatives_lock, err));
+    PF_TRY(host_document_read(host->catalog, id, NULL, ret_entry, err));
     if (strcmp(ret_entry->config.name, request->name) == 0)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "the graph's entry was edited and has another name");
@@ -81,10 +86,12 @@ static sluice_status write_entry(host_managing *request, const host_document *ol
     pf_buffer *text = &request->stored.entry;
     host_document checked = {0};
     PF_TRY(host_document_encode(request->name, old->settings, patch, text, err));
-    const sluice_status status = host_document_parse(NULL, text, &checked, err);
+    sluice_status status = host_document_parse(NULL, text, &checked, err);
+    request->stored.attempted = status == SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = host_relatives_withdraw(request, &old->config, &checked.config, err);
     host_document_free(&checked);
     PF_TRY(status);
-    request->stored.attempted = true;
     return host_entry_write(request->host->catalog, host_catalog_id(request->graph), text, err);
 }
 
@@ -117,6 +124,7 @@ sluice_status host_apply_entry(host_managing *request, sluice_status status, slu
         (void)host_entry_file(host_catalog_id(request->graph), "", id); /* the graph's path is about to be replaced */
         (void)host_catalog_adopt(request->host, id, &request->graph, &(sluice_error){0}); /* the first error counts */
     }
+    host_relatives_adopt(request->host, request->graph);
     host_access_revoke(request->host);
     return status;
 }
@@ -137,6 +145,8 @@ sluice_status host_update_settings(host_managing *request, sluice_error *err)
     if (!patch || patch->kind != ST_NODE_OBJECT)
         return pf_fail(err, SLUICE_USAGE, "\"settings\" must be an object");
     PF_TRY(require_taken_over(request, err));
+    request->withdraws =
+        st_node_member(patch, "tokens") || st_node_member(patch, "uids") || st_node_member(patch, "readers");
     return plan_steps(request, store_settings, host_apply_entry, err);
 }
 
@@ -173,6 +183,11 @@ static void put_item(st_json *json, const host_token *token, bool stored)
     st_json_object(json);
     put_token(json, token, stored);
     st_json_object_end(json);
+}
+
+void host_put_stored_token(st_json *json, const host_token *token)
+{
+    put_item(json, token, true);
 }
 
 void host_put_tokens(st_json *json, const host_graph *graph)
@@ -288,7 +303,12 @@ static sluice_status apply_grant(host_managing *request, sluice_status status, s
 
 sluice_status host_create_token(host_managing *request, sluice_error *err)
 {
+    const char *given = op_text(&request->call, "sha256");
+    pf_sha256 digest;
     PF_TRY(require_taken_over(request, err));
+    /* Granting a token again may narrow it. */
+    request->withdraws =
+        given && pf_sha256_parse(given, &digest) && host_token_find(&request->graph->config.tokens, &digest);
     return plan_steps(request, store_grant, apply_grant, err);
 }
 
@@ -359,10 +379,21 @@ static sluice_status apply_limits(host_managing *request, sluice_status status, 
 sluice_status host_expire_token(host_managing *request, sluice_error *err)
 {
     PF_TRY(require_taken_over(request, err));
+    request->withdraws = request->ends_token = true;
     return plan_steps(request, store_expiry, apply_limits, err);
 }
 
 /* ---- revocations ---- */
+
+static void suspend_in_relatives(host_server *host, const host_graph *graph, const pf_sha256 *digest)
+{
+    for (host_graph *each = host->graphs; each; each = each->next) {
+        host_token *token =
+            host_graphs_are_relatives(each, graph) ? host_token_find(&each->config.tokens, digest) : NULL;
+        if (token)
+            token->is_suspended = true;
+    }
+}
 
 void host_suspend_tokens(host_server *host, host_graph *graph, const char *name)
 {
@@ -370,16 +401,16 @@ void host_suspend_tokens(host_server *host, host_graph *graph, const char *name)
     if (!graph->created)
         return;
     for (uint32_t i = 0; i < tokens->count; i++)
-        tokens->items[i].is_suspended |= is_meant(&tokens->items[i], name);
+        if (is_meant(&tokens->items[i], name))
+            suspend_in_relatives(host, graph, &tokens->items[i].digest);
     host_access_revoke(host);
 }
 
-sluice_status host_lock_out_takeover(const host_managing *request, pf_file **ret_lock, bool *ret_marked,
+sluice_status host_lock_out_takeover(pf_volume *catalog, const char *id, pf_file **ret_lock, bool *ret_marked,
                                      sluice_error *err)
 {
-    const char *id = host_catalog_id(request->graph);
     host_pending pending = {0};
-    PF_TRY(host_lock_open(request->host->catalog, HOST_BACKUP_LOCK, ret_lock, err));
+    PF_TRY(host_lock_open(catalog, HOST_BACKUP_LOCK, ret_lock, err));
     const sluice_status status =
         pf_lock(*ret_lock, host_lock_byte(id), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(KEY_LOCK_MS), err);
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
@@ -389,7 +420,7 @@ sluice_status host_lock_out_takeover(const host_managing *request, pf_file **ret
     }
     PF_TRY(status);
     /* A mark that cannot be read counts. */
-    *ret_marked = host_pending_read(request->host->catalog, id, &pending, NULL) != SLUICE_OK || pending.marked;
+    *ret_marked = host_pending_read(catalog, id, &pending, NULL) != SLUICE_OK || pending.marked;
     return SLUICE_OK;
 }
 
@@ -401,7 +432,8 @@ static sluice_status store_revocation(host_managing *request, sluice_error *err)
     bool is_marked = false;
     sluice_status status;
     if (host_graph_is_pending(request->graph))
-        PF_GOTO(status, done, host_lock_out_takeover(request, &key_lock, &is_marked, err));
+        PF_GOTO(status, done,
+                host_lock_out_takeover(catalog, host_catalog_id(request->graph), &key_lock, &is_marked, err));
     if (request->is_local)
         PF_GOTO(status, done, host_withdraw_lock(catalog, &withdrawal_lock, err));
     if (is_marked)
@@ -427,5 +459,6 @@ sluice_status host_revoke_token(host_managing *request, sluice_error *err)
     PF_TRY(host_managed_graph(request, true, err));
     /* A reload or a promotion may have brought further ones since the request arrived. */
     host_suspend_tokens(request->host, request->graph, op_text(&request->call, "name"));
+    request->withdraws = request->ends_token = true;
     return plan_steps(request, store_revocation, apply_revocation, err);
 }

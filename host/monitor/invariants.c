@@ -108,7 +108,8 @@ void host_check_invariants(const host_server *host)
 {
     if (host->graph_count <= ALL_GRAPHS_MAX)
         check_all_graphs(host);
-    PF_ALWAYS((host->edits != NULL) == (host->editors > 0)); /* an edit waits only for an editor */
+    PF_ALWAYS(host->edits || host->editors == 0);
+    PF_ALWAYS(!host->edits || host->editors > 0 || host->recorder.wanted > 0); /* an edit waits for nothing else */
     const totals of_graphs = check_active_graphs(host);
     check_jobs(host, of_graphs);
     check_runners(host, of_graphs);

@@ -14,6 +14,9 @@
  * A round that a full disk has stopped also releases a reply that revokes or expires a token, if the copy then has the new entry,
  * or has never had one.
  *
+ * A reply that withdraws access also waits for the rounds of the graph's relatives, and for the recorder
+ * (host/copier/recorder.h) where no round writes the records.
+ *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */
 #include "host/disk/change.h"
@@ -84,6 +87,17 @@ static bool is_copied(const host_job *job)
     return copy->copied >= job->hold.awaited || (job->hold.withdraws && copy->withdrawn >= job->hold.awaited);
 }
 
+static bool is_recorded(const host_server *host, const host_job *job)
+{
+    for (const host_graph *each = host->graphs; each && job->hold.records; each = each->next) {
+        const host_copy *copy = &each->copy;
+        const bool is_behind = copy->copied < copy->withdrawal && copy->withdrawn < copy->withdrawal;
+        if (is_behind && copy->followed && each != job->graph && host_graphs_are_relatives(each, job->graph))
+            return false;
+    }
+    return host->recorder.done >= job->hold.recording;
+}
+
 /* False while a client has yet to take what it was sent. */
 static bool release_output(host_server *host, host_job *job)
 {
@@ -106,8 +120,10 @@ static bool release_output(host_server *host, host_job *job)
 
 /* ---- replies ---- */
 
-static bool is_overdue(const host_job *job)
+static bool is_overdue(const host_server *host, const host_job *job)
 {
+    if (job->hold.recording > host->recorder.done && job->hold.recording <= host->recorder.failed)
+        return true;
     if (job->graph->state.now == HOST_GRAPH_REMOVING && !host_is_change(job->command))
         return true;
     const int64_t waited_ms = (pf_monotonic_ns() - job->ended_ns) / 1000000;
@@ -125,6 +141,8 @@ static void replace_result(const host_server *host, host_job *job, bool copied)
     if (copied) {
         pf_fail(error, SLUICE_RESOURCE_LIMIT, "the host could not keep the job's output while it waited for the copy");
         pf_hint(error, "return fewer rows from a write, and read the rest afterwards");
+    } else if (host_visible_role(host) == HOST_PRIMARY && job->hold.recording > host->recorder.done) {
+        (void)host_fail_unrecorded(host, error);
     } else if (host_require_primary(host, error) == SLUICE_OK) {
         pf_fail(error, SLUICE_IO, "%s not in the host's copy yet, and would be lost with this machine",
                 committed == SLUICE_FALSE ? "the state that this request read is" : "the change is");
@@ -167,8 +185,8 @@ static void answer_if_due(host_server *host, host_job *job)
             return;
         end_wait_for_writes(job);
     }
-    const bool copied = is_copied(job);
-    if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(job))
+    const bool copied = is_copied(job) && is_recorded(host, job);
+    if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(host, job))
         return;
     if (!copied || job->hold.lost)
         replace_result(host, job, copied);
@@ -214,6 +232,24 @@ static bool depends_on_copy(const host_job *job)
             job->code == SLUICE_IDEMPOTENCY_CONFLICT || job->code == SLUICE_MERGE_CONFLICT);
 }
 
+/* An unfinished pass of the recorder may be for an earlier attempt of this request. */
+static void await_records(host_server *host, host_job *job)
+{
+    const bool is_continuous = host->config.backup.lag_ms > 0;
+    if (!is_continuous || job->hold.of_removed || host->recorder.wanted > host->recorder.done)
+        job->hold.recording = host_recorder_request(host);
+    for (host_graph *each = host->graphs; each; each = each->next) {
+        if (!host_graphs_are_relatives(each, job->graph))
+            continue;
+        if (!is_continuous) {
+            each->copy.recording = job->hold.recording;
+        } else if (each != job->graph) {
+            host_copy_changed(each);
+            each->copy.awaited = each->copy.withdrawal = each->copy.changes;
+        }
+    }
+}
+
 void host_job_conclude(host_server *host, host_job *job)
 {
     host_copy *copy = &job->graph->copy;
@@ -231,6 +267,8 @@ void host_job_conclude(host_server *host, host_job *job)
         host_copy_changed(job->graph);
         if (hold->on && !PF_SABOTAGE(copy_not_awaited))
             copy->awaited = hold->awaited = copy->changes;
+        if (hold->records)
+            await_records(host, job);
     }
     job->state = HOST_COPYING;
     copy->waiting++;

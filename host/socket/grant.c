@@ -13,37 +13,24 @@
 
 #define SECOND_NS INT64_C(1000000000)
 
-/* Among graphs with one id, an original ranks before the copies that were restored from it. */
-static unsigned rank_of(const host_graph *graph)
-{
-    pf_id entry;
-    if (!graph->created || (pf_id_parse(host_catalog_id(graph), &entry) && pf_id_equal(&entry, &graph->id)))
-        return 0;
-    return 1 + host_entry_depth(host_catalog_id(graph));
-}
-
-/* Sets nothing if no graph has the token. An expired entry counts only if there is no valid one. */
+/* Sets nothing if no graph has the token. An expired entry counts only if there is no valid one. A copy that was restored
+ * under another name never counts, since a client that names no graph would not notice that it has left the original. */
 static sluice_status find_only_graph(const host_server *host, const pf_sha256 *digest, const host_graph **ret_graph,
                                      host_token **ret_token, sluice_error *err)
 {
-    const host_graph *best = NULL;
-    bool tied = false, unrelated = false;
+    bool has_valid = false;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        host_token *token = host_graph_is_leaving(graph) ? NULL : host_token_find(&graph->config.tokens, digest);
-        if (!token || (best && host_token_has_expired(token)))
+        if (host_graph_is_leaving(graph) || (graph->created && host_entry_depth(host_catalog_id(graph)) > 0))
             continue;
-        unrelated |= best && !pf_id_equal(&best->id, &graph->id);
-        if (best && rank_of(graph) >= rank_of(best)) {
-            tied |= rank_of(graph) == rank_of(best);
+        host_token *token = host_token_find(&graph->config.tokens, digest);
+        if (!token || (has_valid && host_token_has_expired(token)))
             continue;
-        }
+        if (has_valid)
+            return host_fail_unauthenticated("the token is valid for several graphs, and the user names none", err);
         *ret_graph = graph;
         *ret_token = token;
-        best = host_token_has_expired(token) ? NULL : graph;
-        tied = false;
+        has_valid = !host_token_has_expired(token);
     }
-    if (tied || unrelated)
-        return host_fail_unauthenticated("the token is valid for several graphs, and the user names none", err);
     return SLUICE_OK;
 }
 

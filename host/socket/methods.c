@@ -514,6 +514,8 @@ static void reload(const rpc_request *request)
     }
     if (error.code != SLUICE_OK) {
         host_rpc_answer_error(request, &error);
+    } else if (request->host->recorder.of_reload > request->host->recorder.done) {
+        manage(request, &host_confirm_reload);
     } else if (request->id.length > 0) {
         host_rpc_begin(&json, request->client, &request->id);
         op_put_json(&json, "result", "{\"reloaded\":true}");

@@ -48,6 +48,8 @@ static bool has_exiting_runners(const host_server *host)
 
 static bool has_background_work(const host_server *host)
 {
+    if (host->recorder.child.is_running || (host->role == HOST_PRIMARY && host->recorder.wanted > host->recorder.begun))
+        return true;
     if (host->edits || host->backups.child.is_running || host->walk || host_follow_is_busy(host))
         return true;
     return host_scrubs_are_busy(host) || host_sweeps_are_busy(host) || host_census_is_busy(host) ||

@@ -80,16 +80,12 @@ def over_http(urls: Sequence[str], token: str, ca_file: Path | None, failover_se
         headers = dict(common_headers)
         if addresses.several and verb == "PUT":
             headers["Idempotency-Key"] = new_operation_id()
-        if addresses.several and verb != "GET":  # a fenced host would accept a revocation, but only for itself
+        if addresses.several and verb != "GET":  # a host that was replaced may not know that yet
             addresses.survey()
         attempts = Attempts(addresses, idempotent=verb in ("GET", "PUT", "PATCH"))
         while True:
             address = addresses.choose()
             try:
-                if verb != "GET" and address.role == "fenced":
-                    raise from_document({"code": "FENCED", "message": "none of the hosts is the primary",
-                                         "hint": "promote a standby", "details": {"role": address.role},
-                                         "committed": False, "acknowledged": False})
                 return ask(address, verb, target, None if body is None else to_json(body).encode(), headers)
             except SluiceError as error:
                 if not attempts.prepare_retry(address, error):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import datetime
 import hashlib
-import logging
 import os
 import time
 from typing import Any, Callable, Sequence
@@ -69,13 +68,10 @@ class Operator:
         if graph is not None and (not graph or "/" in graph):
             raise refusal("USAGE", "a graph's name is not empty and has no slash")
         try:
-            reply = self._send(method, *_ROUTES[method], {"graph": graph or "", **params})
+            return self._send(method, *_ROUTES[method], {"graph": graph or "", **params})
         except SluiceError as error:
             advise(error, idempotent=True)
             raise
-        for text in reply.get("warnings", ()):  # as Python's, a warning could become an error and hide the change
-            logging.getLogger("sluice.tenants").warning("%s", text)
-        return reply
 
     def _request(self, method: str, graph: str, /, **fields: Any) -> Document:
         return self._ask(method, graph, request={name: value for name, value in fields.items() if value is not None})

@@ -101,17 +101,15 @@ class LostCopy(MachinesTest):
             self.assertIn("belongs to a standby", a.command("backup", path_of(a), path_of(b), *flags, code=5).err)
         b.run_host("promote")
         self.assertEqual(write(a, token, 2), "FENCED")
-        reply = a.ok("POST", "/v1/graphs/t/token_revoke", token="operator", name="reader")
+        reply = a.ask("POST", "/v1/graphs/t/token_revoke", token="operator", name="reader")
         self.assertRegex(reply.headers["Sluice-Role"], "^fenced")
-        remedy = "revoke (it|the token) at the primary host"
-        self.assertIs(reply.document["copied"], False)
-        self.assertRegex(reply.document["warnings"][0], remedy)
+        remedy = "revoke it at the primary host"
+        self.assertEqual(reply.document["error"]["code"], "FENCED")
         revoke = "tenant", "revoke", "t", "--socket", a.socket_path
-        self.assertRegex(a.command(*revoke, "by-command").err, "warning: .*" + remedy)
-        self.assertRegex(a.command(*revoke, "reader", code=8).err, remedy)
-        with self.assertLogs("sluice.tenants", "WARNING") as logs:
-            a.operator.revoke("t", "by-python")
-        self.assertRegex(logs.output[0], remedy)
+        self.assertIn("refuses the token now; " + remedy, a.command(*revoke, "by-command", code=5).err)
+        self.assertIn(remedy, a.command(*revoke, "reader", code=5).err)
+        self.assertIn(remedy, a.fails("FENCED", a.operator.revoke, "t", "by-python").hint)
+        self.assertEqual([each["name"] for each in a.operator.show("t")["tokens"]], ["app"])
         self.assertEqual([a.ask("GET", "count", graph="t", token=each).status for each in (reader, token)], [401, 200])
         self.assertTrue(b.accepts("t", reader))
         reply = b.ok("POST", "/v1/graphs/t/token_revoke", token="operator", name="reader")

@@ -44,7 +44,7 @@ class Year(machines.MachinesTest):
         self.enterContext(mock.patch("time.time_ns", self.clock.time_ns))  # or the client's operation ids expire
         recipe = read_recipe()
         del recipe["backup"]["destination"]
-        settings = {"defaults": {**recipe["defaults"], "quota": QUOTA}, "keep_removed": recipe["keep_removed"]}
+        settings = {"defaults": {**recipe["defaults"], "quota": QUOTA}, "keep_removed": None}
         self.host = self.machine(settings, **recipe["backup"])
         self.host.environment.update(self.server.environment)  # the proxy would only cost time
         self.host.boot()

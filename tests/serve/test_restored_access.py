@@ -22,6 +22,7 @@ class RestoredAccess(ManagedTest):
         self.former = self.operator.grant("a", "former")["token"]
         self.id = self.operator.show("a")["entry"]
         self.transfer("backup")
+        self.transfer("backup", "older")  # which learns of no revocation
 
     def transfer(self, *words: str, **options: Any) -> Any:
         return self.command("host", *words, "--config", "c.json", "--json", **options)
@@ -34,7 +35,7 @@ class RestoredAccess(ManagedTest):
 
     def stays_removed(self) -> None:
         report = self.transfer("restore").document
-        self.assertEqual((report["graphs"], report["skipped"], self.names()), (0, 1, []))
+        self.assertEqual((report["graphs"], report["skipped"], self.names()), (0, 0, []))
 
     def test_a_removed_graph_returns_only_by_name(self) -> None:
         self.operator.remove("a")
@@ -49,13 +50,14 @@ class RestoredAccess(ManagedTest):
         os.remove(self.path(f"tenants/{self.id}.json"))
         self.operator.remove("a")
         self.stays_removed()
+        self.assertEqual(self.transfer("restore", "older").document["skipped"], 1)
         self.end()
 
     def test_a_copy_has_no_more_access_than_its_original(self) -> None:
         app = {**self.entry("a")["settings"]["tokens"][0], "role": "read", "branches": ["main"]}
         self.operator.update("a", tokens=[app], readers=None, uids=[4323])
         self.operator.expire("a", "app", "1d")
-        self.assertEqual(self.restore("--as", "copy")["revoked_tokens"], 1)
+        self.assertEqual(self.restore("older", "--as", "copy")["revoked_tokens"], 1)
         self.stays_revoked("copy")
         self.assertEqual({**self.entry("copy"), "name": "a"}, self.entry("a"))
         self.end()
@@ -94,7 +96,7 @@ class RestoredAccess(ManagedTest):
     def test_a_running_host_remembers_the_revocations_of_a_lost_directory(self) -> None:
         self.operator.revoke("a", "former")
         remove_in_use(self.path("tenants"))
-        self.assertIn("omitted 1 revoked token\n", self.command("host", "restore", "--config", "c.json").out)
+        self.assertIn("omitted 1 revoked token\n", self.command("host", "restore", "older", "--config", "c.json").out)
         self.stays_revoked()
         self.end()
 
@@ -109,7 +111,6 @@ class RestoredAccess(ManagedTest):
         self.assertEqual(os.listdir(self.path("tenants/.retired")), [])
 
     def test_backups_go_on_after_repeated_restores(self) -> None:
-        self.transfer("backup", "older")
         for key, place in enumerate(("bk", "second", "second", "bk"), 2):
             self.restore("--as", "trial")
             self.ok("POST", "mutate", insert(key), graph="trial", token=self.token)

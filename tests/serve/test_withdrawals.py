@@ -1,0 +1,226 @@
+"""Access that was withdrawn stays withdrawn: after the loss of the disk, and in every restored copy of the tenant."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import shutil
+import signal
+from typing import Any
+
+from gateway import entry
+from machines import MachinesTest
+from managed import ManagedTest
+from serving import insert
+from support.program import main, process_state
+
+ON_REQUEST = {"destination": "bk", "every_seconds": 0}
+
+
+def digest(token: str) -> str:
+    return hashlib.sha256(token.encode()).hexdigest()
+
+
+class Withdrawals(ManagedTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.graphs("G")
+        self.manage("G", backup=ON_REQUEST, keep_removed=None)
+        self.token = self.tenant("a", 1, uids=[4321, 4322])
+        self.former = self.operator.grant("a", "former", role="write")["token"]
+        self.transfer("backup")
+
+    def transfer(self, *words: str, **options: Any) -> Any:
+        return self.command("host", *words, "--config", "c.json", "--json", **options)
+
+    def by_socket(self, *words: str, **options: Any) -> Any:
+        return self.command("tenant", *words, "--socket", self.socket_path, "--json", **options)
+
+    def copy(self, *names: str) -> None:
+        for name in names:
+            self.transfer("restore", "--graph", "a", "--as", name)
+
+    def writes(self, name: str, token: str) -> bool:
+        return bool(
+            self.ask("POST", "branch_create", graph=name, token=token, name=os.urandom(4).hex() + "x").status == 200
+        )
+
+    def lose_disk(self) -> None:
+        self.end(signal.SIGKILL, -9)
+        shutil.rmtree(self.path("tenants"))
+        os.remove(self.path("c.json"))
+        self.transfer("restore", "bk")
+        self.restart()
+
+    def test_each_kind_of_withdrawal_outlasts_the_disk(self) -> None:
+        expired, narrowed = (self.operator.grant("a", name, role="write")["token"] for name in ("expired", "narrowed"))
+        removed, _ = self.tenant("removed", 2), self.tenant("undone")
+        self.transfer("backup")
+        self.operator.revoke("a", "former")
+        self.operator.expire("a", "expired", "0s")
+        self.operator.update("a", uids=[4322], weight=7)
+        self.by_socket("grant", "a", "narrowed", "--sha256", digest(narrowed))
+        for name in ("removed", "undone"):
+            self.operator.remove(name)
+        self.operator.restore("undone")
+        self.lose_disk()
+        self.assertEqual(self.names(), ["G", "a", "undone"])
+        tokens = self.token, self.former, expired, narrowed
+        self.assertEqual([self.accepts("a", token) for token in tokens], [True, False, False, True])
+        self.assertEqual([self.writes("a", token) for token in (self.token, narrowed)], [True, False])
+        self.assertEqual(self.operator.show("a")["settings"], {"uids": [4322]})
+        self.transfer("restore", "--graph", "removed")
+        self.assertEqual(self.ids("removed", removed), [2])
+        self.end()
+
+    def test_a_withdrawal_fails_while_the_destination_is_away(self) -> None:
+        self.tenant("b")
+        self.transfer("backup")
+        self.lose_disk()  # so the host knows of the backup only through the restore
+        os.rename(self.path("bk"), self.path("unplugged"))
+        self.operator.update("a", weight=2)
+        self.operator.grant("a", "new")
+        requests = (self.operator.revoke, "a", "former"), (self.operator.remove, "b")
+        for committed in (True, False):
+            for request in requests:
+                error = self.fails("IO", *request)
+                self.assertEqual((error.committed, error.retryable), (committed, True))
+        self.assertFalse(self.accepts("a", self.former))
+        self.end()
+        os.rename(self.path("unplugged"), self.path("bk"))
+        self.restart()
+        for request in requests:
+            self.fails("NOT_FOUND", *request)
+        self.lose_disk()
+        self.assertEqual((self.names(), self.accepts("a", self.former)), (["G", "a"], False))
+        self.end()
+
+    def test_a_running_backup_neither_delays_nor_undoes_a_revocation(self) -> None:
+        stop = {"SLUICE_FAILPOINT": "host_backup.after_copy=stop@2"}  # the listed graph comes first
+        backup = self.start("host", "backup", "--config", "c.json", env=stop)
+        self.until("it has stopped", lambda: process_state(backup.pid) == "T")
+        self.operator.revoke("a", "former")
+        self.withdraw_listed_token()
+        self.command("reload", "--socket", self.socket_path)
+        backup.send_signal(signal.SIGCONT)
+        self.assertEqual(self.say(backup).code, 0)
+        self.lose_disk()
+        self.assertEqual((self.accepts("a", self.former), self.accepts("G", "G-admin")), (False, False))
+        self.end()
+
+    def withdraw_listed_token(self) -> None:
+        config = json.loads(self.read("c.json"))
+        config["graphs"][0]["tokens"] = [entry("G-read", "read")]
+        self.write("c.json", config)
+
+    def test_a_reload_waits_for_the_backup_only_if_it_withdraws_access(self) -> None:
+        reload = "reload", "--socket", self.socket_path, "--json"
+        os.rename(self.path("bk"), self.path("unplugged"))
+        self.command(*reload)
+        self.withdraw_listed_token()
+        for _ in range(2):
+            error = self.say(self.start(*reload)).error
+            self.assertEqual((error["code"], error["committed"]), ("IO", True))
+        os.rename(self.path("unplugged"), self.path("bk"))
+        self.command(*reload)
+        self.lose_disk()
+        self.assertEqual([self.accepts("G", token) for token in ("G-read", "G-admin")], [True, False])
+        self.end()
+
+    def test_a_start_records_what_the_configuration_has_lost(self) -> None:
+        self.end()
+        self.withdraw_listed_token()
+        self.restart()
+        self.await_rest()
+        self.lose_disk()
+        self.assertFalse(self.accepts("G", "G-admin"))
+        self.end()
+
+    def test_a_revocation_reaches_every_relative_and_no_other_tenant(self) -> None:
+        self.copy("served", "kept", "deleted")
+        self.tenant("other")
+        self.by_socket("grant", "other", "former", "--sha256", digest(self.former))
+        self.transfer("backup")
+        self.operator.remove("kept")
+        self.operator.remove("deleted", keep="0s")
+        self.operator.revoke("a", "former")
+        self.operator.restore("kept")
+        self.transfer("restore", "--graph", "deleted")
+        names = "a", "served", "kept", "deleted", "other"
+        for _ in range(2):
+            self.assertEqual([name for name in names if self.accepts(name, self.former)], ["other"])
+            self.assertTrue(all(self.accepts(name, self.token) for name in names[:-1]))
+            self.await_rest()
+            self.lose_disk()
+        self.assertEqual([token["name"] for token in self.operator.revoke("served", "former")], ["former"])
+        self.fails("NOT_FOUND", self.operator.revoke, "served", "former")
+        self.by_socket("grant", "kept", "former", "--sha256", digest(self.former))
+        self.assertEqual([name for name in names if self.accepts(name, self.former)], ["kept", "other"])
+        self.end()
+
+    def test_an_expiry_on_a_copy_reaches_the_removed_original(self) -> None:
+        self.copy("copy")
+        self.operator.remove("a")
+        self.assertTrue(self.accepts("copy", self.former))
+        self.operator.expire("copy", "former", "0s")
+        self.operator.restore("a")
+        self.assertFalse(self.accepts("a", self.former))
+        self.end()
+
+    def test_other_changes_narrow_only_the_copies(self) -> None:
+        self.copy("copy")
+        self.by_socket("grant", "copy", "app", "--sha256", digest(self.token))
+        self.assertEqual([self.writes(name, self.token) for name in ("a", "copy")], [True, False])
+        self.by_socket("grant", "a", "former", "--role", "admin", "--branches", "main", "--sha256", digest(self.former))
+        self.operator.update("a", uids=[4322])
+        shown = self.operator.show("copy")
+        limits = {token["name"]: (token["role"], token.get("branches")) for token in shown["tokens"]}
+        self.assertEqual(limits, {"former": ("write", ["main"]), "app": ("read", None)})
+        self.assertEqual(shown["settings"]["uids"], [4322])
+        self.operator.update("a", tokens=None)
+        self.assertEqual([self.accepts("copy", token) for token in (self.token, self.former)], [False, False])
+        self.end()
+
+    def test_a_killed_revocation_is_completed_by_its_repetition(self) -> None:
+        self.copy("served", "kept")
+        self.operator.remove("kept")
+        self.end()
+        for point in ("catalog.before_exchange", "catalog.after_exchange", "host_backup.after_record"):
+            self.restart(point + "=killpool")
+            error = self.say(
+                self.start("tenant", "revoke", "a", "former", "--socket", self.socket_path, "--json")
+            ).error
+            self.assertEqual((error["code"], error["committed"], error["action"]), ("IO", None, "retry"), point)
+            self.assertEqual(self.finish(self.server).code, -9)
+        self.restart()
+        self.fails("NOT_FOUND", self.operator.revoke, "a", "former")
+        self.operator.restore("kept")
+        self.assertEqual([name for name in ("a", "served", "kept") if self.accepts(name, self.former)], [])
+        self.end()
+
+
+class CopiedWithdrawals(MachinesTest):
+    def test_a_promoted_standby_has_the_revocation_in_every_relative(self) -> None:
+        a, b = (self.machine({"keep_removed": None}, lag_seconds=0.1) for _ in range(2))
+        a.boot()
+        token = a.tenant("t", 1)
+        former = a.operator.grant("t", "former")["token"]
+        for name in ("served", "kept"):
+            a.run_host("restore", "--graph", "t", "--as", name)
+            a.ok("POST", "mutate", insert(2), graph=name, token=token)
+        a.operator.remove("kept")
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["served", "t"] and b.operator.removed())
+        b.end()
+        a.operator.revoke("t", "former")
+        a.kill()
+        b.run_host("promote")
+        b.boot()
+        b.operator.restore("kept")
+        for name in ("t", "served", "kept"):
+            self.assertEqual([b.accepts(name, each) for each in (token, former)], [True, False], name)
+
+
+if __name__ == "__main__":
+    main()
