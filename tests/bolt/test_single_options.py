@@ -115,11 +115,11 @@ class SingleOptions(ProgramTest):
         error = self.refused(2, "serve", "--config", "c.json", "--check", "--allow-plain-text").err
         self.assertIn("its own flags", error)
 
-    def test_explain_has_the_form_of_neo4j_only_with_its_flag(self) -> None:
-        for flags, columns, has_rows in (["--neo4j-explain"], ["n"], False), (["--as-neo4j"], ["plan"], True):
+    def test_explain_has_the_form_of_neo4j_with_and_without_its_flag(self) -> None:
+        for flags in ["--neo4j-explain"], []:
             served = self.serve(*flags)
             result = self.query(served, served["token"], "EXPLAIN MATCH (n) RETURN n")
-            self.assertEqual((result.keys, bool(result.records)), (columns, has_rows))
+            self.assertEqual((result.keys, result.records), (["n"], []))
             self.assertIn("operatorType", result.summary.plan)
             self.stop()
 
