@@ -301,7 +301,9 @@ static int run(work_state *worker, const st_node *params)
     int exit = 1;
     /* A created graph only borrows its reserve during gc, which must not make a concurrent write fail with QUOTA. */
     pf_usage_exclude(worker->place->graph->created ? ST_RESERVE_FILE : NULL);
-    pf_usage_omit_transient(worker->order.memory, choose_copy_bytes(&worker->order));
+    pf_usage_omit_transient(worker->order.memory);
+    /* Stored parts count while they wait. Their commit makes rows of them, which must not count a second time. */
+    pf_usage_omit_copies(choose_copy_bytes(&worker->order), op == &op_parts_commit_def);
     if (worker->graph)
         st_bucket_accept_root_since(st_graph_volume(worker->graph), worker->order.arrived_ns);
     worker->executor.impatient = worker->order.impatient;

@@ -84,7 +84,7 @@ pf_charge pf_allowance_charge(const char *path)
 {
     if (!allowance.used)
         return PF_CHARGE_NONE;
-    const bool is_transient = strstr(path, PF_TRANSIENT) || strstr(path, PF_INPUT_COPY);
+    const bool is_transient = strstr(path, PF_TRANSIENT) || strstr(path, "/" PF_INPUT_COPY);
     for (const char *const *prefix = allowance.limited; *prefix; prefix++) {
         if (strncmp(path, *prefix, strlen(*prefix)) == 0)
             return is_transient ? PF_CHARGE_TRANSIENT : PF_CHARGE_LIMITED;

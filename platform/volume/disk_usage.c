@@ -32,16 +32,27 @@ struct pf_usage_walk {
 
 static const char *excluded;
 static uint64_t transient_max, copies_max;
+static bool omits_stored;
 
 void pf_usage_exclude(const char *name)
 {
     excluded = name;
 }
 
-void pf_usage_omit_transient(uint64_t transient_bytes, uint64_t copy_bytes)
+void pf_usage_omit_transient(uint64_t most)
 {
-    transient_max = transient_bytes;
-    copies_max = copy_bytes;
+    transient_max = most;
+}
+
+void pf_usage_omit_copies(uint64_t most, bool stored_too)
+{
+    copies_max = most;
+    omits_stored = stored_too;
+}
+
+static bool is_omitted_copy(const char *name)
+{
+    return strncmp(name, PF_INPUT_COPY, strlen(PF_INPUT_COPY)) == 0 || (omits_stored && strstr(name, PF_INPUT_STORED));
 }
 
 static bool descend(pf_usage_walk *walk, int parent, const char *name)
@@ -105,7 +116,7 @@ static void count_entry(pf_usage_walk *walk, const char *name, uint64_t bytes)
         walk->in_attempts = strcmp(name, "attempts") == 0;
     else if (walk->in_attempts && strstr(name, PF_TRANSIENT))
         bytes = omit_from(&walk->transient_left, bytes);
-    else if (walk->in_attempts && strstr(name, PF_INPUT_COPY))
+    else if (walk->in_attempts && is_omitted_copy(name))
         bytes = omit_from(&walk->copies_left, bytes);
     walk->bytes += bytes;
 }

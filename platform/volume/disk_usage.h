@@ -29,9 +29,13 @@ void pf_usage_exclude(const char *name);
 
 /* In the name of a file that a write uses in place of memory, and that goes with its attempt. */
 #define PF_TRANSIENT ".transient"
-/* In the name of an attempt's copy of a load's input, such as a pipe's. A load from a plain file needs none. */
-#define PF_INPUT_COPY "input"
-/* From now on this process omits up to so many bytes of each of those two kinds from what a quota counts. */
-void pf_usage_omit_transient(uint64_t transient_bytes, uint64_t copy_bytes);
+/* From now on this process omits up to so many bytes of such files from what a quota counts. */
+void pf_usage_omit_transient(uint64_t most);
+
+/* Copies of a load's inputs in its attempt, which a load from a plain file does not need. */
+#define PF_INPUT_COPY   "input"  /* begins the name of a job's copy, such as that of a pipe */
+#define PF_INPUT_STORED ".input" /* ends the name of a copy that a part has stored for its load's commit */
+/* Likewise for the first kind, or for both. */
+void pf_usage_omit_copies(uint64_t most, bool stored_too);
 
 #endif

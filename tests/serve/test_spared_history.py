@@ -112,6 +112,14 @@ class SparedHistory(ManagedTest):
         self.assertEqual(self.graph.query("MATCH (p:P) RETURN count(p.v) AS n")[0]["n"], 200)
         self.end()
 
+    def test_a_part_by_label_needs_no_more_room_than_its_rows(self) -> None:
+        self.begin(states=0)
+        data = {":P": self.write_rows(0, 10 * MIB)["P"]}
+        with sluice.DistributedLoad(self.graph, 1) as load:
+            load.commit([sluice.stage(load.location, load.ticket, 0, data)])
+        self.assertEqual(self.graph.count("P"), 100)
+        self.end()
+
     def test_a_pipe_needs_no_more_room_than_a_file(self) -> None:
         self.begin(states=0, retention=False)
         for size, status in ((2 * QUOTA, 10), (12 * MIB, 0)):

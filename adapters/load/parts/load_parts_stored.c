@@ -39,7 +39,7 @@ static stored_file locate_file(st_graph *graph, const pf_id *attempt, uint64_t n
     if (st_is_bucket(stored.volume))
         (void)snprintf(stored.path, sizeof stored.path, "tables/0/lists/%s-%016" PRIx64 ".input", id, number);
     else
-        (void)snprintf(stored.path, sizeof stored.path, "%s/%016" PRIx64 "." PF_INPUT_COPY, stored.folder, number);
+        (void)snprintf(stored.path, sizeof stored.path, "%s/%016" PRIx64 PF_INPUT_STORED, stored.folder, number);
     return stored;
 }
 
