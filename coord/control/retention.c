@@ -17,6 +17,7 @@
 #include "store/state/ancestry.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 void co_retention_free(co_retention *plan)
 {
@@ -152,6 +153,29 @@ typedef struct limit_walk { /* down a lineage */
     bool count_done, age_done;
 } limit_walk;
 
+static sluice_status check_rewrite(st_log *log, uint64_t number, bool *ret_is_rewrite, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    const sluice_status status = st_generation_read_unless_dropped(log, number, &record, &generation, err);
+    const char *kind = status == SLUICE_OK && generation.commit_count == 1 ? generation.commits[0].kind : "";
+    *ret_is_rewrite = strcmp(kind, "optimize") == 0 || strcmp(kind, "purge") == 0;
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+/* Lowers *low until the count is used up by generations that are no rewrites, or the log begins. */
+static sluice_status count_changes(limit_walk *walk, st_log *log, uint64_t *low, sluice_error *err)
+{
+    while (walk->left > 0 && *low > st_log_first(log)) {
+        bool is_rewrite = false;
+        PF_TRY(check_rewrite(log, --*low, &is_rewrite, err));
+        walk->left -= !is_rewrite;
+    }
+    return SLUICE_OK;
+}
+
 /* What the limits keep of one log up to `top`: everything from *ret_low on. */
 static sluice_status limit_log(limit_walk *walk, st_log *log, uint64_t top, uint64_t *ret_low, sluice_error *err)
 {
@@ -160,17 +184,19 @@ static sluice_status limit_log(limit_walk *walk, st_log *log, uint64_t top, uint
         *ret_low = first;
         return SLUICE_OK;
     }
-    if (!walk->count_done && top >= first) {
-        uint64_t own = top - first + 1, taken = walk->left < own ? walk->left : own;
-        by_count = top - taken + 1;
-        walk->left -= taken;
-        walk->count_done = walk->left == 0;
-    }
     if (!walk->age_done && top >= first) {
         PF_TRY(st_generation_since(log, first, top, walk->cutoff, &by_age, err));
         walk->age_done = by_age > first; /* the one before still stood at that time */
         by_age -= by_age > first ? 1 : 0;
     }
+    if (walk->limits->skips_rewrites && by_age > first) { /* otherwise the age keeps all, and nothing need be read */
+        PF_TRY(count_changes(walk, log, &by_count, err));
+    } else if (top >= first) {
+        uint64_t own = top - first + 1, taken = walk->left < own ? walk->left : own;
+        by_count = top - taken + 1;
+        walk->left -= taken;
+    }
+    walk->count_done = walk->left == 0;
     *ret_low = by_count < by_age ? by_count : by_age;
     return SLUICE_OK;
 }

@@ -18,6 +18,7 @@
 
 typedef struct co_limits { /* what may go must be beyond all limits that are given; none: nothing of history may */
     uint64_t keep;         /* generations of a lineage that stay, the newest; 0: not given */
+    bool skips_rewrites;   /* that number does not include the commits of optimize */
     bool age_given;
     int64_t age_us;                  /* what stood within this time stays */
     const pf_number_map *removed;    /* NULL, or the branches that count as gone, in a dry run */

@@ -24,8 +24,9 @@ sluice_status co_gc(st_graph *graph, bool dry_run, co_gc_report *ret_report, slu
 /* The same with limits of retention (coord/control/retention.h). */
 typedef struct co_gc_options {
     bool dry_run;
-    uint64_t keep;  /* the newest generations of each branch that stay; 0: not given */
-    bool age_given; /* what stood within this time stays */
+    uint64_t keep;       /* the newest generations of each branch that stay; 0: not given */
+    bool skips_rewrites; /* that number does not include the commits of optimize */
+    bool age_given;      /* what stood within this time stays */
     int64_t age_us;
     const pf_number_map
         *expiring;         /* NULL, or the only incarnations to which those limits apply; the others stay whole */

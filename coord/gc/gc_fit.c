@@ -40,6 +40,7 @@ static sluice_status run_trial(age_search *search, bool dry_run, trial *tried, s
 
     options.dry_run = dry_run;
     options.keep = tried->keep;
+    options.skips_rewrites = false;
     options.age_given = tried->age_us > 0;
     options.age_us = options.age_given ? tried->age_us + (passed_us > 0 ? passed_us : 0) : 0;
     if (dry_run) {

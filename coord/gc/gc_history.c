@@ -41,6 +41,7 @@ static sluice_status apply(void *context, st_control *control, sluice_error *err
 static sluice_status decide(gc_job *gc, co_retention *plan, sluice_error *err)
 {
     const co_limits limits = {.keep = gc->options->keep,
+                              .skips_rewrites = gc->options->skips_rewrites,
                               .age_given = gc->options->age_given,
                               .age_us = gc->options->age_us,
                               .removed = &gc->removed_branches,

@@ -102,6 +102,8 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
                              .context = &listing};
     co_gc_report report = {0};
     co_gc_fitted early = {0};
+    /* A write that then fails may have caused a rewrite, which must not push a commit out of the history. */
+    options.skips_rewrites = call->hosting && call->hosting->fit && options.keep > 1;
     uint64_t age_ms = 0;
     if (age && !st_parse_span(age, &age_ms))
         return pf_fail_private(err, SLUICE_USAGE, "--older-than: not a duration",

@@ -84,6 +84,17 @@ class SparedHistory(ManagedTest):
         self.assertNotIn("history-expired-early", self.read("log"))
         self.end()
 
+    def test_the_purge_for_a_refused_write_does_not_count_towards_keep(self) -> None:
+        self.begin(retention={"keep": 6, "fit_quota": True})
+        self.fails("QUOTA", self.load, self.graph, 1000, 2 * QUOTA, "insert")
+        self.assertEqual(self.graph.log(limit=1)[0].kind, "purge")
+        self.assert_main_is_whole()
+        self.load(self.graph, 0, MIB)
+        self.load(self.graph, 0, MIB)
+        self.elapse(700)
+        self.assertEqual((self.count_kept(self.states[:2]), self.count_kept(self.states[2:])), (0, 4))
+        self.end()
+
     def test_an_open_load_costs_nothing_until_it_commits(self) -> None:
         self.begin()
         data = self.write_rows(1000, 11 * MIB)
@@ -112,9 +123,9 @@ class SparedHistory(ManagedTest):
         self.assertEqual(self.graph.query("MATCH (p:P) RETURN count(p.v) AS n")[0]["n"], 200)
         self.end()
 
-    def test_a_part_by_label_needs_no_more_room_than_its_rows(self) -> None:
+    def test_a_part_by_label_needs_no_room_for_its_stored_input_at_the_commit(self) -> None:
         self.begin(states=0)
-        data = {":P": self.write_rows(0, 10 * MIB)["P"]}
+        data = {":P": self.write_rows(0, 6 * MIB)["P"]}
         with sluice.DistributedLoad(self.graph, 1) as load:
             load.commit([sluice.stage(load.location, load.ticket, 0, data)])
         self.assertEqual(self.graph.count("P"), 100)
