@@ -129,13 +129,14 @@ class Truth(PageTest):
         self.assertEqual(page.text("#error pre"), "LINE 2:  nope FROM P\n         ^^^^")
         page.shoot("sql-error")
 
-    def report_late_errors(self, page):
-        self.run_statement(LATE_ERROR.format(400, "x" * 1000))
+    def report_late_errors(self, page, rows=400):
+        self.run_statement(LATE_ERROR.format(rows, "x" * 1000))
         self.assertRegex(page.text("#error"), "(?i)by zero")
         self.assertEqual(page.texts(OF_A_RESULT), [])
         self.run_statement(LATE_ERROR.format(4000, "x" * 1000))  # too late for the first rows
         page.click("#csv")
         self.assertRegex(page.text("#error"), "(?i)by zero")
+        self.assertEqual(page.texts(OF_A_RESULT), [])
 
     def write_once(self, page):
         page.click("#writes")
@@ -243,7 +244,7 @@ class Truth(PageTest):
         self.origins.append(f"https://127.0.0.1:{self.start_nginx()}/v1/")
         page.call("Security.setIgnoreCertificateErrors", ignore=True)  # it is self-signed
         self.sign_in(self.origins[0] + "ui/#graph=G")
-        self.report_late_errors(page)
+        self.report_late_errors(page, rows=150)  # the page would not wait long for more than it shows
         page.click("#writes")
         self.run_statement(BIRTHDAY)
         self.assertEqual((self.rows(), self.age()), ([["68"]], 68))

@@ -1,6 +1,6 @@
 // The changes view: how the commit that is shown differs from an earlier one, its fork, or another branch's head.
 
-import { cell } from "./details.js";
+import { cell, showDetails } from "./details.js";
 import { differenceCell } from "./differences.js";
 import { button, counted, fill, find, make, number, table } from "./dom.js";
 import { titleOf } from "./places.js";
@@ -33,7 +33,10 @@ export class ChangesView {
   constructor(api, open) {
     this.#api = api;
     this.#open = open;
-    this.#menu.onchange = () => this.#compare(PAGE);
+    this.#menu.onchange = () => {
+      showDetails(); // which may have values of the last comparison
+      this.#compare(PAGE);
+    };
   }
 
   clear() {

@@ -413,7 +413,13 @@ export class Explorer {
     if (!shown) return;
     this.#start("Exporting…", async (signal) => {
       let { result } = shown;
-      if (result.total === null) result = await this.#send(shown.request, shown.place, { limit: EXPORTED_MAX, signal });
+      try {
+        if (result.total === null)
+          result = await this.#send(shown.request, shown.place, { limit: EXPORTED_MAX, signal });
+      } catch (error) {
+        if (!signal.aborted) this.#result.clear(); // its rows may be the start of a statement that fails
+        throw error;
+      }
       if (result.total === null || result.total > EXPORTED_MAX)
         throw new Error(
           `The explorer exports up to ${counted(EXPORTED_MAX, "row")}. Add a LIMIT, or use sluice query or sluice sql.`,
