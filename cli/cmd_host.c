@@ -268,6 +268,11 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
                              .from = cli_text_or(run, HOST_FROM, NULL),
                              .graph = cli_text_or(run, HOST_GRAPH, NULL),
                              .name = cli_text_or(run, HOST_AS, NULL)};
+    if (call.archive && strcmp(call.archive, "-") == 0) {
+        pf_fail(err, SLUICE_USAGE, "a host's backup is a directory or an s3:// prefix, and cannot be a stream");
+        pf_hint(err, "`sluice backup NAME -` writes one graph as a tar archive; for a directory named -, write ./-");
+        return SLUICE_USAGE;
+    }
     if (!verb)
         pf_fail(err, SLUICE_USAGE,
                 "host: the subcommands are backup, restore, promote, list, verify, uncopied and release");

@@ -119,8 +119,10 @@ static sluice_status check_operands(const cli_run *run, sluice_error *err)
 static sluice_status run_operation(cli_run *run, sluice_error *err)
 {
     PF_TRY(cli_bind(run, err));
-    if (!run->hosted)
+    if (!run->hosted) {
         pf_temporary_offer(run->call.path);
+        pf_temporary_offer("."); /* for a graph at a URL */
+    }
     cli_render_begin(run);
     run->call.owns_process = true;
     run->call.progress = (!(run->call.op->traits & OP_SHORT) || (run->call.op == &op_mutate_def && !run->hosted)) &&

@@ -83,8 +83,9 @@ class Contained(ProgramTest):
         self.assertEqual(self.query("RETURN size($value)", value="x" * 500000), [500000])
         loaded = self.beside("load", self.served["http_url"], "C=" + self.write("c.csv", "x\n0\n"))
         self.assertEqual(loaded.code, 0, loaded.err)
-        archive = self.beside("backup", "data/graph", "-")
-        self.assertEqual((archive.code, archive.err, archive.out[:5]), (0, "", "graph"))
+        for graph in "data/graph", self.served["http_url"]:
+            archive = self.beside("backup", graph, "-")
+            self.assertEqual((archive.code, archive.err, archive.out[:5]), (0, "", "graph"))
         self.kill(self.server)
         self.assertEqual(os.listdir(self.path("data")), ["graph"])
 

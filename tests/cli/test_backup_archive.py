@@ -40,6 +40,7 @@ class BackupArchive(ProgramTest):
 
     def test_it_goes_to_no_terminal_and_follows_nothing(self) -> None:
         self.assertIn("./-", self.refused(2, "backup", "G", "-", "--follow").err)
+        self.assertIn("./-", self.refused(2, "host", "backup", "-", "--config", "c.json").err)
         terminal = pty.openpty()
         for descriptor in terminal:
             self.addCleanup(os.close, descriptor)

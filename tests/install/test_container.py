@@ -232,7 +232,7 @@ class Image(ProgramTest):
         self.assertEqual([note[0] for note in notes], list(range(50)))
         self.assertIn("Radia Lamport", self.docker(QUERY))
         self.docker("docker exec db sluice verify graph")
-        restore = "tar -x -C /home/sluice && sluice verify /home/sluice/graph"
+        restore = "tar -x -C /var/tmp && sluice verify /var/tmp/graph"
         backup = BACKUP.removeprefix("docker exec db ").removesuffix(" >graph.tar")
         self.docker(f"docker exec db sh -c '{backup} | {restore}'")
 
