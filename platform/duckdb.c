@@ -107,18 +107,18 @@ sluice_status pf_duck_fail(const char *message, sluice_status code, sluice_error
 sluice_status pf_duck_fail_located(const char *message, sluice_error *err)
 {
     sluice_error head = {0};
-    const char *excerpt = message ? strstr(message, "\n\nLINE ") : NULL;
-    const char *caret = excerpt ? strchr(excerpt + 2, '\n') : NULL;
-    const sluice_status status = pf_duck_fail(message, SLUICE_USAGE, &head);
-    const char *head_end = strstr(head.text, " LINE ");
+    char cause[sizeof head.text];
+    unsigned long line = 0;
+    const char *excerpt = pf_duck_error_excerpt(message, &line);
 
-    if (status != SLUICE_USAGE || !caret || !head_end || strlen(message) >= sizeof head.text ||
-        caret[1 + strspn(caret + 1, " ^")] != '\0')
+    if (!excerpt || strlen(message) >= sizeof cause)
         return pf_duck_fail(message, SLUICE_USAGE, err);
-    pf_fail_private(err, status, "DuckDB reported an error", "%.*s%s", (int)(head_end - head.text), head.text,
-                    excerpt + 1);
-    pf_details(err, "{\"class\":\"SqlError\",\"line\":%lu}", strtoul(excerpt + strlen("\n\nLINE "), NULL, 10));
-    return status;
+    (void)snprintf(cause, sizeof cause, "%.*s", (int)(excerpt - message), message);
+    if (pf_duck_fail(cause, SLUICE_USAGE, &head) != SLUICE_USAGE)
+        return pf_duck_fail(message, SLUICE_USAGE, err);
+    pf_fail_private(err, SLUICE_USAGE, "DuckDB reported an error", "%s\n%s", head.text, excerpt);
+    pf_details(err, "{\"class\":\"SqlError\",\"line\":%lu}", line);
+    return SLUICE_USAGE;
 }
 
 sluice_status pf_duck_open(unsigned threads, uint64_t memory, const char *spill, pf_duck *ret_db, sluice_error *err)

@@ -1,5 +1,6 @@
 #include "platform/duckdb_errors.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 bool pf_duck_error_is(const char *message, pf_duck_cause cause)
@@ -55,6 +56,17 @@ bool pf_duck_same_error(const char *a, const char *b)
 {
     const size_t length = length_before_query(a);
     return length == length_before_query(b) && memcmp(a, b, length) == 0;
+}
+
+const char *pf_duck_error_excerpt(const char *message, unsigned long *ret_line)
+{
+    static const char start[] = "\n\nLINE ";
+    const char *found = message ? strstr(message, start) : NULL;
+    const char *marks = found ? strchr(found + strlen(start), '\n') : NULL;
+    if (!marks || marks[1 + strspn(marks + 1, " ^")] != '\0')
+        return NULL;
+    *ret_line = strtoul(found + strlen(start), NULL, 10);
+    return found + strlen("\n\n");
 }
 
 void pf_duck_trim_error(const char *message, char *ret_text, size_t size)

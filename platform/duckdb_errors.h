@@ -28,6 +28,8 @@ const char *pf_duck_range_error(const char *message);
 const char *pf_duck_missing_table(const char *message, size_t *ret_length);
 /* Do two texts of errors differ at most in the query that they quote? */
 bool pf_duck_same_error(const char *a, const char *b);
+/* The message's last two lines, if they quote the query and mark a place in it; else NULL. The message may be NULL. */
+const char *pf_duck_error_excerpt(const char *message, unsigned long *ret_line);
 /* Copies the message without its class, the quoted query and the names of descriptors. */
 void pf_duck_trim_error(const char *message, char *ret_text, size_t size);
 
