@@ -191,6 +191,8 @@ void host_link_close(host_link *link);
 /* Builds the index files that the graph's branches lack. A failure only slows reads, so it is reported and not counted. */
 void host_transfer_index(const host_transfer *transfer, const host_record *record, const char *path);
 sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err); /* of the directory */
+/* Puts the directory's id and the configuration into the archive's handle. */
+sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err);
 /* Sets nothing if the directory has no id. The id is a secret of its hosts (host/failover/term_proof.h). */
 sluice_status host_directory_read_id(pf_volume *catalog, pf_id *ret_id, sluice_error *err);
 /* Copies between the archive and the graph at `path`, in the transfer's direction. `listed`: NULL for a created graph. */
@@ -292,8 +294,6 @@ sluice_status host_fail_outdated(sluice_error *err);
 
 /* ---- backup.c ---- */
 
-/* Puts the directory's id and the configuration into the archive's handle. */
-sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err);
 /* One round for a key, whose lock the caller holds: copies its graph and entry, or its removal. *ret_expires_us: when the copy of a removed
  * graph is due for deletion; else unchanged. */
 sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t *ret_expires_us, sluice_error *err);

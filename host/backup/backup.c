@@ -11,13 +11,10 @@
 #include "host/disk/pending.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "platform/files/decode.h"
 #include "platform/s3/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define CONFIG_MAX (UINT32_C(16) << 20)
 
 /* Leaves a record under which the copy may be written. A damaged one is replaced after the copy. */
 static sluice_status begin_record(host_transfer *transfer, const char *key, bool listed, host_record *ret_record,
@@ -398,24 +395,6 @@ sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t 
     if (record.state == HOST_REMOVED)
         *ret_expires_us = copy_expires_us(transfer, &record);
     pf_buffer_free(&record.entry);
-    return status;
-}
-
-sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err)
-{
-    host_archive *archive = &transfer->archive;
-    pf_buffer text = {0};
-    pf_id fresh = pf_id_new();
-    if (transfer->catalog && pf_id_is_nil(&transfer->directory))
-        PF_TRY(host_transfer_set_id(transfer, &fresh, err));
-    sluice_status status = pf_input_read_text(transfer->call->config_file, CONFIG_MAX, &text, err);
-    if (status == SLUICE_OK)
-        status = pf_buffer_append(&text, "", 1, err);
-    free(archive->configuration);
-    archive->configuration = (char *)text.data;
-    archive->directory = transfer->directory;
-    if (!host_backup_is_elsewhere(&transfer->config, transfer->call))
-        archive->own_heartbeat_ms = transfer->config.backup.heartbeat_ms;
     return status;
 }
 

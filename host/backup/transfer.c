@@ -8,6 +8,7 @@
 #include "ops/admin/backup.h"
 #include "ops/indexes.h"
 #include "platform/check.h"
+#include "platform/files/decode.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
@@ -17,7 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ID_MAX 256u
+#define ID_MAX     256u
+#define CONFIG_MAX (UINT32_C(16) << 20)
 
 sluice_status host_directory_read_id(pf_volume *catalog, pf_id *ret_id, sluice_error *err)
 {
@@ -47,6 +49,24 @@ sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, slu
     if (status == SLUICE_OK)
         status = host_entry_write(transfer->catalog, HOST_BACKUP_ID, &text, err);
     pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err)
+{
+    host_archive *archive = &transfer->archive;
+    pf_buffer text = {0};
+    pf_id fresh = pf_id_new();
+    if (transfer->catalog && pf_id_is_nil(&transfer->directory))
+        PF_TRY(host_transfer_set_id(transfer, &fresh, err));
+    sluice_status status = pf_input_read_text(transfer->call->config_file, CONFIG_MAX, &text, err);
+    if (status == SLUICE_OK)
+        status = pf_buffer_append(&text, "", 1, err);
+    free(archive->configuration);
+    archive->configuration = (char *)text.data;
+    archive->directory = transfer->directory;
+    if (!host_backup_is_elsewhere(&transfer->config, transfer->call))
+        archive->own_heartbeat_ms = transfer->config.backup.heartbeat_ms;
     return status;
 }
 

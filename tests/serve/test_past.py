@@ -256,7 +256,7 @@ class OnObjectStore(InDirectory):
         self.assertEqual(self.restore(first, code=8).error["code"], "ALREADY_EXISTS")
         self.restore("yesterday", code=2)
         self.host.operator.remove("t")
-        self.assertEqual(self.restore(first).document["revoked_tokens"], 1)
+        self.assertEqual(self.restore(first).document["revoked_tokens"], 0)  # the backup no longer has the token
         self.assertFalse(self.host.accepts("t", revoked))
         self.add(7)
         self.assertEqual((self.state(), self.host.run_host("backup").document["graphs"]), ({"main": [1, 7]}, 1))
