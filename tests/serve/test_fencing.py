@@ -70,11 +70,14 @@ class Fencing(MachinesTest):
         self.addCleanup(load.close)
         source.close()
         a.until("the load runs, so it cannot be cancelled", lambda: a.graph_status("t")["running"] == 1)
-        self.image(a).boot()
+        twin = self.image(a)
+        twin.boot()
+        self.assertEqual(write(twin, other, 2, "u"), "ok")  # so it has taken over the copy
         self.assertNotEqual(write(a, other, 1, "u"), "ok")
         a.await_role("fenced")
-        with self.assertRaises(ConnectionError):
-            feeder.sendall(b"id,v\n" + b"2,x\n" * 4_000_000)
+        rows = "".join(f"{key},{noise(50_000).hex()}\n" for key in range(2, 162))  # twice the quota
+        feeder.sendall(("id,v\n" + rows).encode())
+        feeder.close()
         self.assertIn("FENCED", json.dumps(load.receive()))
 
     def test_an_outdated_image_does_not_disturb_the_primary(self) -> None:
