@@ -44,7 +44,9 @@ bool op_is_preview(const op_call *call)
 static sluice_status check_guard(const op_call *call, sluice_error *err)
 {
     const bool writes = call->op && call->op->traits & OP_WRITES && !(call->op->traits & OP_LOCAL);
-    if (!writes || op_is_preview(call) || st_guard_check(st_graph_volume(call->graph), err) == SLUICE_OK)
+    if (!writes || (call->op->traits & OP_SHORT && call->op->traits & OP_COMMITS)) /* it looks up no receipt itself */
+        return SLUICE_OK;
+    if (op_is_preview(call) || st_guard_check(st_graph_volume(call->graph), err) == SLUICE_OK)
         return SLUICE_OK;
     if (err && is_set(call, "op-id") && !call->has_generated_id) { /* an earlier attempt may have committed */
         pf_id_text(&op_arg(call, "op-id")->id, err->operation_id);
