@@ -3,9 +3,11 @@
 #include "host/access/access.h"
 #include "host/access/withdrawn.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "platform/check.h"
 
-#define LOCK_MS 5000
+#define LOCK_MS     5000
+#define KEY_LOCK_MS 2000 /* for a killed copier to exit, with its credential process */
 
 /* Both of these return whether they have omitted any. */
 static bool put_tokens(st_json *json, const host_document *own, const host_graph_config *granted)
@@ -68,6 +70,24 @@ done:
     pf_buffer_free(&text);
     pf_buffer_free(&entry);
     return status;
+}
+
+sluice_status host_lock_out_takeover(pf_volume *catalog, const char *id, pf_file **ret_lock, bool *ret_marked,
+                                     sluice_error *err)
+{
+    host_pending pending = {0};
+    PF_TRY(host_lock_open(catalog, HOST_BACKUP_LOCK, ret_lock, err));
+    const sluice_status status =
+        pf_lock(*ret_lock, host_lock_byte(id), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(KEY_LOCK_MS), err);
+    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
+        pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
+        pf_hint(err, "nothing was stored; repeat the request");
+        return SLUICE_WRITER_BUSY;
+    }
+    PF_TRY(status);
+    /* A mark that cannot be read counts. */
+    *ret_marked = host_pending_read(catalog, id, &pending, NULL) != SLUICE_OK || pending.marked;
+    return SLUICE_OK;
 }
 
 sluice_status host_withdraw_lock(pf_volume *catalog, pf_file **ret_lock, sluice_error *err)

@@ -9,6 +9,10 @@
 
 #include "host/backup/archive.h"
 
+/* In an editor: keeps takeovers away from a pending graph, and finds whether it still has its mark. The caller
+ * closes *ret_lock, also after an error. */
+sluice_status host_lock_out_takeover(pf_volume *catalog, const char *id, pf_file **ret_lock, bool *ret_marked,
+                                     sluice_error *err);
 /* Orders these changes and an operator's own revocations. It follows the key's lock, and is never held during a request to
  * the store. The caller closes *ret_lock, also after an error. */
 sluice_status host_withdraw_lock(pf_volume *catalog, pf_file **ret_lock, sluice_error *err);

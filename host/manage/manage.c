@@ -2,6 +2,7 @@
  * The operator's methods (host/manage/manage.h), and those of them that list graphs or restore removed ones.
  */
 #include "host/manage/manage.h"
+#include "host/backup/reduce.h"
 #include "host/base/audit.h"
 #include "host/catalog/catalog.h"
 #include "host/copier/follow.h"

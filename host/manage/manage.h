@@ -88,16 +88,17 @@ void host_put_managed(st_json *json, const st_node *result, const char *graph, c
 void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool shares);
 /* Sets request->graph. With `created`, USAGE for a graph of the configuration. */
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err);
-void host_put_tokens(st_json *json, const host_graph *graph);       /* the member "tokens" */
-void host_put_stored_token(st_json *json, const host_token *token); /* as an item of an entry's list */
 host_manage_fn host_update_settings, host_create_token, host_expire_token, host_revoke_token;
 /* Refuses a created graph's tokens with this name or id from now on, also in its relatives, and stops their jobs. */
 void host_suspend_tokens(host_server *host, host_graph *graph, const char *name);
 host_apply_fn host_apply_entry; /* the apply step of host_update_settings */
-/* In an editor: keeps takeovers away from a pending graph, and finds whether it still has its mark. The caller
- * closes *ret_lock, also after an error. */
-sluice_status host_lock_out_takeover(pf_volume *catalog, const char *id, pf_file **ret_lock, bool *ret_marked,
-                                     sluice_error *err);
+
+/* ---- tokens.c ---- */
+
+/* As an object, or as members of the open one. Unless it is to be `stored`, a token has the start of its digest as its id. */
+void host_put_token(st_json *json, const host_token *token, bool stored);
+void host_put_token_members(st_json *json, const host_token *token, bool stored);
+void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tokens" */
 
 /* ---- relatives.c ---- */
 

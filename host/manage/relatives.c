@@ -89,7 +89,7 @@ static sluice_status encode_narrowed(const withdrawal *change, const host_docume
     for (uint32_t i = 0; i < relative->config.tokens.count; i++) {
         host_token token = relative->config.tokens.items[i];
         narrow_token(change, &token);
-        host_put_stored_token(&json, &token);
+        host_put_token(&json, &token, true);
     }
     st_json_array_end(&json);
     put_users(&json, change, &relative->config.users, true);

@@ -21,8 +21,6 @@
 #include "store/value/scalar.h"
 #include <string.h>
 
-#define KEY_LOCK_MS 2000 /* for a killed copier to exit, with its credential process */
-
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err)
 {
     request->graph = host_graph_named(request->host, request->name);
@@ -152,52 +150,6 @@ sluice_status host_update_settings(host_managing *request, sluice_error *err)
 
 /* ---- tokens ---- */
 
-static void put_patterns(st_json *json, const char *name, const char *patterns)
-{
-    if (!patterns)
-        return;
-    op_put_array(json, name);
-    for (; *patterns; patterns = strchr(patterns, '\n') + 1)
-        st_json_bytes_text(json, patterns, strcspn(patterns, "\n"));
-    st_json_array_end(json);
-}
-
-/* As in an entry, or for a user, who gets the start of the digest as its id. */
-static void put_token(st_json *json, const host_token *token, bool stored)
-{
-    char digest[PF_SHA256_TEXT];
-    pf_sha256_text(&token->digest, digest);
-    if (!stored)
-        digest[HOST_TOKEN_ID_DIGITS] = '\0';
-    op_put_text(json, "name", token->name);
-    op_put_text(json, "role", host_role_names[token->role]);
-    op_put_text(json, stored ? "sha256" : "id", digest);
-    if (token->expires_us != INT64_MAX)
-        host_put_time(json, "expires", token->expires_us);
-    put_patterns(json, "branches", token->branches);
-    put_patterns(json, "write_branches", token->write_branches);
-}
-
-static void put_item(st_json *json, const host_token *token, bool stored)
-{
-    st_json_object(json);
-    put_token(json, token, stored);
-    st_json_object_end(json);
-}
-
-void host_put_stored_token(st_json *json, const host_token *token)
-{
-    put_item(json, token, true);
-}
-
-void host_put_tokens(st_json *json, const host_graph *graph)
-{
-    op_put_array(json, "tokens");
-    for (uint32_t i = 0; i < graph->config.tokens.count; i++)
-        put_item(json, &graph->config.tokens.items[i], false);
-    st_json_array_end(json);
-}
-
 static sluice_status read_expiry(const op_call *call, int64_t *ret_us, sluice_error *err)
 {
     const char *text = op_text(call, "expires");
@@ -270,7 +222,7 @@ static sluice_status add_token(token_change *change, sluice_error *err)
         return pf_fail(err, SLUICE_USAGE, "--sha256 must be the token's SHA-256, as 64 lower-case hex digits");
     for (const host_token *token = tokens->items; token && token < tokens->items + tokens->count; token++)
         if (token->expires_us > pf_wall_us() && !pf_sha256_equal(&token->digest, &change->request->subject))
-            put_item(&change->patch, token, true);
+            host_put_token(&change->patch, token, true);
     st_json_object(&change->patch);
     op_put_text(&change->patch, "name", op_text(call, "name"));
     op_put_text(&change->patch, "role", host_role_names[op_number(call, "role")]);
@@ -296,7 +248,7 @@ static sluice_status apply_grant(host_managing *request, sluice_status status, s
         if (!pf_sha256_equal(&tokens->items[i].digest, &request->subject))
             continue;
         tokens->items[i].is_suspended = false;
-        put_token(&request->json, &tokens->items[i], false);
+        host_put_token_members(&request->json, &tokens->items[i], false);
     }
     return SLUICE_OK;
 }
@@ -338,10 +290,10 @@ static sluice_status limit_tokens(token_change *change, bool keeps, sluice_error
         if (meant && keeps && token.expires_us > pf_wall_us()) /* one that has expired stays so */
             token.expires_us = expires_us;
         if (keeps || !meant)
-            put_item(&change->patch, &token, true);
+            host_put_token(&change->patch, &token, true);
         if (!meant)
             continue;
-        put_item(&result, &token, false);
+        host_put_token(&result, &token, false);
         request->subject = token.digest;
         found = true;
     }
@@ -404,24 +356,6 @@ void host_suspend_tokens(host_server *host, host_graph *graph, const char *name)
         if (is_meant(&tokens->items[i], name))
             suspend_in_relatives(host, graph, &tokens->items[i].digest);
     host_access_revoke(host);
-}
-
-sluice_status host_lock_out_takeover(pf_volume *catalog, const char *id, pf_file **ret_lock, bool *ret_marked,
-                                     sluice_error *err)
-{
-    host_pending pending = {0};
-    PF_TRY(host_lock_open(catalog, HOST_BACKUP_LOCK, ret_lock, err));
-    const sluice_status status =
-        pf_lock(*ret_lock, host_lock_byte(id), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(KEY_LOCK_MS), err);
-    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
-        pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
-        pf_hint(err, "nothing was stored; repeat the request");
-        return SLUICE_WRITER_BUSY;
-    }
-    PF_TRY(status);
-    /* A mark that cannot be read counts. */
-    *ret_marked = host_pending_read(catalog, id, &pending, NULL) != SLUICE_OK || pending.marked;
-    return SLUICE_OK;
 }
 
 /* A takeover must neither run during the revocation, nor undo it later. */
