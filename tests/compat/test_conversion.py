@@ -56,7 +56,8 @@ class Stored(NamedTuple):
 
     @property
     def needs_host(self) -> bool:
-        return "/copy/graphs/" in self.name or "/standby/" in self.name or self.archive.name == "failover.tar.xz"
+        is_fenced = any(part in self.name for part in ("/copy/graphs/", "/standby/", "/rejoined/"))
+        return is_fenced or self.archive.name == "failover.tar.xz"
 
 
 class Contents(NamedTuple):
