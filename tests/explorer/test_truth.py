@@ -169,6 +169,10 @@ class Truth(PageTest):
             page.settle()
             self.assertEqual(page.texts("#status, #error, #unsettled"), ["Stopped. Nothing was written."], fault)
             self.assertEqual((set(self.write_states()), self.age()), ({"CANCELLED"}, 69))
+        self.relay.inject("refuse")
+        self.run_statement(ENDLESS_WRITE)  # of which the cancelled jobs of earlier runs say nothing
+        self.assertEqual(page.text("#status"), "The write may have committed.")
+        page.click("#unsettled button", "Dismiss")
         self.relay.inject("delay")
         self.start_write("CREATE (:Late)")
         self.until("the write has committed", lambda: self.write_states() == ["done"])

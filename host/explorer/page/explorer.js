@@ -352,7 +352,7 @@ export class Explorer {
       throw error;
     } finally {
       this.#write = null;
-      if (write.acknowledged) this.#unacknowledged.delete(key);
+      if (write.isFinished) this.#unacknowledged.delete(key);
       this.#listUnsettled();
     }
     const { summary } = result;

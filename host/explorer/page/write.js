@@ -38,6 +38,7 @@ export class Write {
   wasCancelled = false;
   #api;
   #base;
+  #attempts = 0;
   /** @type {AbortController | null} of the attempt in progress */
   #attempt = null;
 
@@ -49,13 +50,19 @@ export class Write {
     this.branch = branch;
   }
 
+  /** Its outcome is known, and no request of it can still arrive. The same statement is then a new write. */
+  get isFinished() {
+    return this.acknowledged || (this.committed === false && this.#attempts === 1);
+  }
+
   /** Makes one attempt. If that fails, `committed` has the outcome. @param {number} limit of the rows to keep */
   async run(limit) {
     const attempt = new AbortController();
     const { signal } = attempt;
-    const mayHaveCommitted = this.committed !== false;
+    const mayHaveCommitted = this.#attempts > 0;
     const send = () => this.#api.cypher(this.statement, { branch: this.branch }, { limit, signal, operation: this.id });
     this.#attempt = attempt;
+    this.#attempts++;
     this.isStopping = this.wasCancelled = false;
     this.committed ||= null;
     try {
