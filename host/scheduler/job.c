@@ -62,6 +62,17 @@ static void unlink_job(host_server *host, host_job *job)
         host->newest = job->previous;
 }
 
+void host_job_trim_first(host_server *host, host_job *job)
+{
+    if (job == host->oldest)
+        return;
+    unlink_job(host, job);
+    job->previous = NULL;
+    job->next = host->oldest;
+    host->oldest->previous = job;
+    host->oldest = job;
+}
+
 void host_jobs_trim(host_server *host)
 {
     for (host_job *job = host->oldest; job && host->ended > HOST_ENDED_KEPT;) {

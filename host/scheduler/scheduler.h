@@ -19,7 +19,8 @@ const char *host_state_name(const host_job *job);
 host_job *host_job_make_own(host_graph *graph, const op_call *call);
 void host_job_drop_request(host_job *job);
 void host_job_link(host_server *host, host_job *job);
-void host_jobs_trim(host_server *host); /* frees the oldest ended ones beyond HOST_ENDED_KEPT */
+void host_job_trim_first(host_server *host, host_job *job); /* makes an ended job the oldest */
+void host_jobs_trim(host_server *host);                     /* frees the oldest ended ones beyond HOST_ENDED_KEPT */
 bool host_job_is_cancelled(const host_job *job);
 
 /* ---- statement.c ---- */

@@ -3,7 +3,8 @@
  * (host/api/probe.c).
  *
  * A probe is a job, so it fails wherever a statement would: at admission, at the start of a runner, or in the graph's
- * files. Callers need no token, so they all share one job at a time.
+ * files. Callers need no token, so they all share one job at a time, and ended probes do not displace the jobs that the
+ * host remembers.
  */
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -25,10 +26,10 @@ static sluice_status run_probe(op_call *call, sluice_error *err)
 static const op_field fields[] = {OP_READ_BRANCH_FIELD, {0}};
 static const op_def probe_def = {.name = "probe", .fields = fields, .run = run_probe};
 
-static host_job *find_probe(const host_server *host)
+static host_job *find_last_probe(const host_server *host)
 {
     host_job *job = host->newest;
-    while (job && (job->command != &probe_def || job->state == HOST_ENDED))
+    while (job && job->command != &probe_def)
         job = job->previous;
     return job;
 }
@@ -66,9 +67,13 @@ static void answer_text(const rpc_request *request, const void *text, size_t len
 static sluice_status answer_probe(const rpc_request *request, sluice_error *err)
 {
     host_server *host = request->host;
-    host_job *job = find_probe(host);
+    host_job *job = find_last_probe(host);
     if (host_jobs_stuck(host, pf_monotonic_ns()) > 0)
         return pf_fail(err, SLUICE_TIMEOUT, "jobs make no progress");
+    if (job && job->state == HOST_ENDED) {
+        host_job_trim_first(host, job);
+        job = NULL;
+    }
     if (!job)
         PF_TRY(start_probe(host, &job, err));
     host_dispatch(host);

@@ -15,6 +15,7 @@ READ_ONLY_ROOT = "mount -t tmpfs -o ro none /var/tmp"
 LIMIT = 512 << 20
 MEMORY_LIMIT = (f"mount -t tmpfs none /sys/fs/cgroup && mkdir /sys/fs/cgroup/memory && echo {LIMIT} | "
                 "tee /sys/fs/cgroup/memory.max >/sys/fs/cgroup/memory/memory.limit_in_bytes")
+JOBS_REMEMBERED = 256
 LARGE = "WITH [i IN range(1, $count) | toString(i)] AS list RETURN size(list)"
 
 
@@ -63,6 +64,10 @@ class Contained(ProgramTest):
         with response:
             return response.status, response.read().decode()
 
+    def list_jobs(self) -> list[str]:
+        text = self.get("/v1/graphs/graph/jobs", Authorization="Bearer secret")[1]
+        return [job["job"] for job in json.loads(text)["jobs"]]
+
     def test_it_serves_a_volume_that_is_mounted_again_also_while_it_runs(self) -> None:
         del self.environment["SLUICE_TOKEN"]
         self.write("data/password", "secret\n")
@@ -107,6 +112,15 @@ class Contained(ProgramTest):
         self.assertEqual(self.get("/healthz"), (200, "ok\n"))
         os.rename(self.path("data/graph"), self.path("data/moved"))
         self.assertEqual(self.get("/healthz")[0], 503)
+
+    def test_probes_do_not_displace_the_jobs_that_the_server_remembers(self) -> None:
+        self.serve()
+        self.query("CREATE (:A)")
+        jobs = self.list_jobs()
+        self.assertTrue(jobs)
+        for _ in range(JOBS_REMEMBERED + 1):
+            self.assertEqual(self.get("/healthz")[0], 200)
+        self.assertEqual(self.list_jobs(), jobs)
 
     def test_metrics_need_the_password(self) -> None:
         self.serve()
