@@ -51,7 +51,10 @@ static sluice_status create_in(int directory, const char *path, const char *line
 static sluice_status protect(const char *path, const struct stat *st, sluice_error *err)
 {
     const bool is_exposed = S_ISREG(st->st_mode) && st->st_uid == geteuid() && (st->st_mode & S_IWGRP);
-    if (is_exposed && chmod(path, st->st_mode & 07777 & ~(mode_t)S_IWGRP) != 0 && errno != EROFS)
+    if (!is_exposed)
+        return SLUICE_OK;
+    /* The group may also write the directory, and so replace the file with a link. */
+    if (fchmodat(AT_FDCWD, path, st->st_mode & 07777 & ~(mode_t)S_IWGRP, AT_SYMLINK_NOFOLLOW) != 0 && errno != EROFS)
         return pf_fail_errno(err, errno, "taking write permission from the group of a secret's file");
     return SLUICE_OK;
 }

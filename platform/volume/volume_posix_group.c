@@ -4,8 +4,9 @@
  * Kubernetes adds that permission to every file and directory of a pod's disk each time it mounts it. No file is used
  * while it has the permission, so the owner removes it. Other bits stay, so a group that may read still can.
  *
- * The walk follows no link, leaves no mount, and changes only what this user owns. The root is changed last, so the next
- * process repeats a walk that was interrupted. Nothing is flushed, since the same holds after a power loss.
+ * The walk follows no link, leaves no mount, and changes only what this user owns. It skips a file with several names, since
+ * one may be outside the volume. The root is changed last, so the next process repeats a walk that was interrupted. Nothing
+ * is flushed, since the same holds after a power loss.
  */
 #include "platform/volume/volume_posix.h"
 
@@ -19,6 +20,11 @@
 #define DEPTH_MAX 32u /* no graph is nearly as deep */
 
 static int protect(int parent, const char *name, unsigned depth);
+
+static bool may_change(const struct stat *st)
+{
+    return st->st_uid == geteuid() && (S_ISDIR(st->st_mode) || (S_ISREG(st->st_mode) && st->st_nlink == 1));
+}
 
 /* These two return 0 or an errno value. */
 static int protect_entries(int handle, unsigned depth)
@@ -56,7 +62,7 @@ static int protect(int parent, const char *name, unsigned depth)
     if (handle < 0)
         return errno;
     int problem = fstat(handle, &st) == 0 ? 0 : errno;
-    const bool is_own = problem == 0 && st.st_uid == geteuid() && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode));
+    const bool is_own = problem == 0 && may_change(&st);
     if (is_own && S_ISDIR(st.st_mode) && depth < DEPTH_MAX)
         problem = protect_entries(handle, depth);
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", handle);

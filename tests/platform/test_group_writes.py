@@ -41,6 +41,7 @@ class GroupWrites(ProgramTest):
         remount(self.path("data"))
         os.symlink(outside.parent, self.path("data/G/cache/directory"))
         os.symlink(outside, self.path("data/G/cache/file"))
+        os.link(outside, self.path("data/G/cache/second-name"))
         self.done("count", "data/G")
         self.assertEqual(writable_by_group(str(outside.parent)), [str(outside.parent), str(outside)])
 
