@@ -132,11 +132,17 @@ static sluice_status open_source(op_call *call, sluice_error *err)
     return op_open(call, PF_READ, NULL) == SLUICE_OK ? SLUICE_OK : status;
 }
 
-static sluice_status put_report(op_call *call, const co_backup_report *report, int64_t began_ns, sluice_error *err)
+static sluice_status report_damage(op_call *call, const co_backup_report *report, sluice_error *err)
 {
     PF_TRY(report_losses(report, err));
     if (report->omitted_files > 0)
         op_note(call, "warning: " CO_OMITTED_WARNING, (unsigned long long)report->omitted_files);
+    return SLUICE_OK;
+}
+
+static sluice_status put_report(op_call *call, const co_backup_report *report, int64_t began_ns, sluice_error *err)
+{
+    PF_TRY(report_damage(call, report, err));
     st_json *json = op_begin(call);
     op_put_id(json, "graph", st_graph_id(call->graph));
     op_put_bool(json, "first", report->first);
@@ -269,6 +275,8 @@ static sluice_status write_archive(op_call *call, co_backup_hooks hooks, sluice_
         pf_hint(err,
                 "an archive is made from a temporary copy: set TMPDIR to a directory outside the graph, on a local "
                 "disk with room for it");
+    if (status == SLUICE_OK)
+        status = report_damage(call, &report, err);
     if (status == SLUICE_OK)
         status = op_write_tar(call, pf_draft_path(draft), err);
     pf_draft_close(draft);

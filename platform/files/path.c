@@ -79,3 +79,12 @@ bool pf_name_is_allowed(const pf_path_syntax *syntax, const char *name)
         return false;
     return !syntax->reserves_names || !(strchr(". ", name[strlen(name) - 1]) || is_device(name));
 }
+
+sluice_status pf_path_check_new_directory(const char *path, sluice_error *err)
+{
+    if (strcmp(path, "-") != 0)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "- means a standard stream, but a directory is needed");
+    pf_hint(err, "name a directory; for one of that name, write ./-");
+    return SLUICE_USAGE;
+}

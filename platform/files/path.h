@@ -5,6 +5,7 @@
 #ifndef PLATFORM_FILES_PATH_H
 #define PLATFORM_FILES_PATH_H
 
+#include "platform/fail.h"
 #include <stdbool.h>
 
 typedef struct pf_path_syntax {
@@ -31,5 +32,7 @@ void pf_path_use_slashes(char *path);
 
 /* Can a file have this name? */
 bool pf_name_is_allowed(const pf_path_syntax *syntax, const char *name);
+/* Refuses "-" as the path of a directory that is to be created, since users mean a standard stream by it. */
+sluice_status pf_path_check_new_directory(const char *path, sluice_error *err);
 
 #endif

@@ -486,6 +486,7 @@ bool pf_output_is_unread(const pf_output *output)
 
 sluice_status pf_output_make_folder(const char *path, sluice_error *err)
 {
+    PF_TRY(pf_path_check_new_directory(path, err));
     return mkdir(path, 0777) == 0 ? SLUICE_OK : fail_output(errno, path, err);
 }
 

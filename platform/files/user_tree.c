@@ -1,6 +1,7 @@
 #include "platform/files/user_tree.h"
 
 #include "platform/failpoint.h"
+#include "platform/files/path.h"
 #include "platform/linux/kernel.h"
 #include <dirent.h>
 #include <errno.h>
@@ -115,6 +116,7 @@ static sluice_status lock_draft(pf_draft *draft, sluice_error *err)
 
 sluice_status pf_draft_open(const char *target, pf_draft **ret_draft, sluice_error *err)
 {
+    PF_TRY(pf_path_check_new_directory(target, err));
     int end = (int)strnlen(target, PATH_MAX);
     if (end > PATH_MAX - 16)
         return pf_fail(err, SLUICE_USAGE, "the graph's path is too long");

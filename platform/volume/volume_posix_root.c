@@ -9,6 +9,7 @@
 #include "platform/volume/volume_posix.h"
 
 #include "platform/check.h"
+#include "platform/files/path.h"
 #include "platform/flush_ban.h"
 #include "platform/s3/s3.h"
 
@@ -224,6 +225,7 @@ undo:
 
 sluice_status pf_volume_make(const char *path, pf_volume **ret_volume, sluice_error *err)
 {
+    PF_TRY(pf_path_check_new_directory(path, err));
     char *copy = strdup(path);
     const char *parent_path, *name;
     sluice_status status;

@@ -47,6 +47,13 @@ class BackupArchive(ProgramTest):
         process = self.start("backup", "G", "-", stdout=terminal[1])
         self.assertIn(b"which is a terminal", process.communicate(timeout=TIMEOUT)[1])
 
+    def test_no_command_creates_a_directory_named_like_the_stream(self) -> None:
+        for line in "init - --open", "import - P=p.csv", "export G -", "salvage G P --into -", "serve - --port 0":
+            self.assertIn("./-", self.refused(2, *line.split()).err, line)
+        self.assertEqual(sorted(os.listdir(self.folder)), ["G", "p.csv", "tmp"])
+        self.done("export", "G", "./-")
+        self.assertIn("P.csv", os.listdir(self.path("-")))
+
     def test_the_next_command_removes_what_a_killed_one_left_but_not_what_is_in_use(self) -> None:
         self.done("query", "G", "UNWIND range(1, 8000) AS i CREATE (:Q {text: randomUUID()})")  # more than a pipe holds
         blocked = self.start("backup", "G", "-")

@@ -8,7 +8,7 @@ import shutil
 from pathlib import Path
 
 from machines import MachinesTest
-from support.program import main
+from support.program import TIMEOUT, main
 
 LEDGER = f"tables/{2**42 - 1}/"
 QUERIES = (
@@ -100,6 +100,9 @@ class DamagedRestore(MachinesTest):
         self.assertFalse(os.path.exists(self.host.path("R/FORMAT")))
         for graph in "R", "R", self.url("R"):
             self.assertIn(f"omitted {count} ", self.run_line(f"backup copy {graph}"))
+        with open(self.host.path("R.tar"), "wb") as archive:
+            writer = self.host.start("backup", "copy", "-", stdout=archive)
+            self.assertIn(f"omitted {count} ", writer.communicate(timeout=TIMEOUT)[1].decode())
         runs = Path(self.host.path("R")).glob("tables/*/keys/*")
         self.assertEqual({path.read_bytes() for path in runs}, {b"SLUICEO1"})
         self.assertNotIn("omitted", self.run_line("backup R again"))
