@@ -71,7 +71,8 @@ static const struct {
     {"StatementSummary", "",
      "{changes?:{*:int},index_changes?:{*:int},commit?:?CommitRef,inserted?:int,updated?:int,deleted?:int,"
      "dry_run?:bool,repeated?:bool,operation_id?:id,acknowledged?:bool,time_us?:int,restarts?:int,mark?:text,"
-     "at?:id,memory?:{limit:int,peak:int,consumers:{*:{peak:int,spilled:int}}},warnings?:[text]}", NULL},
+     "at?:id,memory?:{limit:int,peak:int,consumers:{*:{peak:int,spilled:int}}},warnings?:[text],"
+     "warning_codes?:[text]}", NULL},
     {"Neighbors", "neighbors ", LIST("{type:text,key:any,depth:int,properties?:Row,caption?:text}", ""), NULL},
     {"Hops", "path ", LIST("{type:text,key:any,depth:int,edge:?text,direction:?text,cost?:real,properties?:Row,"
                            "caption?:text}", ""), NULL},
