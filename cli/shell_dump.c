@@ -106,7 +106,18 @@ typedef struct index_line {
     const char *name, *after_name, *end;
 } index_line;
 
-/* Is it nothing, one name or a parameter? IF counts too, since it is rather a misspelled IF NOT EXISTS than part of a name. */
+static bool is_word(const char *text, const qy_token *token, const char *word)
+{
+    return token->end - token->at == strlen(word) && starts_with(text + token->at, word);
+}
+
+/* Does the token belong rather to a statement that a person has typed, in another form or misspelled, than to a name? */
+static bool is_keyword(const char *text, const qy_token *token)
+{
+    return is_word(text, token, "IF") || (is_word(text, token, "FOR") && token[1].kind == '(');
+}
+
+/* Is it nothing, one name, a parameter, or more than a name? */
 static bool needs_no_quotes(const char *name, size_t length)
 {
     qy_tokens tokens = {0};
@@ -114,12 +125,11 @@ static bool needs_no_quotes(const char *name, size_t length)
         PF_ARRAY_FREE(&tokens);
         return true; /* running the statement reports the lack of memory */
     }
-    const qy_token *first = tokens.items + (tokens.items->kind == '$');
-    bool is_valid = first->kind == QY_T_END || first->kind == QY_T_QUOTED_NAME;
+    const qy_token *first = tokens.items;
+    bool is_valid = first->kind == QY_T_END || first->kind == QY_T_QUOTED_NAME || first->kind == '$';
     is_valid |= first->kind == QY_T_NAME && first[1].kind == QY_T_END;
     for (size_t i = 0; i < tokens.count; i++)
-        is_valid |= tokens.items[i].end - tokens.items[i].at == strlen("IF") &&
-                    strncmp(name + tokens.items[i].at, "IF", 2) == 0;
+        is_valid |= is_keyword(name, &tokens.items[i]);
     PF_ARRAY_FREE(&tokens);
     return is_valid;
 }
@@ -145,8 +155,6 @@ static bool find_unquoted_name(const char *text, index_line *ret_line)
             line.after_name = found;
     }
     if (line.after_name == line.end || line.after_name <= line.name || line.end[-1] != ';')
-        return false;
-    if (memmem(line.name, (size_t)(line.after_name - line.name), "FOR (", strlen("FOR ("))) /* of another form */
         return false;
     *ret_line = line;
     return !needs_no_quotes(line.name, (size_t)(line.after_name - line.name));

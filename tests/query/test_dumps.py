@@ -128,6 +128,12 @@ class Dumps(ProgramTest):
         self.assertCountEqual([row[0] for row in self.ask("SHOW INDEXES YIELD name")], [*names, "plain", "A_c"])
         self.assertEqual(self.pipe("CREATE RANGE INDEX x IF NOT EXIST FOR (n:A) ON (n.d);").code, 4)
 
+    def test_other_forms_of_a_statement_are_no_part_of_a_name(self) -> None:
+        self.restore("CREATE RANGE INDEX a if not exists FOR (n:A) ON (n.a);",
+                     "CREATE RANGE INDEX b for (p:A) ON (p.b); CREATE RANGE INDEX c FOR (n:A) ON (n.c);",
+                     "CREATE RANGE INDEX d FOR(p:A) ON (p.d); CREATE RANGE INDEX e FOR (n:A) ON (n.e);")
+        self.assertCountEqual(self.ask("SHOW INDEXES YIELD name"), [[name] for name in "abcde"])
+
     def test_the_rules_of_memgraph(self) -> None:
         self.restore("CREATE INDEX ON :`A`;", "CREATE EDGE INDEX ON :`R`;", "CREATE EDGE INDEX ON :`R`(`w`);",
                      "CREATE CONSTRAINT ON (u:`A`) ASSERT u.`a`, u.`b` IS UNIQUE;")
