@@ -217,10 +217,12 @@ typedef struct table {
     bool numbers_columns; /* the first row is 1,2,3 and so on */
     uint32_t fewest;      /* values in a row that is data */
     bool has_other_table; /* so the footer goes on to the end */
+    uint64_t names_line;  /* that of the previous row, if it may be the header row of another table; else 0 */
     bool repeats_names;   /* the first row has only usual names, and no later row has any */
     struct {              /* lone words, each above complete rows, from the first row on */
         bool is_possible;
         uint64_t count, last; /* `last` is the number of a row */
+        char word[WK_SHOWN_MAX + 1];
     } headings;
     struct {               /* a column without a name or any value, between two others */
         uint32_t at;       /* 0: there is none */
@@ -430,6 +432,19 @@ static void follow_names(table *t)
         t->repeats_names = !wk_is_usual_name(t->row.cells[i].text, t->row.cells[i].length);
 }
 
+/* Then the lone word is rather the root of a hierarchy, which has no parent. */
+static bool refers_to_heading(const table *t)
+{
+    char value[WK_SHOWN_MAX + 1];
+
+    for (uint32_t i = 1; i < t->seen; i++) {
+        keep_text(value, &t->row.cells[i]);
+        if (strcmp(value, t->headings.word) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* A row that lacks all values but its name looks like a heading too. So the whole table must consist of such sections. */
 static void follow_headings(table *t)
 {
@@ -443,9 +458,10 @@ static void follow_headings(table *t)
         t->headings.is_possible = is_heading && t->seen > 2;
     else if (is_heading)
         t->headings.is_possible &= t->rows - t->headings.last > SECTION_ROWS;
-    else
-        t->headings.is_possible &= r->filled == t->seen;
+    else if (t->headings.is_possible)
+        t->headings.is_possible = r->filled == t->seen && !refers_to_heading(t);
     if (is_heading) {
+        keep_text(t->headings.word, &r->cells[0]);
         t->headings.count++;
         t->headings.last = t->rows;
     }
@@ -569,20 +585,45 @@ static const column *find_sum(const table *t)
     return agreeing * 2 >= numbers && digits >= (is_unlike ? FEW_DIGITS : MANY_DIGITS) ? found : NULL;
 }
 
-/* Average may also be a category, and then occurs earlier too, or has the mean of only a year or the like. */
+/* Is it the mean of different numbers, to its last decimal? Any integer may be near a mean, so it must be exact. */
+static bool is_exact_mean(const column *c, const wk_cell *cell, const double amounts[NOTATIONS])
+{
+    size_t start = cell->length; /* of its last digits */
+
+    while (start > 0 && isdigit((uint8_t)cell->text[start - 1]))
+        start--;
+    for (int n = 0; n < NOTATIONS && c->changes > TERMS_MIN; n++) {
+        double tolerance = EXACT;
+        if (start > 0 && cell->text[start - 1] == ".,"[n])
+            tolerance += pow(10, -(double)(cell->length - start)) / 2;
+        if (amounts[n] != 0 && fabs(c->sums[n] / (double)c->terms - amounts[n]) <= tolerance)
+            return true;
+    }
+    return false;
+}
+
+/* Average may also be a category, and then occurs earlier too, or has the mean of only a year or the like. Without such a word,
+ * the means must be exact. */
 static bool has_means(const table *t)
 {
+    const row *r = &t->row;
     uint32_t numbers = 0, means = 0;
 
-    for (uint32_t i = 0; i < t->seen; i++)
-        if (t->row.forms[i] == WK_FORM_NUMBER) {
-            numbers++;
-            means += t->is_sample || is_mean(&t->columns[i], t->row.amounts[i]);
-        }
+    for (uint32_t i = 0; i < t->seen; i++) {
+        if (r->forms[i] != WK_FORM_NUMBER)
+            continue;
+        numbers++;
+        if (t->is_sample)
+            means++;
+        else if (r->ends_total)
+            means += is_mean(&t->columns[i], r->amounts[i]);
+        else
+            means += is_exact_mean(&t->columns[i], &r->cells[i], r->amounts[i]);
+    }
     return means * 2 > numbers && t->summed + 1 == t->rows;
 }
 
-/* As in Count,4 below four rows. */
+/* As in Count,4 below four rows, unless the column numbers its rows from 0. */
 static bool has_count(const table *t)
 {
     const row *r = &t->row;
@@ -593,7 +634,9 @@ static bool has_count(const table *t)
         return false;
     for (uint32_t i = 0; i < t->seen; i++) {
         const double amount = r->amounts[i][POINT_IS_DECIMAL], above = (double)t->summed;
-        counts += t->is_sample ? amount >= above : amount == above;
+        const bool numbers_rows =
+            t->columns[i].sums[POINT_IS_DECIMAL] == above * (above - 1) / 2 && t->columns[i].latest == above - 1;
+        counts += t->is_sample ? amount >= above : amount == above && !numbers_rows;
     }
     return counts > 0 && counts == r->typed;
 }
@@ -608,6 +651,13 @@ static void report_sum(table *t, uint64_t line, const char *role, const column *
 }
 
 /* ---- notes ---- */
+
+#define OTHER_TABLE "it looks like the header row of another table"
+
+static void report_footer(table *t, uint64_t line, const char *cause)
+{
+    set_odd(t, &t->footer, WK_ODD_FOOTER, line, "this row may be a footer, since %s; remove it if it is one", cause);
+}
 
 /* As psql and sqlcmd end their output: (3 rows) */
 static bool counts_rows(const wk_cell *cell)
@@ -650,15 +700,21 @@ static bool is_note(const table *t)
     return is_labelled || (stands_out && t->lone == 0);
 }
 
-/* It has words in all columns of numbers or dates. Unless it follows a gap or a note, no two of them are equal, as placeholders are. */
-static bool heads_other_table(const table *t)
+/* Another table begins with words in all columns of numbers or dates. Unless it follows a gap or a note, a row of data may have
+ * those too. So no two of them may be equal, as placeholders are, and numbers or dates must go on in the next row. */
+static void follow_other_table(table *t)
 {
     const row *r = &t->row;
     uint32_t typed = 0;
     bool are_names = true;
 
+    if (t->names_line && r->typed > 0) {
+        t->has_other_table = true;
+        report_footer(t, t->names_line, OTHER_TABLE);
+    }
+    t->names_line = 0;
     if (r->typed > 0 || r->filled < t->seen)
-        return false;
+        return;
     for (uint32_t i = 0; i < t->seen; i++) {
         if (!is_typed(&t->columns[i]))
             continue;
@@ -669,8 +725,9 @@ static bool heads_other_table(const table *t)
             are_names &= !have_same_text(&r->cells[i], &r->cells[other]);
     }
     if (r->follows_gap || t->footer.kind)
-        return typed > 0 && t->seen > 1;
-    return typed > 1 && are_names;
+        t->has_other_table |= typed > 0 && t->seen > 1;
+    else if (typed > 1 && are_names)
+        t->names_line = r->line;
 }
 
 /* A footer begins with a total or a note, and goes on only with more of those, or with rows of fewer values than any above it. */
@@ -681,7 +738,7 @@ static void follow_footer(table *t)
     const column *summed = t->width > 1 ? find_sum(t) : NULL;
     const char *cause = NULL;
 
-    t->has_other_table |= heads_other_table(t);
+    follow_other_table(t);
     if (summed)
         report_sum(t, r->line, "a footer", summed);
     else if (r->ends_total && r->names <= 1 && (r->has_hole || has_means(t)))
@@ -693,7 +750,7 @@ static void follow_footer(table *t)
     else if (is_note(t))
         cause = "it has only a note";
     else if (t->has_other_table)
-        cause = "it looks like the header row of another table";
+        cause = OTHER_TABLE;
     else if (r->filled == 0 && r->quoted == t->seen && t->seen > 1 && t->rows > 1)
         cause = "it has only empty values";
     else if (last->length > 0 && last->text[last->length - 1] == '\x1A')
@@ -701,8 +758,7 @@ static void follow_footer(table *t)
     else if ((t->width == 1 || (r->filled > 1 && r->filled >= t->fewest)) && !r->ends_total)
         t->footer.kind = 0;
     if (cause)
-        set_odd(t, &t->footer, WK_ODD_FOOTER, r->line, "this row may be a footer, since %s; remove it if it is one",
-                cause);
+        report_footer(t, r->line, cause);
 }
 
 /* ---- reading ---- */
