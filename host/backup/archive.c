@@ -446,7 +446,8 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
         op_put_id(json, "directory", &described->directory);
     put_u64(json, "time", (uint64_t)(part == HOST_SAVE_TIME || !stored.time_us ? archive->time_us : stored.time_us));
     op_put_text(json, "configuration", described->configuration);
-    op_put_text(json, "release", SLUICE_VERSION);
+    if (part != HOST_SAVE_CONFIGURATION || stored.has_release) /* a withdrawn token converts no copy */
+        op_put_text(json, "release", SLUICE_VERSION);
     if (archive->writer.term) {
         put_changes(json, part == HOST_SAVE_CHANGES ? &archive->changes : &stored.changes);
         if (part == HOST_SAVE_DELETED && archive->deleted > stored.deleted)

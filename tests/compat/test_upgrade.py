@@ -14,6 +14,7 @@ from typing import Any
 
 from compat.copies import Copies, rows, set_destination
 from compat.recording import RELEASES
+from serve.gateway import entry
 from serve.serving import insert
 from support.program import main
 from support.trees import extract
@@ -117,6 +118,19 @@ class Upgrade(Copies):  # type: ignore[misc]
         host.await_rest()
         self.check_primary(host)
         self.assertIn("release", json.loads(pathlib.Path(self.copy, "host.json").read_text()))
+
+    def test_a_withdrawn_token_does_not_end_the_protection_of_a_way_back(self) -> None:
+        self.unpack("unscheduled")
+        host = self.adopt("primary")
+        unscheduled = json.loads(host.read("c.json"))
+        host.write("c.json", {**unscheduled, "api": {**unscheduled["api"], "tokens": [entry("next", "operator")]}})
+        self.set_backup(host, every_seconds=0)
+        host.boot()
+        head = pathlib.Path(self.copy, "host.json")
+        host.until("the withdrawal is recorded", lambda: "next" in head.read_text())
+        host.end()
+        host.write("c.json", unscheduled)
+        self.check_refusal(host, "--check")
 
     def test_a_way_back_that_was_unreachable_at_the_start_stays_too(self) -> None:
         extract(RELEASES / "0.6.0/copies.tar.xz", self.folder, "s3/copy")
