@@ -11,6 +11,7 @@
 #define FINEST_US      INT64_C(1000)
 #define HELD_WAIT_MS   5000 /* for a round of a continuous copy to end, if a write needs the room */
 #define TOLERANCE_PART 4u   /* of the allowed history, that may go needlessly to shorten the search */
+#define HISTORY_QUOTAS 2u   /* that the history of all shares may fill */
 #define GROWTH_PART    8u   /* of the quota, by which all shares together may grow beside foreign bytes */
 #define GROWTH_LEAST   (UINT64_C(1) << 20) /* for each, so that a small write and its log segment stay below it */
 
@@ -224,6 +225,22 @@ static sluice_status fit_if_grown(age_search *search, gc_share *share, size_t sh
     return SLUICE_OK;
 }
 
+/* Main's share comes last, since it usually has the fewest writers. */
+static sluice_status bound_history(age_search *search, gc_shares *shares, sluice_error *err)
+{
+    uint64_t history = 0;
+
+    for (size_t i = 0; i < shares->count; i++)
+        history += shares->items[i].expirable;
+    for (size_t i = shares->count; i > 0 && history / HISTORY_QUOTAS > search->fit->quota; i--) {
+        gc_share *share = &shares->items[i - 1];
+        history -= share->expirable;
+        PF_TRY(fit_share(search, share, NULL, err));
+        history += share->expirable;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status fit_shares(age_search *search, gc_shares *shares, sluice_error *err)
 {
     uint64_t committed = 0;
@@ -236,7 +253,7 @@ static sluice_status fit_shares(age_search *search, gc_shares *shares, sluice_er
         if (share->has_foreign && co_is_near_quota(committed, search->fit->quota))
             PF_TRY(fit_if_grown(search, share, shares->count, err));
     }
-    return SLUICE_OK;
+    return bound_history(search, shares, err);
 }
 
 /* Gives the caller the history that each writer could still give up, and the baselines for the next gc. */

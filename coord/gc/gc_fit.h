@@ -4,11 +4,13 @@
  * History goes only for bytes that are committed (gc_charge.h), and that its own writers have added. So the branches are
  * divided into *shares* by the limited tokens that may write them (gc_shares.h). Without such tokens there is one share.
  * A share's *charge* is all committed bytes except the foreign ones. The *room* is the part of the quota that this charge
- * would leave free without the share's history. A share's history is cut to half of the room in two cases:
+ * would leave free without the share's history. A share's history is cut to half of the room in three cases:
  *
  *   1. Its charge reaches three quarters of the quota.
  *   2. All committed bytes reach that, and its charge has meanwhile grown well beyond its *baseline*, the lowest since then
  *      or since its last cut. The foreign bytes then count too. Otherwise several shares could fill the quota together.
+ *   3. The history of all shares exceeds twice the quota, and shares with more writers have not given up enough. The foreign
+ *      bytes count here too. Otherwise a writer of many shares could leave most of a quota's worth in each.
  *
  * The caller keeps the baselines. Losing them only delays the second case.
  *

@@ -322,14 +322,13 @@ typedef struct host_held_loads { /* host/scheduler/expire.c */
     unsigned doublings;
 } host_held_loads;
 
-#define HOST_FIT_NOTES 64u
 typedef struct host_overdrafts { /* as the last scheduled gc has found them (host/runner/overdraft.h) */
     _Atomic uint64_t unlimited;  /* in bytes, of a writer that may write every branch */
     struct host_overdraft {
         _Atomic uint64_t token, bytes;
-    } limited[HOST_FIT_NOTES];
-    _Atomic bool is_immediate;             /* they apply to a write's first attempt too */
-    uint64_t baselines[HOST_FIT_NOTES][2]; /* which that gc leaves for the next (coord/gc/gc_fit.h) */
+    } limited[HOST_TOKENS_MAX];
+    _Atomic bool is_immediate;              /* they apply to a write's first attempt too */
+    uint64_t baselines[HOST_TOKENS_MAX][2]; /* which that gc leaves for the next (coord/gc/gc_fit.h) */
 } host_overdrafts;
 
 typedef struct host_account { /* shared by a graph's runners; zero at first */

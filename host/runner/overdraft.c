@@ -18,7 +18,7 @@ uint64_t host_overdraft_find(const co_host_task *task)
         return 0;
     if (task->limited_token == 0)
         return all->unlimited;
-    for (uint32_t i = 0; i < HOST_FIT_NOTES; i++) {
+    for (uint32_t i = 0; i < HOST_TOKENS_MAX; i++) {
         if (all->limited[i].token == task->limited_token)
             return all->limited[i].bytes;
     }
@@ -47,17 +47,16 @@ static sluice_status list_writers(const host_tokens *tokens, co_gc_fit *fit, slu
 static void withdraw(host_overdrafts *all)
 {
     all->unlimited = 0;
-    for (uint32_t i = 0; i < HOST_FIT_NOTES; i++)
+    for (uint32_t i = 0; i < HOST_TOKENS_MAX; i++)
         all->limited[i].token = 0;
 }
 
-/* If more limited tokens have history than there are notes, the last ones get no overdraft. */
 static void publish(const co_gc_fit *fit, host_overdrafts *all)
 {
     uint32_t count = 0;
     all->is_immediate = !fit->has_expired;
     all->unlimited = fit->expirable;
-    for (uint32_t i = 0; i < fit->writer_count && count < HOST_FIT_NOTES; i++) {
+    for (uint32_t i = 0; i < fit->writer_count; i++) {
         if (fit->writers[i].expirable == 0)
             continue;
         all->limited[count].bytes = fit->writers[i].expirable; /* before the key, by which a write finds it */
@@ -73,7 +72,7 @@ sluice_status host_overdraft_run_gc(co_host_task *task, op_call *call, sluice_er
                      .was_refused = task->hosting.after_refusal,
                      .may_write = may_write,
                      .baselines = all->baselines,
-                     .baseline_count = HOST_FIT_NOTES};
+                     .baseline_count = HOST_TOKENS_MAX};
 
     if (!op_given(call, "dry-run"))
         withdraw(all);

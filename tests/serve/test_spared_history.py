@@ -5,6 +5,8 @@ The schedule clock is held, so a round of maintenance begins for a waiting write
 """
 
 import json
+import os
+import signal
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -82,6 +84,25 @@ class SparedHistory(ManagedTest):
         self.fails("KEY_CONFLICT", self.graph.load, {"P": self.path(broken)})
         self.assert_main_is_whole()
         self.assertNotIn("history-expired-early", self.read("log"))
+        self.end()
+
+    def test_a_cancelled_write_costs_nothing(self) -> None:
+        self.begin()
+        self.end()
+        self.restart("load.before_key_check=stop")
+        self.graph, client = self.open(self.token), self.connect()
+        with open(self.write_rows(1000, 11 * MIB)["P"], "rb") as rows:
+            load = self.connect().submit("t", "load", {"inputs": ["P=-"]}, [rows.fileno()], inputs=["-"])
+        self.addCleanup(load.close)
+        runner = self.stopped()
+        files = [path for path in Path(self.path("tenants")).glob("*/tables/**/*") if path.is_file()]
+        self.assertGreater(sum(path.stat().st_size for path in files), QUOTA)
+        (job,) = (job for job in self.jobs() if job["state"] == "running" and job["command"] == "load")
+        self.assertIn("result", client.ask("cancel", job=job["job"]))
+        os.kill(runner, signal.SIGCONT)
+        self.assertIn("CANCELLED", json.dumps(load.receive()))
+        client.close()
+        self.assert_main_is_whole()
         self.end()
 
     def test_the_purge_for_a_refused_write_does_not_count_towards_keep(self) -> None:
@@ -189,6 +210,26 @@ class SparedHistory(ManagedTest):
             for name, graph in writers.items():
                 self.load(graph, 0, MIB, branch=name)
         self.assert_main_is_whole()
+        self.end()
+
+    def test_a_writer_of_many_limited_branches_cannot_fill_the_disk(self) -> None:
+        self.begin(states=2)
+        for name in "abcdefg":
+            self.open_limited(name, name)
+            self.graph.create_branch(name)
+            for size in 8 * MIB, 1000:
+                self.load(self.graph, 0, size, branch=name)
+                self.elapse(700)
+        self.assertLess(self.graph.status()["disk_bytes"], 2 * QUOTA + 4 * MIB)
+        self.assert_main_is_whole()
+        self.end()
+
+    def test_the_last_of_many_limited_tokens_can_use_its_history(self) -> None:
+        self.begin(states=0)
+        writers = [self.open_limited(f"writer{number}", "main") for number in range(70)]
+        self.states = [self.load(self.graph, 0, MIB).commit for _ in range(6)]
+        self.load(writers[-1], 1000, 11 * MIB, "insert")
+        self.assertEqual(self.graph.count("P"), 200)
         self.end()
 
     def test_a_token_of_main_cannot_spend_the_history_of_another_branch(self) -> None:
