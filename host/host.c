@@ -221,7 +221,8 @@ static sluice_status prepare_temporary_files(const host_config *config, sluice_e
     pf_temporary_offer(config->directory);
     for (uint32_t i = 0; i < config->graph_count; i++)
         pf_temporary_offer(config->graphs[i].path);
-    pf_temporary_offer("/tmp/."); /* if all graphs are on S3 */
+    pf_temporary_offer("."); /* if all graphs are on S3 */
+    pf_temporary_offer("/tmp/.");
     pf_temporary_sweep();
     const sluice_status status = pf_temporary_check(err);
     if (status != SLUICE_NO_SPACE && status != SLUICE_QUOTA)

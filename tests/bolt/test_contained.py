@@ -10,6 +10,7 @@ from typing import Any
 import neo4j
 from support.program import SANITIZED, TIMEOUT, ProgramTest, Result, main
 from support.remount import remount, writable_by_group
+from support.s3 import shared_server, without_aws
 
 READ_ONLY_ROOT = "mount -t tmpfs -o ro none /var/tmp"
 LIMIT = 512 << 20
@@ -36,8 +37,8 @@ class Contained(ProgramTest):
         self.program = self.path(self.write("contained", script))
         os.chmod(self.program, 0o755)
 
-    def serve(self, *words: str) -> None:
-        self.server = self.start("serve", "data/graph", "--port", "0", "--http-port", "0", "--json", *words)
+    def serve(self, *words: str, graph: str = "data/graph") -> None:
+        self.server = self.start("serve", graph, "--port", "0", "--http-port", "0", "--json", *words)
         self.addCleanup(self.kill, self.server)
         self.served: dict[str, Any] = json.loads(self.server.stdout.readline())
 
@@ -93,6 +94,17 @@ class Contained(ProgramTest):
             self.assertEqual((archive.code, archive.err, archive.out[:5]), (0, "", "graph"))
         self.kill(self.server)
         self.assertEqual(os.listdir(self.path("data")), ["graph"])
+
+    def test_a_read_only_root_serves_a_graph_on_an_object_store(self) -> None:
+        self.mount(READ_ONLY_ROOT)
+        store = shared_server()
+        self.addCleanup(store.close)
+        self.environment = {**without_aws(self.environment), **store.environment, "HOME": "/var/tmp"}
+        for name in "SLUICE_CACHE_DIR", "XDG_CACHE_HOME":
+            self.environment.pop(name, None)
+        self.serve(graph=f"s3://{store.make_bucket()}/G")
+        self.assertEqual(len(self.query("UNWIND range(1, 30000) AS i CREATE (n:C {x: i}) RETURN n.x")), 30000)
+        self.assertEqual(self.get("/healthz"), (200, "ok\n"))
 
     def test_it_does_not_start_without_temporary_files(self) -> None:
         self.assertIn("TMPDIR", self.run_program("serve", "data/graph", "--port", "0", env={"TMPDIR": "missing"}).err)
