@@ -118,15 +118,16 @@ class Copied(MachinesTest):  # type: ignore[misc]
         graph = self.enterContext(sluice.Graph.create(a.path("G"), mode="queued"))  # a tenant's is always optimistic
         backup = {"destination": self.url("backup"), "lag_seconds": 3600, "acknowledge": "copied"}
         a.configure_api("G", host={"directory": "tenants", "backup": backup})
+        tx = graph.transaction()  # before the host starts, which then refuses direct writers
+        tx.query("CREATE (:P {id: 2})")
         a.serve(env={"SLUICE_TEST_HOLDER_CHECK": "10"})
         running, queued = (self.enterContext(contextlib.closing(a.connect())) for _ in range(2))
         with stalled(a):
-            with graph.transaction() as tx:
-                tx.query("CREATE (:P {id: 2})")
-                running.submit("G", "query", {"query": "CREATE (:P {id: 3}) RETURN 1"}, stream=True)
-                await_note(running, f"waiting for an open transaction of process {os.getpid()}")
-                queued.submit("G", "query", {"query": "CREATE (:P {id: 4}) RETURN 1"}, stream=True)
-                await_note(queued, "waiting behind a job")
+            running.submit("G", "query", {"query": "CREATE (:P {id: 3}) RETURN 1"}, stream=True)
+            await_note(running, f"waiting for an open transaction of process {os.getpid()}")
+            queued.submit("G", "query", {"query": "CREATE (:P {id: 4}) RETURN 1"}, stream=True)
+            await_note(queued, "waiting behind a job")
+            a.fails("FENCED", tx.commit)
             await_copying(a, 2)
             for connection in (running, queued):
                 connection.send("status")  # its reply follows all that the host has sent so far
@@ -138,7 +139,7 @@ class Copied(MachinesTest):  # type: ignore[misc]
             while "params" in (line := connection.receive()):
                 pass
             self.assertEqual(line["result"]["exit"], 0)
-        self.assertEqual(graph.query("MATCH (p:P) RETURN p.id ORDER BY p.id").all(), [(2,), (3,), (4,)])
+        self.assertEqual(graph.query("MATCH (p:P) RETURN p.id ORDER BY p.id").all(), [(3,), (4,)])
 
     def test_without_the_store_a_write_is_committed_but_not_acknowledged(self) -> None:
         a = self.host()

@@ -156,7 +156,7 @@ class Heartbeats(Hosts):
     def test_invalid_settings_are_refused(self) -> None:
         check = ("serve", "--config", "c.json", "--check")
         machine = self.make(heartbeat_seconds=0)
-        for value in "0", "nan", "3s", "1e9":
+        for value in "0", "nan", "3x", "1e9":
             self.assertIn("from 0.1 to 86400", machine.command(*check, "--promote-after", value, code=2).err)
         self.assertIn("with heartbeats", machine.command(*check, *ARMED, code=2).err)
 

@@ -254,6 +254,7 @@ class Fencing(MachinesTest):
         a.boot()
         token, released = a.tenant("t", 1), threading.Event()
         self.addCleanup(released.set)
+        a.operator.backup()  # the copy is asynchronous
         b.proxy.rule = lambda request: None if "/graphs/" not in request.key or released.wait(TIMEOUT) else "late"
         b.boot("--standby")
         self.assertRegex(b.fetch("/healthz")[1], "^loading")
