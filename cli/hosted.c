@@ -23,7 +23,7 @@
 #define HINT_MAX    4096u
 #define PATIENCE_MS 2000 /* of a read, which needs no host */
 #define SEPARATE_MAX                                                                                                   \
-    (PF_SOCKET_DESCRIPTORS_MAX - 4) /* inputs, besides the bundle, the output, the folder and "confirm" */
+    (PF_SOCKET_DESCRIPTORS_MAX - 4) /* inputs, besides the bundle, the output and "confirm", and one to spare */
 
 typedef struct cli_handover { /* what goes over, and what has to be closed afterwards */
     co_call_job job;
@@ -143,7 +143,6 @@ static void close_handover(cli_handover *handover)
     op_upload_close(&handover->upload);
     pf_scratch_close(handover->scratch);
     pf_scratch_close(handover->output);
-    pf_descriptor_close(&handover->job.folder);
 }
 
 #define HELD_MUTATION  (2u << 20) /* bytes of one that is kept in memory: more than a request holds */
@@ -195,16 +194,25 @@ discard:
     return status;
 }
 
-/* Another user's host opens no path for us: it writes to a temporary file, and we store that. */
-static sluice_status add_output(cli_handover *handover, co_call *connection, pf_output **ret_output, sluice_error *err)
+/* The host writes to a temporary file, and we store that. It may lack our rights, it has another umask, and a path such as
+ * /dev/stdout would mean something else there. */
+static sluice_status add_output(cli_handover *handover, pf_output **ret_output, sluice_error *err)
 {
-    if (!op_output_path(handover->job.call))
+    const char *path = op_output_path(handover->job.call);
+    if (!path)
         return SLUICE_OK;
-    if (!co_call_is_foreign(connection))
-        return pf_working_folder(&handover->job.folder, err);
+    if (handover->job.inode != 0 && strcmp(path, "-") != 0 && pf_path_is_inside(path, handover->job.call->path))
+        return pf_fail_private(err, SLUICE_USAGE, "an output file is inside the graph",
+                               "%s: this is inside the graph's directory", path);
     PF_TRY(host_output_open(&handover->output, err));
     add_descriptor(handover, HOST_OUTPUT, pf_scratch_descriptor(handover->output));
-    return op_upload_open_output(&handover->upload, ret_output, err);
+    sluice_error cause = {0};
+    if (op_upload_open_output(&handover->upload, ret_output, &cause) == SLUICE_OK)
+        return SLUICE_OK;
+    /* As without a host: nothing was done yet, and another name helps. */
+    const sluice_status code = cause.code == SLUICE_PERMISSION ? SLUICE_PERMISSION : SLUICE_USAGE;
+    return pf_fail_private(err, code, "cannot create the output file", "%s",
+                           cause.text[0] ? cause.text : cause.message);
 }
 
 typedef struct connected_job {
@@ -228,7 +236,7 @@ static sluice_status run_with_upload(cli_run *run, co_call *connection, cli_hand
     PF_TRY(status);
     PF_TRY(op_upload_open(&run->call, &handover->upload, err));
     PF_GOTO(status, done, add_upload(handover, inputs, err));
-    PF_GOTO(status, done, add_output(handover, connection, &output, err));
+    PF_GOTO(status, done, add_output(handover, &output, err));
     PF_GOTO(status, done, op_upload_send(&run->call, send_job, &(connected_job){connection, &handover->job}, err));
     run->served = true;
     if (output && (status = save_output(handover->output, output, err)) != SLUICE_OK)
@@ -347,8 +355,7 @@ static sluice_status run_without_access(op_call *call, sluice_error *err)
 static sluice_status dispatch_once(cli_run *run, sluice_error *err)
 {
     op_call *call = &run->call;
-    cli_handover handover = {
-        .job = {.call = call, .inputs = handover.names, .descriptors = handover.descriptors, .folder = -1}};
+    cli_handover handover = {.job = {.call = call, .inputs = handover.names, .descriptors = handover.descriptors}};
     co_call *connection = NULL;
     bool hinted = false, visible = false, hidden = false;
     if (op_is_url(call->path) && destination_of(call))

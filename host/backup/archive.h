@@ -275,6 +275,12 @@ sluice_status host_check_not_shared(const host_config *config, const char *path,
 /* Make one graph, or all of the host, refuse or admit every writer. */
 sluice_status host_writers_fence_at(const char *path, bool fenced, sluice_error *err);
 sluice_status host_writers_fence(pf_volume *catalog, const host_config *config, bool fenced, sluice_error *err);
+/* Guard one graph in a directory, or all of the host, if the settings call for that and there is no guard yet. */
+sluice_status host_writers_guard_at(const host_config *config, const host_graph_config *graph, const char *path,
+                                    sluice_error *err);
+sluice_status host_writers_guard_created(const host_config *config, const host_graph_config *graph, const char *id,
+                                         sluice_error *err);
+sluice_status host_writers_guard(const host_transfer *transfer, sluice_error *err);
 
 /* ---- revision.c; the caller holds the key's lock ---- */
 

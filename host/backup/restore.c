@@ -149,10 +149,14 @@ static sluice_status complete_graph(host_transfer *transfer, const host_record *
     if (pending.marked && !pending.removed)
         return host_pending_refuse(&pending, err);
     /* Read again, because it may have been removed while other graphs were copied. */
-    bool gone = host_document_read(transfer->catalog, record->key, NULL, &current, NULL) == SLUICE_NOT_FOUND;
+    const sluice_status found = host_document_read(transfer->catalog, record->key, NULL, &current, NULL);
+    sluice_status status = SLUICE_OK;
+    if (*name && found != SLUICE_NOT_FOUND) /* else it is removed, or its entry is invalid */
+        status = restore_files(transfer, record, record->key, false, &copied, err);
+    if (status == SLUICE_OK && copied && found == SLUICE_OK)
+        status = host_writers_guard_created(&transfer->config, &current.config, record->key, err);
     host_document_free(&current);
-    if (*name && !gone) /* else it is removed, or its entry is invalid */
-        PF_TRY(restore_files(transfer, record, record->key, false, &copied, err));
+    PF_TRY(status);
     if (!copied) {
         transfer->call->report.skipped++;
         return transfer->call->graph ? refuse_name(err) : SLUICE_OK;
@@ -173,6 +177,7 @@ static sluice_status restore_listed(host_transfer *transfer, const host_record *
     st_graph_close(graph);
     if (listed && !exists) {
         PF_TRY(copy_back(transfer, record, listed->path, listed, err));
+        PF_TRY(host_writers_guard_at(&transfer->config, listed, listed->path, err));
         PF_TRY(notify_host(transfer, name, NULL, err));
         transfer->call->report.graphs++;
         return SLUICE_OK;
@@ -247,6 +252,9 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     PF_GOTO(status, done, host_revocations_find(transfer, record->key, document, &patch, err));
     entry.length = 0;
     PF_GOTO(status, done, host_document_encode(name, checked.settings, st_tree_root(patch), &entry, err));
+    host_document_free(&checked);
+    PF_GOTO(status, done, host_document_parse(id, &entry, &checked, err)); /* the patch may have cleared "read_only" */
+    PF_GOTO(status, done, host_writers_guard_created(&transfer->config, &checked.config, id, err));
     PF_ALWAYS(!replaced || strcmp(id, replaced) != 0);
     if (replaced)
         PF_GOTO(status, done, remove_pending(transfer, replaced, err));

@@ -156,6 +156,7 @@ sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err)
     PF_TRY(PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err));
     PF_TRY(host_revision_note_deleted(transfer, transfer->archive.deleted, err));
     PF_TRY(host_revision_files_sync(transfer->catalog, err));
+    PF_TRY(host_writers_guard(transfer, err));
     PF_TRY(host_writers_fence(transfer->catalog, &transfer->config, false, err));
     return host_standing_write(transfer, &(host_standing){.role = HOST_PRIMARY, .owner = transfer->archive.writer},
                                err);

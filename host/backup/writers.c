@@ -3,13 +3,17 @@
  *
  * The graphs' fences (store/graph/term.h) are derived from the directory's role, and are not synced: each change of the role
  * and each start sets all of them again. A commit that slips past one is set aside like any other uncopied commit.
+ *
+ * It also guards (host/catalog/guards.h) the graphs that a restore or promotion leaves to a host, which may start much later.
  */
 #include "host/backup/archive.h"
+#include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
 #include "host/request/call.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
+#include "store/graph/guard.h"
 #include "store/graph/term.h"
 #include <stdio.h>
 
@@ -44,6 +48,63 @@ sluice_status host_writers_fence_at(const char *path, bool fenced, sluice_error 
     pf_volume_close(volume);
     return status;
 }
+
+/* ---- guards ---- */
+
+sluice_status host_writers_guard_at(const host_config *config, const host_graph_config *graph, const char *path,
+                                    sluice_error *err)
+{
+    const host_acknowledge acknowledge =
+        graph->acknowledge == HOST_ACK_INHERITED ? config->backup.acknowledge : graph->acknowledge;
+    st_guard guard = {.is_set = true, .copied_since_us = acknowledge == HOST_ACK_COPIED ? ST_GUARD_NOT_YET : 0};
+    pf_volume *volume = NULL;
+    if (pf_is_s3_url(path) || (acknowledge != HOST_ACK_COPIED && !graph->refuses_writes))
+        return SLUICE_OK;
+    (void)snprintf(guard.host, sizeof guard.host, "%s", config->socket);
+    (void)snprintf(guard.name, sizeof guard.name, "%s", graph->name);
+    PF_TRY(pf_volume_open(path, PF_WRITE, &volume, err));
+    const sluice_status status = st_guard_read(volume).is_set ? SLUICE_OK : st_guard_store(volume, &guard, err);
+    pf_volume_close(volume);
+    return status;
+}
+
+sluice_status host_writers_guard_created(const host_config *config, const host_graph_config *graph, const char *id,
+                                         sluice_error *err)
+{
+    char *path = NULL;
+    if (asprintf(&path, "%s/%s", config->directory, id) < 0)
+        return pf_fail_memory(err);
+    const sluice_status status = host_writers_guard_at(config, graph, path, err);
+    free(path);
+    return status;
+}
+
+static sluice_status guard_entry(void *context, const host_entry *entry, sluice_error *err)
+{
+    const host_transfer *transfer = *(const host_transfer **)context;
+    host_document document = {0};
+    (void)err;
+    if (entry->live && host_document_read(transfer->catalog, entry->id, NULL, &document, NULL) == SLUICE_OK)
+        (void)host_writers_guard_created(&transfer->config, &document.config, entry->id, &(sluice_error){0});
+    host_document_free(&document);
+    return SLUICE_OK;
+}
+
+/* A graph that is pending, damaged or on a full disk must not stop a promotion. The supervisor reports it, and tries again. */
+sluice_status host_writers_guard(const host_transfer *transfer, sluice_error *err)
+{
+    const host_config *config = &transfer->config;
+    if (transfer->call->supervised) /* the supervisor guards each graph that it opens */
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < config->graph_count; i++) {
+        const host_graph_config *graph = &config->graphs[i];
+        if (!pf_is_s3_url(graph->path) && host_check_not_shared(config, graph->path, &(sluice_error){0}) == SLUICE_OK)
+            (void)host_writers_guard_at(config, graph, graph->path, &(sluice_error){0});
+    }
+    return host_entries_each(transfer->catalog, guard_entry, &transfer, err);
+}
+
+/* ---- the fences of all graphs ---- */
 
 typedef struct fencing {
     pf_volume *catalog;

@@ -2,6 +2,7 @@
 #include "host/catalog/guards.h"
 #include "host/disk/bucket.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/net/local_socket.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/owner.h"
@@ -15,14 +16,42 @@
 
 static struct { /* a process has one supervisor */
     co_background child;
-    int64_t retry_ns; /* 0: nothing has failed */
+    int64_t retry_ns; /* 0: nothing is left to do */
 } guards;
+
+static void retry_later(void)
+{
+    guards.retry_ns = pf_deadline_in_ms(RETRY_MS).monotonic_ns;
+}
 
 static bool needs_guard(const host_server *host, const host_graph *graph)
 {
     if (host_graph_is_leaving(graph) && !graph->created)
         return false;
     return graph->config.refuses_writes || host_acknowledges_copied(host, graph);
+}
+
+/* A write that was admitted under "local" is acknowledged without its copy, also if it commits after the change. */
+static bool has_local_write(const host_server *host, const host_graph *graph)
+{
+    for (const host_job *job = host->oldest; job; job = job->next) {
+        const bool commits = job->command->traits & OP_WRITES && !job->low && !job->hold.manages;
+        if (job->graph == graph && commits && !job->hold.on && job->state != HOST_ENDED)
+            return true;
+    }
+    return false;
+}
+
+static int64_t find_copied_since(const host_server *host, const host_graph *graph, const st_guard *old)
+{
+    if (!host_acknowledges_copied(host, graph))
+        return 0;
+    if (old->copied_since_us != 0 && old->copied_since_us != ST_GUARD_NOT_YET)
+        return old->copied_since_us;
+    if (!has_local_write(host, graph))
+        return pf_wall_us();
+    retry_later();
+    return ST_GUARD_NOT_YET;
 }
 
 /* A listed graph may be another host's too, so a host that shares the graph leaves that host's guard. */
@@ -37,8 +66,7 @@ static sluice_status update_guard(const host_server *host, const host_graph *gra
     }
     (void)snprintf(next.host, sizeof next.host, "%s", host->config.socket);
     (void)snprintf(next.name, sizeof next.name, "%s", graph->config.name);
-    if (host_acknowledges_copied(host, graph))
-        next.copied_since_us = old.copied_since_us ? old.copied_since_us : pf_wall_us();
+    next.copied_since_us = find_copied_since(host, graph, &old);
     if (next.copied_since_us == old.copied_since_us && strcmp(next.host, old.host) == 0 &&
         strcmp(next.name, old.name) == 0)
         return SLUICE_OK;
@@ -50,15 +78,38 @@ static void log_failure(const host_graph *graph, sluice_status status)
     host_log("error", "guard-not-updated", "graph=%u code=%s", graph->number, sluice_status_name(status));
 }
 
-static void retry_later(void)
+/* Follows links. */
+static bool identify(const host_graph *graph, uint64_t *ret_device, uint64_t *ret_inode)
 {
-    guards.retry_ns = pf_deadline_in_ms(RETRY_MS).monotonic_ns;
+    char *inside = NULL;
+    if (asprintf(&inside, "%s/.", graph->config.path) < 0)
+        return false;
+    const bool exists = pf_folder_identity(inside, ret_device, ret_inode, &(bool){false}, NULL) == SLUICE_OK;
+    free(inside);
+    return exists;
+}
+
+/* A reload can list a directory under another path, and the graph with the old path then leaves. */
+static bool is_listed_again(const host_server *host, const host_graph *leaving)
+{
+    uint64_t device = 0, inode = 0;
+    if (!identify(leaving, &device, &inode))
+        return false;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        uint64_t other_device = 0, other_inode = 0;
+        if (graph->listed && !graph->created && needs_guard(host, graph) &&
+            identify(graph, &other_device, &other_inode) && other_device == device && other_inode == inode)
+            return true;
+    }
+    return false;
 }
 
 void host_guard_update(const host_server *host, const host_graph *graph)
 {
     pf_volume *volume = NULL;
     if (host_is_guest(host) || !host_graph_is_ready(graph) || pf_is_s3_url(graph->config.path))
+        return;
+    if (host_graph_is_leaving(graph) && !graph->created && is_listed_again(host, graph))
         return;
     sluice_status status = pf_volume_open(graph->config.path, PF_WRITE, &volume, NULL);
     if (status == SLUICE_OK)

@@ -4,7 +4,8 @@
  *
  * The guards are derived from the settings. The supervisor checks a graph's guard when it opens the graph and whenever it takes
  * its settings, so before it answers the request that changed them. A guard stays when the host exits, and on a removed tenant.
- * It goes when a reload takes a listed graph off the list.
+ * It goes when a reload takes a listed graph off the list. A restore or promotion guards the graphs that the supervisor has yet to
+ * open (host/backup/writers.c).
  *
  * The supervisor does not talk to an object store, so there a child does the work. A start or reload waits briefly for it. A
  * guard in the graph's home (host/disk/bucket.h) notes that the graph may have one, so other graphs cost no request.

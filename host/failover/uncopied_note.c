@@ -4,6 +4,7 @@
  */
 #include "host/disk/entry.h"
 #include "host/failover/uncopied.h"
+#include "store/graph/cut.h"
 #include "store/graph/guard.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
@@ -101,7 +102,18 @@ static void put_tenant(st_json *json, const host_transfer *transfer, const char 
     pf_buffer_free(&text);
 }
 
-/* Damage ends the list, and becomes the note's "problem". No uncopied commit is older than *ret_earliest_us. */
+/* A graph that is unchanged since it was fetched has only commits that a copy once had. */
+static bool was_only_fetched(st_graph *graph)
+{
+    st_cut stamp = {0};
+    const bool is_untouched = st_cut_read(st_graph_volume(graph), ST_BACKUP_FILE, &stamp, NULL) == SLUICE_OK &&
+                              st_cut_check_untouched(graph, &stamp, NULL) == SLUICE_OK;
+    st_cut_free(&stamp);
+    return is_untouched;
+}
+
+/* Damage ends the list, and becomes the note's "problem". *ret_earliest_us is the time of the first change that this
+ * host has made and never copied, or 0 if the graph may differ from the copy for another reason. */
 static sluice_status encode_note(const host_transfer *transfer, const char *key, const char *path, const char *copy,
                                  pf_buffer *text, int64_t *ret_earliest_us, sluice_error *err)
 {
@@ -116,6 +128,9 @@ static sluice_status encode_note(const host_transfer *transfer, const char *key,
     sluice_status status = op_graph_open(path, PF_READ, &graph, err);
     if (status == SLUICE_OK)
         status = co_copy_compare(graph, copy, put_commit, add_name, &note, err);
+    *ret_earliest_us = 0;
+    if (status == SLUICE_OK && note.commits > 0 && !was_only_fetched(graph)) /* a new name alone has no time */
+        *ret_earliest_us = note.earliest_us;
     st_graph_close(graph);
     end_branch(&note);
     st_json_array_end(json);
@@ -125,7 +140,6 @@ static sluice_status encode_note(const host_transfer *transfer, const char *key,
     op_put_bool(json, "uncertain", note.is_uncertain);
     op_put_text(json, "problem", status == SLUICE_OK ? NULL : err->message);
     st_json_object_end(json);
-    *ret_earliest_us = status == SLUICE_OK ? note.earliest_us : 0;
     pf_buffer_free(&note.names[false]);
     pf_buffer_free(&note.names[true]);
     if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND && status != SLUICE_UNSUPPORTED_FORMAT)

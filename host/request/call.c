@@ -25,7 +25,6 @@
 
 struct co_call {
     int fd;
-    bool foreign;
     pf_buffer in;
     size_t taken; /* of `in`: lines that were looked at */
 };
@@ -45,14 +44,8 @@ sluice_status co_call_open(const char *socket, bool hinted, co_call **ret_call, 
         return pf_fail_memory(err);
     }
     call->fd = fd;
-    call->foreign = peer.user != pf_user();
     *ret_call = call;
     return SLUICE_OK;
-}
-
-bool co_call_is_foreign(const co_call *call)
-{
-    return call->foreign;
 }
 
 void co_call_close(co_call *call)
@@ -128,7 +121,6 @@ static sluice_status encode(const co_call_job *job, pf_buffer *buffer, sluice_er
         put_names(&json, "inputs", job->inputs, job->input_count);
     if (job->part_count > 0)
         host_bundle_put(&json, job->parts, job->part_count);
-    put_flag(&json, "folder", job->folder >= 0);
     put_flag(&json, "once", job->once);
     put_flag(&json, "confirm", job->once);
     put_flag(&json, "detail", job->call->detail);
@@ -520,7 +512,7 @@ static sluice_status run_job(co_call *call, const co_call_job *job, int lender, 
 {
     call_listener to = {.call = job->call, .follower = follower, .confirm = {-1, -1}, .lender = lender, .hosted = true};
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
-    uint32_t count = job->input_count + (job->folder >= 0) + job->once;
+    uint32_t count = job->input_count + job->once;
     pf_buffer line = {0};
     pf_watch *watch = NULL;
     sluice_status status;
@@ -530,8 +522,6 @@ static sluice_status run_job(co_call *call, const co_call_job *job, int lender, 
                        PF_SOCKET_DESCRIPTORS_MAX - (count - job->input_count));
     if (job->input_count > 0)
         memcpy(descriptors, job->descriptors, job->input_count * sizeof(int));
-    if (job->folder >= 0)
-        descriptors[job->input_count] = job->folder;
     PF_GOTO(status, done, encode(job, &line, err));
     PF_GOTO(status, done, pf_watch_open(&watch, err));
     PF_GOTO(status, done, pf_watch_descriptor(watch, call->fd, TAG_SOCKET, true, false, err));

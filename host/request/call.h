@@ -11,8 +11,7 @@ typedef struct co_call co_call;
 /* NOT_FOUND when nobody listens there, PERMISSION. `hinted`: the place is told by a file and not by the user, so only a
  * supervisor of this user, or of root, is spoken to; another one is NOT_FOUND. */
 sluice_status co_call_open(const char *socket, bool hinted, co_call **ret_call, sluice_error *err);
-bool co_call_is_foreign(const co_call *call); /* the supervisor is another user's */
-void co_call_close(co_call *call);            /* NULL allowed */
+void co_call_close(co_call *call); /* NULL allowed */
 /* From here on co_call_ask fails (IO) when the supervisor is silent for so long. */
 sluice_status co_call_bound(co_call *call, unsigned milliseconds, sluice_error *err);
 
@@ -24,7 +23,6 @@ typedef struct co_call_job {
     uint32_t input_count;
     const pf_input_part *parts; /* of the input HOST_BUNDLE (host/request/files.h) */
     uint32_t part_count;
-    int folder;   /* the working folder, or -1 */
     bool once;    /* some input can be read once only */
     bool streams; /* output is wanted as it comes */
 } co_call_job;

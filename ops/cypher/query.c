@@ -8,6 +8,7 @@
 #include "ops/summary.h"
 #include "platform/process/watch.h"
 #include "store/fragment/unpacked.h"
+#include "store/graph/guard.h"
 #include <inttypes.h>
 
 static const op_field fields[] = {
@@ -192,6 +193,7 @@ sluice_status op_held_begin(op_held *held, const char *path, const char *branch,
     op_call call = {.path = path, .owns_process = true};
     PF_TRY(op_open(&call, PF_WRITE, err));
     held->graph = call.graph;
+    PF_TRY(st_guard_check(st_graph_volume(held->graph), err));
     return co_transaction_begin(held->graph, branch, operation, &held->transaction, err);
 }
 

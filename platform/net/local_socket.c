@@ -448,12 +448,6 @@ uint32_t pf_user(void)
     return geteuid();
 }
 
-sluice_status pf_working_folder(int *ret_fd, sluice_error *err)
-{
-    *ret_fd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return *ret_fd >= 0 ? SLUICE_OK : pf_fail_errno(err, errno, "opening the working directory");
-}
-
 sluice_status pf_working_folder_set(int fd, sluice_error *err)
 {
     return fchdir(fd) == 0 ? SLUICE_OK : pf_fail_errno(err, errno, "entering a working directory");

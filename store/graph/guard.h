@@ -15,12 +15,14 @@
 
 #include "platform/volume/volume.h"
 
+#define ST_GUARD_NOT_YET INT64_MAX /* as `copied_since_us`: the host will store that time later */
+
 typedef struct st_guard {
     bool is_set;
-    int64_t
-        copied_since_us; /* since then, the host has acknowledged only copied writes; 0: it acknowledges others too */
-    char host[128];      /* empty: the guard cannot be read */
-    char name[256];      /* of the graph at that host */
+    /* Since then, the host has acknowledged only copied writes. 0: it acknowledges others too. */
+    int64_t copied_since_us;
+    char host[128]; /* empty: the guard cannot be read */
+    char name[256]; /* of the graph at that host */
 } st_guard;
 
 /* From now on this process, and each that it forks, acts for the host with this socket. Call it before any thread starts. */

@@ -2,6 +2,7 @@
 """Commands write through a running host, and a read-only or "copied" graph refuses every writer but its host."""
 
 import json
+import os
 import random
 import shutil
 import signal
@@ -135,6 +136,27 @@ class Guards(GuardTest):
         for name in "G", "H", "shared":
             self.command("query", name, CREATE)
 
+    def test_a_graph_that_is_listed_under_another_path_keeps_its_guard(self) -> None:
+        self.graphs("G")
+        Path(self.path("link")).symlink_to("G")
+        self.manage(graphs=[{"path": "G", "read_only": True}])
+        self.configure_api(
+            host={
+                "directory": "tenants",
+                "http": self.http_path,
+                "graphs": [{"path": "link", "name": "G", "read_only": True}],
+            }
+        )
+        self.say(self.start("reload", "--socket", self.socket_path))  # which may find the directory still in use
+        self.end()
+        self.check_refusal("query", "G", CREATE)
+
+    def test_the_shell_begins_no_transaction(self) -> None:
+        shell = self.start("shell", self.begin_copied(), stdin=subprocess.PIPE)
+        said = shell.communicate(f":begin\n{CREATE};\n:commit\n".encode())[1].decode()
+        self.assertEqual(shell.returncode, 5, said)
+        self.assertIn("through a host, use a Bolt client or Python", said)
+
     def test_another_host_is_refused_too(self) -> None:
         self.graphs("G")
         self.manage(graphs=[{"path": "G", "read_only": True}])
@@ -213,6 +235,26 @@ class ThroughTheHost(GuardTest):
         text += "RETURN collect(c.name) AS cities, COUNT { (:Town|Village) } AS n"
         self.assertEqual(self.command("query", graph, text, "--json").document, {"cities": ["Rome", "Oslo"], "n": 2})
 
+    def test_rejects_are_written_by_the_command(self) -> None:
+        self.manage()
+        self.tenant("t")
+        graph = self.directory()
+        self.write("p.csv", "id,v\n1,a\nx,b\n")
+        words = ("import", graph, "P=p.csv", "--on-error", "skip", "--mode", "upsert", "--rejects")
+        self.assertIn("inside the graph", self.command(*words, graph + "/bad", code=2).err)
+        self.assertIn("nowhere/bad", self.command(*words, "nowhere/bad", code=2).err)
+        self.assertEqual(self.keys(graph), [])
+        self.assertIn('"record":"x,b"', self.command(*words, "/dev/stdout").out)
+        self.addCleanup(os.umask, os.umask(0o077))
+        self.command(*words, "bad.jsonl")
+        self.assertEqual(Path(self.path("bad.jsonl")).stat().st_mode & 0o777, 0o600)
+
+    def test_a_suggested_import_has_only_the_users_flags(self) -> None:
+        self.manage()
+        self.tenant("t")
+        said = self.command("import", self.directory(), self.write("Twice.csv", "id,v\n1,a\n1,b\n"), code=4).err
+        self.assertIn("Twice.csv --key Twice=`", said)
+
     def test_an_import_meets_the_quota_and_read_only(self) -> None:
         self.manage()
         self.tenant("t", quota="8M")
@@ -263,7 +305,61 @@ class ThroughTheHost(GuardTest):
         self.assertEqual(self.keys("t"), [1, 9])
 
 
+class Restored(MachinesTest):  # type: ignore[misc]
+    def test_graphs_are_guarded_before_their_new_host_starts(self) -> None:
+        a, b, c = (self.machine(destination=self.path("copy"), lag_seconds=0.1) for _ in range(3))
+        a.boot()
+        a.tenant("copied", 1)
+        a.tenant("local", 1, acknowledge="local")
+        a.tenant("frozen", 1, acknowledge="local")
+        a.operator.update("frozen", read_only=True)
+        entries = {name: a.operator.show(name)["entry"] for name in ("copied", "local", "frozen")}
+        a.end()
+        for machine, flags in (b, ()), (c, ("--take-over",)):
+            machine.run_host("restore", *flags)
+            for name, code in ("copied", 5), ("local", 0), ("frozen", 5):
+                with self.subTest(name, flags=flags):
+                    machine.command("query", "tenants/" + entries[name], CREATE, code=code)
+        c.boot()
+        c.command("query", "tenants/" + entries["copied"], CREATE)
+
+
 class Uncopied(MachinesTest):  # type: ignore[misc]
+    def test_copied_counts_only_from_the_end_of_the_earlier_writes(self) -> None:
+        a = self.machine(destination=self.path("copy"), lag_seconds=0.1)
+        a.boot()
+        a.tenant("t", 1, acknowledge="local")
+        graph = "tenants/" + a.operator.show("t")["entry"]
+        load = a.start("load", graph, "P=-", stdin=subprocess.PIPE)
+        a.until("the load", lambda: "load" in a.command("jobs", graph).out)
+        a.operator.update("t", acknowledge="copied")
+        since = Path(a.path(graph + "/cache/guard")).read_text().split()[1]
+        self.assertEqual(int(since, 16), 2**63 - 1)
+        load.communicate(b"id\n2\n")
+        self.assertEqual(load.returncode, 0)
+        a.until("the guard's time", lambda: since not in a.read(graph + "/cache/guard"), step=5)
+
+    def test_what_a_standby_has_fetched_never_expires(self) -> None:
+        a, b = (self.machine(destination=self.path("copy"), lag_seconds=0.1) for _ in range(2))
+        a.boot()
+        a.tenant("t", 1)
+        graph = "tenants/" + a.operator.show("t")["entry"]
+        b.boot("--standby")
+        b.until("the guard", Path(b.path(graph + "/cache/guard")).exists, step=1)
+        a.end()
+        shutil.copytree(self.path("copy"), self.path("earlier"))
+        self.clock.skip(1)
+        a.boot()
+        a.command("query", graph, CREATE)
+        b.until("the commit", lambda: b.keys(graph) == [1, 9], step=1)
+        a.end()
+        b.end()
+        shutil.rmtree(self.path("copy"))
+        shutil.copytree(self.path("earlier"), self.path("copy"))  # the destination loses an acknowledged write
+        b.boot("--standby")
+        b.until("the rewind", lambda: b.status().get("uncopied_directories") == 1, step=1)
+        self.assertIsNone(b.run_host("uncopied").document["uncopied"][0]["expires"])
+
     def test_only_commits_that_were_never_acknowledged_expire(self) -> None:
         a, b = (self.machine(destination=self.path("copy"), lag_seconds=0.1) for _ in range(2))
         a.boot()

@@ -189,10 +189,20 @@ static const char *value_text(imp_job *job, const op_field *field, const op_valu
     return value->text;
 }
 
+/* A suggested command must not repeat what a host has added to the request. */
+static bool is_set_by_host(const op_call *call, const op_field *field)
+{
+    if (strcmp(field->name, "op-id") == 0)
+        return call->has_generated_id;
+    return call->hosted && (strcmp(field->name, "workers") == 0 || strcmp(field->name, "memory") == 0);
+}
+
 static sluice_status put_values(imp_job *job, const op_value *values, bool operands, pf_buffer *line, sluice_error *err)
 {
     for (const op_field *field = job->call->op->fields; field->name; field++, values++) {
         if (!values->given || field->kind == OP_CONTENT || ((field->traits & OP_OPERAND) != 0) != operands)
+            continue;
+        if (is_set_by_host(job->call, field))
             continue;
         for (uint64_t i = 0; i < (field->kind == OP_LIST ? values->number : 1); i++) {
             const char *word = field->kind == OP_LIST ? values->items[i] : value_text(job, field, values);
