@@ -71,6 +71,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         b.end()
         file = self.add_data_file()
         a.end()
+        self.a.command("host", "release", self.old)
         add(self.old, -1)
         self.server.delete(self.bucket, file)
         b.run_host("promote", code=6)
@@ -89,6 +90,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         self.begin()
         file = self.add_data_file()
         self.a.end()
+        self.a.command("host", "release", self.old)
         add(self.old, -1)
         self.b.run_host("promote")
         self.b.end()
@@ -104,6 +106,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         self.begin()
         a = self.a
         a.end()
+        self.a.command("host", "release", self.old)
         add(self.old, -1)
         self.b.run_host("promote")
         write_until_copied(self.b, self.token, -2)
