@@ -8,7 +8,7 @@
  *   3 a first backup: backup.new says that this is one in the making, the layout is made. Another one: where its logs
  *     end and its names go into backup.before, and from then on rule for all readers
  *   4 files are copied, then logs, then names; all synced
- *   5 what is new in the copy is looked at, every byte. A restore replaces damaged runs and adjacency with placeholders
+ *   5 what is new in the copy is looked at, every byte. Placeholders replace damaged runs and adjacency
  *   6 a first backup: FORMAT. Another one: backup.before goes. That is the moment in which the folder changes from the
  *     one whole state to the other
  *   7 what nothing names any more is collected

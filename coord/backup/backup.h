@@ -17,12 +17,12 @@ typedef struct co_backup_report {
                                           * call of progress on */
     uint32_t branches;
     uint64_t lost_files;    /* that the graph needs and has lost since an earlier backup; the copy still has them */
-    uint64_t omitted_files; /* runs and adjacency that a restore has found lost or damaged (store/state/omitted.h) */
+    uint64_t omitted_files; /* runs and adjacency that the source has lost or damaged (store/state/omitted.h) */
     char lost[160];         /* the path of the first */
 } co_backup_report;
 #define CO_OMITTED_WARNING /* takes the number of files */                                                             \
-    "the restore has omitted %llu lost or damaged runs or adjacency files; all rows are intact, and `sluice index "    \
-    "GRAPH` rebuilds them"
+    "omitted %llu lost or damaged runs or adjacency files; all rows are intact. `sluice index GRAPH` rebuilds the "    \
+    "files, and `sluice verify` names them in the source"
 
 /* Called after each file, and before each that is verified; false ends the backup (CANCELLED). */
 typedef bool co_backup_progress_fn(void *context, const co_backup_report *so_far);

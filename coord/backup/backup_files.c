@@ -161,14 +161,14 @@ static sluice_status end_batch(co_backup_job *job, upload_batch *batch, sluice_s
     return status;
 }
 
-/* A bad block of a disk fails the read. A restore skips such a file if it can do without, and its check then omits it. */
+/* A bad block of a disk fails the read. A file that can be rebuilt is skipped then, and the check omits it. */
 static sluice_status skip_if_unreadable(co_backup_job *job, const char *path, uint64_t size, sluice_status status,
                                         sluice_error *err)
 {
     pf_volume *source = st_graph_volume(job->source);
     pf_file *file = NULL;
     char block[4096];
-    if (status == SLUICE_OK || !job->hooks.restores || job->is_increment || !st_may_omit(path) || st_is_bucket(source))
+    if (status == SLUICE_OK || job->is_increment || !st_may_omit(path) || st_is_bucket(source))
         return status;
     sluice_status reading = pf_open(source, path, PF_READ, &file, NULL);
     for (uint64_t at = 0; at < size && reading == SLUICE_OK; at += sizeof block)
@@ -544,7 +544,7 @@ sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas
 
 typedef struct checking {
     co_backup_job *job;
-    st_path_set *omitted; /* collects the damaged files that a restore can do without; NULL: they are problems */
+    st_path_set *omitted; /* collects the damaged files that can be rebuilt; NULL: they are problems */
     uint64_t problems;
     sluice_error first;
     bool cancelled;
@@ -567,14 +567,12 @@ static sluice_status on_problem(void *context, const char *object, const char *t
 {
     (void)type;
     checking *check = context;
-    const bool derived = st_may_omit(object);
-    if (derived && check->omitted && !was_verified(check->job, object))
+    if (st_may_omit(object) && check->omitted && !was_verified(check->job, object))
         return st_path_set_add(check->omitted, object, &(bool){false}, err);
     if (check->problems++ == 0) {
         pf_fail(&check->first, SLUICE_CORRUPT, "%s: %s", object, problem);
-        pf_hint(&check->first, derived ? "remove that file: `sluice index GRAPH` rebuilds it; then run the backup again"
-                                       : "no backup was made; `sluice verify GRAPH` shows all damage, sluice salvage "
-                                         "rebuilds a table from its intact data");
+        pf_hint(&check->first, "no backup was made; `sluice verify GRAPH` shows all damage, sluice salvage rebuilds a "
+                               "table from its intact data");
         if (strstr(object, ST_LEDGER_FOLDER))
             pf_hint(&check->first, ST_LEDGER_REPAIR_HINT);
     }
@@ -606,7 +604,7 @@ static sluice_status omit_file(co_backup_job *job, const char *path, sluice_erro
     char folder[ST_PATH_MAX];
     pf_file *file = NULL;
     sluice_status status;
-    PF_ALWAYS(job->hooks.restores && st_may_omit(path) && !was_verified(job, path));
+    PF_ALWAYS(st_may_omit(path) && !was_verified(job, path));
     (void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
     PF_TRY(st_table_make_folders(job->to, strtoull(path + strlen("tables/"), NULL, 10), err));
     PF_TRY(pf_remove_if_there(job->to, path, err));
@@ -622,17 +620,53 @@ failed:
     return status;
 }
 
+typedef struct source_check {
+    const st_path_set *suspects; /* damaged in the copy */
+    st_path_set damaged;         /* in the source too */
+} source_check;
+
+/* The names of an adjacency file's checks begin with its path and a space, and the lists lead to the files. */
+static bool is_above_suspicion(void *context, const char *name)
+{
+    const source_check *check = context;
+    char path[ST_PATH_MAX];
+    (void)snprintf(path, sizeof path, "%.*s", (int)strcspn(name, " "), name);
+    return !st_path_set_has(check->suspects, path) && !strstr(path, "/lists/");
+}
+
+static sluice_status confirm_damage(void *context, const char *object, const char *type, const char *problem,
+                                    sluice_error *err)
+{
+    source_check *check = context;
+    (void)type, (void)problem;
+    if (!st_path_set_has(check->suspects, object))
+        return SLUICE_OK;
+    return st_path_set_add(&check->damaged, object, &(bool){false}, err);
+}
+
+/* A file that is intact in the source is never omitted, since the destination is at fault then. */
+static sluice_status omit_damaged_files(co_backup_job *job, const st_path_set *suspects, sluice_error *err)
+{
+    source_check check = {.suspects = suspects};
+    uint64_t checked = 0;
+    sluice_status status = st_graph_verify_new(job->view, is_above_suspicion, confirm_damage, &check, &checked, err);
+    for (uint64_t i = 0; i < check.damaged.room && status == SLUICE_OK; i++)
+        if (check.damaged.paths[i])
+            status = omit_file(job, check.damaged.paths[i], err);
+    st_path_set_free(&check.damaged);
+    return status;
+}
+
 /* The second check shows that nothing else was wrong with the commits that name those files. */
 static sluice_status check_and_omit(co_backup_job *job, sluice_error *err)
 {
-    st_path_set omitted = {0};
-    sluice_status status = check_share(job, job->hooks.restores ? &omitted : NULL, err);
-    for (uint64_t i = 0; i < omitted.room && status == SLUICE_OK; i++)
-        if (omitted.paths[i])
-            status = omit_file(job, omitted.paths[i], err);
-    if (status == SLUICE_OK && omitted.count > 0)
+    st_path_set suspects = {0};
+    sluice_status status = check_share(job, &suspects, err);
+    if (status == SLUICE_OK && suspects.count > 0)
+        status = omit_damaged_files(job, &suspects, err);
+    if (status == SLUICE_OK && suspects.count > 0)
         status = check_share(job, NULL, err);
-    st_path_set_free(&omitted);
+    st_path_set_free(&suspects);
     return status;
 }
 
@@ -653,8 +687,7 @@ sluice_status co_backup_run_share(const co_backup_job *job, const co_backup_shar
     own.source = share->source;
     own.share = share->index;
     own.shares = share->count;
-    own.hooks =
-        (co_backup_hooks){.progress = share->progress, .context = share->context, .restores = job->hooks.restores};
+    own.hooks = (co_backup_hooks){.progress = share->progress, .context = share->context};
     own.report = &(co_backup_report){0};
     PF_TRY(pf_volume_open(job->destination, job->verifying ? PF_READ : PF_WRITE, &own.to, err));
     sluice_status status = job->verifying ? check_share(&own, NULL, err) : copy_share(&own, err);

@@ -59,9 +59,10 @@ static sluice_status note_loss(void *context, const char *object, const char *ty
     (void)type, (void)problem;
     if (!differs(job, path_of(object, path)) || is_listed(job, path))
         return SLUICE_OK;
-    if (job->hooks.restores && st_may_omit(path)) /* an earlier attempt has copied the file, or omitted it */
-        job->report->omitted_files += st_is_omitted(job->to, path);
-    else if (job->report->lost_files++ == 0)
+    const bool is_dispensable = job->hooks.restores && st_may_omit(path); /* an earlier attempt has copied it */
+    if (st_is_omitted(job->to, path))
+        job->report->omitted_files++;
+    else if (!is_dispensable && job->report->lost_files++ == 0)
         memcpy(job->report->lost, path, sizeof path);
     return pf_buffer_append(&job->lost, path, sizeof path, err);
 }

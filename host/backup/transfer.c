@@ -218,6 +218,10 @@ static void warn_of_omitted(const host_transfer *transfer, const host_record *re
 {
     host_document entry = {0};
     sluice_error warning = {0};
+    if (transfer->call->supervised) {
+        host_log("warn", "damaged-files-omitted", "key=%s files=%llu", record->key, (unsigned long long)files);
+        return;
+    }
     if (record->entry.length > 0)
         (void)host_document_parse(record->key, &record->entry, &entry, NULL); /* only for its name */
     pf_fail(&warning, SLUICE_CORRUPT, CO_OMITTED_WARNING, (unsigned long long)files);
@@ -232,7 +236,7 @@ static void count_copied(const host_transfer *transfer, const host_record *recor
     total->bytes += report->bytes;
     total->reused_files += report->reused_files;
     total->reused_bytes += report->reused_bytes;
-    if (transfer->restores && report->omitted_files > 0)
+    if (report->omitted_files > 0)
         warn_of_omitted(transfer, record, report->omitted_files);
 }
 

@@ -1,5 +1,5 @@
 /*
- * Placeholders for the runs and adjacency that a restore has omitted, because its source had lost or damaged them.
+ * Placeholders for the runs and adjacency that a backup or restore has omitted, because its source had lost or damaged them.
  *
  * Every retained commit names its files with their digests, so a rebuilt file needs a new commit, and earlier commits
  * would still lack theirs. A placeholder has the file's name instead. Readers treat it as a missing file and use the

@@ -178,9 +178,15 @@ class BatchJobs(ProgramTest):
         for path in some(sorted(pathlib.Path(self.path("G/tables")).glob("*/[fkid]*/*")), 3):
             whole = path.read_bytes()
             path.write_bytes(whole[:70] + bytes([whole[70] ^ 1]) + whole[71:])
-            self.assertIn(path.name, self.refused(6, "backup", "G", "copy", "--workers", "3", env=BULK).err)
+            words = "backup", "G", "copy", "--workers", "3"
+            is_needed = path.parent.name not in ("keys", "indexes") or path.parent.parent.name == str(2**42 - 1)
+            if is_needed:
+                self.assertIn(path.name, self.refused(6, *words, env=BULK).err)
+            else:
+                self.assertIn("omitted 1 ", self.done(*words, env=BULK).err)
             path.write_bytes(whole)
-            self.assertEqual(list(pathlib.Path(self.path("copy")).glob("tables/*/*/" + path.name)), [])
+            copied = [each.read_bytes() for each in pathlib.Path(self.path("copy")).glob("tables/*/*/" + path.name)]
+            self.assertEqual(copied, [] if is_needed else [b"SLUICEO1"])
             shutil.rmtree(self.path("copy"))
 
     def test_workers_do_not_replace_files_unasked(self):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A restore omits the lost and damaged files that can be rebuilt, and the restored graph gives the same answers."""
+"""A backup or restore omits the lost and damaged files that can be rebuilt, and the copy gives the same answers."""
 
 import json
 import os
@@ -124,13 +124,54 @@ class DamagedRestore(MachinesTest):
 
     def test_other_damage_still_fails(self) -> None:
         self.make_copy("copy")
-        self.damage_directory("G")
-        self.run_line("backup G new", code=6)  # an original is no backup
         self.damage_directory("copy", 1)
         fragment = next(Path(self.host.path("copy")).glob("tables/*/fragments/*"))
         fragment.write_bytes(damage(fragment.read_bytes(), 0) or b"")
         self.assertIn(fragment.name, self.run_line("backup copy R", code=6))
         self.assertFalse(os.path.exists(self.host.path("R/FORMAT")))
+
+    def test_a_damaged_original_is_backed_up(self) -> None:
+        answers = self.make_copy("earlier")
+        shutil.copytree(self.host.path("G"), self.host.path("intact"))
+        count = self.damage_directory("G")
+        self.assertIn("copy them back", self.run_line("backup G earlier", code=6))
+        self.run_line("verify earlier")
+        copies = "copy", self.url("copy")
+        for copy in copies * 2:
+            self.assertIn(f"omitted {count} ", self.run_line(f"backup G {copy}"))
+        self.assertEqual(self.answers("copy"), answers)
+        for copy in copies:
+            self.run_line(f"verify {copy}")
+            self.assertNotIn("omitted", self.run_line(f"backup intact {copy}"))
+        self.assertNotIn(b"SLUICEO1", {path.read_bytes() for path in Path(self.host.path("copy")).glob("tables/*/*/*")})
+
+    def test_a_host_backs_up_a_damaged_tenant(self) -> None:
+        host, config = self.host, json.loads(self.host.read("c.json"))
+        host.environment["SLUICE_SOCKET"] = host.socket_path
+        for backup in {"destination": "copy"}, {"destination": self.url("copy"), "lag_seconds": 0.1}:
+            with self.subTest(backup):
+                host.write("c.json", {name: value for name, value in config.items() if name != "backup"})
+                host.boot()
+                self.run_line("tenant create t --schema schema.json")
+                self.fill("t")
+                answers = self.answers("t")
+                host.end()
+                count = self.damage_directory("tenants")
+                host.write("c.json", {**config, "backup": backup})
+                host.boot()
+                host.await_rest()
+                self.assertRegex(host.read("log"), f"damaged-files-omitted key=\\S+ files={count}\n")
+                self.run_line("branch create t later --from side")
+                host.operator.backup()
+                self.assertEqual(host.fetch("/healthz")[1].splitlines()[0], "ok")
+                host.end()
+                shutil.rmtree(host.path("tenants"))
+                host.run_host("restore")
+                host.boot()
+                self.assertEqual(self.answers("t"), answers)
+                self.assertEqual(self.run_line("count t P --branch later"), "6000\n")
+                host.end()
+                shutil.rmtree(host.path("tenants"))
 
     def test_a_host_is_restored_and_continues_its_backup(self) -> None:
         host, config = self.host, json.loads(self.host.read("c.json"))
