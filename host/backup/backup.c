@@ -307,6 +307,8 @@ static sluice_status expire(host_transfer *transfer, host_record *record, const 
     if (keeps_copy)
         return SLUICE_OK;
     PF_TRY(host_revision_note_deleted(transfer, record->revision.number, err));
+    if (!host_backup_is_elsewhere(&transfer->config, transfer->call))
+        PF_TRY(host_retired_forget(transfer->catalog, record->key, err));
     PF_ALWAYS(removed && !record->listed && !transfer->restores);
     transfer->condemned = transfer->link != NULL;
     if (transfer->condemned) /* a new graph of this name waits for the round */

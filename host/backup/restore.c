@@ -356,17 +356,31 @@ static sluice_status restore_record(host_transfer *transfer, const host_record *
                : restore_or_replace(transfer, record, document, name ? name : document->config.name, err);
 }
 
+static bool is_from_destination(const host_transfer *transfer)
+{
+    return transfer->config.backup.destination && !host_backup_is_elsewhere(&transfer->config, transfer->call);
+}
+
 /* The host must know that its destination holds a backup, or a revocation would take an unplugged disk for an unused one. */
 static void remember_backup(const host_transfer *transfer)
 {
     host_backups backups = {0};
-    if (!transfer->config.backup.destination || host_backup_is_elsewhere(&transfer->config, transfer->call))
+    if (!is_from_destination(transfer))
         return;
     host_outcome_read(&transfer->config, &backups);
     if (backups.last.time_us != 0)
         return;
     backups.last.time_us = transfer->archive.time_us;
     host_outcome_write(&transfer->config, &backups);
+}
+
+/* A removed graph can still be restored by name, so the host needs its entry to withdraw access from it. Only the configured
+ * destination has all withdrawals so far. */
+static sluice_status remember_removed(const host_transfer *transfer, const host_record *record, sluice_error *err)
+{
+    if (!transfer->catalog || record->entry.length == 0 || !is_from_destination(transfer))
+        return SLUICE_OK;
+    return host_retired_adopt(transfer->catalog, record->key, &record->entry, err);
 }
 
 static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
@@ -379,6 +393,8 @@ static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys,
         sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
         if (status == SLUICE_OK && record.state == HOST_COPIED)
             status = restore_record(transfer, &record, &document, &error);
+        else if (status == SLUICE_OK && record.state == HOST_REMOVED)
+            status = remember_removed(transfer, &record, &error);
         if (status != SLUICE_OK && (record.state == HOST_COPIED || !host_record_has_expired(&transfer->archive, key)))
             host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
         host_document_free(&document);

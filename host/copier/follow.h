@@ -32,7 +32,7 @@ sluice_status host_follow_rejoin(host_server *host, sluice_error *err);
 const pf_id *host_follow_key(const host_graph *graph); /* NULL: it is not copied */
 /* Requests a round, with a tidying, that relies on nothing that earlier rounds saw. The graph must have a key. */
 void host_follow_recopy(host_graph *graph);
-/* Tells the standbys that another process has changed the key's record. */
+/* Another process has changed the key's record. Tells the standbys, and reviews when the copy expires. */
 void host_follow_publish(host_server *host, const pf_id *key);
 /* The keys that a standby fails to fetch, which a promotion would not take over. */
 uint32_t host_follow_count_failures(const host_server *host);

@@ -7,6 +7,8 @@
 #include "platform/check.h"
 
 #define CHANGES_MS 60000u /* a change stays published so long, plus the lag */
+/* A purge may end the time of the graph's copy. Its record stays so long, because it tells the standbys to erase their files. */
+#define PURGE_NS (3600 * 1000 * MS)
 
 /* A standby whose cursor precedes `since` checks every key, so forgetting a change is always safe. */
 static void note_change(const host_server *host, const pf_id *key)
@@ -31,8 +33,12 @@ static void note_change(const host_server *host, const pf_id *key)
 
 void host_follow_publish(host_server *host, const pf_id *key)
 {
-    if (is_on(host) && host->role == HOST_PRIMARY)
-        note_change(host, key);
+    if (!is_on(host) || host->role != HOST_PRIMARY)
+        return;
+    note_change(host, key);
+    host_followed *item = host_follow_need_item(host->follow, key);
+    if (item) /* else the copy expires at its earlier time */
+        item->tidy_ns = earlier(item->tidy_ns, pf_schedule_ns() + PURGE_NS);
 }
 
 static void take_view(host_server *host, const host_copy_result *result, const char *keys)

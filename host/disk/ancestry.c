@@ -31,12 +31,20 @@ void host_entry_derive(char id[PF_ID_TEXT], const char *name, unsigned depth)
     pf_id_text(&next, id);
 }
 
+/* op_id_of_text makes UUIDs of version 8. */
+static bool may_be_derived(const pf_id *id)
+{
+    return id->bytes[6] >> 4 == 8;
+}
+
 void host_entry_read_graph_id(const char *directory, const char *id, pf_id *ret_graph_id)
 {
     char *path = NULL;
     pf_volume *volume = NULL;
     st_write_mode mode;
     pf_id graph_id;
+    if (pf_id_parse(id, &graph_id) && !may_be_derived(&graph_id))
+        *ret_graph_id = graph_id;
     if (asprintf(&path, "%s/%s", directory, id) < 0)
         return;
     if (pf_volume_open(path, PF_READ, &volume, NULL) == SLUICE_OK &&

@@ -21,7 +21,7 @@ unsigned host_entry_depth(const char *id);
 /* Replaces `id` with the next one of its sequence. */
 void host_entry_derive(char id[PF_ID_TEXT], const char *name, unsigned depth);
 
-/* Sets nothing if the entry has no graph in `directory` whose id can be read. */
+/* Sets nothing if the entry's id may be a derived one, and it has no graph in `directory` whose id can be read. */
 void host_entry_read_graph_id(const char *directory, const char *id, pf_id *ret_graph_id);
 /* Takes the lock of the entry's relatives. *ret_lock stays NULL if no backup or restore has used the directory, since no
  * entry has relatives then. The caller closes it, also after an error. */

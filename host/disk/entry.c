@@ -386,3 +386,35 @@ sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *r
         PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_GONE, name), ret_removed, err));
     return *ret_removed ? SLUICE_OK : has_prefix(catalog, TOMBSTONES, id, "-", name, ret_removed, err);
 }
+
+/* ---- graphs that another directory has removed ---- */
+
+sluice_status host_retired_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err)
+{
+    return pf_list_if_there(catalog, RETIRED, each, context, err);
+}
+
+sluice_status host_retired_adopt(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err)
+{
+    pf_buffer text = {0};
+    const sluice_status status = host_entry_read_last(catalog, id, true, &text, &(bool){false}, err);
+    pf_buffer_free(&text);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    PF_TRY(need_folder(catalog, RETIRED, err));
+    PF_TRY(pf_sync_dir(catalog, "", err));
+    PF_TRY(st_document_create(catalog, RETIRED, id, entry->data, entry->length, err));
+    return PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err);
+}
+
+sluice_status host_retired_forget(pf_volume *catalog, const char *id, sluice_error *err)
+{
+    host_entry_name name;
+    bool is_retired = false, has_tombstone = false;
+    PF_TRY(pf_is_there(catalog, host_entry_file(RETIRED "/", id, name), &is_retired, err));
+    if (!is_retired)
+        return SLUICE_OK;
+    PF_TRY(has_prefix(catalog, TOMBSTONES, id, "-", name, &has_tombstone, err));
+    return has_tombstone ? SLUICE_OK : remove_retired(catalog, id, err);
+}

@@ -60,7 +60,16 @@ sluice_status host_entry_read_last(pf_volume *catalog, const char *id, bool list
 sluice_status host_entry_exchange_removed(pf_volume *catalog, const char *id, const pf_buffer *entry,
                                           sluice_error *err);
 
+/* Calls `each` with the names in .retired/. */
+sluice_status host_retired_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err);
+
 /* For these the caller holds the lock for backups. */
+
+/* For a graph that a backup has as removed. Unless the catalog has an entry of it, this becomes its retired one, so that later
+ * withdrawals of access reach it. It gets no tombstone, since its files may be kept elsewhere. */
+sluice_status host_retired_adopt(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err);
+/* Deletes a retired entry that has no tombstone to expire with. */
+sluice_status host_retired_forget(pf_volume *catalog, const char *id, sluice_error *err);
 
 /* Writes the entry of a restored graph, and deletes the records of its removal. It can be repeated. */
 sluice_status host_entry_restore(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err);

@@ -332,18 +332,28 @@ static sluice_status set_kept_until(host_transfer *transfer, const host_entry *l
                            host_removed_suffix(until, to), err);
 }
 
-/* A record that is not newer may only take access away. */
-static sluice_status update_kept_entry(host_transfer *transfer, const host_record *record, sluice_error *err)
+/* A restore takes the tokens from this entry, also once the graph is deleted. A record that is not newer may only take access
+ * away. */
+static sluice_status update_removed_entry(host_transfer *transfer, const host_record *record, sluice_error *err)
 {
     host_document own = {0}, recorded = {0};
     pf_buffer text = {0};
     bool is_newer = false;
-    sluice_status status;
-    PF_GOTO(status, done, host_entry_read_last(transfer->catalog, record->key, true, &text, &(bool){false}, err));
-    if (host_entry_equal(&text, &record->entry))
+    sluice_status status = host_entry_read_last(transfer->catalog, record->key, true, &text, &(bool){false}, err);
+    if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+        status = SLUICE_OK;
+        goto done;
+    }
+    if (status != SLUICE_OK || host_entry_equal(&text, &record->entry))
         goto done;
     PF_GOTO(status, done, host_revision_is_newer(transfer->catalog, record, &is_newer, err));
-    PF_GOTO(status, done, host_document_parse(record->key, &record->entry, &recorded, err));
+    if (host_document_parse(record->key, &record->entry, &recorded, err) != SLUICE_OK) {
+        if (err->code != SLUICE_RESOURCE_LIMIT) /* a restore cannot use that entry either */
+            pf_error_clear(err);
+        status = err->code;
+        goto done;
+    }
     if (is_newer || host_document_parse(record->key, &text, &own, NULL) != SLUICE_OK ||
         host_settings_withdraw_access(&own.config, &recorded.config))
         status = host_replace_removed_entry(transfer->catalog, record->key, &record->entry, err);
@@ -359,6 +369,7 @@ static sluice_status create_kept_entry(host_transfer *transfer, const host_recor
     host_entry_name suffix, name;
     (void)host_entry_file(record->key, host_removed_suffix(record->kept_until, suffix), name);
     transfer->relists = true;
+    PF_TRY(host_retired_forget(transfer->catalog, record->key, err));
     PF_TRY(host_revision_file_create(transfer->catalog, record->key, err));
     return st_document_create(transfer->catalog, "", name, record->entry.data, record->entry.length, err);
 }
@@ -369,9 +380,7 @@ static sluice_status fetch_kept(host_transfer *transfer, const host_record *reco
                                 const host_entry *local, sluice_error *err)
 {
     const bool has_entry = local->removed_until != 0;
-    if (has_entry)
-        PF_TRY(update_kept_entry(transfer, record, err));
-    else
+    if (!has_entry)
         PF_TRY(host_tombstones_expire(transfer->catalog, record->key, UINT64_MAX, err));
     const sluice_status status = current && has_entry ? SLUICE_OK : fetch_files(transfer, record, path, err);
     host_link_close(transfer->link);
@@ -388,13 +397,11 @@ static sluice_status fetch_kept(host_transfer *transfer, const host_record *reco
     return st_remove_tree(transfer->catalog, record->key, err);
 }
 
-/* The graph stops being served before anything is fetched. A record of an earlier release does not say how long it is kept. */
-static sluice_status follow_removal(host_transfer *transfer, const host_record *record, const char *path,
-                                    bool has_entry, bool current, sluice_error *err)
+/* A record of an earlier release does not say how long the files are kept. */
+static sluice_status keep_or_erase(host_transfer *transfer, const host_record *record, const char *path, bool current,
+                                   sluice_error *err)
 {
     host_entry local;
-    if (has_entry || !is_kept(record))
-        PF_TRY(drop(transfer, record, path, has_entry, err));
     if (record->kept_until == 0)
         return SLUICE_OK;
     PF_TRY(host_entry_find(transfer->catalog, record->key, &local, err));
@@ -403,6 +410,26 @@ static sluice_status follow_removal(host_transfer *transfer, const host_record *
     if (!is_kept(record))
         return set_kept_until(transfer, &local, HOST_NOT_KEPT, err);
     return fetch_kept(transfer, record, path, current, &local, err);
+}
+
+/* The graph stops being served, and loses access, before anything is fetched. */
+static sluice_status follow_removal(host_transfer *transfer, const host_record *record, const char *path,
+                                    bool has_entry, bool current, sluice_error *err)
+{
+    const bool is_restorable = record->state == HOST_REMOVED && record->entry.length > 0;
+    if (has_entry || !is_kept(record))
+        PF_TRY(drop(transfer, record, path, has_entry, err));
+    if (is_restorable)
+        PF_TRY(update_removed_entry(transfer, record, err));
+    PF_TRY(keep_or_erase(transfer, record, path, current, err));
+    if (!is_restorable)
+        return host_retired_forget(transfer->catalog, record->key, err);
+    const sluice_status status = host_retired_adopt(transfer->catalog, record->key, &record->entry, err);
+    if (status != SLUICE_NO_SPACE) /* which must hold up no promotion */
+        return status;
+    host_log("warn", "removed-graph-not-kept", "key=%s code=%s", record->key, sluice_status_name(status));
+    pf_error_clear(err);
+    return SLUICE_OK;
 }
 
 static sluice_status raise_copy(const host_archive *archive, const host_record *record, const char *path,

@@ -217,6 +217,7 @@ static void answer_recorded_edits(host_server *host)
         const bool may_succeed = recorder->failed < edit->request.recording && host->role == HOST_PRIMARY &&
                                  !pf_deadline_passed(edit->recording_end);
         next = edit->next;
+        PF_ASSERT(is_recording(edit) || host->editors > 0); /* an edit waits for nothing else */
         if (!is_recording(edit) || (!is_recorded && may_succeed))
             continue;
         if (!is_recorded) {

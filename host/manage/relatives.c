@@ -124,21 +124,21 @@ done:
     return status;
 }
 
-/* A deleted graph's id is not known, so it counts as a relative. */
-static sluice_status narrow_if_relative(const withdrawal *change, const char *id, bool is_listed, sluice_error *err)
+/* A graph whose id cannot be found counts as a relative. */
+static sluice_status narrow_if_relative(const withdrawal *change, const char *id, sluice_error *err)
 {
     host_managing *request = change->request;
     host_document old = {0}, narrowed = {0};
     pf_buffer text = {0}, entry = {0};
     pf_id graph_id = change->graph_id;
     bool is_live = false;
-    if (strcmp(id, change->own_id) == 0 ||
+    if (!pf_id_parse(id, &(pf_id){0}) || strcmp(id, change->own_id) == 0 ||
         (!request->ends_token && host_entry_depth(id) <= host_entry_depth(change->own_id)))
         return SLUICE_OK;
     host_entry_read_graph_id(request->host->config.directory, id, &graph_id);
     if (!pf_id_equal(&graph_id, &change->graph_id))
         return SLUICE_OK;
-    sluice_status status = host_entry_read_last(request->host->catalog, id, is_listed, &text, &is_live, err);
+    sluice_status status = host_entry_read_last(request->host->catalog, id, true, &text, &is_live, err);
     if (status == SLUICE_NOT_FOUND || (status == SLUICE_OK && host_document_parse(id, &text, &old, err) != SLUICE_OK)) {
         status = err->code == SLUICE_RESOURCE_LIMIT ? err->code : SLUICE_OK; /* else the entry grants nothing */
         goto done;
@@ -165,16 +165,12 @@ done:
 
 static sluice_status visit_entry(void *change, const host_entry *entry, sluice_error *err)
 {
-    return pf_id_parse(entry->id, &(pf_id){0}) ? narrow_if_relative(change, entry->id, true, err) : SLUICE_OK;
+    return narrow_if_relative(change, entry->id, err);
 }
 
-static sluice_status visit_tombstone(void *change, const char *name, pf_kind kind, sluice_error *err)
+static sluice_status visit_retired(void *change, const char *name, pf_kind kind, sluice_error *err)
 {
-    char id[PF_ID_TEXT] = "";
-    if (kind != PF_KIND_FILE || strlen(name) < sizeof id)
-        return SLUICE_OK;
-    memcpy(id, name, sizeof id - 1);
-    return narrow_if_relative(change, id, false, err);
+    return kind == PF_KIND_FILE ? narrow_if_relative(change, name, err) : SLUICE_OK;
 }
 
 sluice_status host_relatives_withdraw(host_managing *request, const host_graph_config *before,
@@ -185,7 +181,7 @@ sluice_status host_relatives_withdraw(host_managing *request, const host_graph_c
         return SLUICE_OK;
     host_entry_read_graph_id(request->host->config.directory, change.own_id, &change.graph_id);
     PF_TRY(host_entries_each(request->host->catalog, visit_entry, &change, err));
-    return host_tombstones_each(request->host->catalog, visit_tombstone, &change, err);
+    return host_retired_each(request->host->catalog, visit_retired, &change, err);
 }
 
 void host_relatives_adopt(host_server *host, host_graph *graph)

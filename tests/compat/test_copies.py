@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A release's continuous copy is verified, restored, followed and taken over, and its deleted tenants stay deleted.
 
-freeze_copies.py, freeze_failover.py and freeze_tenants.py describe the recorded copies and directories.
+freeze_copies.py, freeze_failover.py, freeze_removals.py and freeze_tenants.py describe the recordings.
 """
 
 from __future__ import annotations
@@ -205,6 +205,25 @@ class Tenants(Copies):  # type: ignore[misc]
                 self.check_tenants(restored, facts["tenants"])
                 shutil.move(self.path("directory/primary"), original.path("tenants"))
                 self.check_tenants(original, facts["tenants"])
+
+
+class Removals(Copies):  # type: ignore[misc]
+    def test_a_promoted_host_keeps_what_the_primary_kept(self) -> None:
+        for release in releases("removals.json"):
+            with self.subTest(release=name_of(release)):
+                self.setUp()
+                extract(release / "removals.tar.xz", self.folder, "")
+                facts = json.loads((release / "removals.json").read_text())
+                host = self.machine(**self.settings("directory"))
+                host.boot("--standby")
+                host.until("it follows", host.operator.removed)
+                host.run_host("promote")
+                host.await_role("primary")
+                kept = {each["graph"]: each["restorable_until"] for each in host.operator.removed()}
+                self.assertEqual(kept, {"kept": facts["until"]})
+                host.operator.restore("kept")
+                self.assertEqual(rows(host, "kept", facts["token"]), [1])
+                host.end()
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 import json
+import os
 
 from machines import Machine, MachinesTest
 from serving import insert
@@ -66,6 +67,19 @@ class KeptRemovals(MachinesTest):
             b.operator.restore(name)
             b.ok("POST", "mutate", insert(3), graph=name, token=tokens[name])
             self.assertEqual(b.ids(name, tokens[name]), [1, 2, 3])
+
+    def test_a_purge_ends_the_longer_time_of_the_copy(self) -> None:
+        a = self.machine({"keep_removed": "30d"}, destination=self.path("backup"), lag_seconds=0.1, keep_removed="1m")
+        a.boot()
+        a.tenant("t", 1)
+        a.operator.remove("t")
+        a.await_rest()
+        self.clock.skip(7200)
+        a.await_rest()
+        self.assertEqual(len(os.listdir(self.path("backup/graphs"))), 1)
+        a.operator.purge("t")
+        self.clock.skip(3601)
+        a.until("the copy is deleted", lambda: not os.listdir(self.path("backup/graphs")))
 
 
 if __name__ == "__main__":

@@ -159,6 +159,36 @@ class Withdrawals(ManagedTest):
         self.assertEqual([name for name in names if self.accepts(name, self.former)], ["kept", "other"])
         self.end()
 
+    def test_a_revocation_spares_a_deleted_tenant_with_the_same_secret(self) -> None:
+        self.tenant("other")
+        self.by_socket("grant", "other", "former", "--sha256", digest(self.former))
+        self.transfer("backup")
+        self.operator.remove("other", keep="0s")
+        self.operator.revoke("a", "former")
+        self.transfer("restore", "--graph", "other")
+        self.assertTrue(self.accepts("other", self.former))
+        self.end()
+
+    def test_a_revocation_reaches_a_copy_that_was_removed_before_the_disk_was_lost(self) -> None:
+        self.copy("copy", "expiring")
+        self.transfer("backup")
+        for name in ("copy", "expiring"):
+            self.operator.remove(name)
+        self.end()
+        shutil.rmtree(self.path("tenants"))
+        self.transfer("restore", env={"SLUICE_FAILPOINT": "host_restore.after_entry=kill@2"}, code=-9)
+        self.transfer("restore")
+        self.restart()
+        self.operator.revoke("a", "former")
+        self.lose_disk()
+        self.transfer("restore", "--graph", "copy")
+        self.assertEqual([self.accepts("copy", token) for token in (self.token, self.former)], [True, False])
+        self.end()
+        self.assertEqual(len(os.listdir(self.path("tenants/.retired"))), 1)
+        self.write("c.json", {**json.loads(self.read("c.json")), "backup": {**ON_REQUEST, "keep_removed": "0s"}})
+        self.transfer("backup")
+        self.assertEqual(os.listdir(self.path("tenants/.retired")), [])
+
     def test_an_expiry_on_a_copy_reaches_the_removed_original(self) -> None:
         self.copy("copy")
         self.operator.remove("a")
@@ -220,6 +250,28 @@ class CopiedWithdrawals(MachinesTest):
         b.operator.restore("kept")
         for name in ("t", "served", "kept"):
             self.assertEqual([b.accepts(name, each) for each in (token, former)], [True, False], name)
+
+    def test_a_promoted_standby_has_the_revocations_of_deleted_relatives(self) -> None:
+        a, b = (self.machine(lag_seconds=0.1) for _ in range(2))
+        a.boot()
+        token = a.tenant("t", 1)
+        before, after = (a.operator.grant("t", name)["token"] for name in ("before", "after"))
+        for name in ("seen", "unseen"):
+            a.run_host("restore", "--graph", "t", "--as", name)
+            a.ok("POST", "mutate", insert(2), graph=name, token=token)
+        a.operator.remove("unseen", keep="0s")
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["seen", "t"])
+        a.operator.remove("seen", keep="0s")
+        b.until("it has deleted the copy", lambda: b.names() == ["t"])
+        a.operator.revoke("t", "before")
+        a.kill()
+        b.run_host("promote")
+        b.await_role("primary")
+        b.operator.revoke("t", "after")
+        for name in ("seen", "unseen"):
+            b.run_host("restore", "--graph", name)
+            self.assertEqual([b.accepts(name, each) for each in (token, before, after)], [True, False, False], name)
 
 
 if __name__ == "__main__":
