@@ -95,7 +95,7 @@ class DamagedRestore(MachinesTest):
         answers = self.make_copy("copy")
         count = self.damage_directory("copy")
         self.run_line("verify copy", code=6)
-        killed = self.host.start("backup", "copy", "R", env={"SLUICE_FAILPOINT": "restore.during_omit=kill@2"})
+        killed = self.host.start("backup", "copy", "R", env={"SLUICE_FAILPOINT": "restore.during_omit=kill"})
         self.assertEqual(self.host.say(killed).code, -9)
         self.assertFalse(os.path.exists(self.host.path("R/FORMAT")))
         for graph in "R", "R", self.url("R"):
