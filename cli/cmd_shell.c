@@ -5,13 +5,11 @@
  * statement runs: the statement sees them and ends, and the shell discards them afterwards.
  */
 #include "cli/error.h"
-#include "cli/hosted.h"
 #include "cli/output.h"
 #include "cli/shell_restore.h"
 #include "cli/shell_sql.h"
 #include "cli/words.h"
 #include "ops/cypher/statement.h"
-#include "ops/remote/remote.h"
 #include "ops/sql/sql.h"
 #include "ops/sql/sql_text.h"
 #include "platform/files/line_limit.h"
@@ -184,7 +182,7 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
             ADD("--param=%s", shell->parameters.items[i]);
     if (shell->restore && strcmp(command, "query") == 0) {
         ADD("--message=%s", shell->restore->message);
-        if (!shell->held.graph) /* a transaction has the id of its :begin */
+        if (!shell->transaction) /* a transaction has the id of its :begin */
             ADD("--op-id=%s", shell->restore->operation);
     }
     ADD("--");
@@ -202,8 +200,8 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
         if (text && limits_rows(shell))
             pf_output_limit_lines(out, &limit);
         pf_hold_interrupts();
-        op_held *held = text && shell->held.graph ? &shell->held : NULL;
-        shell->run->exit_status = cli_run_words_with((cli_run){.held = held, .out = out}, command, words, count);
+        const cli_run run = {.transaction = text ? shell->transaction : NULL, .out = out};
+        shell->run->exit_status = cli_run_words_with(run, command, words, count);
         if (limit.dropped > 0 && shell->run->exit_status == 0)
             cli_note("showing %llu of %llu rows; :rows all shows every row", (unsigned long long)shell->rows,
                      (unsigned long long)shell->rows + limit.dropped);
@@ -217,7 +215,7 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
 
 static sluice_status check_no_transaction(const cli_shell_state *shell, const char *what, sluice_error *err)
 {
-    if (!shell->held.graph)
+    if (!shell->transaction)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "%s is not possible inside a transaction", what);
     pf_hint(err, "end it with :commit or :rollback");
@@ -241,8 +239,8 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     sluice_status refusal = is_auto ? check_no_transaction(shell, ":auto", err) : SLUICE_OK;
     if (refusal == SLUICE_OK && !is_sql(text))
         refusal = cli_shell_check_statement(shell, text, err);
-    if (refusal != SLUICE_OK && shell->held.graph) /* as after any failed statement */
-        op_transaction_abort(shell->held.transaction);
+    if (refusal != SLUICE_OK && shell->transaction) /* as after any failed statement */
+        cli_transaction_abort(shell->transaction);
     PF_TRY(refusal);
     const char *statement = begins_with(text, "SQL") ? text + strlen("SQL") : text;
     if (strcmp(statement, "-") == 0) /* the command would read standard input */
@@ -250,8 +248,8 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     PF_TRY(run_command(shell, is_sql(text) ? "sql" : "query", NULL, SHELL_SETTINGS, statement, err));
     if (shell->run->exit_status != 0 && !is_sql(text))
         cli_shell_hint_at_sql(text);
-    if (shell->held.graph && shell->run->exit_status != 0) /* the others must not commit without it */
-        op_transaction_abort(shell->held.transaction);
+    if (shell->transaction && shell->run->exit_status != 0) /* the others must not commit without it */
+        cli_transaction_abort(shell->transaction);
     (void)snprintf(took, sizeof took, "time: %.1f ms", (double)(pf_monotonic_ns() - began) / 1e6);
     if (shell->timing && shell->run->exit_status == 0)
         cli_say(took);
@@ -314,28 +312,23 @@ static sluice_status begin(cli_shell_state *shell, bool defers_unique, sluice_er
     PF_TRY(check_no_transaction(shell, ":begin", err));
     if (shell->settings[SHELL_AT])
         return pf_fail(err, SLUICE_USAGE, "a transaction starts at the head; :at alone returns there");
-    PF_TRY(cli_check_name(shell->run->graph, true, &(bool){false}, err));
-    const pf_id operation = shell->restore ? op_id_of_text(shell->restore->operation) : (pf_id){0};
-    const sluice_status status =
-        op_is_url(shell->run->graph)
-            ? pf_fail(err, SLUICE_USAGE, ":begin is not supported through a host")
-            : op_held_begin(&shell->held, shell->run->graph, shell->settings[SHELL_BRANCH], &operation, err);
-    if (status == SLUICE_OK)
-        return defers_unique ? op_transaction_defer_unique(shell->held.transaction, err) : SLUICE_OK;
-    op_held_close(&shell->held);
-    pf_hint(err, ":begin needs to write the graph's files; through a host, use a Bolt client or Python");
-    return status;
+    cli_transaction_options chosen = {
+        .graph = shell->run->graph, .branch = shell->settings[SHELL_BRANCH], .defers_unique = defers_unique};
+    if (shell->restore)
+        chosen.operation = op_id_of_text(shell->restore->operation);
+    return cli_transaction_begin(&chosen, &shell->transaction, err);
 }
 
 static sluice_status end_transaction(cli_shell_state *shell, bool commits, sluice_error *err)
 {
     if (cli_restore_skips(shell))
         return SLUICE_OK;
-    if (!shell->held.graph)
+    if (!shell->transaction)
         return pf_fail(err, SLUICE_USAGE, "there is no open transaction; :begin starts one");
     const sluice_status status =
         commits ? run_command(shell, "query", NULL, SHELL_SETTINGS, OP_COMMIT_TEXT, err) : SLUICE_OK;
-    op_held_close(&shell->held);
+    cli_transaction_close(shell->transaction);
+    shell->transaction = NULL;
     return status;
 }
 
@@ -481,7 +474,7 @@ static sluice_status step(cli_shell_state *shell, pf_buffer *pending, sluice_err
     size_t before = pending->length;
     char prompt[128];
     (void)snprintf(prompt, sizeof prompt, "%.60s%s%.40s%c ", branch ? branch : "main", at ? "@" : "", at ? at : "",
-                   shell->held.graph ? '#' : '>');
+                   shell->transaction ? '#' : '>');
     if (before == 0)
         shell->splitter = (qy_splitter){0};
     if (shell->restore)
@@ -529,7 +522,7 @@ static sluice_status loop(cli_shell_state *shell, sluice_error *err)
         return status;
     if (!shell->terminal)
         PF_TRY(cli_dump_check_end(&shell->dump, err));
-    if (shell->held.graph)
+    if (shell->transaction)
         return pf_fail(err, SLUICE_USAGE,
                        "the input ends without :commit, so it may be truncated; the open transaction was rolled back");
     return SLUICE_OK;
@@ -607,7 +600,7 @@ static sluice_status run_shell(cli_run *run, sluice_error *err)
     PF_GOTO(status, done, cli_shell_schema(&shell, NULL, NULL, err));
     status = dump ? run_dump(&shell, dump, err) : run_input(&shell, history, err);
 done:
-    op_held_close(&shell.held);
+    cli_transaction_close(shell.transaction);
     pf_editor_close(shell.editor);
     cli_script_close(&shell.script);
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)

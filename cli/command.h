@@ -57,13 +57,13 @@ struct cli_run {
     pf_output *out;
     op_table table; /* being printed */
     cli_progress progress;
-    bool rendered;               /* a document has arrived */
-    bool served;                 /* a host has run the operation successfully */
-    int exit_status;             /* of a command that succeeded, but ran another that failed and said so */
-    const char *graph;           /* as the user named it; NULL: none */
-    pf_buffer text;              /* an input that was read for a host */
-    struct op_held *held;        /* the shell's open transaction; NULL: none */
-    struct co_host_task *hosted; /* this is a host's runner, with this task; NULL: a command line */
+    bool rendered;                       /* a document has arrived */
+    bool served;                         /* a host has run the operation successfully */
+    int exit_status;                     /* of a command that succeeded, but ran another that failed and said so */
+    const char *graph;                   /* as the user named it; NULL: none */
+    pf_buffer text;                      /* an input that was read for a host */
+    struct cli_transaction *transaction; /* the shell's open transaction; NULL: none */
+    struct co_host_task *hosted;         /* this is a host's runner, with this task; NULL: a command line */
 };
 
 extern const cli_command cli_init, cli_import, cli_load, cli_mutate, cli_scan, cli_get, cli_count, cli_neighbors,

@@ -3,6 +3,7 @@
  */
 #include "cli/delegate.h"
 #include "cli/hosted.h"
+#include "cli/hosted_route.h"
 #include "cli/plot.h"
 #include "cli/words.h"
 
@@ -38,6 +39,18 @@ sluice_status cli_check_name(const char *graph, bool writes, bool *ret_hidden, s
 sluice_status cli_dispatch(cli_run *run, sluice_error *err)
 {
     return op_run(&run->call, err);
+}
+
+sluice_status cli_route_find(const char *graph, cli_route *route, sluice_error *err)
+{
+    (void)graph, (void)route, (void)err;
+    return SLUICE_OK;
+}
+
+sluice_status cli_route_run(const cli_route *route, op_call *call, sluice_error *err)
+{
+    (void)route, (void)call;
+    return pf_fail(err, SLUICE_INTERNAL, "there is no host");
 }
 
 sluice_status cli_plot_hosted(cli_run *run, const char *graph, sluice_error *err)

@@ -7,7 +7,7 @@
 #include "cli/command.h"
 #include "cli/shell_dump.h"
 #include "cli/shell_script.h"
-#include "ops/cypher/statement.h"
+#include "cli/shell_transaction.h"
 #include "platform/array.h"
 #include "platform/process/line_editor.h"
 
@@ -23,7 +23,7 @@ typedef struct cli_shell_state {
     cli_script script;              /* any other standard input */
     char *settings[SHELL_SETTINGS]; /* NULL: the default */
     PF_ARRAY(char *) parameters;    /* as --param takes them */
-    op_held held;                   /* between :begin and its end */
+    cli_transaction *transaction;   /* between :begin and its end; else NULL */
     struct cli_restore *restore;    /* NULL without --restore */
     cli_dump dump;                  /* of the input, and the files of :source */
     qy_splitter splitter;           /* within the first pending statement */

@@ -8,6 +8,7 @@
 #include "cli/help.h"
 #include "cli/hosted.h"
 #include "cli/render.h"
+#include "cli/shell_transaction.h"
 #include "ops/cypher/statement.h"
 #include "platform/failpoint.h"
 #include "platform/files/temporary.h"
@@ -127,9 +128,9 @@ static sluice_status run_operation(cli_run *run, sluice_error *err)
     run->call.owns_process = true;
     run->call.progress = (!(run->call.op->traits & OP_SHORT) || (run->call.op == &op_mutate_def && !run->hosted)) &&
                          (run->arguments.json || (run->hosted ? run->hosted->terminal : pf_is_terminal(2)));
-    sluice_status status = run->hosted ? host_task_run(run->hosted, &run->call, err)
-                           : run->held ? op_held_run(run->held, &run->call, err)
-                                       : cli_dispatch(run, err);
+    sluice_status status = run->hosted        ? host_task_run(run->hosted, &run->call, err)
+                           : run->transaction ? cli_transaction_run(run, err)
+                                              : cli_dispatch(run, err);
     cli_progress_clear(&run->progress);
     return status == SLUICE_OK ? cli_render_end(run, err) : status;
 }

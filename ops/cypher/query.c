@@ -99,6 +99,7 @@ static sluice_status print_result(op_call *call, op_statement *statement, uint64
     if (format == TYPED)
         return print_typed(call, statement, err);
     PF_TRY(op_query_print(call, statement, format, err));
+    PF_TRY(op_statement_report_state(call, statement, err));
     for (size_t i = 0; i < summary->warning_count; i++)
         op_note(call, "warning: %s", summary->warnings[i].text);
     for (size_t i = 0; i < summary->analysis.length; i++)
@@ -171,20 +172,12 @@ static sluice_status run_query(op_call *call, sluice_error *err)
 static sluice_status run_held(op_call *call, sluice_error *err)
 {
     co_transaction *transaction = ((const op_held *)call->op)->transaction;
-    char line[64] = "commit ";
     if (strcmp(op_text(call, "query"), OP_COMMIT_TEXT) != 0)
         return run_in(call, transaction, err);
     PF_TRY(op_transaction_commit(call, transaction, err));
     if (co_transaction_access(transaction) == QY_DEFINES && call->receipt.committed)
         op_follow_commit(call);
-    if (!call->detail) {
-        op_begin(call);
-        op_put_statement_receipt(call);
-        return op_end(call, err);
-    }
-    pf_id_text(&call->receipt.commit, line + strlen(line));
-    op_on_info(call, call->receipt.committed ? line : "nothing was changed");
-    return SLUICE_OK;
+    return op_transaction_report_commit(call, err);
 }
 
 sluice_status op_held_begin(op_held *held, const char *path, const char *branch, const pf_id *operation,

@@ -2,7 +2,7 @@
  * Transactions through a host (docs/clients/http.md). The client sends a record with each request. That names a state which
  * the runner has kept (kept.h), or lists the earlier statements, which then run again.
  *
- * Only the Bolt gateway asks for transactions that change the schema. None is kept, or a lesser role could commit it.
+ * A transaction that changes the schema says so in its record. None is kept, or a lesser role could commit it.
  */
 #include "coord/write.h"
 #include "ops/cypher/statement.h"
@@ -51,7 +51,8 @@ static sluice_status replay(op_call *call, const st_node *record, const st_node 
 {
     co_query_options options = {.memory = op_query_memory(call),
                                 .watch = op_statement_watch(call, statement),
-                                .no_constraints = call->op != &op_query_schema_def};
+                                .no_constraints = call->op != &op_query_schema_def,
+                                .import_directory = op_query_import_directory(call)};
     if (!earlier || earlier->kind != ST_NODE_ARRAY)
         return refuse_record(err);
     PF_TRY(op_open(call, call->op->traits & OP_WRITES ? PF_WRITE : PF_READ, err));
@@ -110,6 +111,8 @@ static sluice_status commit(op_call *call, op_statement *statement, sluice_error
     PF_TRY(status);
     if (call->op == &op_query_schema_def && call->receipt.committed)
         op_follow_commit(call);
+    if (statement->encode)
+        return op_transaction_report_commit(call, err);
     op_begin(call);
     op_put_statement_receipt(call);
     return op_end(call, err);
@@ -120,6 +123,8 @@ static sluice_status resume(op_call *call, const st_node *record, op_statement *
     const char *operation = op_member_text(record, "operation"), *id = op_member_text(record, "resume");
     op_kept *keeper = call->hosting && call->op != &op_query_schema_def ? call->hosting->kept : NULL;
     op_kept_transaction *kept = &statement->kept;
+    if ((statement->encode && !op_member_bool(record, "report")) || call->snapshot || op_given(call, "at"))
+        return pf_fail(err, SLUICE_USAGE, "a transaction needs the format typed, and has its own \"at\"");
     if (call->op == &op_query_schema_def ? !op_member_bool(record, "schema")
                                          : is_commit(call) && call->op != &op_query_write_def) {
         pf_fail(err, SLUICE_USAGE, "a transaction through a host can only change rows");
@@ -153,8 +158,6 @@ sluice_status op_transaction_resume(op_call *call, op_statement *statement, slui
 {
     const char *text = op_text(call, "transaction");
     st_tree *tree = NULL;
-    if (statement->encode || call->snapshot || op_given(call, "at"))
-        return pf_fail(err, SLUICE_USAGE, "a transaction needs the format typed, and has its own \"at\"");
     PF_TRY(parse_record(text, strlen(text), &tree, err));
     const sluice_status status = resume(call, st_tree_root(tree), statement, err);
     st_tree_free(tree);

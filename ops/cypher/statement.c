@@ -68,10 +68,23 @@ bool op_query_loads(const char *text)
     return qy_loads(text);
 }
 
+static sluice_status route_by_record(void *context, const st_node *record, sluice_error *err)
+{
+    op_call *call = context;
+    (void)err;
+    if (op_member_bool(record, "schema"))
+        call->op = &op_query_schema_def;
+    return SLUICE_OK;
+}
+
 void op_query_route(op_call *call)
 {
-    if (call->op == &op_query_def && op_given(call, "query") && !call->snapshot && !op_given(call, "at"))
-        call->op = op_query_def_for(op_text(call, "query"));
+    if (call->op != &op_query_def || !op_given(call, "query") || call->snapshot || op_given(call, "at"))
+        return;
+    call->op = op_query_def_for(op_text(call, "query"));
+    const char *record = op_text(call, "transaction");
+    if (record && strstr(record, "\"schema\"")) /* op_transaction_resume reports a malformed one */
+        (void)op_with_document(record, strlen(record), route_by_record, call, NULL);
 }
 
 /* ---- the summary ---- */
@@ -87,6 +100,27 @@ static void put_mark(st_json *json, const op_statement *statement)
     op_put_id(json, "at", &base);
     if (statement->keeper)
         op_put_id(json, "kept", &statement->kept.id);
+}
+
+sluice_status op_statement_report_state(op_call *call, op_statement *statement, sluice_error *err)
+{
+    pf_buffer event = {0};
+    sluice_status status;
+    st_json json;
+    if (!statement->resumed || !statement->encode || !call->event)
+        return SLUICE_OK;
+    st_json_begin(&json, &event);
+    st_json_object(&json);
+    op_put_text(&json, "event", "transaction");
+    put_mark(&json, statement);
+    st_json_object_end(&json);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    PF_GOTO(status, done, pf_buffer_append(&event, "", 1, err));
+    statement->done = true;
+    call->event(call->context, (const char *)event.data);
+done:
+    pf_buffer_free(&event);
+    return status;
 }
 
 void op_put_statement_receipt(op_call *call)
@@ -145,7 +179,8 @@ static sluice_status summarize_write(op_call *call, op_statement *statement, slu
     if (call->hosting && !statement->encode && !statement->transaction && !summary->receipt.committed &&
         !pf_id_is_nil(&summary->head))
         op_put_id(json, "at", &summary->head); /* for Bolt's bookmark */
-    put_mark(json, statement);
+    if (!statement->encode)
+        put_mark(json, statement);
     put_remarks(json, statement);
     st_json_object_end(json);
     return st_json_end(json, true, err);
@@ -248,7 +283,7 @@ static void renew_kept(const op_call *call, op_statement *statement)
 }
 
 /* A host opens no path that a request names. Its client may lend it a directory. */
-static const char *find_import_directory(const op_call *call)
+const char *op_query_import_directory(const op_call *call)
 {
     if (!call->hosted && !call->hosting)
         return op_text(call, "import-dir");
@@ -273,7 +308,7 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
                                       .unstreamed = call->hosting && call->hosting->on_trial,
                                       .read_only = !writes && !pinned, /* those have their own refusal */
                                       .no_constraints = call->op == &op_query_write_def,
-                                      .import_directory = find_import_directory(call),
+                                      .import_directory = op_query_import_directory(call),
                                       .at = op_text(call, "at"),
                                       .snapshot = call->snapshot,
                                       .transaction = statement->transaction,
@@ -346,6 +381,19 @@ sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, 
     const st_fragment_totals before = st_fragments_written();
     PF_TRY(co_transaction_commit(transaction, &options, &call->receipt, err));
     op_follow_statements(call, before, 0);
+    return SLUICE_OK;
+}
+
+sluice_status op_transaction_report_commit(op_call *call, sluice_error *err)
+{
+    char line[64] = "commit ";
+    if (!call->detail) {
+        op_begin(call);
+        op_put_statement_receipt(call);
+        return op_end(call, err);
+    }
+    pf_id_text(&call->receipt.commit, line + strlen(line));
+    op_on_info(call, call->receipt.committed ? line : "nothing was changed");
     return SLUICE_OK;
 }
 

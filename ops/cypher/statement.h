@@ -31,6 +31,8 @@ extern const op_def op_query_write_def, op_query_schema_def;
 /* The texts that end a transaction through a host. */
 #define OP_COMMIT_TEXT   "COMMIT"
 #define OP_ROLLBACK_TEXT "ROLLBACK"
+/* Only the format "typed" has room for a transaction's state. With any other, this event has "mark", "at" and "kept". */
+#define OP_EVENT_TRANSACTION "{\"event\":\"transaction\""
 
 /* The definition that the parser finds necessary. Thread-safe. */
 const op_def *op_query_def_for(const char *text);
@@ -72,8 +74,11 @@ sluice_status op_statement_read(op_statement *statement, sluice_error *err);
 void op_statement_close(op_statement *statement);
 st_watch op_statement_watch(const op_call *call, op_statement *statement); /* cancels it as the call does */
 void op_put_statement_receipt(op_call *call);
+/* After all rows are printed: sends OP_EVENT_TRANSACTION if the statement is in a transaction that needs it. */
+sluice_status op_statement_report_state(op_call *call, op_statement *statement, sluice_error *err);
 
-uint64_t op_query_memory(const op_call *call); /* the field "memory", or its default */
+const char *op_query_import_directory(const op_call *call); /* for LOAD CSV; NULL: it is refused */
+uint64_t op_query_memory(const op_call *call);              /* the field "memory", or its default */
 /* The field "params" or "param" as one JSON object in `storage`, or NULL. */
 sluice_status op_query_parameters(const op_call *call, pf_buffer *storage, const char **ret_json, sluice_error *err);
 /* Appends the item of the field "param", with a NUL, that gives this tagged JSON the same value in any graph. */
@@ -85,6 +90,7 @@ sluice_status op_query_print(op_call *call, op_statement *statement, uint64_t fo
 /* Transactions on call->graph, by the fields "branch" and "op-id", and "message", "if-head" and "dry-run". */
 sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transaction, sluice_error *err);
 sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
+sluice_status op_transaction_report_commit(op_call *call, sluice_error *err); /* as the shell prints call->receipt */
 sluice_status op_transaction_defer_unique(co_transaction *transaction, sluice_error *err);
 void op_transaction_abort(co_transaction *transaction);
 void op_transaction_close(co_transaction *transaction);

@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import socket
+import struct
 from typing import IO, Generator
 
 from ._cancel import aborted_by
@@ -21,6 +22,7 @@ from .errors import refusal, unreachable
 _INLINE_CHARACTERS = 64 << 10  # escaped, they still fit a request's line
 _LINE_BYTES = 1 << 20
 _SEPARATE_INPUTS = 56  # a request carries at most 64 descriptors
+_HINT_BYTES = 4096
 _BUNDLE = "<bundle>"
 _CANCEL = b'{"jsonrpc":"2.0","method":"cancel","params":{}}\n'  # the job that the connection waits for
 
@@ -118,6 +120,47 @@ def socket_address(path: Path) -> str:
     if not hasattr(socket, "AF_UNIX"):
         raise refusal("USAGE", "this system has no Unix sockets", "use the host's URL and a token")
     return os.path.abspath(path)
+
+
+def _is_trusted(connection: socket.socket) -> bool:
+    """Does this user or root listen there? Whoever can write a graph's cache could name any socket."""
+    credentials = struct.Struct("iII")
+    user = credentials.unpack(connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, credentials.size))[1]
+    return user in (0, os.geteuid())
+
+
+def find_host(directory: str) -> tuple[str, str] | None:
+    """The socket of the running host that serves this directory, and the graph's name there."""
+    if not hasattr(socket, "SO_PEERCRED"):  # hosts run only on Linux
+        return None
+    given = os.environ.get("SLUICE_SOCKET")
+    with socket.socket(socket.AF_UNIX) as connection:
+        try:
+            identity = os.stat(directory)
+            if given:
+                path = given
+            else:
+                with open(os.path.join(directory, "cache", "host"), "rb") as hint:
+                    path = os.fsdecode(hint.read(_HINT_BYTES))
+            connection.connect(path)
+        except (FileNotFoundError, NotADirectoryError, ConnectionRefusedError, PermissionError):
+            return None
+        if not given and not _is_trusted(connection):
+            return None
+        request = {"jsonrpc": "2.0", "id": 1, "method": "list",
+                   "params": {"device": identity.st_dev, "inode": identity.st_ino}}
+        connection.sendall((to_json(request) + "\n").encode())
+        with connection.makefile("rb") as messages:
+            line = messages.readline()
+    if not line.endswith(b"\n"):
+        raise refusal("IO", "the supervisor closed the connection")
+    reply = json.loads(line)
+    if "result" in reply:
+        return path, reply["result"]["graph"]
+    code = reply["error"].get("data", {}).get("code", "IO")
+    if code != "NOT_FOUND":
+        raise refusal(code, reply["error"]["message"])
+    return None
 
 
 class SocketHost(Host):

@@ -22,6 +22,7 @@ from pydantic import StrictInt
 
 from . import __version__
 from ._cancel import Cancellation
+from ._socket import find_host
 from ._store import is_hosted
 from ._values import Document
 from .elements import plain
@@ -328,6 +329,17 @@ def _seconds(text: str) -> int:
     return int(text)
 
 
+def _open(address: str, writes: bool) -> Graph:
+    """A server that writes a directory goes through its running host, as other commands do."""
+    is_name = "SLUICE_SOCKET" in os.environ and "/" not in address and not os.path.isdir(address)
+    if is_hosted(address) or is_name:
+        return connect(address)
+    if writes and (host := find_host(address)):
+        socket, name = host
+        return connect(name, socket=socket)
+    return Graph.open(address, write=writes)
+
+
 def main(arguments: Sequence[str] | None = None) -> None:
     """Serves on standard input and output, until the client closes them."""
     parser = argparse.ArgumentParser("sluice mcp", argument_default=argparse.SUPPRESS, allow_abbrev=False)
@@ -338,11 +350,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     options = vars(parser.parse_args(arguments))
     address = options.pop("graph")
     try:
-        hosted = is_hosted(address) or ("SLUICE_SOCKET" in os.environ and "/" not in address
-                                        and not os.path.isdir(address))
-        with connect(address) if hosted else Graph.open(address, write="write" in options) as graph:
+        with _open(address, "write" in options) as graph:
             server(graph, **options).run()
-    except (SluiceError, ValueError) as error:
+    except (SluiceError, ValueError, OSError) as error:
         print(f"sluice: {error}", file=sys.stderr)
         sys.exit(_EXITS.get(getattr(error, "code", "USAGE"), 1))
     except KeyboardInterrupt:

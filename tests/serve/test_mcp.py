@@ -123,6 +123,26 @@ class Mcp(ApiTest):
                      self.writes_to_its_branch_only)
         self.end()
 
+    def test_a_directory_is_written_through_its_running_host(self) -> None:
+        command = StdioServerParameters(command=self.program, args=["mcp", "G", "--write", "agent"], cwd=self.folder,
+                                        env=self.environment)
+
+        async def write() -> None:
+            await self.call("write", statement="MATCH (d:Doc {id: 1}) SET d.title = d.title + '!'")
+
+        async def exceed_quota() -> None:
+            await write()
+            await self.fails("QUOTA", "write",
+                             statement="UNWIND range(100, 600) AS i CREATE (:Doc {id: i, title: "
+                                       "apoc.text.join([j IN range(1, 1000) | randomUUID()], '')})")
+
+        self.configure({"path": "G", "quota": "8M"})
+        self.serve()
+        self.session(command, exceed_quota)
+        self.end()
+        self.session(command, write)
+        self.assertEqual(self.graph.get("Doc", 1, branch="agent")["title"], "Paper 1!!")
+
     def test_results_are_bounded_and_say_so(self) -> None:
         async def rows(statement: str, tool: str = "query") -> tuple[int, bool, str]:
             found = await self.call(tool, statement=statement)
