@@ -151,11 +151,13 @@ class Guards(GuardTest):
         self.end()
         self.check_refusal("query", "G", CREATE)
 
-    def test_the_shell_begins_no_transaction(self) -> None:
-        shell = self.start("shell", self.begin_copied(), stdin=subprocess.PIPE)
+    def test_the_shell_begins_no_transaction_while_the_host_is_down(self) -> None:
+        graph = self.begin_copied()
+        self.end()
+        shell = self.start("shell", graph, stdin=subprocess.PIPE)
         said = shell.communicate(f":begin\n{CREATE};\n:commit\n".encode())[1].decode()
         self.assertEqual(shell.returncode, 5, said)
-        self.assertIn("through a host, use a Bolt client or Python", said)
+        self.assertIn("through that host while it runs", said)
 
     def test_another_host_is_refused_too(self) -> None:
         self.graphs("G")
