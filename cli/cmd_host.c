@@ -270,7 +270,8 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
                              .name = cli_text_or(run, HOST_AS, NULL)};
     if (call.archive && strcmp(call.archive, "-") == 0) {
         pf_fail(err, SLUICE_USAGE, "a host's backup is a directory or an s3:// prefix, and cannot be a stream");
-        pf_hint(err, "`sluice backup NAME -` writes one graph as a tar archive; for a directory named -, write ./-");
+        pf_hint(err,
+                "`sluice backup GRAPH - > FILE` writes one graph as a tar archive; for a directory named -, write ./-");
         return SLUICE_USAGE;
     }
     if (!verb)

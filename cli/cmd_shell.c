@@ -128,7 +128,7 @@ static size_t statement_length(qy_splitter *splitter, const char *text, size_t l
     }
     if (is_bare_command(text))
         return strcspn(text, "\r\n");
-    const size_t index_length = cli_dump_index_length(text);
+    const size_t index_length = op_dump_index_length(text);
     if (index_length > 0)
         return index_length;
     splitter->by_line = is_command(text);
@@ -259,9 +259,12 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
 static sluice_status run_adapted(cli_shell_state *shell, const char *text, sluice_error *err)
 {
     pf_buffer replacement = {0};
+    const char *warning = NULL;
     sluice_status status = SLUICE_OK;
     if (!cli_restore_skips(shell))
-        status = cli_dump_adapt(&shell->dump, text, &replacement, err);
+        status = op_dump_adapt(&shell->dump, text, &replacement, &warning, err);
+    if (warning)
+        cli_note("warning: %s: %s", warning, text);
     if (status == SLUICE_OK)
         status = run_statement(shell, replacement.length > 0 ? (const char *)replacement.data : text, err);
     pf_buffer_free(&replacement);
@@ -353,7 +356,7 @@ static sluice_status run_source(cli_shell_state *shell, const char *name, sluice
         cli_note("%s stops at the statement on its line %zu", name, shell->lines + 1);
     shell->sources--;
     if (shell->terminal && shell->sources == 0 && status == SLUICE_OK && shell->run->exit_status == 0)
-        status = cli_dump_check_end(&shell->dump, err);
+        status = op_dump_check_end(&shell->dump, err);
     shell->lines = outer.lines;
     shell->ended |= outer.ended;
 done:
@@ -422,7 +425,7 @@ static size_t count_lines(const char *text, const char *end)
 /* For the last statement of a file, if nothing ends it. A part of a dump's statement can be valid too, and must not run. */
 static sluice_status check_unfinished(cli_shell_state *shell, const char *text, sluice_error *err)
 {
-    PF_TRY(cli_dump_check_end(&shell->dump, err));
+    PF_TRY(op_dump_check_end(&shell->dump, err));
     if (shell->restore && !is_command(text))
         return pf_fail(err, SLUICE_USAGE, "the last statement lacks its semicolon, so the dump may be truncated");
     return SLUICE_OK;
@@ -437,7 +440,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
     pending->length = 0;
     while ((at_end && shell->sources == 0) || !shell->ended) {
         const size_t blanks = (size_t)(skip_blanks(text) - text);
-        PF_TRY(cli_dump_note_blanks(&shell->dump, text, blanks, err));
+        PF_TRY(op_dump_note_blanks(&shell->dump, text, blanks, err));
         shell->lines += count_lines(text, text + blanks);
         text += blanks;
         if (blanks > 0)
@@ -448,7 +451,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
         char *end = length ? text + length : limit, next = *end;
         const size_t lines = count_lines(text, end);
         *end = '\0';
-        PF_TRY(cli_dump_note_statement(&shell->dump, text, err));
+        PF_TRY(op_dump_note_statement(&shell->dump, text, err));
         if (length == 0)
             PF_TRY(check_unfinished(shell, text, err));
         if (shell->restore)
@@ -521,7 +524,7 @@ static sluice_status loop(cli_shell_state *shell, sluice_error *err)
     if (failed)
         return status;
     if (!shell->terminal)
-        PF_TRY(cli_dump_check_end(&shell->dump, err));
+        PF_TRY(op_dump_check_end(&shell->dump, err));
     if (shell->transaction)
         return pf_fail(err, SLUICE_USAGE,
                        "the input ends without :commit, so it may be truncated; the open transaction was rolled back");
@@ -592,7 +595,7 @@ static sluice_status run_shell(cli_run *run, sluice_error *err)
     cli_shell_state shell = {.run = run};
     const char *dump = cli_text_or(run, RESTORE, NULL);
     char *history = history_file();
-    shell.dump = (cli_dump){.is_restored = dump != NULL, .may_drop_rules = cli_text_or(run, ALLOW, NULL) != NULL};
+    shell.dump = (op_dump){.is_restored = dump != NULL, .may_drop_rules = cli_text_or(run, ALLOW, NULL) != NULL};
     sluice_status status;
     run->graph = run->arguments.operands[0];
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)

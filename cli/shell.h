@@ -5,9 +5,9 @@
 #define CLI_SHELL_H
 
 #include "cli/command.h"
-#include "cli/shell_dump.h"
 #include "cli/shell_script.h"
 #include "cli/shell_transaction.h"
+#include "ops/cypher/dump.h"
 #include "platform/array.h"
 #include "platform/process/line_editor.h"
 
@@ -25,7 +25,7 @@ typedef struct cli_shell_state {
     PF_ARRAY(char *) parameters;    /* as --param takes them */
     cli_transaction *transaction;   /* between :begin and its end; else NULL */
     struct cli_restore *restore;    /* NULL without --restore */
-    cli_dump dump;                  /* of the input, and the files of :source */
+    op_dump dump;                   /* of the input, and the files of :source */
     qy_splitter splitter;           /* within the first pending statement */
     size_t lines;                   /* before that statement */
     uint64_t rows;                  /* the most that a table shows; 0: all */

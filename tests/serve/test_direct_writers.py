@@ -3,7 +3,6 @@
 
 import json
 import os
-import random
 import shutil
 import signal
 import subprocess
@@ -15,6 +14,7 @@ from managed import ManagedTest, sluice
 from serving import SCHEMA, insert
 from support.program import main
 from support.s3 import shared_server, without_aws
+from support.seeds import noise
 
 CREATE = "CREATE (:P {id: 9})"
 WEEK = 7 * 86400
@@ -260,7 +260,7 @@ class ThroughTheHost(GuardTest):
     def test_an_import_meets_the_quota_and_read_only(self) -> None:
         self.manage()
         self.tenant("t", quota="8M")
-        self.write("p.csv", "id,v\n" + "".join(f"{key},{random.randbytes(4000).hex()}\n" for key in range(3000)))
+        self.write("p.csv", "id,v\n" + "".join(f"{key},{noise(4000).hex()}\n" for key in range(3000)))
         self.assertEqual(self.say(self.start("import", self.directory(), "P=p.csv", "--json")).error["code"], "QUOTA")
         self.operator.update("t", read_only=True)
         refusal = self.command("import", self.directory(), "P=p.csv", "--json", code=3).error

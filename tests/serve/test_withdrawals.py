@@ -14,6 +14,7 @@ from machines import MachinesTest
 from managed import ManagedTest
 from serving import insert
 from support.program import main, process_state
+from support.seeds import noise
 
 ON_REQUEST = {"destination": "bk", "every_seconds": 0}
 
@@ -43,7 +44,7 @@ class Withdrawals(ManagedTest):
 
     def writes(self, name: str, token: str) -> bool:
         return bool(
-            self.ask("POST", "branch_create", graph=name, token=token, name=os.urandom(4).hex() + "x").status == 200
+            self.ask("POST", "branch_create", graph=name, token=token, name=noise(4).hex() + "x").status == 200
         )
 
     def lose_disk(self) -> None:

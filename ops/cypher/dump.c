@@ -1,6 +1,5 @@
-/* See shell_dump.h. */
-#include "cli/shell_dump.h"
-#include "cli/error.h"
+/* See dump.h. */
+#include "ops/cypher/dump.h"
 #include "ops/output/cypher.h"
 #include "query/query.h"
 #include "query/syntax/lexer.h"
@@ -43,12 +42,12 @@ static const struct {
              {"CREATE", ":" QY_MEMGRAPH_LABEL, OF_MEMGRAPH, true},
              {"MATCH", "REMOVE u:" QY_MEMGRAPH_LABEL, OF_MEMGRAPH, false}};
 
-static bool is_open(const cli_dump *dump, bracket which)
+static bool is_open(const op_dump *dump, bracket which)
 {
     return dump->open & (1u << which);
 }
 
-static sluice_status refuse_truncated(cli_dump *dump, bracket which, sluice_error *err)
+static sluice_status refuse_truncated(op_dump *dump, bracket which, sluice_error *err)
 {
     dump->open = 0;
     pf_fail(err, SLUICE_USAGE, "the dump is truncated: %s", missing_ends[which]);
@@ -60,7 +59,7 @@ static sluice_status refuse_truncated(cli_dump *dump, bracket which, sluice_erro
     return SLUICE_USAGE;
 }
 
-sluice_status cli_dump_note_blanks(cli_dump *dump, const char *text, size_t length, sluice_error *err)
+sluice_status op_dump_note_blanks(op_dump *dump, const char *text, size_t length, sluice_error *err)
 {
     for (const char *end = text + length; (text = memchr(text, '/', (size_t)(end - text)));) {
         if (starts_with(text, OP_CYPHER_HEADER) && is_open(dump, OF_SLUICE))
@@ -75,7 +74,7 @@ sluice_status cli_dump_note_blanks(cli_dump *dump, const char *text, size_t leng
     return SLUICE_OK;
 }
 
-sluice_status cli_dump_note_statement(cli_dump *dump, const char *text, sluice_error *err)
+sluice_status op_dump_note_statement(op_dump *dump, const char *text, sluice_error *err)
 {
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
         if (is_open(dump, signs[i].bracket) == signs[i].opens)
@@ -92,7 +91,7 @@ sluice_status cli_dump_note_statement(cli_dump *dump, const char *text, sluice_e
     return SLUICE_OK;
 }
 
-sluice_status cli_dump_check_end(cli_dump *dump, sluice_error *err)
+sluice_status op_dump_check_end(op_dump *dump, sluice_error *err)
 {
     for (bracket which = 0; which < BRACKETS; which++)
         if (is_open(dump, which))
@@ -160,7 +159,7 @@ static bool find_unquoted_name(const char *text, index_line *ret_line)
     return !needs_no_quotes(line.name, (size_t)(line.after_name - line.name));
 }
 
-size_t cli_dump_index_length(const char *text)
+size_t op_dump_index_length(const char *text)
 {
     index_line line;
     if (!find_unquoted_name(text, &line))
@@ -203,8 +202,8 @@ static bool requires_value_or_type(const char *text)
     return false;
 }
 
-static sluice_status weaken_constraint(const cli_dump *dump, const char *text, pf_buffer *replacement,
-                                       sluice_error *err)
+static sluice_status weaken_constraint(const op_dump *dump, const char *text, pf_buffer *replacement,
+                                       const char **ret_warning, sluice_error *err)
 {
     const char *key_words = find_key_words(text);
     if (!key_words && !requires_value_or_type(text))
@@ -216,19 +215,22 @@ static sluice_status weaken_constraint(const cli_dump *dump, const char *text, p
                 "run it again with --allow rule-dropped, which makes a key a unique constraint, and omits the others");
         return SLUICE_CONSTRAINT_CHECK;
     }
-    cli_note("warning: %s: %s", key_words ? "this key becomes a unique constraint" : "this constraint is omitted",
-             text);
-    if (!key_words)
+    if (!key_words) {
+        *ret_warning = "this constraint is omitted";
         return pf_buffer_append(replacement, ";", sizeof ";", err);
+    }
+    *ret_warning = "this key becomes a unique constraint";
     return pf_buffer_append_format(replacement, err, "%.*s IS UNIQUE;%c", (int)(key_words - text), text, '\0');
 }
 
-sluice_status cli_dump_adapt(const cli_dump *dump, const char *text, pf_buffer *replacement, sluice_error *err)
+sluice_status op_dump_adapt(const op_dump *dump, const char *text, pf_buffer *replacement, const char **ret_warning,
+                            sluice_error *err)
 {
     index_line line;
+    *ret_warning = NULL;
     if (find_unquoted_name(text, &line))
         return quote_name(text, &line, replacement, err);
     if ((dump->is_restored || dump->may_drop_rules) && starts_with(text, "CREATE CONSTRAINT "))
-        return weaken_constraint(dump, text, replacement, err);
+        return weaken_constraint(dump, text, replacement, ret_warning, err);
     return SLUICE_OK;
 }

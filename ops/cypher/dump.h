@@ -5,28 +5,30 @@
  * A dump has *brackets*: a line or statement that opens one is always followed by another that closes it. For example, APOC
  * drops the constraint by which it finds its nodes. So input that ends within a bracket is truncated.
  */
-#ifndef CLI_SHELL_DUMP_H
-#define CLI_SHELL_DUMP_H
+#ifndef OPS_CYPHER_DUMP_H
+#define OPS_CYPHER_DUMP_H
 
 #include "platform/buffer.h"
 
-typedef struct cli_dump { /* starts zeroed */
-    unsigned open;        /* a bit for each bracket */
-    bool is_restored;     /* by --restore */
-    bool may_drop_rules;  /* --allow rule-dropped */
-} cli_dump;
+typedef struct op_dump { /* starts zeroed */
+    unsigned open;       /* a bit for each bracket */
+    bool is_restored;    /* by --restore */
+    bool may_drop_rules; /* --allow rule-dropped */
+} op_dump;
 
 /* Call them in the order of the input, also for statements that are skipped. The first takes the spaces and comments between
  * statements, and fails if an export begins within another. */
-sluice_status cli_dump_note_blanks(cli_dump *dump, const char *text, size_t length, sluice_error *err);
-sluice_status cli_dump_note_statement(cli_dump *dump, const char *text, sluice_error *err);
+sluice_status op_dump_note_blanks(op_dump *dump, const char *text, size_t length, sluice_error *err);
+sluice_status op_dump_note_statement(op_dump *dump, const char *text, sluice_error *err);
 /* At the end of the input. Fails if a bracket is open, and forgets it. */
-sluice_status cli_dump_check_end(cli_dump *dump, sluice_error *err);
+sluice_status op_dump_check_end(op_dump *dump, sluice_error *err);
 
 /* If the text begins with a line in which APOC has not quoted the name of an index, the length of that statement; else 0.
  * The name may have quotes and semicolons, so the usual rules cannot find its end. */
-size_t cli_dump_index_length(const char *text);
-/* If the statement cannot run as it stands, appends its replacement and a zero byte. That is ";" for one to omit. */
-sluice_status cli_dump_adapt(const cli_dump *dump, const char *text, pf_buffer *replacement, sluice_error *err);
+size_t op_dump_index_length(const char *text);
+/* If the statement cannot run as it stands, appends its replacement and a zero byte. That is ";" for one to omit.
+ * The warning is static text that says how the replacement is weaker, or NULL. */
+sluice_status op_dump_adapt(const op_dump *dump, const char *text, pf_buffer *replacement, const char **ret_warning,
+                            sluice_error *err);
 
 #endif
