@@ -114,7 +114,8 @@ static void warn_of_rows(op_call *call, const co_load_doubt *doubt)
     if (doubt->kind == CO_LOAD_REPEATED)
         op_warn(call, OP_WARN_ROWS_MAY_REPEAT,
                 "warning: most rows of %s are stored already, and no key keeps them from being doubled; to follow a "
-                "newer dump, add: --mode sync; to add the rows again, use --mode insert",
+                "newer dump, add: --mode sync; a label's nodes need a unique constraint for that; to add the rows "
+                "again, use --mode insert",
                 doubt->text);
     else if (doubt->kind != CO_LOAD_NO_DOUBT)
         op_warn(call, OP_WARN_EDGES_UNITED, "warning: %s, so the upsert makes one edge of them; %s", doubt->text,
