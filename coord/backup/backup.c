@@ -324,6 +324,7 @@ static sluice_status begin_first(co_backup_job *job, sluice_error *err)
     st_cut nothing = {.graph = *st_graph_id(job->source)};
     bool there = false;
     PF_TRY(pf_is_there(job->to, ST_BACKUP_NEW, &there, err));
+    job->is_resumed = there;
     if (!there)
         PF_TRY(st_cut_write(job->to, ST_BACKUP_NEW, &nothing, err));
     PF_TRY(st_backup_make_locks(job->to, err));

@@ -670,9 +670,28 @@ static sluice_status check_and_omit(co_backup_job *job, sluice_error *err)
     return status;
 }
 
+/* The check would accept the placeholders of an interrupted attempt. Without them, it omits and counts those files again. */
+static sluice_status remove_earlier_placeholders(co_backup_job *job, sluice_error *err)
+{
+    st_graph *copy = NULL;
+    co_objects found = {0};
+    PF_TRY(st_graph_at(job->to, &job->cut, &copy, err));
+    sluice_status status = co_objects_list(copy, NULL, &found, err);
+    for (size_t i = 0; i < found.count && status == SLUICE_OK; i++) {
+        const char *path = found.items[i].path;
+        if (st_is_omitted(job->to, path) && !st_is_omitted(st_graph_volume(job->source), path))
+            status = pf_remove(job->to, path, err);
+    }
+    co_objects_free(&found);
+    st_graph_close(copy);
+    return status;
+}
+
 sluice_status co_backup_check(co_backup_job *job, sluice_error *err)
 {
     bool ran = false;
+    if (job->is_resumed)
+        PF_TRY(remove_earlier_placeholders(job, err));
     job->verifying = true;
     sluice_status status = run_in_pool(job, job->unverified_bytes, &ran, err);
     if (status != SLUICE_OK && status != SLUICE_CORRUPT)

@@ -33,6 +33,7 @@ struct co_backup_job {
     uint64_t unverified_bytes;
     pf_buffer lost; /* paths, once `losses_known` */
     bool losses_known;
+    bool is_resumed;         /* an earlier attempt at the first backup has left files */
     bool is_increment;       /* backup_increment.c; `there` is NULL */
     bool verifying;          /* the current step */
     uint32_t share, shares;  /* of the objects, that this process works on */

@@ -97,6 +97,8 @@ class DamagedRestore(MachinesTest):
         self.run_line("verify copy", code=6)
         killed = self.host.start("backup", "copy", "R", env={"SLUICE_FAILPOINT": "restore.during_omit=kill"})
         self.assertEqual(self.host.say(killed).code, -9)
+        last = {"SLUICE_FAILPOINT": f"restore.during_omit=kill@{count}"}  # the other placeholders are complete then
+        self.assertEqual(self.host.say(self.host.start("backup", "copy", "R", env=last)).code, -9)
         self.assertFalse(os.path.exists(self.host.path("R/FORMAT")))
         for graph in "R", "R", self.url("R"):
             self.assertIn(f"omitted {count} ", self.run_line(f"backup copy {graph}"))
