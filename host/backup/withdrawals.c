@@ -91,6 +91,26 @@ sluice_status host_withdrawals_record_key(host_transfer *transfer, const char *k
     return status;
 }
 
+sluice_status host_withdrawals_check_pending(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    host_record record = {0};
+    bool grants_more = false;
+    sluice_status status = host_record_read(&transfer->archive, key, &record, err);
+    if (status == SLUICE_OK) {
+        status = host_revocations_reduce(transfer, &record, &grants_more, err);
+    } else if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) { /* nothing can be restored from it */
+        pf_error_clear(err);
+        status = SLUICE_OK;
+    }
+    pf_buffer_free(&record.entry);
+    if (!grants_more)
+        return status;
+    pf_error_clear(err);
+    pf_fail(err, SLUICE_IO, "the host has not taken over a pending tenant's record");
+    pf_hint(err, "run `sluice host promote`, which records the change even if the tenant stays pending");
+    return SLUICE_IO;
+}
+
 static sluice_status update_configuration(host_transfer *transfer, bool is_outdated, sluice_error *err)
 {
     const char *file = transfer->call->config_file;

@@ -28,6 +28,8 @@ sluice_status host_record_withdraw(host_transfer *transfer, host_record *record,
 /* Both do nothing unless the archive grants more than the host, and only then need the right to write it. */
 sluice_status host_withdrawals_record_key(host_transfer *transfer, const char *key, bool *ret_changed,
                                           sluice_error *err);
+/* Only a takeover writes the record of a pending graph. This fails with IO while that record grants more than the host. */
+sluice_status host_withdrawals_check_pending(host_transfer *transfer, const char *key, sluice_error *err);
 /* A stored configuration that cannot be parsed is replaced only if the caller knows that it `is_outdated`. */
 sluice_status host_withdrawals_record_configuration(host_transfer *transfer, bool is_outdated, sluice_error *err);
 

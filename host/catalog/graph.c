@@ -5,6 +5,7 @@
 #include "host/access/withdrawn.h"
 #include "host/catalog/catalog.h"
 #include "host/catalog/guards.h"
+#include "host/disk/ancestry.h"
 #include "host/disk/change.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
@@ -40,9 +41,10 @@ static void leave_hint(const host_server *host, const host_graph *graph)
 
 /* ---- pending graphs ---- */
 
-/* No round of a pending graph succeeds, so the replies to its revocations wait only for its record. */
-static void release_revocations(const host_server *host, const host_graph *graph)
+/* No round of a pending graph succeeds, so the replies to its own and its relatives' revocations wait only for its record. */
+static void release_revocations(const host_server *host, host_graph *graph)
 {
+    graph->copy.withdrawal = 0;
     for (host_job *job = host->oldest; job && graph->copy.waiting > 0; job = job->next)
         if (job->graph == graph && job->state == HOST_COPYING && job->hold.manages && host->role == HOST_PRIMARY)
             job->hold.awaited = 0;
@@ -79,8 +81,11 @@ void host_graph_open(host_server *host, host_graph *graph)
     if (graph->state.now != HOST_GRAPH_CLOSED)
         return;
     host_graph_set_state(host, graph, host_graph_read_mark(host, graph));
-    if (host_graph_is_pending(graph))
+    if (host_graph_is_pending(graph)) {
+        if (graph->created) /* a revocation finds a tenant's relatives by it */
+            host_entry_read_graph_id(host->config.directory, host_catalog_id(graph), &graph->id);
         return;
+    }
     graph->problem = (sluice_error){0};
     if (host_graph_activate(host, graph, HOST_ALWAYS, &graph->problem) != SLUICE_OK ||
         host_graph_open_files(host, graph, &graph->problem) != SLUICE_OK) {

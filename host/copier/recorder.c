@@ -29,12 +29,24 @@ static bool is_own_archive(const host_transfer *transfer)
     return host_term_check_directory(transfer, &(sluice_error){0}) == SLUICE_OK;
 }
 
-static bool needs_check(const host_server *host, const host_transfer *transfer, const char *key)
+static const host_graph *find_hosted(const host_server *host, const char *key)
 {
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
         if (graph->created && !host_graph_is_leaving(graph) && strcmp(host_catalog_id(graph), key) == 0)
-            return host->config.backup.lag_ms == 0 && graph->copy.recording > host->recorder.done;
-    return is_own_archive(transfer);
+            return graph;
+    return NULL;
+}
+
+static sluice_status record_key(const host_server *host, host_transfer *transfer, const char *key, bool *ret_changed,
+                                sluice_error *err)
+{
+    const host_graph *graph = find_hosted(host, key);
+    if (!graph)
+        return is_own_archive(transfer) ? host_withdrawals_record_key(transfer, key, ret_changed, err) : SLUICE_OK;
+    if (host->config.backup.lag_ms > 0 || graph->copy.recording <= host->recorder.done)
+        return SLUICE_OK;
+    PF_TRY(host_withdrawals_record_key(transfer, key, ret_changed, err));
+    return host_graph_is_pending(graph) ? host_withdrawals_check_pending(transfer, key, err) : SLUICE_OK;
 }
 
 /* One failure does not stop the other keys. */
@@ -46,8 +58,7 @@ static sluice_status record_keys(const host_server *host, host_transfer *transfe
         const char *key = (const char *)keys.data + at;
         sluice_error error = {0};
         bool changed = false;
-        if (needs_check(host, transfer, key) &&
-            host_withdrawals_record_key(transfer, key, &changed, &error) != SLUICE_OK)
+        if (record_key(host, transfer, key, &changed, &error) != SLUICE_OK)
             result->error = error;
         if (changed && result->changed_count < CHANGED_KEYS_MAX)
             result->changed_count += pf_id_parse(key, &result->changed[result->changed_count]);
@@ -104,6 +115,14 @@ static void run_pass(host_server *host, void *context, void *results)
 
 /* ---- in the supervisor ---- */
 
+/* No later pass could write the record of a pending graph either, and it must not fail the requests of other graphs. */
+static void leave_pending_to_takeover(host_server *host)
+{
+    for (host_graph *graph = host->graphs; graph; graph = graph->next)
+        if (host_graph_is_pending(graph) && graph->copy.recording <= host->recorder.begun)
+            graph->copy.recording = 0;
+}
+
 static void end_pass(host_server *host, const pass_result *result, int64_t now)
 {
     host_recorder *own = &host->recorder;
@@ -120,6 +139,7 @@ static void end_pass(host_server *host, const pass_result *result, int64_t now)
         own->failed = own->begun;
         own->error = result->error;
         own->retry_ns = pf_schedule_at(now) + (INT64_C(1000000000) << doublings);
+        leave_pending_to_takeover(host);
         host_follow_refresh(host); /* the child may have found that this host is fenced */
     }
     host->changes++;

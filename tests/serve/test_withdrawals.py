@@ -10,7 +10,7 @@ import signal
 from typing import Any
 
 from gateway import entry
-from machines import MachinesTest
+from machines import Machine, MachinesTest
 from managed import ManagedTest
 from serving import insert
 from support.program import main, process_state
@@ -213,6 +213,17 @@ class Withdrawals(ManagedTest):
         self.assertEqual([self.accepts("copy", token) for token in (self.token, self.former)], [False, False])
         self.end()
 
+    def test_a_copy_of_a_listed_graph_has_only_the_tokens_that_were_granted_on_it(self) -> None:
+        self.transfer("restore", "--graph", "G", "--as", "copy")
+        self.assertEqual([self.accepts("copy", token) for token in ("G-read", "G-admin")], [False, False])
+        self.by_socket("grant", "copy", "kept", "--sha256", digest("G-admin"))
+        self.withdraw_listed_token()
+        self.command("reload", "--socket", self.socket_path)
+        self.assertEqual([self.accepts(name, "G-admin") for name in ("G", "copy")], [False, True])
+        self.operator.revoke("copy", "kept")
+        self.assertFalse(self.accepts("copy", "G-admin"))
+        self.end()
+
     def test_a_killed_revocation_is_completed_by_its_repetition(self) -> None:
         self.copy("served", "kept")
         self.operator.remove("kept")
@@ -273,6 +284,50 @@ class CopiedWithdrawals(MachinesTest):
         for name in ("seen", "unseen"):
             b.run_host("restore", "--graph", name)
             self.assertEqual([b.accepts(name, each) for each in (token, before, after)], [True, False, False], name)
+
+    def promote_without_copy(self, **backup: float) -> tuple[Machine, dict[str, str], str]:
+        """Returns a host on which t's copy is pending, t's tokens, and the key of the copy's record."""
+        a, b = (self.machine(lag_seconds=0.1) for _ in range(2))
+        a.boot()
+        a.tenant("t", 1)
+        tokens = {name: a.operator.grant("t", name)["token"] for name in ("own", "shared")}
+        a.run_host("restore", "--graph", "t", "--as", "copy")
+        a.tenant("sound", 1)
+        a.operator.grant("copy", "only")
+        key = a.operator.show("copy")["entry"]
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["copy", "sound", "t"])
+        b.end()
+        a.end()
+        self.server.put(self.bucket, f"backup/graphs/{key}/ROOT", b"damaged")
+        self.assertTrue(b.run_host("promote", code=6).error["details"]["promoted"])
+        config = json.loads(b.read("c.json"))
+        b.write("c.json", {**config, "backup": {"destination": config["backup"]["destination"], **backup}})
+        b.boot()
+        return b, tokens, f"backup/records/{key}.json"
+
+    def test_a_revocation_waits_for_the_record_of_a_pending_relative(self) -> None:
+        b, tokens, record = self.promote_without_copy(lag_seconds=0.1)
+        for tenant, name in ("t", "shared"), ("copy", "own"):
+            before = self.server.get(self.bucket, record)
+            b.operator.revoke(tenant, name)
+            self.assertNotEqual(self.server.get(self.bucket, record), before)
+            self.assertFalse(b.accepts("t", tokens[name]))
+        b.operator.grant("t", "new")
+        b.operator.revoke("t", "new")
+
+    def test_without_a_continuous_copy_a_revocation_fails_until_a_pending_record_has_it(self) -> None:
+        b, tokens, record = self.promote_without_copy(every_seconds=0)
+        for tenant, name in ("copy", "only"), ("t", "shared"), ("copy", "own"):
+            for committed in (True, False):
+                error = b.fails("IO", b.operator.revoke, tenant, name)
+                self.assertEqual((error.committed, "host promote" in error.hint), (committed, True), name)
+            b.operator.grant("sound", name)
+            b.operator.revoke("sound", name)
+            b.run_host("promote", code=6)
+            b.fails("NOT_FOUND", b.operator.revoke, tenant, name)
+        self.assertNotIn(b"only", self.server.get(self.bucket, record))
+        self.assertFalse(any(b.accepts("t", token) for token in tokens.values()))
 
 
 if __name__ == "__main__":
