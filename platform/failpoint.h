@@ -144,6 +144,7 @@
     X(SCRUB_BEFORE_REWRITE, "scrub.before_rewrite")                                                                    \
     X(SCRUB_DURING_CLEAR, "scrub.during_clear")                                                                        \
     X(RESTORE_DURING_OMIT, "restore.during_omit")                                                                      \
+    X(GUARD_BEFORE_FLUSH, "guard.before_flush")                                                                        \
     X(HOST_BACKUP_AFTER_DELETE, "host_backup.after_delete")                                                            \
     X(HOST_RESTORE_AFTER_COPY, "host_restore.after_copy")                                                              \
     X(HOST_RESTORE_AFTER_ENTRY, "host_restore.after_entry")                                                            \

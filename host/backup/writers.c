@@ -63,7 +63,9 @@ sluice_status host_writers_guard_at(const host_config *config, const host_graph_
     (void)snprintf(guard.host, sizeof guard.host, "%s", config->socket);
     (void)snprintf(guard.name, sizeof guard.name, "%s", graph->name);
     PF_TRY(pf_volume_open(path, PF_WRITE, &volume, err));
-    const sluice_status status = st_guard_read(volume).is_set ? SLUICE_OK : st_guard_store(volume, &guard, err);
+    sluice_status status = SLUICE_OK;
+    if (!st_guard_read(volume).is_set && (status = st_guard_store(volume, &guard, err)) == SLUICE_OK)
+        status = st_guard_flush(volume, err);
     pf_volume_close(volume);
     return status;
 }

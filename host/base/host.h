@@ -388,6 +388,8 @@ struct host_graph {
     host_lifecycle state;
     host_change *change;   /* the work of its job while it is CREATING or REMOVING; else NULL */
     int64_t edit_began_ns; /* of its editor (host/manage/edits.h); 0: it has none */
+    uint64_t guard_change; /* the number of the last change of its guard (host/catalog/guards.c) */
+    bool awaits_guard;     /* no attempt to flush that change has ended */
     int64_t used_ns;
     uint32_t runners;                              /* in any state but NONE */
     uint32_t in_lane[HOST_LANES];                  /* running jobs */

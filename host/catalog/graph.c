@@ -272,7 +272,7 @@ void host_graphs_sweep(host_server *host)
 
 void host_graphs_close(host_server *host)
 {
-    host_guards_stop();
+    host_guards_close(host);
     while (host->graphs) {
         host_graph *graph = host->graphs;
         host->graphs = graph->next;

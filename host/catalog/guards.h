@@ -10,17 +10,20 @@
  * The supervisor does not talk to an object store, so there a child does the work. A start or reload waits briefly for it. A
  * guard in the graph's home (host/disk/bucket.h) notes that the graph may have one, so other graphs cost no request.
  *
- * Crash rule: the guard of a directory is not flushed, and each start sets it again. After any failure, all guards are checked
- * again a little later.
+ * Nor does the supervisor flush. Another child flushes the guards of directories that have changed, and only those. The reply to
+ * a tenant's change waits for that child, and a start or reload waits briefly.
+ *
+ * Crash rule: each start sets the guards that are missing or out of date. After any failure, all guards are checked again a
+ * little later, and a flush that has failed is repeated.
  */
 #ifndef HOST_CATALOG_GUARDS_H
 #define HOST_CATALOG_GUARDS_H
 
 #include "host/base/host.h"
 
-void host_guard_update(const host_server *host, const host_graph *graph); /* it skips a graph on an object store */
-void host_guards_update_buckets(host_server *host); /* while the graphs that leave are still listed */
+void host_guard_update(host_server *host, host_graph *graph); /* it skips a graph on an object store */
+void host_guards_settle(host_server *host);                   /* while the graphs that leave are still listed */
 void host_guards_tick(host_server *host);
-void host_guards_stop(void);
+void host_guards_close(host_server *host); /* flushes what is left */
 
 #endif

@@ -37,7 +37,7 @@ void host_graphs_apply(host_server *host, host_config *config)
             host_runner_ahead(host, graph);
         }
     }
-    host_guards_update_buckets(host);
+    host_guards_settle(host);
 }
 
 static void report_not_reloaded(const host_server *host, const char *event, const sluice_error *error)

@@ -30,6 +30,7 @@ static sluice_status release_volume(pf_volume *volume, const char *graph, const 
     const st_guard guard = st_guard_read(volume);
     PF_TRY(require_unserved(graph, hint, &guard, err));
     PF_TRY(st_guard_store(volume, &(st_guard){0}, err));
+    PF_TRY(st_guard_flush(volume, err));
     if (st_is_bucket(volume))
         return SLUICE_OK;
     PF_TRY(st_fence_set(volume, false, err));

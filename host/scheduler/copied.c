@@ -15,7 +15,8 @@
  * or has never had one.
  *
  * A reply that withdraws access also waits for the rounds of the graph's relatives, and for the recorder
- * (host/copier/recorder.h) where no round writes the records.
+ * (host/copier/recorder.h) where no round writes the records. The reply to a tenant's change also waits for the flush of its
+ * guard (host/catalog/guards.h).
  *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */
@@ -185,6 +186,9 @@ static void answer_if_due(host_server *host, host_job *job)
             return;
         end_wait_for_writes(job);
     }
+    const bool of_entry = job->hold.manages || host_is_change(job->command);
+    if (of_entry && job->graph->awaits_guard && !is_overdue(host, job))
+        return;
     const bool copied = is_copied(job) && is_recorded(host, job);
     if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(host, job))
         return;

@@ -1,5 +1,6 @@
 /* See store/graph/guard.h. */
 #include "store/graph/guard.h"
+#include "platform/failpoint.h"
 #include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
@@ -110,6 +111,30 @@ sluice_status st_guard_store(pf_volume *volume, const st_guard *guard, sluice_er
     const st_transaction transaction = {
         .context = &(guard_change){volume, guard}, .run = write_guard, .deadline = pf_deadline_in_ms(WAIT_MS)};
     return st_bucket_transact(volume, &transaction, err);
+}
+
+static sluice_status flush_content(pf_volume *volume, sluice_error *err)
+{
+    pf_file *file = NULL;
+    PF_TRY(pf_open(volume, GUARD_FILE, PF_WRITE, &file, err));
+    const sluice_status status = pf_sync(file, err);
+    (void)pf_close(file, NULL); /* nothing was written through it */
+    return status;
+}
+
+sluice_status st_guard_flush(pf_volume *volume, sluice_error *err)
+{
+    bool has_folder = false, is_set = false;
+    if (st_is_bucket(volume))
+        return SLUICE_OK;
+    PF_TRY(PF_FAILPOINT(GUARD_BEFORE_FLUSH, err));
+    PF_TRY(pf_is_there(volume, GUARD_FILE, &is_set, err));
+    if (is_set)
+        PF_TRY(flush_content(volume, err));
+    PF_TRY(pf_is_there(volume, "cache", &has_folder, err));
+    if (has_folder)
+        PF_TRY(pf_sync_dir(volume, "cache", err));
+    return pf_sync_dir(volume, "", err); /* cache/ may be new */
 }
 
 sluice_status st_guard_check(pf_volume *volume, sluice_error *err)

@@ -32,6 +32,7 @@ bool st_guard_admits(const st_guard *guard); /* this process? */
 st_guard st_guard_read(pf_volume *volume);
 /* Sets the guard, or removes it unless `is_set`. On an object store this is a transaction; in a directory it flushes nothing. */
 sluice_status st_guard_store(pf_volume *volume, const st_guard *guard, sluice_error *err);
+sluice_status st_guard_flush(pf_volume *volume, sluice_error *err); /* makes that change durable in a directory too */
 sluice_status st_guard_check(pf_volume *volume, sluice_error *err); /* FENCED unless it admits this process */
 
 #endif

@@ -44,6 +44,7 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
                         "needs a host's directory: tests/serve/test_health.py strikes here"),
         **dict.fromkeys(("scrub.before_rewrite", "scrub.during_clear"),
                         "needs a host's copy: tests/serve/test_scrub.py strikes here"),
+        "guard.before_flush": "needs a host: tests/serve/test_direct_writers.py strikes here",
         "restore.during_omit": "needs a damaged copy: tests/serve/test_damaged_restore.py strikes here",
         **dict.fromkeys(("catalog.before_tombstone", "catalog.after_forget"),
                         "needs a host's directory: tests/serve/test_tombstones.py strikes here"),

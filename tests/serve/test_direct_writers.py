@@ -151,6 +151,34 @@ class Guards(GuardTest):
         self.end()
         self.check_refusal("query", "G", CREATE)
 
+    def test_a_change_is_not_acknowledged_before_its_guard_is_flushed(self) -> None:
+        self.manage()
+        self.tenant("t", 1)
+        graph = self.directory()
+        self.end()
+        self.restart("guard.before_flush=killpool")
+        change = "tenant", "set", "t", "--settings", '{"read_only": true}', "--socket", self.socket_path, "--json"
+        error = self.say(self.start(*change)).error
+        self.assertEqual((error["code"], error["committed"]), ("IO", None))
+        self.assertEqual(self.finish(self.server).code, -9)
+        self.check_refusal("query", graph, CREATE)
+        self.restart("guard.before_flush=killpool")  # the guard is unchanged, so this start does not get there
+        self.operator.update("t", read_only=True)
+        self.end()
+        self.command("host", "release", graph, env={"SLUICE_FAILPOINT": "guard.before_flush=kill"}, code=-9)
+
+    def test_a_start_and_a_reload_flush_the_guards_that_they_change(self) -> None:
+        self.graphs("G")
+        self.manage("G", failpoint="guard.before_flush=killpool")
+        self.configure_api(host={"graphs": [{"path": "G", "read_only": True}]})
+        self.say(self.start("reload", "--socket", self.socket_path))
+        self.assertEqual(self.finish(self.server).code, -9)
+        self.check_refusal("query", "G", CREATE)
+        os.remove(self.path("G/cache/guard"))  # as a power loss before the flush may
+        killed = self.start("serve", "--config", "c.json", env={"SLUICE_FAILPOINT": "guard.before_flush=killpool"})
+        self.assertEqual(self.finish(killed).code, -9)
+        self.check_refusal("query", "G", CREATE)
+
     def test_the_shell_begins_no_transaction_while_the_host_is_down(self) -> None:
         graph = self.begin_copied()
         self.end()

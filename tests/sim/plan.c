@@ -87,6 +87,7 @@ static const struct {
     {PF_FP_SCRUB_BEFORE_REWRITE, hosted},
     {PF_FP_SCRUB_DURING_CLEAR, hosted},
     {PF_FP_RESTORE_DURING_OMIT, "it needs a damaged copy; tests/serve/test_damaged_restore.py strikes there"},
+    {PF_FP_GUARD_BEFORE_FLUSH, hosted},
     {PF_FP_HOST_BACKUP_AFTER_DELETE, hosted},
     {PF_FP_HOST_RESTORE_AFTER_COPY, hosted},
     {PF_FP_HOST_RESTORE_AFTER_ENTRY, hosted},
