@@ -237,7 +237,11 @@ static sluice_status read_head(const host_archive *archive, host_archive *head, 
     if (status != SLUICE_OK)
         pf_buffer_free(text);
     st_json_free(document);
-    return blame(HEAD, status, err);
+    status = blame(HEAD, status, err);
+    if (status == SLUICE_CORRUPT)
+        pf_hint(err, "`sluice host restore --graph NAME` still restores a graph from the configured destination; to "
+                     "back up again, stop any standbys, move the whole backup aside, and run `sluice host backup`");
+    return status;
 }
 
 sluice_status host_archive_refresh(host_archive *archive, sluice_error *err)

@@ -220,6 +220,9 @@ bool host_record_has_expired(host_archive *archive, const char *key);
 sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err);
 sluice_status host_verify_graph(const char *path, sluice_error *err);
 sluice_status host_copy_verify(const host_archive *archive, const host_record *record, sluice_error *err);
+/* Returns `status`, that of a failed backup of the graph at `path`, or a new error if only the copy is damaged. */
+sluice_status host_copy_blame(const host_archive *archive, const char *key, const char *path, const char *profile,
+                              sluice_status status, sluice_error *err);
 
 /* ---- repair.c ---- */
 

@@ -310,6 +310,8 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
     else if (status == SLUICE_CORRUPT && watch.complete)
         pf_hint(err, "copy them back from graphs/%s of the backup, or remove the graph and restore it with --graph",
                 key);
+    else if (!restores)
+        status = host_copy_blame(&transfer->archive, key, path, profile, status, err);
     transfer->complete = watch.complete;
     count_copied(transfer, record, &watch.report);
     return status;
