@@ -148,7 +148,7 @@ sluice_status bolt_commit_as_operator(bolt_session *session)
         return bolt_check_deadline(session);
     const bool was_reported = change->has_effect;
     PF_TRY(bolt_make_change(session));
-    if (change->has_effect || !was_reported)
+    if (change->has_effect || !was_reported) // cppcheck-suppress incorrectLogicOperator
         return SLUICE_OK;
     pf_fail(&session->error, SLUICE_WRITE_CONFLICT, "another client has created or dropped the database meanwhile");
     pf_hint(&session->error, "run the transaction again");

@@ -143,7 +143,8 @@ static sluice_status narrow_if_relative(const withdrawal *change, const char *id
         status = err->code == SLUICE_RESOURCE_LIMIT ? err->code : SLUICE_OK; /* else the entry grants nothing */
         goto done;
     }
-    PF_GOTO(status, done, status);
+    if (status != SLUICE_OK)
+        goto done;
     PF_GOTO(status, done, encode_narrowed(change, &old, &entry, err));
     PF_GOTO(status, done, host_document_parse(id, &entry, &narrowed, err));
     if (!host_settings_withdraw_access(&old.config, &narrowed.config))
