@@ -183,8 +183,11 @@ sluice_status co_backup_take_cut(co_backup_job *job, sluice_error *err)
         status = reloads ? cut_between_rounds(job, err) : pin_and_cut(job, err);
     lk_lockfile_close(locks);
     job->cut_us = pf_wall_us();
-    if (status == SLUICE_OK && job->hooks.at_us)
-        status = co_past_rewind(st_graph_volume(job->source), job->hooks.at_us, &job->cut, err);
+    if (status == SLUICE_OK && job->hooks.at_us) {
+        int64_t unused_us = 0;
+        int64_t *complete_us = job->hooks.complete_us ? job->hooks.complete_us : &unused_us;
+        status = co_past_rewind(st_graph_volume(job->source), job->hooks.at_us, &job->cut, complete_us, err);
+    }
     if (status == SLUICE_OK)
         status = st_graph_at(st_graph_volume(job->source), &job->cut, &job->view, err);
     job->report->branches = job->cut.ref_count;

@@ -61,6 +61,7 @@ typedef struct co_backup_hooks { /* either may be NULL */
     struct co_garbage *garbage; /* co_backup leaves the sweep of an object store to the caller; may be NULL */
     co_owner_check owner;
     int64_t at_us;           /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
+    int64_t *complete_us;    /* with `at_us`: see co_past_rewind; may be NULL */
     const char *destination; /* set by co_follower_open: the name under which the source notes the copy */
 } co_backup_hooks;
 

@@ -326,9 +326,47 @@ static sluice_status rewind_log(st_log *log, const st_cut *cut, const st_log_cut
     return status;
 }
 
+/* A cut was taken after its last commit, so it has all earlier ones. */
+static sluice_status raise_to_last_commit(st_log *log, uint64_t number, int64_t *complete_us, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    const sluice_status status = st_generation_read(log, number, &record, &generation, err);
+    if (status == SLUICE_OK && generation.head_time_us > *complete_us)
+        *complete_us = generation.head_time_us;
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+/* A backup may have died after it began the period. Then the cut is older than `first`, and only its commits date it. */
+static sluice_status raise_to_period(pf_volume *copy, const st_cut *first, int64_t began_us, const st_cut *cut,
+                                     int64_t *complete_us, sluice_error *err)
+{
+    bool has_first = same_branches(first, cut);
+    for (uint32_t i = 0; has_first && i < cut->log_count; i++)
+        has_first = first->logs[i].number <= cut->logs[i].number;
+    if (has_first && began_us > *complete_us)
+        *complete_us = began_us;
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; !has_first && status == SLUICE_OK && i < cut->log_count; i++) {
+        const st_log_cut *end = &cut->logs[i];
+        st_log *log = NULL;
+        char folder[64];
+        if (end->incarnation == 0)
+            continue;
+        st_branch_folder(end->incarnation, folder);
+        PF_TRY(st_log_open_at(copy, folder, end, &log, err));
+        if (end->number >= st_log_first(log))
+            status = raise_to_last_commit(log, end->number, complete_us, err);
+        st_log_close(log);
+    }
+    return status;
+}
+
 /* control/ stays at the period's end, where its counters cover every commit. */
-static sluice_status rewind_logs(pf_volume *copy, const st_cut *first, int64_t at_us, st_cut *cut, bool *ret_moved,
-                                 sluice_error *err)
+static sluice_status rewind_logs(pf_volume *copy, const st_cut *first, int64_t at_us, st_cut *cut, int64_t *complete_us,
+                                 bool *ret_moved, sluice_error *err)
 {
     *ret_moved = false;
     for (uint32_t i = 0; i < cut->log_count; i++) {
@@ -341,7 +379,9 @@ static sluice_status rewind_logs(pf_volume *copy, const st_cut *first, int64_t a
             continue;
         st_branch_folder(end->incarnation, folder);
         PF_TRY(st_log_open_at(copy, folder, end, &log, err));
-        const sluice_status status = rewind_log(log, cut, floor, at_us, end, err);
+        sluice_status status = raise_to_last_commit(log, before, complete_us, err);
+        if (status == SLUICE_OK)
+            status = rewind_log(log, cut, floor, at_us, end, err);
         st_log_close(log);
         PF_TRY(status);
         *ret_moved |= end->number < before;
@@ -364,7 +404,7 @@ static sluice_status refuse_time(const period_times *times, sluice_error *err)
     return SLUICE_NOT_FOUND;
 }
 
-sluice_status co_past_rewind(pf_volume *copy, int64_t at_us, st_cut *cut, sluice_error *err)
+sluice_status co_past_rewind(pf_volume *copy, int64_t at_us, st_cut *cut, int64_t *complete_us, sluice_error *err)
 {
     period_times times = {0};
     st_cut first = {0};
@@ -378,12 +418,16 @@ sluice_status co_past_rewind(pf_volume *copy, int64_t at_us, st_cut *cut, sluice
         goto done;
     }
     if (next < times.count) {
+        *complete_us = 0;
         st_cut_free(cut);
         PF_GOTO(status, done, read_cut(copy, times.items[next], PREVIOUS_CUT, cut, err));
     }
-    status = read_cut(copy, times.items[next - 1], FIRST_CUT, &first, err);
+    PF_GOTO(status, done, read_cut(copy, times.items[next - 1], FIRST_CUT, &first, err));
+    status = raise_to_period(copy, &first, (int64_t)times.items[next - 1], cut, complete_us, err);
     for (bool moved = true; moved && status == SLUICE_OK;)
-        status = rewind_logs(copy, &first, at_us, cut, &moved, err);
+        status = rewind_logs(copy, &first, at_us, cut, complete_us, &moved, err);
+    if (*complete_us > at_us)
+        *complete_us = at_us;
 done:
     st_cut_free(&first);
     PF_ARRAY_FREE(&times);

@@ -29,7 +29,9 @@ sluice_status co_past_count(pf_volume *copy, uint64_t *ret_periods, sluice_error
 
 /* The earliest time that is kept; 0: none. */
 sluice_status co_past_since(pf_volume *copy, int64_t *ret_us, sluice_error *err);
-/* Replaces the copy's newest cut, taken before this call, by that of a time. NOT_FOUND if it is not kept. */
-sluice_status co_past_rewind(pf_volume *copy, int64_t at_us, st_cut *cut, sluice_error *err);
+/* Replaces the copy's newest cut, taken before this call, by that of a time. NOT_FOUND if it is not kept.
+ * *complete_us is a time up to which the cut is known to lack no commit, or 0. It is replaced likewise, and is then
+ * earlier than `at_us` if the copy may lack commits before that. */
+sluice_status co_past_rewind(pf_volume *copy, int64_t at_us, st_cut *cut, int64_t *complete_us, sluice_error *err);
 
 #endif

@@ -156,6 +156,7 @@ typedef struct host_transfer { /* a backup or a restore */
     pf_id directory;    /* nil: it has no id yet */
     sluice_error first; /* of a graph */
     bool complete;      /* the last copy is, even if it failed because its graph has lost files */
+    int64_t state_us;   /* of a restore with a time: that of the state which it has copied */
     pf_buffer known;    /* of a restore: host_known_entry, in the order of host_trace, then the restored graphs */
     host_link *link;    /* of the current graph, if that is copied in rounds */
     bool changed;       /* a round has changed its destination, or the entry there */

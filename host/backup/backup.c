@@ -411,6 +411,38 @@ static sluice_status save_completion(host_transfer *transfer, sluice_error *err)
     return status;
 }
 
+static sluice_status require_copy(host_transfer *transfer, const char *key)
+{
+    host_record record;
+    const sluice_status status = host_record_read(&transfer->archive, key, &record, &(sluice_error){0});
+    pf_buffer_free(&record.entry);
+    return status == SLUICE_OK && record.state != HOST_COPIED ? SLUICE_NOT_FOUND : status;
+}
+
+static sluice_status require_copy_of_created(void *context, const host_entry *entry, sluice_error *err)
+{
+    host_transfer *transfer = context;
+    pf_id id;
+    if (!pf_id_parse(entry->id, &id) || is_gone(transfer->catalog, entry->id))
+        return SLUICE_OK;
+    const sluice_status status = require_copy(transfer, entry->id);
+    return status == SLUICE_OK ? status : pf_fail(err, status, "the backup lacks a graph");
+}
+
+/* A record that cannot be read counts as missing. The backup that follows replaces it, or reports the cause. */
+static bool lacks_graph(host_transfer *transfer)
+{
+    for (uint32_t i = 0; i < transfer->config.graph_count; i++) {
+        char key[PF_ID_TEXT];
+        const pf_id id = host_listed_key(transfer->config.graphs[i].name);
+        pf_id_text(&id, key);
+        if (require_copy(transfer, key) != SLUICE_OK)
+            return true;
+    }
+    return transfer->catalog &&
+           host_entries_each(transfer->catalog, require_copy_of_created, transfer, &(sluice_error){0}) != SLUICE_OK;
+}
+
 static sluice_status run(host_transfer *transfer, sluice_error *err)
 {
     int64_t began_us = pf_wall_us();
@@ -426,7 +458,8 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
         return SLUICE_WRITER_BUSY;
     }
     int64_t age_us = began_us - transfer->archive.time_us;
-    if (age_us >= 0 && age_us < (int64_t)transfer->call->fresh_seconds * 1000000)
+    const bool is_fresh = age_us >= 0 && age_us < (int64_t)transfer->call->fresh_seconds * 1000000;
+    if (is_fresh && (transfer->config.backup.lag_ms || !lacks_graph(transfer)))
         return SLUICE_OK;
     PF_TRY(host_backup_describe(transfer, err));
     /* A lost host.json returns with its owner in one step. Without one, a replaced host could take the archive. */

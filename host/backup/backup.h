@@ -24,7 +24,7 @@ typedef struct host_backup_call {
     void (*failed)(const char *key, const char *name, const sluice_error *error);
     bool supervised;           /* backup: the supervisor runs it, and records the outcome itself */
     bool scheduled;            /* backup: no operator has asked for it */
-    uint64_t fresh_seconds;    /* backup: do nothing if a complete one began less than this long ago */
+    uint64_t fresh_seconds;    /* backup: do nothing if the last began less than this long ago, and lacks no graph */
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
     int64_t at_us;             /* restore: that graph as it was at this time; 0: its newest state */
     const char *from;          /* restore: that graph's files are in this directory of a host; NULL: in the archive */

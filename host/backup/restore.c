@@ -516,7 +516,7 @@ static sluice_status restore_one(host_transfer *transfer, const pf_buffer *keys,
                                : pf_fail(err, SLUICE_NOT_FOUND, "the graph's copy has just expired");
     transfer->archive.time_us = record.state == HOST_COPIED ? record.time_us : 0;
     if (chooses_state(transfer->call))
-        transfer->archive.time_us = transfer->call->at_us;
+        transfer->archive.time_us = transfer->state_us;
     host_document_free(&document);
     pf_buffer_free(&record.entry);
     return status;

@@ -641,6 +641,7 @@ typedef struct host_backups { /* host/copier/schedule.c */
     co_background child;
     bool requested;
     unsigned failures; /* in a row */
+    uint32_t covered;  /* the last one began when all graphs up to this number existed */
     int64_t due_ns;    /* on the schedule clock */
     int64_t ended_us;  /* when the last one ended */
     host_backup_report last;

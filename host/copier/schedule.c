@@ -3,7 +3,8 @@
  *
  * Each runs in a child that is not confined, since it reads every graph; no tenant's request reaches it. It dies with the
  * supervisor, which a backup survives at any point. The time of the last complete backup is in the archive, so the child
- * decides whether one is due, and a restart neither skips nor repeats one.
+ * decides whether one is due, and a restart neither skips nor repeats one. One is also due while the archive lacks a graph,
+ * so the supervisor starts a child soon after it has gained one.
  */
 #include "host/copier/schedule.h"
 #include "host/backup/backup.h"
@@ -19,7 +20,8 @@
 #include <string.h>
 
 #define SECOND_NS     INT64_C(1000000000)
-#define RETRY_SECONDS UINT64_C(60) /* doubles with each failure in a row, up to the interval */
+#define RETRY_SECONDS UINT64_C(60)     /* doubles with each failure in a row, up to the interval */
+#define NEW_GRAPH_NS  (60 * SECOND_NS) /* from a new graph to its backup, so that many of them cause few backups */
 
 typedef struct backup_result {
     host_backup_report report;
@@ -37,6 +39,10 @@ static void log_failure(const char *key, const char *name, const sluice_error *e
 static void take_outcome(host_backups *own, const backup_result *result)
 {
     const int64_t known_us = own->last.time_us;
+    const bool was_not_due = result->error.code == SLUICE_OK && result->report.graphs == 0 && known_us != 0 &&
+                             result->report.time_us == known_us && own->error.code == SLUICE_OK;
+    if (was_not_due)
+        return;
     own->last = result->report;
     own->last.time_us = result->report.time_us ? result->report.time_us : known_us;
     own->error = result->error;
@@ -103,6 +109,10 @@ static void start(host_server *host, int64_t now)
     backup_result failure = {0};
     const sluice_status status = host_child_start(host, &own->child, run_backup, NULL, sizeof failure, &failure.error);
     own->requested = false;
+    own->covered = host->graphs_ever;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+        if (graph->state.now == HOST_GRAPH_CREATING && graph->number <= own->covered)
+            own->covered = graph->number - 1;
     if (status != SLUICE_OK)
         finish(host, &failure, now);
 }
@@ -134,6 +144,9 @@ void host_backups_tick(host_server *host, int64_t now)
     host_backups *own = &host->backups;
     if (co_background_await(&own->child, PF_AT_ONCE))
         take_result(host, now);
+    const bool may_lack_graph = own->covered < host->graphs_ever && !host->config.backup.lag_ms;
+    if (may_lack_graph && !own->child.is_running && own->due_ns > pf_schedule_at(now) + NEW_GRAPH_NS)
+        own->due_ns = pf_schedule_at(now) + NEW_GRAPH_NS;
     const bool is_scheduled = host->config.backup.every_seconds != 0 && pf_schedule_at(now) >= own->due_ns;
     const bool is_due = own->requested || is_scheduled || host_scrubs_need_backup(host);
     if (is_due && !own->child.is_running && !host->draining && host_follow_allows_backup(host))

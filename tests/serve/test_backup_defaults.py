@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+from datetime import datetime
 
 from machines import Machine, MachinesTest
 from serving import insert
@@ -17,6 +18,10 @@ def read_gauge(host: Machine, name: str) -> int:
     found = re.search(rf"^sluice_backup_{name} (\d+)$", host.fetch("/metrics")[1], re.MULTILINE)
     assert found, name
     return int(found[1])
+
+
+def parse_time(text: str) -> datetime:
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))
 
 
 def change_backup(host: Machine, **members: object) -> None:
@@ -39,9 +44,13 @@ class Schedule(MachinesTest):
                 self.assertEqual(host.run_host("list").document["copies"], [])
                 self.assertEqual(read_gauge(host, "interval_seconds"), DAY)
                 token = host.tenant("t", 1)
-                self.skip(host, DAY - 60)
-                self.assertEqual(host.run_host("list").document["copies"], [])
-                self.skip(host, 120)
+                self.skip(host, 61)
+                first = host.run_host("list").document["copies"]
+                self.assertEqual(len(first), 1)
+                self.skip(host, DAY - 600)
+                self.assertEqual(host.run_host("list").document["copies"], first)
+                self.skip(host, 660)
+                self.assertNotEqual(host.run_host("list").document["copies"], first)
                 before = self.clock.now()
                 host.ok("POST", "mutate", insert(2), graph="t", token=token)
                 host.command("gc", "t", "--keep", "1", env={"SLUICE_SOCKET": host.socket_path})
@@ -53,6 +62,69 @@ class Schedule(MachinesTest):
                 host.end()
                 host.boot()  # the backup is of this release, so the start accepts it
                 host.end()
+
+    def test_a_graph_that_the_backup_lacks_is_copied_after_a_restart(self) -> None:
+        host = self.machine(destination="copy", every_seconds=None)
+        host.boot()
+        host.await_rest()
+        host.tenant("t", 1)
+        host.end()
+        host.boot()
+        host.await_rest()
+        self.assertEqual(host.run_host("verify").document["graphs"], 1)
+        host.tenant("u", 1)
+        host.run_host("backup")
+        done = host.operator.backup_status()
+        self.skip(host, 61)
+        self.assertEqual(host.operator.backup_status(), done)
+        host.end()
+
+    def test_a_new_graph_that_cannot_be_copied_is_retried_at_growing_intervals(self) -> None:
+        host = self.machine(destination="copy", every_seconds=None)
+        host.boot()
+        host.await_rest()
+        host.tenant("t", 1)
+        host.write(f"tenants/{host.operator.show('t')['entry']}/graph.json", "{")
+        failures = []
+        for _ in range(4):
+            self.skip(host, 61)
+            failures.append(host.read("log").count("event=graph-not-backed-up"))
+        self.assertEqual(failures, [1, 2, 2, 3])
+        host.end()
+
+    def test_a_restore_states_the_time_that_the_backup_reaches(self) -> None:
+        host = self.machine(destination="copy")
+        host.boot()
+        token = host.tenant("t", 1)
+
+        def restore(name: str, moment: str) -> tuple[datetime, list[int]]:
+            reply = host.run_host("restore", "--graph", "t", "--as", name, "--at", moment).document
+            return parse_time(reply["time"]), host.ids(name, token)
+
+        host.run_host("backup")
+        copied = parse_time(self.clock.now())
+        host.ok("POST", "mutate", insert(2), graph="t", token=token)
+        moment = self.clock.now()
+        time, ids = restore("behind", moment)
+        self.assertEqual(ids, [1])
+        self.assertLess(time, copied)
+        host.run_host("backup")
+        self.assertEqual(restore("reached", moment), (parse_time(moment), [1, 2]))
+        # A new branch ends the period, which then never gets this commit.
+        copied = parse_time(self.clock.now())
+        host.ok("POST", "mutate", insert(3), graph="t", token=token)
+        moment = self.clock.now()
+        host.command("branch", "create", "t", "side", env={"SLUICE_SOCKET": host.socket_path})
+        host.run_host("backup", env={"SLUICE_FAILPOINT": "past.after_note=kill"}, code=-9)
+        killed = self.clock.now()
+        replies = [restore("interrupted", killed)]
+        host.run_host("backup")
+        replies += [restore("between", moment), restore("later", killed)]
+        for number, (time, ids) in enumerate(replies):
+            self.assertEqual(ids, [1, 2])
+            self.assertLess(time, copied)
+            self.assertEqual(restore(f"again{number}", time.isoformat())[1], ids)
+        host.end()
 
     def test_earlier_states_outlast_two_long_intervals(self) -> None:
         host = self.machine(destination="copy", every_seconds=7 * DAY)
@@ -71,6 +143,7 @@ class Schedule(MachinesTest):
         for backup in {"every_seconds": 0}, {"every_seconds": None, "lag_seconds": 1}:
             host = self.machine(destination="copy", **backup)
             host.boot()
+            host.tenant("t", 1)
             self.skip(host, 2 * DAY)
             self.assertEqual(read_gauge(host, "interval_seconds"), 0)
             self.assertNotIn("backup-ended", host.read("log"))
