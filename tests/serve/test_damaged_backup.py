@@ -25,7 +25,7 @@ class DamagedBackup(ManagedTest):
 
     def damage(self, file: Path) -> None:
         file.chmod(0o600)
-        file.write_bytes(b"XXX" + file.read_bytes()[3:])
+        file.write_bytes(b"???" + file.read_bytes()[3:])
 
     def check_copy_is_blamed_and_replaced(self) -> None:
         for verb in "verify", "backup":
