@@ -206,14 +206,6 @@ char *host_transfer_path(const host_transfer *transfer, const char *key)
     return listed ? strdup(listed->path) : asprintf(&path, "%s/%s", transfer->config.directory, key) < 0 ? NULL : path;
 }
 
-void host_hint_at_damaged_copy(const char *key, sluice_error *err)
-{
-    pf_hint(err,
-            "the copy graphs/%s is damaged: if the host has the graph, delete the copy and back up again; else try "
-            "the command salvage on it",
-            key);
-}
-
 static void warn_of_omitted(const host_transfer *transfer, const host_record *record, uint64_t files)
 {
     host_document entry = {0};

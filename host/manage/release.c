@@ -20,8 +20,7 @@ static sluice_status require_unserved(const char *graph, const char *hint, const
     if (!is_served)
         return SLUICE_OK;
     pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a running host serves the graph");
-    pf_hint(err,
-            "take it off that host's list and reload; of a tenant, `sluice backup NAME DEST` makes a writable graph");
+    pf_hint(err, "take it off that host's list and reload; to get a writable graph from a tenant, back it up");
     return SLUICE_LIVE_WRITER_CONTENTION;
 }
 
