@@ -14,6 +14,7 @@ from typing import Any
 
 from compat.copies import Copies, rows, set_destination
 from compat.recording import RELEASES
+from serve.documents import read_document
 from serve.gateway import entry
 from serve.serving import insert
 from support.program import main
@@ -126,8 +127,7 @@ class Upgrade(Copies):  # type: ignore[misc]
         host.write("c.json", {**unscheduled, "api": {**unscheduled["api"], "tokens": [entry("next", "operator")]}})
         self.set_backup(host, every_seconds=0)
         host.boot()
-        head = pathlib.Path(self.copy, "host.json")
-        host.until("the withdrawal is recorded", lambda: "next" in head.read_text())
+        host.until("the withdrawal is recorded", lambda: "next" in read_document(self.copy + "/host.json"))
         host.end()
         host.write("c.json", unscheduled)
         self.check_refusal(host, "--check")

@@ -14,8 +14,8 @@ import random
 import threading
 import time
 from dataclasses import dataclass
-from pathlib import Path
 
+from documents import list_documents, read_document
 from gateway import CSV, entry
 from serving import SCHEMA
 
@@ -46,8 +46,8 @@ class CommandReply:
 
 
 def directory_of(machine, tenant):
-    entries = Path(machine.path("tenants")).glob("*-*.json")
-    return next(str(path.with_suffix("")) for path in entries if json.loads(path.read_text())["name"] == tenant)
+    entries = list_documents(machine.path("tenants"), "*-*")
+    return next(str(path.with_suffix("")) for path in entries if json.loads(read_document(path))["name"] == tenant)
 
 
 def settings_of(tenant):

@@ -5,11 +5,15 @@ import os
 
 import support.package  # noqa: F401
 import sluice
+from documents import read_document
 from gateway import ApiTest
 from serving import SCHEMA, insert
 
 
 class ManagedTest(ApiTest):
+    def read(self, name):
+        return read_document(self.path(name)) if str(name).endswith(".json") else super().read(name)
+
     def manage(self, *listed, failpoint="", env=None, **host):
         self.configure_api(*listed, host={"directory": "tenants", "http": self.http_path, **host})
         self.restart(failpoint, env)

@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from copy_work import CopyTest
+from documents import list_documents, read_document
 from machines import Machine
 from managed import sluice
 from serving import insert
@@ -111,11 +112,11 @@ class FullDisk(CopyTest):
             away.rename(backup)
             for name in names:
                 host.operator.revoke(name, "leaked")
-                record = json.loads((backup / f"records/{host.operator.show(name)['entry']}.json").read_text())
+                record = json.loads(read_document(backup / f"records/{host.operator.show(name)['entry']}.json"))
                 self.assertIn(name, str(record))
                 self.assertNotIn("leaked", str(record))
             host.operator.revoke("unused", "app")
-            self.assertNotIn("unused", "".join(path.read_text() for path in backup.glob("records/*.json")))
+            self.assertNotIn("unused", "".join(map(read_document, list_documents(backup / "records"))))
 
     def test_a_revocation_is_copied_although_a_full_cache_stops_the_rounds(self) -> None:
         host, small = self.small_machine("cache", "local")
