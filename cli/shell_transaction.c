@@ -35,7 +35,7 @@ static sluice_status format_record(const cli_transaction *transaction, pf_buffer
     op_put_id(&json, "operation", &transaction->operation);
     op_put_bool(&json, "report", true);
     op_put_bool(&json, "schema", transaction->changes_schema);
-    op_put_bool(&json, "keep", !transaction->changes_schema);
+    op_put_bool(&json, "keep", true);
     op_put_bool(&json, "defer_unique", transaction->options.defers_unique);
     if (transaction->kept[0]) {
         op_put_text(&json, "resume", transaction->kept);
@@ -156,10 +156,8 @@ static sluice_status run_statement(cli_transaction *transaction, op_call *call, 
 {
     transaction->writes |= (call->op->traits & OP_WRITES) != 0;
     transaction->changes_schema |= call->op == &op_query_schema_def;
-    if (transaction->changes_schema) { /* no runner keeps such a transaction */
-        release_kept(transaction);
+    if (transaction->changes_schema)
         call->op = &op_query_schema_def;
-    }
     transaction->mark[0] = '\0';
     transaction->show_event = call->event;
     call->event = on_event;

@@ -108,7 +108,9 @@ static void put_request(st_json *json, const bolt_transaction *transaction, bolt
     op_put_object(json, "transaction");
     op_put_text(json, "at", transaction->at[0] ? transaction->at : "head");
     op_put_id(json, "operation", &transaction->operation);
-    op_put_bool(json, transaction->statement.op == &op_query_schema_def ? "schema" : "keep", true);
+    op_put_bool(json, "keep", true);
+    if (transaction->statement.op == &op_query_schema_def)
+        op_put_bool(json, "schema", true);
     if (transaction->defers_unique)
         op_put_bool(json, "defer_unique", true);
     if (transaction->kept) {

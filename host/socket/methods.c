@@ -23,6 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define SLOW_LISTED 1024u /* so that the reply fits */
 
@@ -178,12 +179,21 @@ static bool needs_one_place(const op_def *op, const st_node *params)
     return op == &op_splits_def || op == &op_parts_begin_def || op == &op_parts_stage_def || op == &op_parts_end_def;
 }
 
+static bool is_step_before_commit(const st_node *params)
+{
+    const st_node *request = op_member(params, "request");
+    const char *text = op_member_text(request, "query");
+    return op_member(request, "transaction") && !(text && strcasecmp(text, OP_COMMIT_TEXT) == 0);
+}
+
 static host_lane lane_of(const op_def *op, const st_node *params)
 {
     if (op == &op_query_write_def && statement_asks_for_pool(params))
         return HOST_POOL;
-    if (op == &op_query_def || op == &op_query_write_def) /* a new index is built by a pool */
+    if (op == &op_query_def || op == &op_query_write_def)
         return HOST_SMALL;
+    if (op == &op_query_schema_def) /* its commit builds the new indexes, in a runner that replays it once */
+        return is_step_before_commit(params) ? HOST_SMALL : HOST_POOL;
     if (op != &op_changes_def)
         return op->traits & OP_SHORT ? HOST_SMALL : HOST_POOL;
     bool follows = op_member_bool(op_member(params, "request"), "follow");

@@ -28,7 +28,7 @@ bool op_kept_take(op_kept *kept, op_kept_transaction *item)
     for (uint32_t i = 0; i < kept->count; i++) {
         const op_kept_transaction *each = &kept->items[i];
         if (pf_id_equal(&each->id, &item->id) && pf_id_equal(&each->operation, &item->operation) &&
-            pf_sha256_equal(&each->branch, &item->branch)) {
+            pf_sha256_equal(&each->branch, &item->branch) && (item->is_admins || !each->is_admins)) {
             *item = remove_at(kept, i);
             return true;
         }

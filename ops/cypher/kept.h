@@ -15,6 +15,7 @@ typedef struct op_kept_transaction {
     co_transaction *transaction;
     pf_id id, operation;
     pf_sha256 branch; /* of its name, which the request's rights were checked against */
+    bool is_admins;   /* it may change the schema, so only a request with that right may continue it */
     int64_t spent_ns; /* on its statements: the cost of a replay */
     int64_t used_ns;
 } op_kept_transaction;
@@ -26,7 +27,8 @@ typedef struct op_kept { /* zero at first; the least recently used comes first *
 
 /* Takes the transaction over, or closes it if it has ended. */
 void op_kept_put(op_kept *kept, op_kept_transaction item);
-/* Removes the one with the id, operation and branch of `item`, and completes `item`. */
+/* Removes the one with the id, operation and branch of `item`, and completes `item`. It finds an admin's only if
+ * item->is_admins is set. */
 bool op_kept_take(op_kept *kept, op_kept_transaction *item);
 /* Closes all with this operation id. */
 void op_kept_close(op_kept *kept, const pf_id *operation);

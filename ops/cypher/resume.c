@@ -2,7 +2,8 @@
  * Transactions through a host (docs/clients/http.md). The client sends a record with each request. That names a state which
  * the runner has kept (kept.h), or lists the earlier statements, which then run again.
  *
- * A transaction that changes the schema says so in its record. None is kept, or a lesser role could commit it.
+ * A transaction that changes the schema says so in its record. Its kept state is hidden from lesser roles, which could
+ * otherwise commit it.
  */
 #include "coord/write.h"
 #include "ops/cypher/statement.h"
@@ -121,12 +122,13 @@ static sluice_status commit(op_call *call, op_statement *statement, sluice_error
 static sluice_status resume(op_call *call, const st_node *record, op_statement *statement, sluice_error *err)
 {
     const char *operation = op_member_text(record, "operation"), *id = op_member_text(record, "resume");
-    op_kept *keeper = call->hosting && call->op != &op_query_schema_def ? call->hosting->kept : NULL;
+    const bool changes_schema = call->op == &op_query_schema_def;
+    const bool rolls_back = id && strcasecmp(op_text(call, "query"), OP_ROLLBACK_TEXT) == 0;
+    op_kept *keeper = call->hosting ? call->hosting->kept : NULL;
     op_kept_transaction *kept = &statement->kept;
     if ((statement->encode && !op_member_bool(record, "report")) || call->snapshot || op_given(call, "at"))
         return pf_fail(err, SLUICE_USAGE, "a transaction needs the format typed, and has its own \"at\"");
-    if (call->op == &op_query_schema_def ? !op_member_bool(record, "schema")
-                                         : is_commit(call) && call->op != &op_query_write_def) {
+    if (changes_schema ? !op_member_bool(record, "schema") : is_commit(call) && call->op != &op_query_write_def) {
         pf_fail(err, SLUICE_USAGE, "a transaction through a host can only change rows");
         pf_hint(err, "send CREATE or DROP of a constraint or an index as a statement of its own");
         return SLUICE_USAGE;
@@ -138,9 +140,11 @@ static sluice_status resume(op_call *call, const st_node *record, op_statement *
     /* A host finds the outcome of a lost request by its operation id. */
     if (is_commit(call) && !pf_id_equal(&kept->operation, &op_arg(call, "op-id")->id))
         return pf_fail(err, SLUICE_USAGE, "COMMIT needs the transaction's operation id as its own");
+    kept->is_admins = changes_schema || rolls_back;
     statement->resumed = keeper && id && pf_id_parse(id, &kept->id) && op_kept_take(keeper, kept);
+    kept->is_admins = changes_schema;
     statement->transaction = kept->transaction;
-    if (id && strcasecmp(op_text(call, "query"), OP_ROLLBACK_TEXT) == 0) {
+    if (rolls_back) {
         statement->done = true;
         op_begin(call);
         return op_end(call, err);

@@ -88,6 +88,10 @@ class Transactions(ApiTest):
             ({"at": None}, "USAGE"),
         ):
             self.assertEqual(send("COMMIT", **members).outcome[1], code, members)
+        admins = {"resume": send(unique, "G-admin", schema=True, keep=True).lines[-1]["kept"]}
+        for text in "CREATE (:Q)", "COMMIT":
+            self.assertEqual(send(text, **admins).outcome, (404, "NOT_FOUND"))
+        self.assertEqual(send("CREATE (:Q)", "G-admin", schema=True, **admins).status, 200)
         self.assertEqual(len(self.graph.log()), 1)
         self.assertEqual(send("COMMIT", statements=[made]).lines[-1]["inserted"], 1)
 

@@ -131,6 +131,24 @@ class ShellTransactions(ManagedTest):  # type: ignore[misc]
         self.assertEqual(self.rows("t", "MATCH (a) RETURN a.v"), [[1]])
         self.assertIn(["by_v"], self.rows("t", "SHOW INDEXES YIELD name"))
 
+    def test_a_change_of_the_schema_makes_no_statement_run_again_before_the_commit(self) -> None:
+        shell = self.start("shell", self.create("t"), "--json", stdin=subprocess.PIPE)
+
+        def run(text: str) -> None:
+            os.write(shell.stdin.fileno(), text.encode())
+            self.assertIn(b"changes", shell.stdout.readline())
+
+        self.write("a.csv", "x\n")
+        run(":begin\nLOAD CSV FROM 'file:///a.csv' AS row CREATE (:A {v: row[0]});\n")
+        os.remove(self.path("a.csv"))  # so that a replay fails
+        run("CREATE INDEX by_v FOR (a:A) ON (a.v);\n")
+        run("CREATE (:A {v: 'y'});\n")
+        self.write("a.csv", "x\n")
+        os.write(shell.stdin.fileno(), b":commit\n:quit\n")
+        self.assertEqual(self.say(shell).err, "")
+        self.assertEqual(self.rows("t", "MATCH (a) RETURN a.v ORDER BY a.v"), [["x"], ["y"]])
+        self.assertIn(["by_v"], self.rows("t", "SHOW INDEXES YIELD name"))
+
     def test_unique_checks_can_be_deferred(self) -> None:
         graph = self.create("t")
         self.script(graph, "CREATE CONSTRAINT FOR (a:A) REQUIRE a.v IS UNIQUE;\nCREATE (:A {v: 1, old: true});")
