@@ -310,8 +310,12 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
     run->plan = plan;
     run->options = *options;
     run->printing.options = &run->options;
-    run->pitfalls = (qy_pitfalls){
-        .parameters = options->parameters, .text = qy_string(run->ast->text, run->ast->length), .arena = &run->arena};
+    run->pitfalls = (qy_pitfalls){.parameters = options->parameters,
+                                  .text = qy_string(run->ast->text, run->ast->length),
+                                  .arena = &run->arena,
+                                  .tests_ids = run->ast->tests_ids};
+    if (graph->pitfalls) /* the results of a nested statement are not followed */
+        graph->pitfalls->tests_ids = true;
     plan->owners++;
     qy_limit_memory(run);
     sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);

@@ -132,7 +132,7 @@ sluice_status qy_check_given_ids(qy_graph *graph, qy_value element_id, int64_t i
     if (pitfalls->ids.count == 0 || !find_given(pitfalls, id, compare_rounded))
         return SLUICE_OK;
     qy_given_id *given = find_given(pitfalls, id, compare_ids);
-    if (!given && !graph->repeats_commit && is_given_rounded(pitfalls, id))
+    if (!given && pitfalls->tests_ids && !graph->repeats_commit && is_given_rounded(pitfalls, id))
         return refuse_rounded(err);
     if (!given)
         return SLUICE_OK;

@@ -6,7 +6,8 @@
  *   - a byte array is compared with a list.
  *
  * The other two only warn. The numbers are those of the parameters and of the statement's text. Ids are checked as id()
- * computes them, so the wording of the comparison does not matter.
+ * computes them, so the wording of the comparison does not matter. A statement that only returns or stores its ids, or
+ * converts them to floats, is right with a rounded one too, and does not fail.
  */
 #ifndef QUERY_GRAPH_PITFALLS_H
 #define QUERY_GRAPH_PITFALLS_H
@@ -14,10 +15,11 @@
 #include "platform/array.h"
 #include "query/graph/graph.h"
 
-/* The state of one run and those nested in it. Zero it, then set the first three fields. */
+/* The state of one run and those nested in it. Zero it, then set the first four fields. */
 typedef struct qy_pitfalls {
     qy_value parameters, text;
     pf_arena *arena;
+    bool tests_ids;                   /* see qy_ast */
     const char *warning;              /* static; NULL: none */
     bool has_collected;               /* `ids` is filled at the first call of id() */
     PF_ARRAY(struct qy_given_id) ids; /* the numbers that may be ids, in ascending order */

@@ -66,6 +66,7 @@ enum { QY_HAS_AGGREGATE = 1, QY_HAS_RANDOM = 2, QY_HAS_SUBQUERY = 4 };    /* of 
 struct qy_expr {
     uint8_t kind, variant, flags;
     bool repeated;    /* the planner's copy of a condition that a later clause tests, and whose errors that reports */
+    bool may_hold_id; /* bound: its value may be or contain an exact result of id() */
     uint32_t at, end; /* its text */
     uint32_t symbol;
     uint32_t slot;              /* bound: of a variable or parameter; a subquery's index in the statement */
@@ -221,6 +222,7 @@ typedef struct qy_ast {
     bool loads;            /* it has LOAD CSV */
     uint32_t load_at;      /* of the last one */
     bool sorts;            /* some clause has ORDER BY */
+    bool tests_ids;        /* bound: it may compare an exact result of id() with another value */
     bool describes_client; /* it calls a procedure that reads QY_CLIENT_PARAMETER */
     PF_ARRAY(const char *) symbols, parameters;
     qy_slots parameter_places;       /* where the text first uses each */

@@ -80,6 +80,8 @@ static sluice_status bind_procedure(qy_binder *b, qy_clause *clause)
     if (strncmp(procedure->name, "apoc.", 5) == 0 && procedure->input_count &&
         qy_field_kinds(procedure->inputs) == QY_ANY)
         pass_elements(clause->arguments.items);
+    QY_EACH (argument, clause->arguments)
+        b->ast->tests_ids |= (*argument)->may_hold_id;
     QY_EACH (item, clause->items)
         PF_TRY(declare_item(b, item, QY_ANY));
     clause->pattern_end = qy_slot_count(b);

@@ -385,13 +385,34 @@ static sluice_status bind_by_kind(qy_binder *b, qy_expr *e)
     }
 }
 
+/* Follows the results of id(), for query/graph/pitfalls.h. They are not followed through clauses, so any later variable or
+ * subquery of a suitable kind may hold one. An expression that combines one with another operand may compare them, unless
+ * it only collects them or computes a float. */
+static void follow_ids(qy_binder *b, qy_expr *e, bool had_id)
+{
+    const bool is_id = e->kind == QY_X_FUNCTION && strcmp(e->function->name, "id") == 0;
+    if (!b->has_id && !is_id)
+        return;
+    bool takes_id = false;
+    QY_EACH (arg, e->args)
+        takes_id |= (*arg)->may_hold_id;
+    const bool is_float = (e->kinds & ~QY_IS(QY_NULL)) == QY_IS(QY_FLOAT);
+    const bool only_collects = e->kind == QY_X_LIST || e->kind == QY_X_MAP || e->kind == QY_X_PROJECTION;
+    b->ast->tests_ids |= takes_id && e->args.count > 1 && !is_float && !only_collects;
+    if (e->kinds & (QY_IS(QY_INTEGER) | QY_IS(QY_STRING) | LIST | QY_IS(QY_MAP)))
+        e->may_hold_id = is_id || takes_id || e->kind == QY_X_VARIABLE || e->kind == QY_X_SUBQUERY;
+    b->has_id = had_id || e->may_hold_id;
+}
+
 sluice_status qy_bind_expression(qy_binder *b, qy_expr *e)
 {
     if (++b->depth > QY_MAX_NESTING)
         return qy_fail_nesting(b->err);
     if (e->flags & QY_HAS_RANDOM)
         b->last_random = b->time;
+    const bool had_id = b->has_id;
     PF_TRY(bind_by_kind(b, e));
+    follow_ids(b, e, had_id);
     b->depth--;
     return SLUICE_OK;
 }

@@ -35,6 +35,7 @@ typedef struct qy_binder {
     uint32_t time, depth;
     uint32_t last_random; /* the time of the last clause with a random value */
     qy_exprs reads;       /* of properties, so far, that may affect an amount (bind_increment.c) */
+    bool has_id;          /* an expression so far may have passed on a result of id() */
     bool has_addition;    /* +, - or ||, so far */
 } qy_binder;
 

@@ -52,6 +52,35 @@ class Pitfalls(Case):
         self.check_lookups(exact, 1)
         self.check_lookups(1e18, 0)
 
+    def test_a_rounded_id_fails_however_it_meets_the_exact_one(self):
+        [(exact,)] = self.graph.query("MATCH (n) RETURN min(id(n))")
+        for text in (
+            "MATCH (n) WHERE id(n) = toFloat($id) RETURN n",
+            "MATCH (n) WHERE id(n) > $id RETURN n",
+            "MATCH (n) WHERE toString(id(n)) = toString(toInteger($id)) RETURN n",
+            "MATCH (n) WITH collect({own: id(n)}) AS all UNWIND all AS each RETURN each.own = $id",
+            "MATCH (n) WITH id(n) AS own, count(*) AS c WHERE id(n) = $id RETURN c",
+            "MATCH (n) RETURN id(n), count(*) ORDER BY id(n) = $id",
+            "MATCH (n) RETURN CASE id(n) WHEN $id THEN 1 END",
+            "MATCH (n) WHERE EXISTS { WITH id(n) AS own WHERE own = $id } RETURN n",
+            "RETURN $id IN COLLECT { MATCH (n) RETURN id(n) }",
+            "MATCH (n) CALL apoc.cypher.run('RETURN $a = $b', {a: id(n), b: $id}) YIELD value RETURN value",
+        ):
+            with self.subTest(text), self.assertRaisesRegex(sluice.SluiceError, "rounded to a float"):
+                list(self.graph.query(text, {"id": float(exact)}))
+
+    def test_a_rounded_id_that_meets_no_exact_one(self):
+        [(exact,)] = self.graph.query("MATCH (n) RETURN min(id(n))")
+        for text, value in (
+            ("MATCH (n) WHERE toFloat(id(n)) = $id WITH count(n) AS found RETURN found + 1", 2),
+            ("MATCH (n) WHERE 1.0 * id(n) IN [$id] RETURN id(n)", exact),
+            ("MATCH (n) WITH id(n) AS own WHERE toFloat(own) = $id RETURN own", exact),
+            ("MATCH (n) WHERE toFloat(id(n)) = $id SET n.rounded = $id, n.exact = id(n) RETURN n.exact", exact),
+            ("MATCH (n) WHERE n.rounded = $id RETURN {id: id(n)}", {"id": exact}),
+        ):
+            with self.subTest(text):
+                self.check(text, {"id": float(exact)}, value)
+
     def test_an_id_of_two_nodes(self):
         self.check_lookups(float(SHARED_ID), 2, "two different elements", neo4j_ids=True)
         self.graph.query("MATCH (n) WITH n LIMIT 1 DELETE n")
