@@ -47,8 +47,6 @@ static sluice_status write_reduced(host_transfer *transfer, const char *key, con
                                    const host_graph_config *granted, sluice_error *err)
 {
     pf_buffer text = {0}, entry = {0};
-    st_tree *patch = NULL;
-    const char *problem = NULL;
     st_json json;
     sluice_status status;
     st_json_begin(&json, &text);
@@ -60,13 +58,10 @@ static sluice_status write_reduced(host_transfer *transfer, const char *key, con
     PF_GOTO(status, done, st_json_end(&json, false, err));
     if (!omits)
         goto done;
-    PF_GOTO(status, done,
-            st_tree_parse((const char *)text.data, text.length, HOST_NODES_MAX, &patch, &problem, &(uint64_t){0}, err));
-    PF_GOTO(status, done, host_document_encode(own->config.name, own->settings, st_tree_root(patch), &entry, err));
+    PF_GOTO(status, done, host_document_patch(own, own->config.name, &text, &entry, err));
     transfer->relists = true;
     status = host_entry_write(transfer->catalog, key, &entry, err);
 done:
-    st_tree_free(patch);
     pf_buffer_free(&text);
     pf_buffer_free(&entry);
     return status;

@@ -103,18 +103,12 @@ sluice_status host_retention_carry(const host_transfer *transfer, const host_rec
 {
     host_retention retention;
     pf_buffer text = {0};
-    st_tree *patch = NULL;
-    const char *problem = NULL;
     sluice_status status;
     if (!choose_retention(transfer, record, document, &retention))
         return host_document_encode(name, document->settings, NULL, entry, err);
     PF_GOTO(status, done, encode_patch(&retention, &text, err));
-    PF_GOTO(
-        status, done,
-        st_tree_parse((const char *)text.data, text.length, CONFIG_NODES_MAX, &patch, &problem, &(uint64_t){0}, err));
-    status = host_document_encode(name, document->settings, st_tree_root(patch), entry, err);
+    status = host_document_patch(document, name, &text, entry, err);
 done:
-    st_tree_free(patch);
     pf_buffer_free(&text);
     return status;
 }

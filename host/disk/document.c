@@ -66,6 +66,18 @@ sluice_status host_document_encode(const char *name, const st_node *settings, co
     return SLUICE_OK;
 }
 
+sluice_status host_document_patch(const host_document *document, const char *name, const pf_buffer *patch,
+                                  pf_buffer *entry, sluice_error *err)
+{
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    PF_TRY(
+        st_tree_parse((const char *)patch->data, patch->length, HOST_NODES_MAX, &tree, &problem, &(uint64_t){0}, err));
+    const sluice_status status = host_document_encode(name, document->settings, st_tree_root(tree), entry, err);
+    st_tree_free(tree);
+    return status;
+}
+
 sluice_status host_document_parse(const char *file, const pf_buffer *text, host_document *ret_document,
                                   sluice_error *err)
 {

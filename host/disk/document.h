@@ -20,6 +20,9 @@ typedef struct host_document {
 /* Appends an entry whose settings are `settings` after the JSON merge patch (RFC 7396) `patch`. Either may be NULL. */
 sluice_status host_document_encode(const char *name, const st_node *settings, const st_node *patch, pf_buffer *entry,
                                    sluice_error *err);
+/* The same for the settings of a document, and the text of a patch that the host has made. */
+sluice_status host_document_patch(const host_document *document, const char *name, const pf_buffer *patch,
+                                  pf_buffer *entry, sluice_error *err);
 /* Both check the entry, and the caller frees *ret_document, also on failure. `file` names the text in messages;
  * it is NULL for a request. */
 sluice_status host_document_parse(const char *file, const pf_buffer *text, host_document *ret_document,

@@ -79,8 +79,6 @@ static sluice_status encode_narrowed(const withdrawal *change, const host_docume
                                      sluice_error *err)
 {
     pf_buffer text = {0};
-    st_tree *patch = NULL;
-    const char *problem = NULL;
     st_json json;
     sluice_status status;
     st_json_begin(&json, &text);
@@ -96,11 +94,8 @@ static sluice_status encode_narrowed(const withdrawal *change, const host_docume
     put_users(&json, change, &relative->config.readers, false);
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
-    PF_GOTO(status, done,
-            st_tree_parse((const char *)text.data, text.length, HOST_NODES_MAX, &patch, &problem, &(uint64_t){0}, err));
-    status = host_document_encode(relative->config.name, relative->settings, st_tree_root(patch), entry, err);
+    status = host_document_patch(relative, relative->config.name, &text, entry, err);
 done:
-    st_tree_free(patch);
     pf_buffer_free(&text);
     return status;
 }
