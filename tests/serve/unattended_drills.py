@@ -1,7 +1,8 @@
 """Drills without an operator: a primary and two standbys with --promote-after suffer one fault after another.
 
 A Neo4j driver and our Python client stay open throughout, and a bare client writes to each machine whatever its role.
-Each write appends its number to its client's row, so a lost or doubled one shows in the value. After each fault:
+Each write appends its number to its client's row, so a lost or doubled one shows in the value.
+Each fault directly follows a `sluice import` of one more row. After each fault:
 
   - the sound tenants have a primary again, the open clients write there, and the other machines follow it;
   - the primary has every acknowledged write once, and so has each standby that is given the bookmark;
@@ -126,6 +127,20 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
 
         return send
 
+    def import_row(self) -> list[Any]:
+        """Returns the machines as await_roles does. The first has just acknowledged the row."""
+        key, machines = -10 - len(self.imported), []
+
+        def is_acknowledged() -> bool:
+            machines[:] = self.await_roles()
+            primary = machines[0]
+            words = "import", "s0", "P=" + primary.write("row.csv", f"id,v\n{key},imported\n"), "--op-id", f"row{key}"
+            return bool(primary.say(primary.start(*words, env={"SLUICE_SOCKET": primary.socket_path})).code == 0)
+
+        self.until("an import is acknowledged", is_acknowledged)
+        self.imported.add(key)
+        return machines
+
     def start_clients(self) -> None:
         self.driver = self.enterContext(neo4j.GraphDatabase.driver(
             f"neo4j://127.0.0.1:{self.machines[1].bolt_port}", auth=("s0", "s0"), connection_acquisition_timeout=2,
@@ -133,6 +148,7 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
         self.graph = self.enterContext(
             sluice.connect([machine.url("s1") for machine in self.machines], token="s1", failover_seconds=TIMEOUT))
         self.acknowledgements: list[Acknowledgement] = []
+        self.imported: set[int] = set()
         self.followers = [Writer("s0", 0, self.send_by_driver), Writer("s1", 0, self.send_by_client)]
         self.writers = self.followers + [Writer("s0", each.port, self.sender_to(each)) for each in self.machines]
         for writer in self.writers:
@@ -292,6 +308,8 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
         for machine in self.machines:
             reply = self.insist(machine, tenant, "MATCH (p:P) RETURN p.id, p.v", {"Sluice-Bookmark": bookmark})
             values = {row["p.id"]: row["p.v"] for row in reply.lines}
+            if tenant == "s0":
+                self.assertEqual({key for key, value in values.items() if value == "imported"}, self.imported)
             for key, acknowledged in promised.items():
                 steps = [int(step) for step in values.get(key, "").split(",")[:-1]]
                 self.assertEqual(len(steps), len(set(steps)), f"a write of {tenant} is doubled: {steps}")
@@ -361,7 +379,7 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             self.start_clients()
             self.await_writes()
             for fault in self.random.sample(faults, len(faults)) if LONG else [self.kill]:
-                primary, *standbys = self.await_roles()
+                primary, *standbys = self.import_row()
                 print(f"{time.strftime('%X')} {fault.__name__}, primary {self.machines.index(primary)}", flush=True)
                 with contextlib.contextmanager(fault)(primary, standbys):
                     self.await_writes()
