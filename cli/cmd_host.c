@@ -7,6 +7,7 @@
 #include "cli/render.h"
 #include "host/backup/backup.h"
 #include "host/failover/failover.h"
+#include "platform/files/temporary.h"
 #include "store/value/scalar.h"
 #include <string.h>
 
@@ -274,6 +275,8 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
                 "`sluice backup GRAPH - > FILE` writes one graph as a tar archive; for a directory named -, write ./-");
         return SLUICE_USAGE;
     }
+    if (!call.config_file) /* else host_config_read does */
+        pf_temporary_choose(call.archive);
     if (!verb)
         pf_fail(err, SLUICE_USAGE,
                 "host: the subcommands are backup, restore, promote, list, verify, uncopied and release");

@@ -11,7 +11,6 @@
 #include "ops/remote/remote.h"
 #include "platform/files/decode.h"
 #include "platform/files/secret_file.h"
-#include "platform/files/temporary.h"
 #include "platform/net/local_socket.h"
 #include "platform/percent.h"
 #include "platform/process/memory.h"
@@ -277,8 +276,6 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
     PF_TRY(check_memory(cli_option_value(run, SERVE_MEMORY), err));
     if (setenv("SLUICE_LOG", "error", 0) != 0) /* clients get the errors of their statements */
         return pf_fail_memory(err);
-    pf_temporary_offer(path);
-    pf_temporary_offer("."); /* for a graph on S3, whose cache is needed before the server starts */
     sluice_status status = prepare_graph_and_token(&served, err);
     const bolt_guest_options options = {.graph = path,
                                         .token = served.token,

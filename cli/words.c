@@ -120,10 +120,8 @@ static sluice_status check_operands(const cli_run *run, sluice_error *err)
 static sluice_status run_operation(cli_run *run, sluice_error *err)
 {
     PF_TRY(cli_bind(run, err));
-    if (!run->hosted) {
-        pf_temporary_offer(run->call.path);
-        pf_temporary_offer("."); /* for a graph at a URL */
-    }
+    if (!run->hosted)
+        pf_temporary_choose(run->call.path);
     cli_render_begin(run);
     run->call.owns_process = true;
     run->call.progress = (!(run->call.op->traits & OP_SHORT) || (run->call.op == &op_mutate_def && !run->hosted)) &&
@@ -153,8 +151,8 @@ static sluice_status run_command(cli_run *run, char *const *words, uint32_t coun
     PF_TRY(pf_failpoints_init(err));
     if (command->forms[0].op)
         return run_operation(run, err);
-    if (command == &cli_shell)
-        pf_temporary_offer(run->arguments.operands[0]);
+    if (run->arguments.operand_count > 0 && strncmp(command->operands, "GRAPH", strlen("GRAPH")) == 0)
+        pf_temporary_choose(run->arguments.operands[0]);
     return command->run(run, err);
 }
 

@@ -216,13 +216,8 @@ static sluice_status open_gateway(host_server *host, host_protocol protocol, hos
 }
 
 /* Without temporary files, small statements would work and large ones fail, some of them after their commit. */
-static sluice_status prepare_temporary_files(const host_config *config, sluice_error *err)
+static sluice_status prepare_temporary_files(sluice_error *err)
 {
-    pf_temporary_offer(config->directory);
-    for (uint32_t i = 0; i < config->graph_count; i++)
-        pf_temporary_offer(config->graphs[i].path);
-    pf_temporary_offer("."); /* if all graphs are on S3 */
-    pf_temporary_offer("/tmp/.");
     pf_temporary_sweep();
     const sluice_status status = pf_temporary_check(err);
     if (status != SLUICE_NO_SPACE && status != SLUICE_QUOTA)
@@ -234,7 +229,7 @@ static sluice_status prepare_temporary_files(const host_config *config, sluice_e
 static sluice_status open_host(host_server *host, sluice_error *err)
 {
     host_log_as(host->config.log_json);
-    PF_TRY(prepare_temporary_files(&host->config, err));
+    PF_TRY(prepare_temporary_files(err));
     PF_TRY(host_destination_admit(&host->config, err));
     PF_TRY(pf_shared_memory_make(sizeof(uint32_t) * PF_FAILPOINT_COUNT, &host->failpoints, err));
     pf_failpoints_share(host->failpoints.address);

@@ -3,6 +3,7 @@
  */
 #include "lib/call.h"
 #include "platform/files/path.h"
+#include "platform/files/temporary.h"
 #include "platform/s3/s3.h"
 #include "store/read/snapshot.h"
 #include "store/schema/includes.h"
@@ -37,6 +38,7 @@ sluice_status sluice_open(const char *path, sluice_access access, sluice_graph *
     *ret_graph = NULL;
     PF_TRY(lib_need(path, "the path", err));
     pf_preflight_without_children();
+    pf_temporary_choose(path);
     sluice_graph *graph = calloc(1, sizeof *graph);
     if (!graph)
         return pf_fail_memory(err);
@@ -120,6 +122,11 @@ sluice_status sluice_open_or_create(const char *path, const char *schema, size_t
     if (status != SLUICE_OK && err)
         *err = last;
     return status;
+}
+
+const char *sluice_temporary_directory(void)
+{
+    return pf_temporary_directory();
 }
 
 void sluice_close(sluice_graph *graph)

@@ -13,6 +13,7 @@
 #include "ops/warning.h"
 #include "platform/check.h"
 #include "platform/files/decode.h"
+#include "platform/files/temporary.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include "platform/reason.h"
@@ -368,6 +369,8 @@ bool op_retries_by_time(op_call *call, sluice_status status, sluice_error *err)
 
 sluice_status op_run(op_call *call, sluice_error *err)
 {
+    if (!call->graph)
+        pf_temporary_choose(call->path);
     const sluice_status status = run_once(call, err);
     if (op_retries_by_time(call, status, err))
         return run_once(call, err);

@@ -4,6 +4,7 @@
 #include "host/base/config.h"
 #include "host/base/config_parser.h"
 #include "platform/files/decode.h"
+#include "platform/files/temporary.h"
 #include "platform/files/user_file.h"
 #include "platform/net/local_socket.h"
 #include "platform/process/process.h"
@@ -461,6 +462,14 @@ sluice_status host_config_parse(const char *file, const char *folder, const char
     return status;
 }
 
+static void choose_temporary_directory(const host_config *config)
+{
+    pf_temporary_offer(config->directory);
+    for (uint32_t i = 0; i < config->graph_count; i++)
+        pf_temporary_offer(config->graphs[i].path);
+    pf_temporary_choose(NULL);
+}
+
 sluice_status host_config_read(const char *file, host_config *ret_config, sluice_error *err)
 {
     pf_buffer text = {0};
@@ -470,6 +479,8 @@ sluice_status host_config_read(const char *file, host_config *ret_config, sluice
     PF_GOTO(status, done, pf_path_folder(file, &folder, err));
     PF_GOTO(status, done, pf_input_read_text(file, CONFIG_BYTES_MAX, &text, err));
     status = host_config_parse(file, folder, text.data ? (const char *)text.data : "", text.length, ret_config, err);
+    if (status == SLUICE_OK)
+        choose_temporary_directory(ret_config);
 done:
     free(folder);
     pf_buffer_free(&text);

@@ -45,6 +45,10 @@ typedef struct sluice_call_options {
 sluice_status sluice_call(sluice_graph *graph, const char *operation, const char *request,
                           const sluice_call_options *options, char **ret_result, size_t *ret_length, sluice_error *err);
 
+/* The directory for temporary files: TMPDIR, or else the system's. If that is read-only, it is on the disk of the first graph
+ * that was opened. The text is valid until the environment changes. Any thread. */
+const char *sluice_temporary_directory(void);
+
 /* Errors refer to a request field as `--on-error skip`. */
 typedef enum sluice_spelling {
     SLUICE_SPELL_JSON,  /* "on_error": "skip" */

@@ -8,6 +8,7 @@
 #include "platform/linux/kernel.h"
 
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +18,8 @@
 #define NAME_LENGTH (sizeof PREFIX - 1 + 16) /* with the hexadecimal digits of a random number */
 #define ATTEMPTS    8u
 
-static char offered[PF_SPILL_PATH];
+/* Another thread may still use an earlier value, so none is freed. It changes only if the directory has become unusable. */
+static _Atomic(const char *) offered;
 
 static const char *chosen_by_user(void)
 {
@@ -27,14 +29,14 @@ static const char *chosen_by_user(void)
 
 const char *pf_temporary_offered(void)
 {
-    return offered[0] ? offered : NULL;
+    return offered;
 }
 
 const char *pf_temporary_directory(void)
 {
     if (chosen_by_user())
         return chosen_by_user();
-    return offered[0] ? offered : pf_default_scratch_directory();
+    return offered ? offered : pf_default_scratch_directory();
 }
 
 static bool is_writable(const char *directory)
@@ -42,20 +44,34 @@ static bool is_writable(const char *directory)
     return faccessat(AT_FDCWD, directory, W_OK, AT_EACCESS) == 0;
 }
 
+static bool has_directory(void)
+{
+    return chosen_by_user() || is_writable(pf_temporary_directory());
+}
+
 void pf_temporary_offer(const char *path)
 {
-    char name[PF_SPILL_PATH], *parent = NULL;
-    if (!path || strstr(path, "://") || chosen_by_user() || is_writable(pf_temporary_directory()))
+    char name[PF_SPILL_PATH], directory[PF_SPILL_PATH], *parent = NULL;
+    if (!path || strstr(path, "://") || has_directory())
         return;
     (void)snprintf(name, sizeof name, "%s", path);
     for (size_t length = strlen(name); length > 1 && name[length - 1] == '/'; length--)
         name[length - 1] = '\0';
     if (pf_path_folder(name, &parent, NULL) != SLUICE_OK) /* the first temporary file then reports the default */
         return;
-    (void)snprintf(offered, sizeof offered, "%s%s", parent, is_writable(parent) ? "" : pf_path_name(name));
-    if (!is_writable(offered))
-        offered[0] = '\0';
+    (void)snprintf(directory, sizeof directory, "%s%s", parent, is_writable(parent) ? "" : pf_path_name(name));
+    if (is_writable(directory))
+        offered = strdup(directory);
     free(parent);
+}
+
+void pf_temporary_choose(const char *path)
+{
+    if (has_directory())
+        return;
+    pf_temporary_offer(path);
+    pf_temporary_offer(".");
+    pf_temporary_offer("/tmp/.");
 }
 
 sluice_status pf_temporary_check(sluice_error *err)

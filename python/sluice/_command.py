@@ -52,8 +52,11 @@ def is_usable() -> bool:
 
 def scratch_directory() -> str:
     """As in the library, since /tmp is often in memory."""
-    usual = "/var/tmp" if os.name == "posix" and os.access("/var/tmp", os.W_OK) else None
-    return os.environ.get("TMPDIR") or usual or tempfile.gettempdir()
+    usual = "/var/tmp"
+    if not _library.missing:
+        usual = os.fsdecode(_library.ffi.string(_library.lib.sluice_temporary_directory()))
+    is_usable = os.name == "posix" and os.access(usual, os.W_OK)
+    return os.environ.get("TMPDIR") or (usual if is_usable else tempfile.gettempdir())
 
 
 def _spool(given: Input, file: IO[bytes]) -> None:

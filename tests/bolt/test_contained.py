@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import sys
 import urllib.error
 import urllib.request
 from typing import Any
@@ -18,6 +19,13 @@ MEMORY_LIMIT = (f"mount -t tmpfs none /sys/fs/cgroup && mkdir /sys/fs/cgroup/mem
                 "tee /sys/fs/cgroup/memory.max >/sys/fs/cgroup/memory/memory.limit_in_bytes")
 JOBS_REMEMBERED = 256
 LARGE = "WITH [i IN range(1, $count) | toString(i)] AS list RETURN size(list)"
+PROGRAM = """
+import support.package, pyarrow, sluice
+with sluice.Graph.create("data/graph", {"open": True}) as graph:
+    graph.load({"A": pyarrow.table({"v": [1]})})
+    graph.load({"A": [{"v": 2}]})
+    print(graph.count("A"), sluice._command.scratch_directory())
+"""
 
 
 class Contained(ProgramTest):
@@ -102,9 +110,24 @@ class Contained(ProgramTest):
         self.environment = {**without_aws(self.environment), **store.environment, "HOME": "/var/tmp"}
         for name in "SLUICE_CACHE_DIR", "XDG_CACHE_HOME":
             self.environment.pop(name, None)
-        self.serve(graph=f"s3://{store.make_bucket()}/G")
+        graph = f"s3://{store.make_bucket()}/G"
+        self.done("init", graph, "--open")
+        self.done("shell", graph, "--restore", self.write("dump", ":begin\nCREATE ();\n:commit\n"))
+        explorer = self.start("ui", graph, "--json")
+        self.addCleanup(self.kill, explorer)
+        self.assertIn(b"http://", explorer.stdout.readline())
+        self.serve(graph=graph)
         self.assertEqual(len(self.query("UNWIND range(1, 30000) AS i CREATE (n:C {x: i}) RETURN n.x")), 30000)
         self.assertEqual(self.get("/healthz"), (200, "ok\n"))
+
+    def test_a_read_only_root_fails_no_program_that_uses_the_library(self) -> None:
+        self.program = sys.executable
+        self.mount(READ_ONLY_ROOT)
+        self.write("program.py", PROGRAM)
+        result = self.run_program("program.py", env={**os.environ, "TMPDIR": ""})
+        self.assertEqual((result.code, result.err), (0, ""))
+        self.assertEqual(result.out.split(), ["2", self.path("data") + "/"])
+        self.assertEqual(os.listdir(self.path("data")), ["graph"])
 
     def test_it_does_not_start_without_temporary_files(self) -> None:
         self.assertIn("TMPDIR", self.run_program("serve", "data/graph", "--port", "0", env={"TMPDIR": "missing"}).err)
