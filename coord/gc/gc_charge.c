@@ -9,7 +9,7 @@
 
 typedef struct charge_walk {
     st_graph *graph;
-    const pf_number_map *logs, *omitted;
+    const pf_number_map *omitted;
     st_control control;
     co_objects objects;
     co_records records;
@@ -26,17 +26,10 @@ sluice_status gc_note_path(void *omitted, const char *path, uint64_t bytes, slui
     return pf_number_map_add(omitted, hash_path(path), 0, err);
 }
 
-static bool is_charged_log(const charge_walk *walk, uint64_t incarnation)
-{
-    return !walk->logs || pf_number_map_find(walk->logs, incarnation) != PF_NO_POSITION;
-}
-
 /* A branch may be incomplete while it is created or removed. Damage to any other stops the gc that follows. */
 static sluice_status mark_log(void *context, uint64_t incarnation, sluice_error *err)
 {
     charge_walk *walk = context;
-    if (!is_charged_log(walk, incarnation))
-        return SLUICE_OK;
     const sluice_status status =
         co_objects_mark_kept(walk->graph, &walk->objects, &walk->records, incarnation,
                              st_control_find_boundary(&walk->control, incarnation), UINT64_MAX, &(uint64_t){0}, err);
@@ -69,7 +62,7 @@ static const char *find_below(const char *path, const char *directory)
 static bool is_charged(const void *context, const char *path)
 {
     const charge_walk *walk = context;
-    const char *branch = find_below(path, "branches"), *derived = find_below(path, "derived");
+    const char *derived = find_below(path, "derived");
     const char *name = strrchr(path, '/');
     char fragment[sizeof walk->objects.items->path];
     pf_id attempt;
@@ -80,21 +73,21 @@ static bool is_charged(const void *context, const char *path)
         return false;
     if (walk->omitted && pf_number_map_find(walk->omitted, hash_path(path)) != PF_NO_POSITION)
         return false;
-    if (branch)
-        return is_charged_log(walk, strtoull(branch, NULL, 10));
+    if (find_below(path, "branches"))
+        return true;
     if (co_attempt_of_path(path, &attempt))
         return is_named(&walk->objects, path);
     if (derived && co_attempt_of_name(name + 1, &attempt)) {
         (void)snprintf(fragment, sizeof fragment, "tables/%.*s/fragments%s", (int)strcspn(derived, "/"), derived, name);
         return is_named(&walk->objects, fragment);
     }
-    return !walk->logs; /* any writer may have added it, such as a ref or a schema */
+    return true;
 }
 
-sluice_status gc_charge(st_graph *graph, const co_gc_fit *fit, const pf_number_map *logs, const pf_number_map *omitted,
-                        uint64_t *ret_bytes, sluice_error *err)
+sluice_status gc_charge(st_graph *graph, const co_gc_fit *fit, const pf_number_map *omitted, uint64_t *ret_bytes,
+                        sluice_error *err)
 {
-    charge_walk walk = {.graph = graph, .logs = logs, .omitted = omitted};
+    charge_walk walk = {.graph = graph, .omitted = omitted};
     sluice_status status;
 
     PF_GOTO(status, done, st_control_read(graph, &walk.control, err));

@@ -10,9 +10,9 @@
 
 #include "coord/gc/gc_fit.h"
 
-/* `logs` is NULL, or the only incarnations whose files count. `omitted` is NULL, or has the paths to skip. */
-sluice_status gc_charge(st_graph *graph, const co_gc_fit *fit, const pf_number_map *logs, const pf_number_map *omitted,
-                        uint64_t *ret_bytes, sluice_error *err);
+/* `omitted` is NULL, or has the paths to skip. */
+sluice_status gc_charge(st_graph *graph, const co_gc_fit *fit, const pf_number_map *omitted, uint64_t *ret_bytes,
+                        sluice_error *err);
 /* Adds a path to such a map. It has the form of co_gc_options.each. */
 sluice_status gc_note_path(void *omitted, const char *path, uint64_t bytes, sluice_error *err);
 

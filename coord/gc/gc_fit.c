@@ -2,7 +2,7 @@
 #include "coord/gc/gc_fit.h"
 #include "coord/control/retention.h"
 #include "coord/gc/gc_charge.h"
-#include "coord/gc/gc_shares.h"
+#include "coord/gc/gc_writers.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/process/interruption.h"
@@ -11,9 +11,6 @@
 #define FINEST_US      INT64_C(1000)
 #define HELD_WAIT_MS   5000 /* for a round of a continuous copy to end, if a write needs the room */
 #define TOLERANCE_PART 4u   /* of the allowed history, that may go needlessly to shorten the search */
-#define HISTORY_QUOTAS 2u   /* that the history of all shares may fill */
-#define GROWTH_PART    8u   /* of the quota, by which all shares together may grow beside foreign bytes */
-#define GROWTH_LEAST   (UINT64_C(1) << 20) /* for each, so that a small write and its log segment stay below it */
 
 typedef struct trial {
     int64_t age_us; /* at the start of the search; 0: no age limits what expires */
@@ -26,7 +23,9 @@ typedef struct age_search {
     co_gc_options options;
     co_gc_fit *fit;
     co_gc_fitted *fitted;
-    pf_number_map *listed; /* NULL, or where a dry run notes its files */
+    gc_heads heads;
+    pf_number_map selected; /* the incarnations for options.expiring */
+    pf_number_map *listed;  /* NULL, or where a dry run notes its files */
     pf_deadline held_until;
     int64_t began_us;
     uint64_t needed, tolerance; /* the bytes to free, and how many more may go */
@@ -108,22 +107,22 @@ static sluice_status find_limits(age_search *search, trial *enough, sluice_error
     return SLUICE_OK;
 }
 
-/* Sets share->expirable, and runs the trial that expires all of the share's history. */
-static sluice_status measure_history(age_search *search, gc_share *share, trial *ret_all, sluice_error *err)
+/* Measures the history of the selected branches, by the trial that expires all of it. */
+static sluice_status measure_history(age_search *search, trial *ret_all, uint64_t *ret_bytes, sluice_error *err)
 {
     pf_number_map files = {0};
     uint64_t before = 0, after = 0;
     sluice_status status;
 
     *ret_all = (trial){.keep = 1};
-    share->expirable = 0;
+    *ret_bytes = 0;
     search->listed = &files;
     PF_GOTO(status, done, run_trial(search, true, ret_all, err));
     if (search->is_held || files.count == 0)
         goto done;
-    PF_GOTO(status, done, gc_charge(search->graph, search->fit, NULL, NULL, &before, err));
-    PF_GOTO(status, done, gc_charge(search->graph, search->fit, NULL, &files, &after, err));
-    share->expirable = subtract(before, after);
+    PF_GOTO(status, done, gc_charge(search->graph, search->fit, NULL, &before, err));
+    PF_GOTO(status, done, gc_charge(search->graph, search->fit, &files, &after, err));
+    *ret_bytes = subtract(before, after);
 done:
     search->listed = NULL;
     pf_number_map_free(&files);
@@ -139,27 +138,19 @@ void co_gc_report_add(co_gc_report *sum, const co_gc_report *more)
     sum->segments += more->segments;
 }
 
-static void add_expiry(co_gc_fitted *fitted, const trial *done)
-{
-    if (done->report.bytes > 0 && (fitted->report.bytes == 0 || done->age_us < fitted->age_us))
-        fitted->age_us = done->age_us;
-    co_gc_report_add(&fitted->report, &done->report);
-}
-
-/* `charged` is NULL, or the only logs whose bytes count. */
-static sluice_status fit_once(age_search *search, gc_share *share, const pf_number_map *charged, sluice_error *err)
+static sluice_status cut_history(age_search *search, sluice_error *err)
 {
     const uint64_t quota = search->fit->quota;
-    uint64_t used = 0;
+    uint64_t used = 0, history = 0;
     trial chosen;
 
-    PF_TRY(measure_history(search, share, &chosen, err));
-    if (share->expirable == 0)
+    PF_TRY(measure_history(search, &chosen, &history, err));
+    if (history == 0)
         return SLUICE_OK;
-    PF_TRY(gc_charge(search->graph, search->fit, charged, NULL, &used, err));
-    const uint64_t allowed = subtract(quota, subtract(used, share->expirable)) / 2;
+    PF_TRY(gc_charge(search->graph, search->fit, NULL, &used, err));
+    const uint64_t allowed = subtract(quota, subtract(used, history)) / 2;
     /* A trial also frees duplicates and orphaned files. They are no reason to expire anything. */
-    if (!co_is_near_quota(used, quota) || share->expirable <= allowed || chosen.report.bytes <= allowed)
+    if (!co_is_near_quota(used, quota) || history <= allowed || chosen.report.bytes <= allowed)
         return SLUICE_OK;
     search->needed = chosen.report.bytes - allowed;
     search->tolerance = allowed / TOLERANCE_PART;
@@ -167,113 +158,109 @@ static sluice_status fit_once(age_search *search, gc_share *share, const pf_numb
     if (search->is_held)
         return SLUICE_OK;
     PF_TRY(run_trial(search, false, &chosen, err));
-    add_expiry(search->fitted, &chosen);
-    return measure_history(search, share, &chosen, err);
+    co_gc_report_add(&search->fitted->report, &chosen.report);
+    search->fitted->age_us = chosen.age_us;
+    return SLUICE_OK;
 }
 
-static sluice_status await_release(age_search *search, sluice_error *err)
+/* If the last trial has met a backup and a write needs the room, waits for that backup to end. */
+static sluice_status await_release(age_search *search, bool *ret_is_released, sluice_error *err)
 {
     const pf_deadline deadline = search->held_until;
-    for (unsigned attempt = 0; search->is_held && !pf_deadline_passed(deadline) && !pf_is_interrupted(); attempt++) {
+
+    *ret_is_released = false;
+    if (!search->is_held || !search->fit->was_refused)
+        return SLUICE_OK;
+    for (unsigned attempt = 0; !*ret_is_released && !pf_deadline_passed(deadline) && !pf_is_interrupted(); attempt++) {
         uint64_t floor = 0;
         pf_backoff(attempt, deadline);
         PF_TRY(co_retention_planning_floor(search->graph, ST_MAIN_INCARNATION, &floor, err));
-        search->is_held = floor == 0;
+        *ret_is_released = floor != 0;
     }
     return SLUICE_OK;
 }
 
-static sluice_status fit_share(age_search *search, gc_share *share, const pf_number_map *charged, sluice_error *err)
+static void select_nothing(age_search *search)
 {
-    search->options.expiring = share->is_whole ? NULL : &share->members;
-    PF_TRY(fit_once(search, share, charged, err));
-    while (search->is_held && search->fit->was_refused) {
-        PF_TRY(await_release(search, err));
-        if (search->is_held)
-            break;
-        PF_TRY(fit_once(search, share, charged, err));
+    pf_number_map_clear(&search->selected);
+    search->options.expiring = &search->selected;
+}
+
+static bool has_selection(const age_search *search)
+{
+    return !search->options.expiring || search->selected.count > 0;
+}
+
+/* Adds the writer's branches to those whose history the trials expire. */
+static sluice_status select_branches(age_search *search, const co_fit_writer *writer, sluice_error *err)
+{
+    if (!writer->is_limited)
+        search->options.expiring = NULL;
+    for (size_t i = 0; i < search->heads.count; i++) {
+        const gc_head *head = &search->heads.items[i];
+        if (gc_writer_has_branch(search->fit, writer, head))
+            PF_TRY(pf_number_map_add(&search->selected, head->incarnation, 0, err));
     }
     return SLUICE_OK;
 }
 
-/* UINT64_MAX if the last gc has left none. */
-static uint64_t find_baseline(const co_gc_fit *fit, const gc_share *share)
+static sluice_status select_committed_writers(age_search *search, sluice_error *err)
 {
-    for (uint32_t i = 0; i < fit->baseline_count; i++) {
-        if (fit->baselines[i][0] == share->key)
-            return fit->baselines[i][1];
-    }
-    return UINT64_MAX;
-}
+    const co_gc_fit *fit = search->fit;
+    uint64_t used = 0;
+    co_fit_writer last;
 
-/* Cuts a share that has grown while the graph was near its quota, and sets its next baseline. */
-static sluice_status fit_if_grown(age_search *search, gc_share *share, size_t share_count, sluice_error *err)
-{
-    const uint64_t part = search->fit->quota / GROWTH_PART / share_count;
-    uint64_t charge = 0;
-
-    PF_TRY(gc_charge(search->graph, search->fit, &share->charged, NULL, &charge, err));
-    share->baseline = find_baseline(search->fit, share);
-    const uint64_t growth = subtract(charge, share->baseline);
-    if (growth >= part && growth >= GROWTH_LEAST) {
-        PF_TRY(fit_share(search, share, NULL, err));
-        if (!search->is_held)
-            PF_TRY(gc_charge(search->graph, search->fit, &share->charged, NULL, &share->baseline, err));
-    } else if (growth == 0) {
-        share->baseline = charge;
+    select_nothing(search);
+    for (uint32_t i = 0; i < fit->writer_count; i++) {
+        if (fit->writers[i].has_committed)
+            PF_TRY(select_branches(search, &fit->writers[i], err));
     }
+    if (has_selection(search))
+        return SLUICE_OK;
+    PF_TRY(gc_charge(search->graph, fit, NULL, &used, err));
+    PF_TRY(gc_find_last_writer(search->graph, fit, &search->heads, &last, err));
+    if (used > fit->quota && last.has_committed)
+        PF_TRY(select_branches(search, &last, err));
     return SLUICE_OK;
 }
 
-/* Main's share comes last, since it usually has the fewest writers. */
-static sluice_status bound_history(age_search *search, gc_shares *shares, sluice_error *err)
+static sluice_status expire_for_commits(age_search *search, sluice_error *err)
 {
-    uint64_t history = 0;
-
-    for (size_t i = 0; i < shares->count; i++)
-        history += shares->items[i].expirable;
-    for (size_t i = shares->count; i > 0 && history / HISTORY_QUOTAS > search->fit->quota; i--) {
-        gc_share *share = &shares->items[i - 1];
-        history -= share->expirable;
-        PF_TRY(fit_share(search, share, NULL, err));
-        history += share->expirable;
+    PF_TRY(select_committed_writers(search, err));
+    for (bool is_due = has_selection(search); is_due;) {
+        PF_TRY(cut_history(search, err));
+        PF_TRY(await_release(search, &is_due, err));
     }
+    search->fit->is_postponed = search->is_held;
     return SLUICE_OK;
 }
 
-static sluice_status fit_shares(age_search *search, gc_shares *shares, sluice_error *err)
+static bool have_same_branches(const age_search *search, const co_fit_writer *one, const co_fit_writer *other)
 {
-    uint64_t committed = 0;
-
-    for (gc_share *share = shares->items; share < shares->items + shares->count; share++)
-        PF_TRY(fit_share(search, share, share->has_foreign ? &share->charged : NULL, err));
-    if (shares->count > 1)
-        PF_TRY(gc_charge(search->graph, search->fit, NULL, NULL, &committed, err));
-    for (gc_share *share = shares->items; share < shares->items + shares->count; share++) {
-        if (share->has_foreign && co_is_near_quota(committed, search->fit->quota))
-            PF_TRY(fit_if_grown(search, share, shares->count, err));
+    for (size_t i = 0; i < search->heads.count; i++) {
+        const gc_head *head = &search->heads.items[i];
+        if (gc_writer_has_branch(search->fit, one, head) != gc_writer_has_branch(search->fit, other, head))
+            return false;
     }
-    return bound_history(search, shares, err);
+    return true;
 }
 
-/* Gives the caller the history that each writer could still give up, and the baselines for the next gc. */
-static void report_shares(const gc_shares *shares, co_gc_fit *fit)
+/* Sets writer->expirable. Call it in the order of the list, since writers with the same branches share one measurement. */
+static sluice_status measure_writer(age_search *search, co_fit_writer *writer, sluice_error *err)
 {
-    uint32_t kept = 0;
-
-    memset(fit->baselines, 0, fit->baseline_count * sizeof *fit->baselines);
-    for (size_t at = 0; at < shares->count; at++) {
-        const gc_share *share = &shares->items[at];
-        fit->expirable += share->expirable;
-        for (uint32_t i = 0; i < fit->writer_count; i++) {
-            if (gc_share_has_writer(share, i))
-                fit->writers[i].expirable += share->expirable;
-        }
-        if (share->baseline > 0 && kept < fit->baseline_count) {
-            fit->baselines[kept][0] = share->key;
-            fit->baselines[kept++][1] = share->baseline;
+    for (const co_fit_writer *earlier = search->fit->writers; earlier < writer; earlier++) {
+        if (earlier->is_limited == writer->is_limited && have_same_branches(search, earlier, writer)) {
+            writer->expirable = earlier->expirable;
+            return SLUICE_OK;
         }
     }
+    select_nothing(search);
+    PF_TRY(select_branches(search, writer, err));
+    for (bool is_due = has_selection(search); is_due;) {
+        PF_TRY(measure_history(search, &(trial){0}, &writer->expirable, err));
+        PF_TRY(await_release(search, &is_due, err));
+    }
+    return SLUICE_OK;
 }
 
 sluice_status co_gc_to_fit(st_graph *graph, const co_gc_options *options, co_gc_fit *fit, co_gc_fitted *ret_fitted,
@@ -285,18 +272,19 @@ sluice_status co_gc_to_fit(st_graph *graph, const co_gc_options *options, co_gc_
                          .fitted = ret_fitted,
                          .held_until = pf_deadline_in_ms(HELD_WAIT_MS),
                          .began_us = pf_wall_us()};
-    gc_shares shares = {0};
     sluice_status status = SLUICE_OK;
 
     PF_ASSERT(fit->quota > 0 && !options->dry_run && !options->keeps_merged);
     *ret_fitted = (co_gc_fitted){0};
     if (fit->was_refused || co_is_near_quota(pf_folder_charge(fit->folder, fit->quota, &(uint64_t){0}), fit->quota)) {
-        PF_GOTO(status, done, gc_shares_find(graph, fit, &shares, err));
-        PF_GOTO(status, done, fit_shares(&search, &shares, err));
+        PF_GOTO(status, done, gc_heads_list(graph, &search.heads, err));
+        PF_GOTO(status, done, expire_for_commits(&search, err));
+        for (uint32_t i = 0; i < fit->writer_count; i++)
+            PF_GOTO(status, done, measure_writer(&search, &fit->writers[i], err));
     }
-    report_shares(&shares, fit);
     fit->has_expired = ret_fitted->report.bytes > 0;
 done:
-    gc_shares_free(&shares);
+    gc_heads_free(&search.heads);
+    pf_number_map_free(&search.selected);
     return status;
 }

@@ -1,20 +1,14 @@
 /*
  * Expires the oldest history of a graph whose commits near its quota, whatever its retention would keep.
  *
- * History goes only for bytes that are committed (gc_charge.h), and that its own writers have added. So the branches are
- * divided into *shares* by the limited tokens that may write them (gc_shares.h). Without such tokens there is one share.
- * A share's *charge* is all committed bytes except the foreign ones. The *room* is the part of the quota that this charge
- * would leave free without the share's history. A share's history is cut to half of the room in three cases:
+ * One rule decides whose history that is: it expires only on the branches of writers that have committed while the graph was
+ * near its quota (gc_writers.h). The caller names those writers. Once the committed bytes (gc_charge.h) reach three quarters of
+ * the quota, the history of their branches is cut to half of the *room*: the part of the quota that would be free without it.
  *
- *   1. Its charge reaches three quarters of the quota.
- *   2. All committed bytes reach that, and its charge has meanwhile grown well beyond its *baseline*, the lowest since then
- *      or since its last cut. The foreign bytes then count too. Otherwise several shares could fill the quota together.
- *   3. The history of all shares exceeds twice the quota, and shares with more writers have not given up enough. The foreign
- *      bytes count here too. Otherwise a writer of many shares could leave most of a quota's worth in each.
+ * The caller's list does not survive a crash or a failover, and lacks direct writers. So if it is empty, and the committed bytes
+ * exceed the quota itself, it is the writer of the last commit whose history is cut.
  *
- * The caller keeps the baselines. Losing them only delays the second case.
- *
- * Dry runs search for one age, which applies to all branches of a share. Where ages do not tell commits apart, as after the
+ * Dry runs search for one age, which applies to all of those branches. Where ages do not tell commits apart, as after the
  * clock was set back, they also search for a number of generations. An ordinary gc with those limits then does the work, so
  * checkpoints, forks, merge bases and pins stay, and there is no new durable step.
  */
@@ -23,12 +17,12 @@
 
 #include "coord/gc/gc.h"
 
-#define CO_FIT_WRITERS_MAX 256u
-
-typedef struct co_fit_writer { /* a token that writes */
-    const char *actor;         /* of its commits */
-    const void *limits;        /* for `may_write`; NULL: it may write every branch */
-    uint64_t expirable;        /* a result, if it has limits: the history that is left on its branches, in bytes */
+typedef struct co_fit_writer {
+    const char *actor;  /* of its commits */
+    bool is_limited;    /* to some branches */
+    const void *limits; /* for `may_write`; NULL if it has none, or they are unknown */
+    bool has_committed; /* near the quota, since history last expired for it */
+    uint64_t expirable; /* a result: the history that is left on its branches, in bytes; 0 while a backup keeps it */
 } co_fit_writer;
 
 typedef struct co_gc_fit { /* zero the results first */
@@ -38,10 +32,8 @@ typedef struct co_gc_fit { /* zero the results first */
     co_fit_writer *writers;
     uint32_t writer_count;
     bool (*may_write)(const void *limits, const char *branch);
-    uint64_t (*baselines)[2]; /* each a share's key and its bytes; zero at first, and then as the last call left them */
-    uint32_t baseline_count;
-    uint64_t expirable; /* a result: the history that is left on all branches; 0 while a backup keeps it */
-    bool has_expired;   /* a result: some history went */
+    bool has_expired;  /* a result: some history went */
+    bool is_postponed; /* a result: a backup has kept all history, so name the same writers again */
 } co_gc_fit;
 
 typedef struct co_gc_fitted {

@@ -327,8 +327,10 @@ typedef struct host_overdrafts { /* as the last scheduled gc has found them (hos
     struct host_overdraft {
         _Atomic uint64_t token, bytes;
     } limited[HOST_TOKENS_MAX];
-    _Atomic bool is_immediate;              /* they apply to a write's first attempt too */
-    uint64_t baselines[HOST_TOKENS_MAX][2]; /* which that gc leaves for the next (coord/gc/gc_fit.h) */
+    _Atomic bool is_immediate; /* they apply to a write's first attempt too */
+    /* The writers that have committed near the quota since: those without limits, and the keys of the others. */
+    _Atomic bool has_unlimited_commit;
+    _Atomic uint64_t limited_commits[HOST_TOKENS_MAX];
 } host_overdrafts;
 
 typedef struct host_account { /* shared by a graph's runners; zero at first */

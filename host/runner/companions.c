@@ -78,6 +78,7 @@ static void serve_companion(companion *own, const char *line)
         return;
     task.params = op_member(st_tree_root(tree), "params");
     task.operation = own->order.operation;
+    task.limited_token = own->order.limited_token;
     task.events = &own->output[1];
     task.hosting.carrier = &own->carrier;
     if (pf_output_open_sink(put_output, own, &task.out, NULL) == SLUICE_OK && host_task_serve(&task) == 0 &&

@@ -5,6 +5,8 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/digest.h"
+#include "platform/volume/allowance.h"
+#include <stdatomic.h>
 
 uint64_t host_overdraft_key(const host_token *token)
 {
@@ -25,23 +27,76 @@ uint64_t host_overdraft_find(const co_host_task *task)
     return 0;
 }
 
+/* A full list drops the note, as a crash would. */
+static void add_note(host_overdrafts *all, uint64_t key)
+{
+    if (key == 0)
+        all->has_unlimited_commit = true;
+    for (uint32_t i = 0; key != 0 && i < HOST_TOKENS_MAX; i++) {
+        uint64_t found = 0;
+        if (atomic_compare_exchange_strong(&all->limited_commits[i], &found, key) || found == key)
+            return;
+    }
+}
+
+static bool has_note(const host_overdrafts *all, uint64_t key)
+{
+    for (uint32_t i = 0; key != 0 && i < HOST_TOKENS_MAX; i++) {
+        if (all->limited_commits[i] == key)
+            return true;
+    }
+    return key == 0 && all->has_unlimited_commit;
+}
+
+void host_overdraft_note_commit(const co_host_task *task, const op_call *call)
+{
+    host_account *account = task->account;
+    if (!co_is_near_quota(__atomic_load_n(&account->used, __ATOMIC_RELAXED), task->quota) ||
+        has_note(&account->overdrafts, task->limited_token))
+        return;
+    const uint64_t used = pf_allowance_measure(call->path); /* the count includes files that the write has removed */
+    __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
+    if (co_is_near_quota(used, task->quota))
+        add_note(&account->overdrafts, task->limited_token);
+}
+
 static bool may_write(const void *token, const char *branch)
 {
     return host_token_may_write(token, branch);
 }
 
-/* An expired or suspended token stays a writer, because its commits do. */
+/* The first writer stands for all that have no limits. An expired or suspended token stays a writer, because its commits do. */
 static sluice_status list_writers(const host_tokens *tokens, co_gc_fit *fit, sluice_error *err)
 {
-    _Static_assert(HOST_TOKENS_MAX <= CO_FIT_WRITERS_MAX, "each token can be a writer");
-    PF_TRY(PF_NEW(fit->writers, tokens->count, err));
+    PF_TRY(PF_NEW(fit->writers, tokens->count + 1, err));
+    fit->writers[fit->writer_count++] = (co_fit_writer){.actor = ""};
     for (uint32_t i = 0; i < tokens->count; i++) {
         const host_token *token = &tokens->items[i];
+        co_fit_writer writer = {.actor = token->name, .is_limited = host_token_is_limited(token)};
+        if (writer.is_limited)
+            writer.limits = token;
         if (token->role != HOST_READER)
-            fit->writers[fit->writer_count++] =
-                (co_fit_writer){.actor = token->name, .limits = host_token_is_limited(token) ? token : NULL};
+            fit->writers[fit->writer_count++] = writer;
     }
     return SLUICE_OK;
+}
+
+static void take_notes(host_overdrafts *all, co_gc_fit *fit)
+{
+    fit->writers[0].has_committed = atomic_exchange(&all->has_unlimited_commit, false);
+    for (uint32_t i = 0; i < HOST_TOKENS_MAX; i++) {
+        const uint64_t key = atomic_exchange(&all->limited_commits[i], 0);
+        for (uint32_t at = 0; key != 0 && at < fit->writer_count; at++)
+            fit->writers[at].has_committed |= host_overdraft_key(fit->writers[at].limits) == key;
+    }
+}
+
+static void return_notes(const co_gc_fit *fit, host_overdrafts *all)
+{
+    for (uint32_t i = 0; i < fit->writer_count; i++) {
+        if (fit->writers[i].has_committed)
+            add_note(all, host_overdraft_key(fit->writers[i].limits));
+    }
 }
 
 static void withdraw(host_overdrafts *all)
@@ -55,9 +110,9 @@ static void publish(const co_gc_fit *fit, host_overdrafts *all)
 {
     uint32_t count = 0;
     all->is_immediate = !fit->has_expired;
-    all->unlimited = fit->expirable;
+    all->unlimited = fit->writers[0].expirable;
     for (uint32_t i = 0; i < fit->writer_count; i++) {
-        if (fit->writers[i].expirable == 0)
+        if (!fit->writers[i].is_limited || fit->writers[i].expirable == 0)
             continue;
         all->limited[count].bytes = fit->writers[i].expirable; /* before the key, by which a write finds it */
         all->limited[count++].token = host_overdraft_key(fit->writers[i].limits);
@@ -67,12 +122,8 @@ static void publish(const co_gc_fit *fit, host_overdrafts *all)
 sluice_status host_overdraft_run_gc(co_host_task *task, op_call *call, sluice_error *err)
 {
     host_overdrafts *all = &task->account->overdrafts;
-    co_gc_fit fit = {.folder = call->path,
-                     .quota = task->quota,
-                     .was_refused = task->hosting.after_refusal,
-                     .may_write = may_write,
-                     .baselines = all->baselines,
-                     .baseline_count = HOST_TOKENS_MAX};
+    co_gc_fit fit = {
+        .folder = call->path, .quota = task->quota, .was_refused = task->hosting.after_refusal, .may_write = may_write};
 
     if (!op_given(call, "dry-run"))
         withdraw(all);
@@ -80,11 +131,14 @@ sluice_status host_overdraft_run_gc(co_host_task *task, op_call *call, sluice_er
         return op_run(call, err);
     PF_ASSERT(!task->executor); /* the runner was forked for this job, so its tokens are current */
     PF_TRY(list_writers(task->tokens, &fit, err));
+    take_notes(all, &fit);
     task->hosting.fit = &fit;
     const sluice_status status = op_run(call, err);
     task->hosting.fit = NULL;
     if (status == SLUICE_OK)
         publish(&fit, all);
+    if (status != SLUICE_OK || fit.is_postponed)
+        return_notes(&fit, all);
     free(fit.writers);
     return status;
 }

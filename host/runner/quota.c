@@ -102,6 +102,11 @@ static bool is_load(const op_def *op)
     return op == &op_load_def || op == &op_import_def || op == &op_parts_stage_def || op == &op_parts_commit_def;
 }
 
+static bool may_add_data(const op_def *op)
+{
+    return op->traits & OP_COMMITS || is_load(op) || op == &op_branch_create_def || op == &op_checkpoint_create_def;
+}
+
 static bool frees_space(const op_call *call)
 {
     if (call->op == &op_mutate_def)
@@ -124,8 +129,7 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
     const op_def *op = call->op;
     host_account *account = task->account;
     const uint64_t quota = task->quota;
-    if (quota == 0 ||
-        !(op->traits & OP_COMMITS || is_load(op) || op == &op_branch_create_def || op == &op_checkpoint_create_def))
+    if (quota == 0 || !may_add_data(op))
         return SLUICE_OK;
     uint64_t used = measure(account, quota, call);
     admitted_at = used;
@@ -143,7 +147,9 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
         allowance.limit = account->ceiling;
     else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->replace_ceiling)
         allowance.limit = used + SMALL_BYTES;
-    const uint64_t overdrawn = quota + host_overdraft_find(task);
+    uint64_t overdrawn = quota + host_overdraft_find(task);
+    if (overdrawn > account->replace_ceiling)
+        overdrawn = account->replace_ceiling;
     if (allowance.limit < overdrawn)
         allowance.limit = overdrawn;
     /* A part fails at its first file instead. Only its load knows whether the operation id has committed before. */
@@ -158,6 +164,13 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
             (unsigned long long)quota);
     pf_hint(err, PF_QUOTA_HINT);
     return SLUICE_QUOTA;
+}
+
+void host_quota_note_result(const co_host_task *task, const op_call *call)
+{
+    const bool has_committed = call->receipt.committed && !call->receipt.repeated;
+    if (task->quota > 0 && has_committed && !task->is_scheduled && may_add_data(call->op))
+        host_overdraft_note_commit(task, call);
 }
 
 /* History must not raise the ceiling, or a tenant could raise it without limit. */

@@ -8,7 +8,8 @@
  * stop at it; its log record is never refused, so the graph can pass the quota by a log segment per running write.
  * Work that frees space has to write first, and may go on up to a ceiling: twice the quota, or twice what the graph
  * used when the quota took effect. gc, recover and the deletion of branches and checkpoints always run.
- * Under "fit_quota", a write may pass the quota by its overdraft (overdraft.h).
+ * Under "fit_quota", a write may pass the quota by its overdraft (overdraft.h), but never twice the quota, or twice what the
+ * graph used when the quota took effect.
  */
 #ifndef HOST_RUNNER_QUOTA_H
 #define HOST_RUNNER_QUOTA_H
@@ -20,6 +21,8 @@
  * may be read into `storage`, which must then outlive the call. `frees`: it is a statement that only deletes. */
 sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err);
+/* Call it after any operation. Under "fit_quota", history expires only for the writes that it finds committed. */
+void host_quota_note_result(const co_host_task *task, const op_call *call);
 /* Call it after a successful operation. A gc that has expired all history sets the ceiling of deletes again, so that a
  * tenant can delete what direct writers have added beyond the ceiling. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err);

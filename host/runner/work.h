@@ -41,6 +41,7 @@ typedef struct host_companion_order { /* before its request */
     uint64_t length;
     pf_id operation;
     char actor[HOST_ACTOR_BYTES];
+    uint64_t limited_token; /* host/runner/overdraft.h */
 } host_companion_order;
 
 typedef enum host_companion_outcome {

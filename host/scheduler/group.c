@@ -12,6 +12,8 @@
  * take turns, and a companion that lost a conflict or its carrier joins the next one. That group waits a moment for the
  * clients that have just been answered, or each swap would serve only half of them.
  */
+#include "host/access/access.h"
+#include "host/runner/overdraft.h"
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
@@ -110,7 +112,9 @@ bool host_group_may_rejoin(const host_job *job)
 sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err)
 {
     for (const host_job *job = carrier->companions; job; job = job->queued_next) {
-        host_companion_order order = {.length = job->length, .operation = job->operation};
+        host_companion_order order = {.length = job->length,
+                                      .operation = job->operation,
+                                      .limited_token = host_overdraft_key(host_access_limited_token(job))};
         memcpy(order.actor, job->actor, sizeof order.actor);
         PF_TRY(pf_buffer_append(orders, &order, sizeof order, err));
         PF_TRY(pf_buffer_append(orders, job->line, job->length, err));

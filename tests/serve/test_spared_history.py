@@ -11,6 +11,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+from machines import MachinesTest
 from managed import ManagedTest, sluice
 from serving import insert
 from support.program import main
@@ -173,15 +174,30 @@ class SparedHistory(ManagedTest):
         self.end()
         self.restart()
         self.graph = self.open(self.token)
-        self.graph.mutate(insert(1000))
         self.assert_main_is_whole()
         self.operator.revoke("t", "nightly")
-        self.graph.mutate(insert(1001))
         self.assert_main_is_whole()
-        for _ in range(6):  # main's own growth does cost its history
-            self.load(self.graph, 0, MIB)
-            self.elapse(700)
+        self.load(self.graph, 0, MIB)  # a write to main does cost its history
+        self.elapse(700)
         self.assertEqual(self.count_kept(self.states[:2]), 0)
+        self.end()
+
+    def test_a_commit_far_from_the_quota_does_not_pay_for_a_later_one(self) -> None:
+        self.begin()
+        nightly = self.open_limited("nightly", "nightly/*")
+        nightly.create_branch("nightly/1")
+        self.load(nightly, 1000, 8 * MIB, "insert", branch="nightly/1")
+        self.assert_main_is_whole()
+        self.assertGreater(self.graph.status()["disk_bytes"], QUOTA * 3 // 4)
+        self.end()
+
+    def test_the_new_branches_of_a_limited_token_cost_main_nothing(self) -> None:
+        self.begin(states=11)
+        nightly = self.open_limited("nightly", "nightly/*")
+        self.operator.update("t", maintenance=False)
+        nightly.create_branch("nightly/1")
+        self.operator.update("t", quota=QUOTA // 2, maintenance=None)  # as if that branch had passed the quota
+        self.assert_main_is_whole()
         self.end()
 
     def test_a_limited_token_spends_its_own_history_and_deleted_branches(self) -> None:
@@ -212,16 +228,56 @@ class SparedHistory(ManagedTest):
         self.assert_main_is_whole()
         self.end()
 
-    def test_a_writer_of_many_limited_branches_cannot_fill_the_disk(self) -> None:
+    def test_a_token_that_never_writes_again_keeps_its_history(self) -> None:
         self.begin(states=2)
-        for name in "abcdefg":
-            self.open_limited(name, name)
-            self.graph.create_branch(name)
-            for size in 8 * MIB, 1000:
-                self.load(self.graph, 0, size, branch=name)
-                self.elapse(700)
-        self.assertLess(self.graph.status()["disk_bytes"], 2 * QUOTA + 4 * MIB)
+        writers = {name: self.open_limited(name, name) for name in "abc"}
+        for name, graph in writers.items():
+            graph.create_branch(name)
+        idle = writers.pop("a")
+        commits = [self.load(idle, 0, size, branch="a").commit for size in (6 * MIB, 1000)]
+        self.fails("QUOTA", self.load, writers["b"], 0, 11 * MIB, branch="b")
+        for name, graph in writers.items():
+            for size in 2 * MIB, 2 * MIB, 2 * MIB, 1000:
+                self.load(graph, 0, size, branch=name)
+                self.assertLess(self.graph.status()["disk_bytes"], 2 * QUOTA)
+            self.elapse(700)
+            self.assertLess(self.graph.status()["disk_bytes"], QUOTA)
+        self.assertIn("history-expired-early", self.read("log"))
+        self.assertEqual(self.count_kept(commits, "a"), 2)
         self.assert_main_is_whole()
+        self.end()
+
+    def pass_the_quota(self) -> list[Any]:
+        """Commits beyond it with the token "nightly", before any history expires. Returns that token's earlier commits."""
+        nightly = self.open_limited("nightly", "nightly")
+        nightly.create_branch("nightly")
+        commits = [self.load(nightly, 0, 2 * MIB, branch="nightly").commit for _ in range(4)]
+        nightly.load(self.write_rows(0, 8 * MIB), mode="overwrite", branch="nightly")
+        self.assertGreater(self.graph.status()["disk_bytes"], QUOTA)
+        self.assertEqual(self.count_kept(commits, "nightly"), 4)
+        return commits
+
+    def assert_only_nightly_has_paid(self, commits: list[Any]) -> None:
+        self.assert_main_is_whole()
+        self.assertEqual((self.count_kept(commits[:2], "nightly"), self.graph.count("P", branch="nightly")), (0, 100))
+        self.assertLess(self.graph.status()["disk_bytes"], QUOTA)
+
+    def test_a_kill_between_the_commit_and_the_expiry(self) -> None:
+        self.begin(states=3)
+        commits = self.pass_the_quota()
+        self.await_rest()
+        self.server.kill()
+        self.finish(self.server)
+        self.restart()
+        self.graph = self.open(self.token)
+        self.assert_only_nightly_has_paid(commits)
+        self.end()
+
+    def test_a_revocation_between_the_commit_and_the_expiry(self) -> None:
+        self.begin(states=3)
+        commits = self.pass_the_quota()
+        self.operator.revoke("t", "nightly")
+        self.assert_only_nightly_has_paid(commits)
         self.end()
 
     def test_the_last_of_many_limited_tokens_can_use_its_history(self) -> None:
@@ -242,6 +298,42 @@ class SparedHistory(ManagedTest):
         self.elapse(700)
         self.assertEqual(self.count_kept(commits, "dev"), 6)
         self.end()
+
+
+class Failover(MachinesTest):
+    real_time = False
+
+    def test_the_new_primary_expires_the_history_of_the_last_writer(self) -> None:
+        defaults = {**PACKAGED, "quota": QUOTA // 2, "maintenance": {"optimize": OPTIMIZE}}
+        first, second = (self.machine({"defaults": defaults}, lag_seconds=0.1) for _ in range(2))
+        first.boot()
+        token = first.tenant("t")
+        limited = first.operator.grant("t", "nightly", role="write", write_branches="nightly")["token"]
+
+        def load(secret: str, branch: str, size: int) -> Any:
+            with sluice.connect(first.url("t"), token=secret) as graph:
+                data = {"P": first.path(first.write("p.csv", make_rows(0, size)))}
+                return graph.load(data, mode="overwrite", branch=branch).commit
+
+        kept = load(token, "main", MIB // 2)
+        load(token, "main", MIB // 2)
+        with sluice.connect(first.url("t"), token=limited) as graph:
+            graph.create_branch("nightly")
+        expired = load(limited, "nightly", 4 * MIB)
+        load(limited, "nightly", 1000)
+        load(limited, "nightly", 5 * MIB)
+        self.assertNotIn("history-expired-early", first.read("log"))
+        first.kill()
+        second.boot("--standby")
+        second.run_host("promote")
+        second.await_role("primary")
+        with sluice.connect(second.url("t"), token=token) as graph:
+            self.assertGreater(graph.status()["disk_bytes"], QUOTA // 2)
+            second.until("history expires", lambda: "history-expired-early" in second.read("log"), step=60)
+            self.assertEqual((graph.count("P", at=kept), graph.count("P", branch="nightly")), (100, 100))
+            second.fails("NOT_FOUND", graph.count, "P", at=expired, branch="nightly")
+            self.assertLess(graph.status()["disk_bytes"], QUOTA // 2)
+        second.end()
 
 
 if __name__ == "__main__":
