@@ -13,7 +13,7 @@
  *
  * A round begins early when a graph has used up half of the room that the last round left below its quota, or when
  * a write has failed with QUOTA. A refused load leaves the graph below its quota, so such a round frees all that it may. Under
- * "fit_quota", each gc also expires the oldest history of a graph whose commits near its quota (coord/gc/gc_fit.h), and writes
+ * "fit_quota", each gc also expires the oldest history of the writers that commit near the quota (coord/gc/gc_fit.h), and writes
  * wait for a round instead of failing. While any does, they alone decide when one begins (room.c).
  *
  * While the continuous copy reads commits, gc cannot expire them. So where space is short, any gc first waits until the

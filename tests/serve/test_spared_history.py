@@ -248,7 +248,7 @@ class SparedHistory(ManagedTest):
         self.end()
 
     def pass_the_quota(self) -> list[Any]:
-        """Commits beyond it with the token "nightly", before any history expires. Returns that token's earlier commits."""
+        """Commits beyond it with the token "nightly", before any history expires. Returns its earlier commits."""
         nightly = self.open_limited("nightly", "nightly")
         nightly.create_branch("nightly")
         commits = [self.load(nightly, 0, 2 * MIB, branch="nightly").commit for _ in range(4)]
