@@ -130,6 +130,8 @@ static const char *safe_hint(const sluice_error *error)
         return "check that the input is complete; if it is, allow the deletions with --max-deleted";
     if (error->code == SLUICE_MERGE_CONFLICT && error->hint[0]) /* fixed text, chosen by the kind of conflict */
         return error->hint;
+    if (error->code == SLUICE_CORRUPT && error->hint[0]) /* it names no more than the damaged file */
+        return error->hint;
     if (pf_has_detail(error, "holder_pid", NULL) && error->hint[0]) /* fixed text about an open transaction */
         return error->hint;
     if (error->code == SLUICE_WRITE_CONFLICT && pf_has_detail(error, "line", NULL) && error->hint[0])

@@ -444,11 +444,29 @@ sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error
     return SLUICE_OK;
 }
 
+/* graph.json has no checksum, so only a copy's stamp shows that its id has changed. A damaged stamp stops no restore. */
+static sluice_status check_source_id(st_graph *source, sluice_error *err)
+{
+    st_cut stamp = {0};
+    char id[PF_ID_TEXT];
+    const bool differs = st_cut_read(st_graph_volume(source), ST_BACKUP_FILE, &stamp, NULL) == SLUICE_OK &&
+                         !pf_id_equal(&stamp.graph, st_graph_id(source));
+    pf_id_text(&stamp.graph, id);
+    st_cut_free(&stamp);
+    if (!differs)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_CORRUPT, "graph.json is damaged: its id was %s when it was copied", id);
+    pf_hint(err, "write that id into graph.json, and run the command again");
+    return SLUICE_CORRUPT;
+}
+
 static sluice_status run(co_backup_job *job, sluice_error *err)
 {
     unsigned format = 0; /* read after the cut, so it covers an upgrade since the handle was opened */
     if (!job->hooks.restores)
         PF_TRY(pf_is_there(st_graph_volume(job->source), ST_BACKUP_FILE, &job->hooks.restores, err));
+    if (job->hooks.restores)
+        PF_TRY(check_source_id(job->source, err));
     PF_TRY(look_at_folder(job, err));
     PF_TRY(co_backup_take_cut(job, err));
     PF_TRY(st_format_read(st_graph_volume(job->source), &format, err));

@@ -11,6 +11,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
+#include "store/format/checksum.h"
 #include "store/format/document.h"
 #include "store/format/json.h"
 #include "store/log/horizon.h"
@@ -50,22 +51,42 @@ static sluice_status list_periods(pf_volume *copy, period_times *times, sluice_e
     return SLUICE_OK;
 }
 
-static sluice_status read_cut(pf_volume *copy, uint64_t time_us, cut_line line, st_cut *ret_cut, sluice_error *err)
+/* A line that may be absent, and is, leaves *ret_cut as it is. */
+static sluice_status read_line(pf_volume *copy, uint64_t time_us, cut_line line, bool may_be_absent, st_cut *ret_cut,
+                               sluice_error *err)
 {
     char path[PATH_BYTES];
     pf_buffer text = {0};
     sluice_status status;
     PF_GOTO(status, done, st_document_read(copy, path_of(time_us, path), 2 * (size_t)ST_BACKUP_MAX, &text, err));
-    const uint8_t *end = text.length ? memchr(text.data, '\n', text.length) : NULL;
-    const size_t length = end ? (size_t)(end - text.data) + 1 : 0;
-    status = !end                ? SLUICE_CORRUPT
-             : line == FIRST_CUT ? st_cut_decode(text.data, length, ret_cut, err)
-                                 : st_cut_decode(end + 1, text.length - length, ret_cut, err);
+    uint8_t *start = text.data, *end = text.length ? memchr(text.data, '\n', text.length) : NULL;
+    size_t length = end ? (size_t)(end - text.data) + 1 : 0;
+    if (end && line == PREVIOUS_CUT) {
+        start = end + 1;
+        length = text.length - length;
+    }
+    st_checksum_remove(start, &length);
+    if (length > 0)
+        status = st_cut_decode(start, length, ret_cut, err);
+    else if (!may_be_absent)
+        status = SLUICE_CORRUPT;
     if (status == SLUICE_CORRUPT)
         pf_fail(err, status, "%s of the backup is damaged", path);
 done:
     pf_buffer_free(&text);
     return status;
+}
+
+static sluice_status read_cut(pf_volume *copy, uint64_t time_us, cut_line line, st_cut *ret_cut, sluice_error *err)
+{
+    return read_line(copy, time_us, line, false, ret_cut, err);
+}
+
+static sluice_status append_line(const st_cut *cut, pf_buffer *text, sluice_error *err)
+{
+    const size_t start = text->length;
+    PF_TRY(st_cut_encode(cut, text, err));
+    return st_checksum_add(text, start, err);
 }
 
 /* `previous` may be NULL. */
@@ -79,9 +100,9 @@ static sluice_status begin_period(pf_volume *copy, uint64_t time_us, const st_cu
     PF_TRY(pf_is_there(copy, FOLDER, &exists, err));
     if (!exists)
         PF_TRY(pf_make_folder(copy, FOLDER, err)); /* the backup's commit syncs its name */
-    PF_GOTO(status, done, st_cut_encode(cut, &text, err));
+    PF_GOTO(status, done, append_line(cut, &text, err));
     if (previous)
-        PF_GOTO(status, done, st_cut_encode(previous, &text, err));
+        PF_GOTO(status, done, append_line(previous, &text, err));
     PF_GOTO(status, done,
             st_document_create(copy, FOLDER, path_of(time_us, path) + sizeof FOLDER, text.data, text.length, err));
     if (previous && st_is_bucket(copy)) /* else every later swap would carry it */
@@ -262,6 +283,26 @@ sluice_status co_past_count(pf_volume *copy, uint64_t *ret_periods, sluice_error
     period_times times = {0};
     const sluice_status status = list_periods(copy, &times, err);
     *ret_periods = times.count;
+    PF_ARRAY_FREE(&times);
+    return status;
+}
+
+sluice_status co_past_check(pf_volume *copy, sluice_error *err)
+{
+    period_times times = {0};
+    sluice_status status = list_periods(copy, &times, err);
+    for (size_t i = 0; i < times.count && status == SLUICE_OK; i++) {
+        st_cut first = {0}, previous = {0};
+        status = read_cut(copy, times.items[i], FIRST_CUT, &first, err);
+        if (status == SLUICE_OK)
+            status = read_line(copy, times.items[i], PREVIOUS_CUT, i == 0, &previous, err);
+        if (status == SLUICE_NOT_FOUND) { /* it has expired since the listing */
+            pf_error_clear(err);
+            status = SLUICE_OK;
+        }
+        st_cut_free(&first);
+        st_cut_free(&previous);
+    }
     PF_ARRAY_FREE(&times);
     return status;
 }

@@ -26,6 +26,7 @@ sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, co_removed_
 typedef sluice_status co_period_fn(void *context, const st_cut *cut, st_graph *view, sluice_error *err);
 sluice_status co_past_each(pf_volume *copy, co_period_fn *each, void *context, sluice_error *err);
 sluice_status co_past_count(pf_volume *copy, uint64_t *ret_periods, sluice_error *err); /* reads none of them */
+sluice_status co_past_check(pf_volume *copy, sluice_error *err); /* CORRUPT if the file of a period is damaged */
 
 /* The earliest time that is kept; 0: none. */
 sluice_status co_past_since(pf_volume *copy, int64_t *ret_us, sluice_error *err);

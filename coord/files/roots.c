@@ -140,10 +140,16 @@ static sluice_status on_folder(void *context, uint64_t incarnation, sluice_error
     return is_free ? SLUICE_OK : add(walk->roots, incarnation, err);
 }
 
-/* The tail of a deleted branch may have expired. Its merges still count, since earlier generations may be retained. */
+/* The tail of a deleted branch may have expired. Its merges still count, since earlier generations may be retained.
+ * A reader, such as a restore, cannot rewrite a lost watermark. It deletes nothing, so it takes the tail, as its cut does. */
 static sluice_status load_tail(st_graph *graph, st_log *log, st_view **ret_view, sluice_error *err)
 {
     bool expired = false;
+    if (st_graph_access(graph) == PF_READ && co_settled_end(log) == 0) {
+        PF_TRY(st_log_refresh(log, err));
+        if (co_settled_end(log) == 0)
+            return st_view_load(graph, log, false, ret_view, err);
+    }
     const sluice_status status = co_settled_view(graph, log, ret_view, err);
     if ((status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT) ||
         st_state_has_expired(graph, log, co_settled_end(log), &expired, NULL) != SLUICE_OK || !expired)

@@ -8,6 +8,7 @@
 #include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/owner.h"
+#include "store/format/checksum.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
@@ -48,13 +49,37 @@ static sluice_status blame(const char *id, sluice_status status, sluice_error *e
     return status == SLUICE_CORRUPT ? pf_fail(err, status, "%s.json of the backup is damaged", id) : status;
 }
 
+/* A document without a checksum ends with one of these members. So damage to the checksum's name does not turn it off. */
+static bool predates_checksums(const cJSON *document)
+{
+    static const char *const names[] = {"configuration", "release",    "entry", "revision_term",
+                                        "min_term",      "kept_until", "term"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const cJSON *member = st_json_field(document, names[i]);
+        if (member && !member->next)
+            return !st_json_field(document, "checksum");
+    }
+    return false;
+}
+
+/* Every reader of a document comes through here. *ret_document is NULL after a failure. */
+static sluice_status parse_document(const pf_buffer *text, cJSON **ret_document, sluice_error *err)
+{
+    PF_TRY(st_json_parse(text->data, text->length, ret_document, err));
+    if (st_checksum_is_valid(text->data, text->length) || predates_checksums(*ret_document))
+        return SLUICE_OK;
+    st_json_free(*ret_document);
+    *ret_document = NULL;
+    return pf_fail(err, SLUICE_CORRUPT, "a document of the backup does not match its checksum");
+}
+
 static sluice_status read_document(const host_archive *archive, const char *id, cJSON **ret_document, sluice_error *err)
 {
     pf_buffer text = {0};
     char etag[PF_ETAG_BYTES];
     sluice_status status = fetch(archive, id, &text, etag, err);
     if (status == SLUICE_OK)
-        status = st_json_parse(text.data ? text.data : (const uint8_t *)"", text.length, ret_document, err);
+        status = parse_document(&text, ret_document, err);
     pf_buffer_free(&text);
     return status;
 }
@@ -74,7 +99,7 @@ static void put_u64(st_json *json, const char *name, uint64_t value)
     st_json_u64(json, value);
 }
 
-/* Puts the members of a document's next version, except its term. `old` is NULL if it is missing or not JSON. */
+/* Puts the members of a document's next version, except its term and checksum. `old` is NULL if it is missing or damaged. */
 typedef sluice_status edit_fn(const host_archive *archive, const cJSON *old, void *context, st_json *json,
                               sluice_error *err);
 
@@ -84,7 +109,7 @@ static sluice_status next_version(const host_archive *archive, const pf_buffer *
     cJSON *old = NULL;
     uint64_t term = 0;
     st_json json;
-    sluice_status status = stored->length ? st_json_parse(stored->data, stored->length, &old, err) : SLUICE_OK;
+    sluice_status status = parse_document(stored, &old, err);
     if (st_json_field(old, "term"))
         status = st_json_get_u64(old, "term", &term, err);
     if (status != SLUICE_OK && status != SLUICE_CORRUPT)
@@ -98,7 +123,8 @@ static sluice_status next_version(const host_archive *archive, const pf_buffer *
     if (archive->writer.term)
         put_u64(&json, "term", archive->writer.term);
     st_json_object_end(&json);
-    status = st_json_end(&json, true, err);
+    PF_GOTO(status, done, st_json_end(&json, true, err));
+    status = st_checksum_add(text, 0, err);
 done:
     st_json_free(old);
     return status;
@@ -231,7 +257,7 @@ static sluice_status read_head(const host_archive *archive, host_archive *head, 
     cJSON *document = NULL;
     sluice_status status = fetch_head(archive, head, err);
     if (status == SLUICE_OK)
-        status = st_json_parse(text->data ? text->data : (const uint8_t *)"", text->length, &document, err);
+        status = parse_document(text, &document, err);
     if (status == SLUICE_OK)
         status = decode_head(document, head, err);
     if (status != SLUICE_OK)
@@ -239,13 +265,15 @@ static sluice_status read_head(const host_archive *archive, host_archive *head, 
     st_json_free(document);
     status = blame(HEAD, status, err);
     if (status == SLUICE_CORRUPT)
-        pf_hint(err, "`sluice host restore --graph NAME` still restores a graph from the configured destination; to "
-                     "back up again, stop any standbys, move the whole backup aside, and run `sluice host backup`");
+        pf_hint(err, "to replace it, run `sluice host backup` on the host that wrote the backup, if that is still the "
+                     "primary; else `sluice host restore --take-over` on a standby, or with an empty directory");
     return status;
 }
 
 sluice_status host_archive_refresh(host_archive *archive, sluice_error *err)
 {
+    if (archive->has_damaged_head) /* the swap that replaces it finds a concurrent repair */
+        return SLUICE_OK;
     return read_head(archive, archive, err);
 }
 
@@ -271,7 +299,7 @@ static sluice_status check_own_record(const host_archive *archive, const pf_buff
     const char *state = NULL;
     uint64_t term = 0;
     sluice_status status;
-    PF_TRY(text->length ? st_json_parse(text->data, text->length, &document, err) : SLUICE_CORRUPT);
+    PF_TRY(parse_document(text, &document, err));
     PF_GOTO(status, done, st_json_get_u64(document, "term", &term, err));
     PF_GOTO(status, done, st_json_get_text(document, "state", &state, err));
     if (term > archive->writer.term)
@@ -334,28 +362,63 @@ static sluice_status refuse_object(void *context, const pf_object_entry *entry, 
     return *entry->key && !remains ? refuse_content(err) : SLUICE_OK; /* consoles mark a prefix with an empty key */
 }
 
-static sluice_status check_record_term(const host_archive *archive, const char *key, uint64_t own, sluice_error *err)
+static sluice_status survey_record(const host_archive *archive, const char *key, host_remains *remains,
+                                   sluice_error *err)
 {
     host_entry_name id;
     cJSON *document = NULL;
     uint64_t term = 0;
+    int64_t time_us = remains->time_us;
     sluice_status status = read_document(archive, host_entry_file(RECORDS "/", key, id), &document, err);
     if (st_json_field(document, "term"))
         status = st_json_get_u64(document, "term", &term, err);
+    if (status == SLUICE_OK)
+        status = get_time(document, &time_us, err);
     st_json_free(document);
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
         return status;
     pf_error_clear(err);
-    return term > own ? host_fail_taken_over(term, err) : SLUICE_OK;
+    if (term > remains->term && term < INT64_MAX)
+        remains->term = term;
+    if (time_us > 0 && time_us < remains->time_us)
+        remains->time_us = time_us;
+    return SLUICE_OK;
+}
+
+sluice_status host_archive_survey(host_archive *archive, host_remains *ret_remains, sluice_error *err)
+{
+    pf_buffer keys = {0};
+    *ret_remains = (host_remains){.time_us = pf_wall_us()};
+    sluice_status status = host_record_keys(archive, &keys, err);
+    for (size_t at = 0; status == SLUICE_OK && at < keys.length; at += PF_ID_TEXT)
+        status = survey_record(archive, (const char *)keys.data + at, ret_remains, err);
+    pf_buffer_free(&keys);
+    return status;
 }
 
 sluice_status host_archive_check_remains(host_archive *archive, uint64_t term, sluice_error *err)
 {
-    pf_buffer keys = {0};
-    sluice_status status = term ? host_record_keys(archive, &keys, err) : refuse_content(err);
-    for (size_t at = 0; status == SLUICE_OK && at < keys.length; at += PF_ID_TEXT)
-        status = check_record_term(archive, (const char *)keys.data + at, term, err);
-    pf_buffer_free(&keys);
+    host_remains remains;
+    if (!term && !archive->has_damaged_head)
+        return refuse_content(err);
+    PF_TRY(host_archive_survey(archive, &remains, err));
+    return remains.term > term ? host_fail_taken_over(remains.term, err) : SLUICE_OK;
+}
+
+sluice_status host_archive_salvage_directory(const host_archive *archive, pf_id *ret_id, sluice_error *err)
+{
+    static const char name[] = "\"directory\":\"";
+    pf_buffer text = {0};
+    char etag[PF_ETAG_BYTES], digits[PF_ID_TEXT] = "";
+    sluice_status status = fetch(archive, HEAD, &text, etag, err);
+    if (status == SLUICE_OK)
+        status = pf_buffer_append(&text, "", 1, err);
+    const char *member = status == SLUICE_OK ? strstr((const char *)text.data, name) : NULL;
+    if (member)
+        (void)snprintf(digits, sizeof digits, "%.36s", member + strlen(name));
+    if (!pf_id_parse(digits, ret_id))
+        *ret_id = (pf_id){0};
+    pf_buffer_free(&text);
     return status;
 }
 
@@ -437,9 +500,17 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
     host_archive stored = {0};
     sluice_status status = SLUICE_OK;
     if (old)
-        PF_GOTO(status, done, decode_head(old, &stored, err));
+        status = decode_head(old, &stored, err);
     else if (archive->owner.term)
-        PF_GOTO(status, done, pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its " HEAD ".json"));
+        status = pf_fail(err, SLUICE_NOT_FOUND, "the backup's " HEAD ".json is lost or damaged");
+    if (archive->has_damaged_head && (!old || status == SLUICE_CORRUPT)) {
+        pf_error_clear(err);
+        host_archive_close(&stored);
+        stored.owner = archive->owner;
+        status = SLUICE_OK;
+    }
+    if (status != SLUICE_OK)
+        goto done;
     const pf_id *nonce = part == HOST_SAVE_OWNER ? &archive->nonce : &stored.nonce;
     if (!(same_owner(&stored.owner, &archive->writer) && pf_id_equal(&stored.nonce, nonce)) &&
         !(part == HOST_SAVE_OWNER && may_replace(archive, &stored.owner)))
@@ -478,6 +549,7 @@ sluice_status host_archive_save(host_archive *archive, host_saving part, sluice_
 {
     PF_TRY(update(archive, HEAD, edit_head, &part, err));
     archive->owner = archive->writer;
+    archive->has_damaged_head = false;
     if (!archive->volume)
         return SLUICE_OK;
     PF_TRY(make_folder(archive->volume, RECORDS, err));
@@ -574,7 +646,13 @@ sluice_status host_record_read(host_archive *archive, const char *key, host_reco
     if (status == SLUICE_OK)
         status = decode_record(document, ret_record, err);
     st_json_free(document);
-    return blame(id, status, err);
+    status = blame(id, status, err);
+    if (status == SLUICE_CORRUPT)
+        pf_hint(err,
+                "if the host has the graph, back up again; else `sluice backup PLACE/graphs/%.36s DIRECTORY` restores "
+                "its data, without its settings and tokens. Then delete the record",
+                key);
+    return status;
 }
 
 sluice_status host_record_load(host_archive *archive, const char *key, host_record *ret_record,

@@ -8,7 +8,7 @@
  *   hosts/             heartbeats (host/backup/heartbeat.h)
  *
  * KEY is the id of a created graph's entry, or derived from the name of a graph that the configuration lists. Documents
- * are replaced atomically. A copy has a record from before its first file until after its last:
+ * end with a checksum, and are replaced atomically. A copy has a record from before its first file until after its last:
  *
  *   new        the first copy is incomplete
  *   copied     the copy and the entry can be restored
@@ -55,15 +55,16 @@ typedef struct host_archive {
     char *path;
     pf_volume *volume; /* one of these two */
     pf_objects *objects;
-    pf_id directory;     /* nil: none */
-    int64_t time_us;     /* 0: none */
-    char *configuration; /* NULL: none */
-    host_owner owner;    /* as last read */
-    host_owner writer;   /* as which this handle writes */
-    pf_id nonce;         /* of the swap that began the term; the writer's during that swap */
-    uint64_t deleted;    /* the highest revision number of a record that was deleted */
-    bool headless;       /* it was opened with records or copies, but without host.json */
-    bool has_release;    /* host.json names the release that wrote it, which those up to 0.6.0 did not */
+    pf_id directory;       /* nil: none */
+    int64_t time_us;       /* 0: none */
+    char *configuration;   /* NULL: none */
+    host_owner owner;      /* as last read */
+    host_owner writer;     /* as which this handle writes */
+    pf_id nonce;           /* of the swap that began the term; the writer's during that swap */
+    uint64_t deleted;      /* the highest revision number of a record that was deleted */
+    bool headless;         /* it was opened with records or copies, but without host.json */
+    bool has_damaged_head; /* the other members stand in for host.json until the next save (damaged_head.c) */
+    bool has_release;      /* host.json names the release that wrote it, which those up to 0.6.0 did not */
     host_changes changes;
     uint64_t heartbeat_ms;     /* the interval of heartbeats that the owner promises, as last read; 0: none */
     uint64_t own_heartbeat_ms; /* that the writer promises */
@@ -82,7 +83,15 @@ sluice_status host_archive_check_writer(const host_archive *archive,
 /* NOT_FOUND if host.json, the key's record or its copy was lost; FENCED if the record has a higher term. A round cannot
  * tell: some stores let a swap replace a missing ROOT. */
 sluice_status host_archive_check_present(const host_archive *archive, const char *key, sluice_error *err);
-/* May the primary of this term rewrite a headless archive? ALREADY_EXISTS for term 0, FENCED if a record has a higher one. */
+typedef struct host_remains { /* of the intact records */
+    uint64_t term;            /* the highest */
+    int64_t time_us;          /* the earliest, and at most the present */
+} host_remains;
+sluice_status host_archive_survey(host_archive *archive, host_remains *ret_remains, sluice_error *err);
+/* The directory's id as a damaged host.json shows it, unchecked; nil: illegible. */
+sluice_status host_archive_salvage_directory(const host_archive *archive, pf_id *ret_id, sluice_error *err);
+/* May the primary of this term rewrite a headless archive? FENCED if a record has a higher one. ALREADY_EXISTS for term 0,
+ * unless host.json is only damaged. */
 sluice_status host_archive_check_remains(host_archive *archive, uint64_t term, sluice_error *err);
 typedef enum host_saving {
     HOST_SAVE_TIME,
@@ -212,6 +221,11 @@ bool host_takes_graph_of_other_host(const host_transfer *transfer); /* a restore
  * *ret_reply, which the caller frees. */
 sluice_status host_transfer_ask(const host_transfer *transfer, const char *method, const char *name, const char *entry,
                                 st_tree **ret_reply, const st_node **ret_result, sluice_error *err);
+
+/* ---- damaged_head.c ---- */
+
+/* After the archive's opening has failed with CORRUPT in `err`: warns and succeeds if the call can go on without host.json. */
+sluice_status host_head_stand_in(host_transfer *transfer, sluice_error *err);
 
 /* ---- inspect.c ---- */
 

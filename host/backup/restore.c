@@ -528,10 +528,14 @@ sluice_status host_restore_configuration(host_transfer *transfer, sluice_error *
     pf_output *file = NULL;
     if (!call->archive || call->graph || pf_path_exists(call->config_file))
         return SLUICE_OK;
-    PF_TRY(host_archive_open(call->archive, PF_READ, &transfer->archive, err));
+    sluice_status status = host_archive_open(call->archive, PF_READ, &transfer->archive, err);
+    if (status == SLUICE_CORRUPT)
+        pf_hint(err, "the host's configuration was in that file: write the file that --config names, and run the "
+                     "command again");
+    PF_TRY(status);
     PF_TRY(pf_output_open(call->config_file, PF_OUTPUT_SWAP, &file, err));
     const char *text = transfer->archive.configuration;
-    sluice_status status = pf_output_write(file, text, strlen(text), err);
+    status = pf_output_write(file, text, strlen(text), err);
     if (status == SLUICE_OK)
         return pf_output_close(file, true, err);
     pf_output_discard(file);
@@ -551,33 +555,13 @@ static sluice_status check_standing(const host_transfer *transfer, sluice_error 
     return SLUICE_FENCED;
 }
 
-/* The restore of one graph needs host.json only to tell a move from the host's own backup, since a move has other rules for
- * tokens and history. A directory with an id has written or restored its configured destination, and one without an id
- * has written no backup. In any other case the answer is unknown, and the restore fails. */
-static sluice_status begin_restore(host_transfer *transfer, sluice_error *err)
-{
-    host_archive *archive = &transfer->archive;
-    const sluice_status status = host_transfer_begin(transfer, err);
-    const bool has_damaged_head = status == SLUICE_CORRUPT && (archive->volume || archive->objects);
-    const bool is_new = pf_id_is_nil(&transfer->directory);
-    if (!has_damaged_head || !transfer->call->graph || !(is_new || is_from_destination(transfer)))
-        return status;
-    transfer->call->failed("-", transfer->call->graph, err);
-    pf_error_clear(err);
-    archive->owner = (host_owner){0};
-    archive->directory = is_new ? pf_id_new() : transfer->directory;
-    free(archive->configuration);
-    archive->configuration = strdup("{}"); /* the built-in defaults expire no history */
-    return archive->configuration ? SLUICE_OK : pf_fail_memory(err);
-}
-
 sluice_status host_restore(host_backup_call *call, sluice_error *err)
 {
     host_transfer transfer = {.call = call, .restores = true};
     pf_buffer keys = {0};
     sluice_status status;
     PF_GOTO(status, done, host_restore_configuration(&transfer, err));
-    PF_GOTO(status, done, begin_restore(&transfer, err));
+    PF_GOTO(status, done, host_transfer_begin(&transfer, err));
     PF_GOTO(status, done, check_standing(&transfer, err));
     PF_GOTO(status, done, host_record_keys(&transfer.archive, &keys, err));
     if (transfer.catalog)

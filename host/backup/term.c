@@ -223,6 +223,9 @@ sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sl
         standing.owner.previous = standing.owner.term;
     if (standing.owner.term <= archive->owner.term)
         standing.owner.term = archive->owner.term + 1;
+    const uint64_t seconds = (uint64_t)(pf_wall_us() / 1000000);
+    if (archive->has_damaged_head && role != HOST_PRIMARY && standing.owner.term < seconds) /* see damaged_head.c */
+        standing.owner.term = seconds;
     standing.role = role;
     PF_TRY(standing.owner.previous ? pf_sync_dir(transfer->catalog, "", err) /* that term may not be durable yet */
                                    : host_standing_write(transfer, &standing, err));

@@ -2,6 +2,7 @@
  * Verifies a graph's copy in the backup of a host, and tells its damage from that of the graph (host/backup/archive.h).
  * It changes nothing and takes no lock.
  */
+#include "coord/control/past.h"
 #include "host/backup/archive.h"
 #include "ops/table.h"
 #include "platform/reason.h"
@@ -34,8 +35,9 @@ sluice_status host_verify_graph(const char *path, sluice_error *err)
     return status;
 }
 
-/* graph.json has no checksum, so only the stamp of the last backup shows that its id has changed. A copy may lack that. */
-static sluice_status check_id(const char *copy, sluice_error *err)
+/* Checks the cuts, which only a copy has. graph.json has no checksum, so only the stamp of the last backup shows that its id
+ * has changed. A copy may lack that. */
+static sluice_status check_cuts(const char *copy, sluice_error *err)
 {
     st_graph *graph = NULL;
     st_cut stamp = {0};
@@ -47,6 +49,8 @@ static sluice_status check_id(const char *copy, sluice_error *err)
         pf_error_clear(err);
         status = SLUICE_OK;
     }
+    if (status == SLUICE_OK)
+        status = co_past_check(st_graph_volume(graph), err);
     st_cut_free(&stamp);
     st_graph_close(graph);
     return status;
@@ -55,7 +59,7 @@ static sluice_status check_id(const char *copy, sluice_error *err)
 static sluice_status verify_copy(const char *copy, sluice_error *err)
 {
     PF_TRY(host_verify_graph(copy, err));
-    return check_id(copy, err);
+    return check_cuts(copy, err);
 }
 
 /* The hint advises deleting the copy, so the graph itself must be intact. */
@@ -68,7 +72,7 @@ sluice_status host_copy_blame(const host_archive *archive, const char *key, cons
     char *copy = host_archive_copy(archive, key);
     if (!copy)
         return status;
-    const sluice_status found = status == SLUICE_CORRUPT ? verify_copy(copy, &damage) : check_id(copy, &damage);
+    const sluice_status found = status == SLUICE_CORRUPT ? verify_copy(copy, &damage) : check_cuts(copy, &damage);
     free(copy);
     if (found != SLUICE_CORRUPT)
         return status;

@@ -163,15 +163,14 @@ static sluice_status resume_as_primary(host_transfer *transfer, const host_stand
 static sluice_status become_primary(host_transfer *transfer, bool restores, pf_buffer *deferred, sluice_error *err)
 {
     host_standing standing;
-    const char *path = NULL;
     (void)pf_raise_descriptors();
     PF_TRY(host_restore_configuration(transfer, err));
     PF_TRY(host_transfer_begin(transfer, err));
     PF_TRY(admit_candidate(transfer, restores, err));
     if (transfer->archive.volume) { /* it exists, so opening it for writing creates nothing */
-        PF_TRY(host_archive_place(&transfer->config, transfer->call->archive, &path, err));
-        host_archive_close(&transfer->archive);
-        PF_TRY(host_archive_open(path, PF_WRITE, &transfer->archive, err));
+        pf_volume_close(transfer->archive.volume);
+        transfer->archive.volume = NULL;
+        PF_TRY(pf_volume_open(transfer->archive.path, PF_WRITE, &transfer->archive.volume, err));
     }
     PF_TRY(host_standby_enter(transfer, &standing, err));
     return standing.role == HOST_STANDBY ? take_over(transfer, &standing, deferred, err)

@@ -127,8 +127,8 @@ class Recorded(Copies):  # type: ignore[misc]
         def check() -> None:
             key = min(self.server.sizes(self.bucket, "copy/records/"))
             text = self.server.get(self.bucket, key).decode()
-            raised = text.replace(f'"min_term":"{json.loads(text)["min_term"]}"', '"min_term":"9"')
-            self.server.put(self.bucket, key, raised.encode())
+            raised = {name: value for name, value in json.loads(text).items() if name != "checksum"}
+            self.server.put(self.bucket, key, json.dumps({**raised, "min_term": "9"}).encode())
             self.assertEqual(self.host().run_host("verify", code=8).error["code"], "NOT_FOUND")
 
         self.for_each_copy(check, ("s3",))
@@ -215,6 +215,7 @@ class Removals(Copies):  # type: ignore[misc]
                 extract(release / "removals.tar.xz", self.folder, "")
                 facts = json.loads((release / "removals.json").read_text())
                 host = self.machine(**self.settings("directory"))
+                self.assertEqual(host.run_host("verify").document["graphs"], 2)
                 host.boot("--standby")
                 host.until("it follows", host.operator.removed)
                 host.run_host("promote")

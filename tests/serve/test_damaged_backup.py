@@ -3,10 +3,13 @@
 
 import json
 import shutil
+import time
 from pathlib import Path
 from typing import Any
 
+from machines import MachinesTest
 from managed import ManagedTest
+from serving import insert
 from support.program import main
 
 BACKUP = {"destination": "bk", "every_seconds": 0, "scrub_requests": 0}
@@ -36,24 +39,81 @@ class DamagedBackup(ManagedTest):
         self.transfer("backup")
         self.assertEqual(self.transfer("verify").document["graphs"], 1)
 
-    def test_one_graph_is_restored_despite_a_damaged_host_json(self) -> None:
+    def replace(self, file: Path, old: str, new: str) -> None:
+        self.assertIn(old, file.read_text())
+        file.chmod(0o600)
+        file.write_text(file.read_text().replace(old, new))
+
+    def test_a_damaged_host_json_stops_no_restore_and_a_backup_replaces_it(self) -> None:
         self.back_up_tenant()
-        self.damage(Path(self.path("bk/host.json")))
-        for verb in "backup", "verify", "restore":
-            self.assertIn("move the whole backup aside", self.transfer(verb, code=6).err)
+        head = Path(self.path("bk/host.json"))
+        self.damage(head)
+        self.assertIn("run `sluice host backup`", self.transfer("verify", code=6).error["hint"])
         self.assertIn("host.json of the backup is damaged", self.transfer("restore", "--graph", "a", "--as", "b").err)
         self.assertEqual(self.ids("b", self.secret), [1])
         self.end()
 
-        shutil.rmtree(self.path("tenants"))
-        self.transfer("restore", "--graph", "a")
-        self.restart()
-        self.assertEqual(self.ids("a", self.secret), [1])
+        for content in head.read_bytes(), bytes(100):  # with and without the directory's id
+            head.write_bytes(content)
+            shutil.rmtree(self.path("tenants"))
+            self.transfer("backup", code=6)  # an empty directory must not claim it
+            self.assertEqual(self.transfer("restore").document["graphs"], 1)
+            self.restart()
+            self.assertEqual(self.ids("a", self.secret), [1])
+            self.transfer("backup")
+            self.assertEqual(self.transfer("verify").document["graphs"], 1)
+            self.end()
 
-        shutil.move(self.path("bk"), self.path("aside"))
+    def test_a_damaged_configuration_is_not_restored(self) -> None:
+        self.back_up_tenant()
+        self.end()
+        self.replace(Path(self.path("bk/host.json")), "tenants", "tenanta")
+        shutil.rmtree(self.path("tenants"))
+        shutil.move(self.path("c.json"), self.path("kept.json"))
+        self.assertIn("write the file that --config names", self.transfer("restore", "bk", code=6).error["hint"])
+        shutil.move(self.path("kept.json"), self.path("c.json"))
+        self.assertEqual(self.transfer("restore", "bk").document["graphs"], 1)
+
+    def test_a_changed_record_is_not_restored(self) -> None:
+        self.back_up_tenant()
+        digest = self.entry("a")["settings"]["tokens"][0]["sha256"]
+        self.end()
+        shutil.rmtree(self.path("tenants"))
+        record = Path(self.path(f"bk/records/{self.key}.json"))
+        intact = record.read_text()
+        self.replace(record, digest, f"{int(digest, 16) ^ 1:064x}")
+        for name in "checksum", "checksun":
+            self.replace(record, "checksum", name)
+            for words in ("verify",), ("restore",), ("restore", "--graph", "a"):
+                hint = self.transfer(*words, code=6).error["hint"]
+                self.assertIn(f"`sluice backup PLACE/graphs/{self.key} DIRECTORY`", hint)
+        self.command("backup", str(self.copy), "G")
+        self.assertEqual(self.command("count", "G", "P").out.split()[-1], "1")
+
+        edited = json.loads(intact)
+        del edited["checksum"]  # as in an earlier release
+        record.write_text(json.dumps(edited, indent=1))
+        self.assertEqual(self.transfer("restore").document["graphs"], 1)
+
+    def test_a_changed_branch_name_in_a_cut_is_not_restored(self) -> None:
+        self.back_up_tenant()
+        self.end()
+        [period] = self.copy.glob("past/*")
+        for number, file in enumerate((self.copy / "backup", period)):
+            self.replace(file, '"main"', '"mail"')
+            self.transfer("verify", code=6)
+            self.transfer("restore", "--graph", "a", "--as", f"b{number}")  # the newest state needs no cut
+            self.replace(file, '"mail"', '"main"')
+
+    def test_a_damaged_watermark_stops_no_restore(self) -> None:
+        self.back_up_tenant()
+        self.ok("POST", "branch_create", name="side", graph="a", token=self.secret)
+        self.ok("POST", "mutate", insert(2), branch="side", graph="a", token=self.secret)
         self.transfer("backup")
-        self.assertEqual(self.transfer("verify").document["graphs"], 1)
-        self.transfer("restore", "aside", "--graph", "a", "--as", "c", code=6)  # it may be another host's
+        for file in self.copy.glob("**/acknowledged"):
+            self.damage(file)
+        self.transfer("restore", "--graph", "a", "--as", "b")
+        self.assertEqual((self.ids("b", self.secret), self.ids("b", self.secret, branch="side")), ([1], [1, 2]))
         self.end()
 
     def test_a_changed_id_is_found(self) -> None:
@@ -62,6 +122,8 @@ class DamagedBackup(ManagedTest):
         own = json.loads(file.read_text())["id"]
         file.chmod(0o600)
         file.write_text(file.read_text().replace(own, "fff" + own[3:]))
+        self.assertIn(f"its id was {own}", self.transfer("restore", "--graph", "a", "--as", "b", code=6).err)
+        self.assertIn("write that id", self.command("backup", str(self.copy), "G", "--json", code=6).error["hint"])
         self.check_copy_is_blamed_and_replaced()
         self.end()
 
@@ -75,6 +137,76 @@ class DamagedBackup(ManagedTest):
             for file in graph.glob("schema/*.json"):
                 self.damage(file)
         self.assertNotIn("delete the copy", self.transfer("backup", code=6).err)
+
+
+class DamagedHead(MachinesTest):
+    """Of a continuous copy."""
+
+    def head(self) -> Any:
+        return json.loads(self.server.get(self.bucket, "backup/host.json"))
+
+    def damage_head(self, old: bytes = b'"term":"', new: bytes = b'"term":"1') -> None:
+        text = self.server.get(self.bucket, "backup/host.json")
+        self.server.put(self.bucket, "backup/host.json", text.replace(old, new))
+
+    def begin(self) -> tuple[Any, Any]:
+        a, b = self.machine(lag_seconds=0.1), self.machine(lag_seconds=0.1)
+        a.boot()
+        self.token = a.tenant("t", 1)
+        return a, b
+
+    def test_a_takeover_fences_the_old_primary_with_a_term_above_any_lost_one(self) -> None:
+        a, b = self.begin()
+        a.end()
+        self.damage_head()
+        began = int(time.time())
+        term = b.run_host("restore", "--take-over").document["term"]
+        self.assertGreaterEqual(term, began)
+        b.boot()
+        b.ok("POST", "mutate", insert(2), graph="t", token=self.token)
+        a.boot()
+        a.await_role("fenced")
+        a.end()
+        a.boot("--standby")
+        scan = {"graph": "t", "token": self.token, "type": "P"}
+        a.until("it follows", lambda: 2 in [row.get("id") for row in a.ask("GET", "scan", **scan).lines])
+        b.end()
+
+        self.damage_head(b'"', b"?")
+        self.assertGreater(a.run_host("promote").document["term"], term)
+        a.await_role("primary")
+        self.assertEqual(a.ids("t", self.token), [1, 2])
+        a.end()
+
+    def test_only_the_last_owner_replaces_it_by_a_backup(self) -> None:
+        a, b = self.begin()
+        a.end()
+        b.run_host("restore", "--take-over")
+        before = self.head()
+        stranger = self.machine(destination=self.path("other"))
+        stranger.run_host("backup")
+        self.damage_head()
+        self.assertIn("another host's", stranger.run_host("backup", self.url("backup"), code=6).error["hint"])
+        self.assertEqual(a.say(a.start("host", "backup", "--config", "c.json", "--json")).error["code"], "FENCED")
+        b.run_host("backup")
+        for name in "directory", "owner", "term":
+            self.assertEqual(self.head()[name], before[name])
+        b.run_host("verify")
+
+    def test_a_promotion_of_the_owner_keeps_its_uncopied_commits(self) -> None:
+        a = self.machine(lag_seconds=0.1, acknowledge="local")
+        a.boot()
+        token = a.tenant("t", 1)
+        a.operator.backup()
+        a.cut()
+        a.ok("POST", "mutate", insert(2), graph="t", token=token)
+        a.kill()
+        a.proxy.rule = lambda request: None
+        self.damage_head()
+        self.assertEqual(a.run_host("promote").document["set_aside"], 0)
+        a.boot()
+        self.assertEqual(a.ids("t", token), [1, 2])
+        a.end()
 
 
 if __name__ == "__main__":

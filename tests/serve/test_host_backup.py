@@ -170,7 +170,9 @@ class Backups(ManagedTest):
         self.lose("G")
         self.init(SCHEMA)
         self.assertIn("another graph", self.transfer("backup", "bk", code=8).err)
-        self.write("bk/host.json", self.read("bk/host.json").replace("backup/1", "backup/2"))
+        head = json.loads(self.read("bk/host.json"))
+        del head["checksum"]
+        self.write("bk/host.json", {**head, "format": "sluice-host-backup/2"})
         self.assertEqual(
             self.say(self.start("host", "restore", "bk", "-c", "c.json", "--json")).error["code"], "UNSUPPORTED_FORMAT"
         )

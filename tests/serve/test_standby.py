@@ -157,7 +157,7 @@ class Standby(MachinesTest):
         a.boot()
         token = a.tenant("t", 1)
         a.run_host("backup")
-        members = ["format", "directory", "time", "configuration", "release"]
+        members = ["format", "directory", "time", "configuration", "release", "checksum"]
         self.assertEqual(list(state(self, "backup/host.json")), members)
         b.run_host("restore")
         self.assertEqual(b.run_host("restore", "--take-over").document["term"], 1)
@@ -246,7 +246,7 @@ class Standby(MachinesTest):
                 os.chmod(shutil.copyfile(os.path.join(FIXTURE, name, source), os.path.join(target, source)), 0o600)
         before = state(self, "backup/host.json")
         a.run_host("backup")
-        varying = {"time": None, "configuration": None, "release": None}
+        varying = {"time": None, "configuration": None, "release": None, "checksum": None}
         self.assertEqual(state(self, "backup/host.json") | varying, before | varying)
         a.write("tenants/term.json", "{")
         self.assertIn("term.json", a.command("serve", "--config", "c.json", code=6).err)
