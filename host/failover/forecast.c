@@ -2,7 +2,8 @@
  * Reports what a promotion would lose or fail to take over (host/failover/failover.h).
  *
  * The findings come from a running standby, which has tried each key, or else from reading each record, each copy's newest
- * state and the files that the directory lacks. They are only a forecast: the owner may still write, and no write is tried.
+ * state and the files that the directory lacks. A standby may lag, so the records that changed last are read in any case.
+ * They are only a forecast: the owner may still write, and no write is tried.
  */
 #include "coord/backup/survey.h"
 #include "host/backup/heartbeat.h"
@@ -14,6 +15,8 @@
 #include "platform/volume/free_space.h"
 #include "store/bucket/owner.h"
 #include <stdio.h>
+
+#define RECENT_KEYS 64u /* more would delay the promotion */
 
 typedef struct finding {
     char name[256]; /* "": the key has no graph, or its name is unknown */
@@ -86,18 +89,24 @@ done:
 
 static sluice_status examine_key(host_transfer *transfer, const char *key, sluice_error *err)
 {
-    finding *found = find_key(transfer->context, key);
+    const forecast *all = transfer->context;
+    finding *found = find_key(all, key);
     host_record record;
     host_document document;
     PF_ALWAYS(found && transfer->archive.writer.term == 0);
     sluice_status status = host_record_load(&transfer->archive, key, &record, &document, err);
-    if (status == SLUICE_NOT_FOUND && !pf_is_store_failure(err) && transfer->archive.time_us == 0)
+    const bool is_missing = status == SLUICE_NOT_FOUND && !pf_is_store_failure(err);
+    if (is_missing && transfer->archive.time_us != 0) {
+        pf_error_clear(err);
+        status = host_check_record_deleted(&transfer->archive, key, err);
+    }
+    if (is_missing && transfer->archive.time_us == 0)
         status = SLUICE_OK; /* an incomplete archive leaves the graph as it is */
     else if (status == SLUICE_OK && record.state != HOST_COPIED)
         *found = (finding){0};
     else if (status == SLUICE_OK && !record.listed)
         note_settings(&transfer->config, &document.config, found);
-    if (status == SLUICE_OK && record.state == HOST_COPIED && *found->name)
+    if (status == SLUICE_OK && record.state == HOST_COPIED && *found->name && all->examined)
         status = survey_copy(transfer, &record, found, err);
     host_document_free(&document);
     pf_buffer_free(&record.entry);
@@ -176,6 +185,23 @@ static sluice_status put_owner(st_json *json, const host_archive *archive, sluic
     return SLUICE_OK;
 }
 
+static sluice_status examine_recent_keys(host_transfer *transfer, const forecast *all, sluice_error *err)
+{
+    const host_changes *changes = &transfer->archive.changes;
+    pf_buffer keys = {0};
+    sluice_status status = SLUICE_OK;
+    for (size_t i = changes->count; status == SLUICE_OK && i > 0 && changes->count - i < RECENT_KEYS; i--) {
+        char key[PF_ID_TEXT];
+        pf_id_text(&changes->items[i - 1].key, key);
+        if (find_key(all, key))
+            status = pf_buffer_append(&keys, key, sizeof key, err);
+    }
+    if (status == SLUICE_OK)
+        status = host_keys_each_of(transfer, &keys, examine_key, err);
+    pf_buffer_free(&keys);
+    return status;
+}
+
 static sluice_status gather_findings(host_transfer *transfer, forecast *all, bool examines, sluice_error *err)
 {
     host_standing standing;
@@ -184,8 +210,10 @@ static sluice_status gather_findings(host_transfer *transfer, forecast *all, boo
     for (size_t i = 0; i < all->count; i++)
         note_own_settings(transfer, (const char *)all->keys.data + i * PF_ID_TEXT, &all->findings[i]);
     all->examined = !ask_standby(transfer, all) || examines;
-    if (all->examined)
+    if (all->examined || all->count <= RECENT_KEYS)
         PF_TRY(host_keys_each_of(transfer, &all->keys, examine_key, err));
+    else
+        PF_TRY(examine_recent_keys(transfer, all, err));
     /* The owner itself keeps its uncopied commits. */
     if ((standing.role == HOST_PRIMARY || standing.held) && host_standing_owns(&standing, &transfer->archive.owner))
         for (size_t i = 0; i < all->count; i++)
