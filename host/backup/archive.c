@@ -180,10 +180,10 @@ static sluice_status update(const host_archive *archive, const char *id, edit_fn
     return blame(id, status, err);
 }
 
-static sluice_status get_time(const cJSON *document, int64_t *ret_us, sluice_error *err)
+static sluice_status get_time(const cJSON *document, const char *name, int64_t *ret_us, sluice_error *err)
 {
     uint64_t time_us = 0;
-    PF_TRY(st_json_get_u64(document, "time", &time_us, err));
+    PF_TRY(st_json_get_u64(document, name, &time_us, err));
     *ret_us = (int64_t)(time_us & INT64_MAX);
     return SLUICE_OK;
 }
@@ -231,7 +231,7 @@ static sluice_status decode_head(const cJSON *document, host_archive *head, slui
         PF_TRY(decode_owner(document, head, err));
     if (st_json_field(document, "directory"))
         PF_TRY(st_json_get_id(document, "directory", &head->directory, err));
-    PF_TRY(get_time(document, &head->time_us, err));
+    PF_TRY(get_time(document, "time", &head->time_us, err));
     PF_TRY(st_json_get_text(document, "configuration", &configuration, err));
     free(head->configuration);
     head->configuration = strdup(configuration);
@@ -611,11 +611,17 @@ sluice_status host_record_keys(host_archive *archive, pf_buffer *keys, sluice_er
                            : pf_objects_list(archive->objects, RECORDS "/", add_object, keys, err);
 }
 
+/* A record stores the time of its copy only if it differs from this. */
+static int64_t implied_copy_us(const host_record *record)
+{
+    return record->state == HOST_COPIED ? record->time_us : 0;
+}
+
 static sluice_status decode_record(const cJSON *document, host_record *record, sluice_error *err)
 {
     const char *state = NULL, *entry = NULL;
     PF_TRY(st_json_get_text(document, "state", &state, err));
-    PF_TRY(get_time(document, &record->time_us, err));
+    PF_TRY(get_time(document, "time", &record->time_us, err));
     PF_TRY(st_json_get_bool(document, "listed", &record->listed, err));
     PF_TRY(st_json_get_text(document, "entry", &entry, err));
     if (st_json_field(document, "revision")) {
@@ -632,6 +638,9 @@ static sluice_status decode_record(const cJSON *document, host_record *record, s
     record->entry.length = 0;
     while (record->state < HOST_DELETING && strcmp(state, states[record->state]) != 0)
         record->state++;
+    record->copy_us = implied_copy_us(record);
+    if (st_json_field(document, "copy_time"))
+        PF_TRY(get_time(document, "copy_time", &record->copy_us, err));
     return strcmp(state, states[record->state]) == 0 ? pf_buffer_append_text(&record->entry, entry, err)
                                                      : SLUICE_CORRUPT;
 }
@@ -680,6 +689,8 @@ static void put_record(st_json *json, const host_record *record)
         put_u64(json, "min_term", record->min_term);
     if (record->kept_until)
         put_u64(json, "kept_until", record->kept_until);
+    if (record->copy_us != implied_copy_us(record))
+        put_u64(json, "copy_time", (uint64_t)record->copy_us);
 }
 
 /* A promotion may have missed a record that is absent or new, so only host.json can fence its writer. If that still names

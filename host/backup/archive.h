@@ -116,7 +116,8 @@ typedef enum host_record_state { HOST_NEW, HOST_COPIED, HOST_REMOVED, HOST_DELET
 typedef struct host_record {
     char key[PF_ID_TEXT];
     host_record_state state;
-    int64_t time_us;
+    int64_t time_us; /* never falls, since without an owner it tells a standby that the record is newer */
+    int64_t copy_us; /* the copy has every commit that precedes this time; 0: not known */
     host_revision revision;
     uint64_t min_term;   /* in which the copy's ROOT was written before this record, if above 1; else 0 */
     uint64_t kept_until; /* of a removed graph's files on its host, as in host/disk/entry.h; 0: not known */

@@ -110,8 +110,11 @@ static sluice_status record_entry(host_transfer *transfer, const host_graph_conf
     if (transfer->archive.objects && transfer->archive.writer.term > 1)
         record->min_term = transfer->archive.writer.term;
     transfer->changed |= old->state != HOST_COPIED || !host_entry_equal(&old->entry, &record->entry);
-    if (transfer->link && !transfer->changed) /* the same text needs no request */
+    record->copy_us = record->time_us;
+    if (transfer->link && !transfer->changed) { /* the same text needs no request */
         record->time_us = old->time_us;
+        record->copy_us = old->copy_us;
+    }
     return write_record(transfer, record, err);
 }
 
@@ -242,13 +245,13 @@ static sluice_status read_gone_record(host_transfer *transfer, const char *key, 
     if (ret_pending->marked && !ret_pending->removed)
         return host_pending_refuse(ret_pending, err);
     ret_pending->marked &= !host_backup_is_elsewhere(&transfer->config, transfer->call);
-    /* Until the term is raised, the previous owner may store a revocation that the removal would overwrite. */
-    const sluice_status status = ret_pending->marked ? host_record_raise(&transfer->archive, key, ret_record, err)
-                                                     : host_record_read(&transfer->archive, key, ret_record, err);
-    if (!ret_pending->marked || (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT))
+    if (!ret_pending->marked)
+        return host_record_read(&transfer->archive, key, ret_record, err);
+    PF_TRY(host_document_lock(transfer, key, err));
+    const sluice_status status = host_record_take_for_removal(transfer, key, ret_record, err);
+    host_document_unlock(transfer, key);
+    if (status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
         return status;
-    if (status == SLUICE_OK)
-        return host_revision_adopt(transfer->catalog, ret_record, err);
     pf_error_clear(err);
     ret_record->state = HOST_COPIED;
     ret_record->listed = false;

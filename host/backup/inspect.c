@@ -47,7 +47,7 @@ static void inspect_record(host_transfer *transfer, const char *key, bool verifi
         op_put_text(json, "graph", document.config.name);
         op_put_text(json, "entry", key);
         op_put_text(json, "state", record.state == HOST_COPIED ? "copied" : "removed");
-        host_put_time(json, "time", record.time_us);
+        host_put_time(json, "time", record.state == HOST_COPIED && record.copy_us ? record.copy_us : record.time_us);
         int64_t since_us = 0; /* a copy that does not open is listed too: `host verify` reports it */
         if (host_copy_kept_since(&transfer->archive, key, &since_us, &error) == SLUICE_OK && since_us)
             host_put_time(json, "kept_since", since_us);

@@ -2,6 +2,7 @@
 #include "host/backup/reduce.h"
 #include "host/access/access.h"
 #include "host/access/withdrawn.h"
+#include "host/disk/ancestry.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
 #include "platform/check.h"
@@ -43,7 +44,7 @@ static bool put_users(st_json *json, const char *name, const host_users *own, co
     return omits;
 }
 
-static sluice_status write_reduced(host_transfer *transfer, const char *key, const host_document *own,
+static sluice_status write_reduced(host_transfer *transfer, const char *key, bool is_live, const host_document *own,
                                    const host_graph_config *granted, sluice_error *err)
 {
     pf_buffer text = {0}, entry = {0};
@@ -60,7 +61,10 @@ static sluice_status write_reduced(host_transfer *transfer, const char *key, con
         goto done;
     PF_GOTO(status, done, host_document_patch(own, own->config.name, &text, &entry, err));
     transfer->relists = true;
-    status = host_entry_write(transfer->catalog, key, &entry, err);
+    if (is_live)
+        status = host_entry_write(transfer->catalog, key, &entry, err);
+    else
+        status = host_replace_removed_entry(transfer->catalog, key, &entry, err);
 done:
     pf_buffer_free(&text);
     pf_buffer_free(&entry);
@@ -112,7 +116,7 @@ sluice_status host_reduce_entry(host_transfer *transfer, const char *key, const 
     host_document own = {0};
     sluice_status status = host_document_read(transfer->catalog, key, NULL, &own, err);
     if (status == SLUICE_OK)
-        status = write_reduced(transfer, key, &own, granted, err);
+        status = write_reduced(transfer, key, true, &own, granted, err);
     host_document_free(&own);
     return status;
 }
@@ -128,5 +132,35 @@ sluice_status host_reduce_to_record(host_transfer *transfer, const host_record *
 done:
     (void)pf_close(lock, NULL); /* only locked */
     host_document_free(&granted);
+    return status;
+}
+
+sluice_status host_reduce_removed_to_record(host_transfer *transfer, const host_record *record, sluice_error *err)
+{
+    const char *key = record->key;
+    host_document own = {0}, granted = {0};
+    pf_buffer text = {0};
+    pf_file *lock = NULL;
+    bool is_live = false;
+    sluice_status status;
+    if (record->entry.length == 0)
+        return SLUICE_OK;
+    PF_GOTO(status, done, host_relatives_lock(transfer->config.directory, transfer->catalog, key, &lock, err));
+    status = host_entry_read_last(transfer->catalog, key, true, &text, &is_live, err);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND)
+        goto done;
+    if (status == SLUICE_OK && host_document_parse(key, &text, &own, err) == SLUICE_OK &&
+        host_document_parse(key, &record->entry, &granted, err) == SLUICE_OK) {
+        status = write_reduced(transfer, key, is_live, &own, &granted.config, err);
+        goto done;
+    }
+    if (err->code != SLUICE_RESOURCE_LIMIT) /* a restore cannot use a missing or invalid entry either */
+        pf_error_clear(err);
+    status = err->code;
+done:
+    (void)pf_close(lock, NULL); /* only locked */
+    host_document_free(&own);
+    host_document_free(&granted);
+    pf_buffer_free(&text);
     return status;
 }

@@ -21,6 +21,8 @@ sluice_status host_reduce_entry(host_transfer *transfer, const char *key, const 
                                 sluice_error *err);
 /* Takes that lock itself, and ignores the record's revision. */
 sluice_status host_reduce_to_record(host_transfer *transfer, const host_record *record, sluice_error *err);
+/* Likewise for the last entry of a removed graph, under its relatives' lock. The key's lock or the document's is enough. */
+sluice_status host_reduce_removed_to_record(host_transfer *transfer, const host_record *record, sluice_error *err);
 /* host_entry_exchange_removed, under a lock of its own. */
 sluice_status host_replace_removed_entry(pf_volume *catalog, const char *key, const pf_buffer *entry,
                                          sluice_error *err);

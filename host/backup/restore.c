@@ -153,7 +153,7 @@ static sluice_status complete_graph(host_transfer *transfer, const host_record *
     sluice_status status = SLUICE_OK;
     if (*name && found != SLUICE_NOT_FOUND) /* else it is removed, or its entry is invalid */
         status = restore_files(transfer, record, record->key, false, &copied, err);
-    if (status == SLUICE_OK && copied && found == SLUICE_OK)
+    if (status == SLUICE_OK && *name && found == SLUICE_OK) /* an earlier attempt may have died before this */
         status = host_writers_guard_created(&transfer->config, &current.config, record->key, err);
     host_document_free(&current);
     PF_TRY(status);
@@ -182,6 +182,8 @@ static sluice_status restore_listed(host_transfer *transfer, const host_record *
         transfer->call->report.graphs++;
         return SLUICE_OK;
     }
+    if (listed && host_check_not_shared(&transfer->config, listed->path, &(sluice_error){0}) == SLUICE_OK)
+        PF_TRY(host_writers_guard_at(&transfer->config, listed, listed->path, err)); /* as in complete_graph */
     transfer->call->report.skipped++;
     if (!transfer->call->graph)
         return SLUICE_OK;
@@ -383,14 +385,18 @@ static sluice_status remember_removed(const host_transfer *transfer, const host_
     return host_retired_adopt(transfer->catalog, record->key, &record->entry, err);
 }
 
+/* The last complete backup has passed over a graph that was removed then, and has come back since. */
 static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
 {
+    int64_t complete_us = transfer->archive.time_us;
     for (size_t at = 0; at < keys->length; at += PF_ID_TEXT) {
         const char *key = (const char *)keys->data + at;
         host_record record;
         host_document document;
         sluice_error error = {0};
         sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
+        if (record.state == HOST_COPIED && record.copy_us != record.time_us && record.copy_us < complete_us)
+            complete_us = record.copy_us;
         if (status == SLUICE_OK && record.state == HOST_COPIED)
             status = restore_record(transfer, &record, &document, &error);
         else if (status == SLUICE_OK && record.state == HOST_REMOVED)
@@ -401,6 +407,7 @@ static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys,
         pf_buffer_free(&record.entry);
     }
     remember_backup(transfer);
+    transfer->archive.time_us = complete_us;
     PF_TRY(host_transfer_check(transfer, "restored", err));
     if (!transfer->catalog || pf_id_is_nil(&transfer->archive.directory))
         return SLUICE_OK;
@@ -514,7 +521,7 @@ static sluice_status restore_one(host_transfer *transfer, const pf_buffer *keys,
     if (status == SLUICE_OK)
         status = document.tree ? restore_record(transfer, &record, &document, err)
                                : pf_fail(err, SLUICE_NOT_FOUND, "the graph's copy has just expired");
-    transfer->archive.time_us = record.state == HOST_COPIED ? record.time_us : 0;
+    transfer->archive.time_us = record.state == HOST_COPIED ? record.copy_us : 0;
     if (chooses_state(transfer->call))
         transfer->archive.time_us = transfer->state_us;
     host_document_free(&document);

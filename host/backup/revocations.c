@@ -11,13 +11,15 @@
  * Without any of them, the backup is the latest state.
  *
  * A tenant that moves back to this host has lived on elsewhere, so neither the removed entry nor the backup is the later
- * one in every respect. It gets only the access on which both agree, and a warning names the rest.
+ * one in every respect. It gets only the access on which both agree, and a warning names the rest. So does a copy of a
+ * pending tenant, whose entry may lack what the previous owner has withdrawn.
  */
 #include "host/access/access.h"
 #include "host/access/withdrawn.h"
 #include "host/backup/archive.h"
 #include "host/disk/ancestry.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include <string.h>
 
 typedef struct latest_state {
@@ -25,7 +27,7 @@ typedef struct latest_state {
     st_tree *reply;
     const st_node *shown; /* the result of show_graph, in `reply`; it overrides `entry` */
     bool is_live;         /* `entry` is not a removed one */
-    const char *returner; /* the key of a tenant that moves back here; NULL in any other restore */
+    const char *returner; /* the key of a tenant that moves back here, or is pending; else NULL */
 } latest_state;
 
 /* Keeps the previous entry if this one is missing or invalid, as a host does. */
@@ -234,8 +236,11 @@ sluice_status host_revocations_find(host_transfer *transfer, const char *key, co
                                     st_tree **ret_patch, sluice_error *err)
 {
     latest_state latest = {0};
+    host_pending pending = {0};
+    if (transfer->call->name) /* a replacement has brought the entry up to date */
+        PF_TRY(host_pending_read(transfer->catalog, key, &pending, err));
     sluice_status status = find_latest(transfer, key, saved->config.name, &latest, err);
-    if (moves_back(transfer, saved, &latest))
+    if (pending.marked || moves_back(transfer, saved, &latest))
         latest.returner = key;
     if (status == SLUICE_OK)
         status = make_patch(transfer, saved, &latest, ret_patch, err);

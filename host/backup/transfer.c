@@ -275,7 +275,7 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
     watch.hooks.garbage = restores ? NULL : &transfer->garbage;
     watch.hooks.at_us = transfer->call->at_us;
     watch.hooks.complete_us = &transfer->state_us;
-    transfer->state_us = watch.hooks.at_us && !from && record->state == HOST_COPIED ? record->time_us : 0;
+    transfer->state_us = watch.hooks.at_us && !from ? record->copy_us : 0;
     watch.hooks.drops_past = !restores && transfer->config.backup.destination &&
                              !host_backup_is_elsewhere(&transfer->config, transfer->call);
     if (watch.hooks.drops_past)

@@ -1,6 +1,7 @@
 /* See host/backup/withdrawals.h. */
 #include "host/backup/withdrawals.h"
 #include "host/access/withdrawn.h"
+#include "host/backup/reduce.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
 #include <stdlib.h>
@@ -27,8 +28,6 @@ static sluice_status follow_removal(const host_transfer *transfer, host_record *
     if (entry.live && record->state == HOST_REMOVED) {
         record->state = HOST_COPIED;
         record->kept_until = 0;
-        if (transfer->archive.time_us && transfer->archive.time_us < record->time_us) /* that was the removal's */
-            record->time_us = transfer->archive.time_us;
     }
     if (!entry.live)
         PF_TRY(host_entry_was_removed(transfer->catalog, record->key, &is_removed, err));
@@ -48,17 +47,27 @@ sluice_status host_record_withdraw(host_transfer *transfer, host_record *record,
     bool is_reduced = false;
     PF_TRY(follow_removal(transfer, record, err));
     PF_TRY(host_revocations_reduce(transfer, record, &is_reduced, err));
-    if (is_reduced && record->state == HOST_COPIED) /* without an owner, this time tells a standby that it is newer */
-        record->time_us++;
     *ret_changed = is_reduced || record->state != state || record->kept_until != kept_until;
+    if (*ret_changed && record->state == HOST_COPIED)
+        record->time_us++;
     return SLUICE_OK;
 }
 
-/* The continuous copy writes the records of graphs that exist, and a takeover those of pending ones. */
+sluice_status host_record_take_for_removal(host_transfer *transfer, const char *key, host_record *ret_record,
+                                           sluice_error *err)
+{
+    PF_TRY(host_record_raise(&transfer->archive, key, ret_record, err));
+    PF_TRY(host_reduce_removed_to_record(transfer, ret_record, err));
+    return host_revision_adopt(transfer->catalog, ret_record, err);
+}
+
+/* A takeover writes the record of a pending graph, unless that is removed. With a continuous copy, only a round changes a
+ * record's state, since it copies the last commits first. */
 static sluice_status update_record(host_transfer *transfer, const char *key, host_record *record, bool *ret_changed,
                                    sluice_error *err)
 {
     host_pending pending;
+    bool exists = false;
     const sluice_status status = host_record_read(&transfer->archive, key, record, err);
     if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) { /* nothing can be restored from it */
         pf_error_clear(err);
@@ -66,12 +75,20 @@ static sluice_status update_record(host_transfer *transfer, const char *key, hos
     }
     PF_TRY(status);
     PF_TRY(host_pending_read(transfer->catalog, key, &pending, err));
-    const bool is_continuous = transfer->config.backup.lag_ms > 0;
-    const bool may_change = record->state == HOST_REMOVED || (record->state == HOST_COPIED && !is_continuous);
-    if (!may_change || record->listed || pending.marked)
+    PF_TRY(host_entry_exists(transfer->catalog, key, &exists, err));
+    if (record->listed || (pending.marked && (exists || !pending.removed)))
         return SLUICE_OK;
-    PF_TRY(host_record_withdraw(transfer, record, ret_changed, err));
-    *ret_changed &= record->state == HOST_REMOVED || !is_continuous;
+    if (pending.marked) {
+        pf_buffer_free(&record->entry);
+        PF_TRY(host_term_resume(transfer, err));
+        PF_TRY(host_record_take_for_removal(transfer, key, record, err));
+    }
+    if (record->state != HOST_COPIED && record->state != HOST_REMOVED)
+        return SLUICE_OK;
+    if (transfer->config.backup.lag_ms > 0 && (exists || record->state == HOST_COPIED))
+        PF_TRY(host_revocations_reduce(transfer, record, ret_changed, err));
+    else
+        PF_TRY(host_record_withdraw(transfer, record, ret_changed, err));
     if (!*ret_changed)
         return SLUICE_OK;
     PF_TRY(host_term_resume(transfer, err));

@@ -25,6 +25,11 @@ void host_document_unlock(const host_transfer *transfer, const char *key);
  * holds the document's lock, and writes the record if *ret_changed. */
 sluice_status host_record_withdraw(host_transfer *transfer, host_record *record, bool *ret_changed, sluice_error *err);
 
+/* Reads the record of a pending graph that the operator has removed, and makes it this host's to write. It first locks out the
+ * previous owner, and takes from the graph's last entry what that owner has withdrawn, so that the removal undoes none of it. */
+sluice_status host_record_take_for_removal(host_transfer *transfer, const char *key, host_record *ret_record,
+                                           sluice_error *err);
+
 /* Both do nothing unless the archive grants more than the host, and only then need the right to write it. */
 sluice_status host_withdrawals_record_key(host_transfer *transfer, const char *key, bool *ret_changed,
                                           sluice_error *err);

@@ -51,8 +51,9 @@ sluice_status host_writers_fence_at(const char *path, bool fenced, sluice_error 
 
 /* ---- guards ---- */
 
-sluice_status host_writers_guard_at(const host_config *config, const host_graph_config *graph, const char *path,
-                                    sluice_error *err)
+/* A killed attempt may have stored the guard without flushing it. A host that runs flushes the guards that it finds. */
+static sluice_status set_guard(const host_config *config, const host_graph_config *graph, const char *path,
+                               bool host_runs, sluice_error *err)
 {
     const host_acknowledge acknowledge =
         graph->acknowledge == HOST_ACK_INHERITED ? config->backup.acknowledge : graph->acknowledge;
@@ -63,11 +64,18 @@ sluice_status host_writers_guard_at(const host_config *config, const host_graph_
     (void)snprintf(guard.host, sizeof guard.host, "%s", config->socket);
     (void)snprintf(guard.name, sizeof guard.name, "%s", graph->name);
     PF_TRY(pf_volume_open(path, PF_WRITE, &volume, err));
-    sluice_status status = SLUICE_OK;
-    if (!st_guard_read(volume).is_set && (status = st_guard_store(volume, &guard, err)) == SLUICE_OK)
+    const bool was_set = st_guard_read(volume).is_set;
+    sluice_status status = was_set ? SLUICE_OK : st_guard_store(volume, &guard, err);
+    if (status == SLUICE_OK && !(was_set && host_runs))
         status = st_guard_flush(volume, err);
     pf_volume_close(volume);
     return status;
+}
+
+sluice_status host_writers_guard_at(const host_config *config, const host_graph_config *graph, const char *path,
+                                    sluice_error *err)
+{
+    return set_guard(config, graph, path, false, err);
 }
 
 sluice_status host_writers_guard_created(const host_config *config, const host_graph_config *graph, const char *id,
@@ -81,14 +89,23 @@ sluice_status host_writers_guard_created(const host_config *config, const host_g
     return status;
 }
 
+typedef struct guarding {
+    const host_transfer *transfer;
+    bool host_runs;
+} guarding;
+
 static sluice_status guard_entry(void *context, const host_entry *entry, sluice_error *err)
 {
-    const host_transfer *transfer = *(const host_transfer **)context;
+    const guarding *all = context;
+    const host_transfer *transfer = all->transfer;
     host_document document = {0};
-    (void)err;
+    char *path = host_transfer_path(transfer, entry->id);
+    if (!path)
+        return pf_fail_memory(err);
     if (entry->live && host_document_read(transfer->catalog, entry->id, NULL, &document, NULL) == SLUICE_OK)
-        (void)host_writers_guard_created(&transfer->config, &document.config, entry->id, &(sluice_error){0});
+        (void)set_guard(&transfer->config, &document.config, path, all->host_runs, &(sluice_error){0});
     host_document_free(&document);
+    free(path);
     return SLUICE_OK;
 }
 
@@ -98,12 +115,13 @@ sluice_status host_writers_guard(const host_transfer *transfer, sluice_error *er
     const host_config *config = &transfer->config;
     if (transfer->call->supervised) /* the supervisor guards each graph that it opens */
         return SLUICE_OK;
+    guarding all = {transfer, host_transfer_host_runs(transfer)};
     for (uint32_t i = 0; i < config->graph_count; i++) {
         const host_graph_config *graph = &config->graphs[i];
         if (!pf_is_s3_url(graph->path) && host_check_not_shared(config, graph->path, &(sluice_error){0}) == SLUICE_OK)
-            (void)host_writers_guard_at(config, graph, graph->path, &(sluice_error){0});
+            (void)set_guard(config, graph, graph->path, all.host_runs, &(sluice_error){0});
     }
-    return host_entries_each(transfer->catalog, guard_entry, &transfer, err);
+    return host_entries_each(transfer->catalog, guard_entry, &all, err);
 }
 
 /* ---- the fences of all graphs ---- */

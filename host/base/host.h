@@ -169,6 +169,7 @@ typedef struct host_hold { /* of a write's reply, until the copy has the write (
     bool withdraws;        /* that method revokes or expires a token, so the copy needs none of the graph's commits */
     bool records;          /* it waits until the records of the graph and its relatives have what it has withdrawn */
     bool of_removed;       /* some of those relatives are removed */
+    bool guards;           /* it waits until its graph's guard is durable */
     bool awaits_writes;    /* it waits for its graph's writes first (host/scheduler/read_only.c) */
     bool in_line;          /* the withheld standard error ends within a line */
     sluice_truth committed;
@@ -383,6 +384,14 @@ typedef struct host_copy {
     struct host_followed *followed; /* host/copier/follow_state.h; or NULL */
 } host_copy;
 
+typedef enum host_guard_state { /* host/catalog/guards.h */
+                                HOST_GUARD_UNCHECKED,
+                                HOST_GUARD_DURABLE, /* it is as the settings demand, which may be absent */
+                                HOST_GUARD_DUE,     /* for the next child */
+                                HOST_GUARD_IN_CHILD,
+                                HOST_GUARD_FAILED
+} host_guard_state;
+
 struct host_graph {
     host_graph *next, *active_next;
     pf_id id;     /* from graph.json; nil: not read */
@@ -390,8 +399,7 @@ struct host_graph {
     host_lifecycle state;
     host_change *change;   /* the work of its job while it is CREATING or REMOVING; else NULL */
     int64_t edit_began_ns; /* of its editor (host/manage/edits.h); 0: it has none */
-    uint64_t guard_change; /* the number of the last change of its guard (host/catalog/guards.c) */
-    bool awaits_guard;     /* no attempt to flush that change has ended */
+    host_guard_state guard;
     int64_t used_ns;
     uint32_t runners;                              /* in any state but NONE */
     uint32_t in_lane[HOST_LANES];                  /* running jobs */
@@ -476,11 +484,13 @@ static inline bool host_graph_has_editor(const host_graph *graph)
     return graph->edit_began_ns != 0;
 }
 
-/* An original and the copies that were restored from it (host/manage/relatives.c). A graph is its own relative. */
+/* An original and the copies that were restored from it (host/manage/relatives.c). A graph is its own relative, and
+ * a tenant whose id is unknown, as that of a copy without files, counts as every tenant's. */
 static inline bool host_graphs_are_relatives(const host_graph *one, const host_graph *other)
 {
     const bool are_tenants = one->created && other->created;
-    return one == other || (are_tenants && !pf_id_is_nil(&one->id) && pf_id_equal(&one->id, &other->id));
+    const bool is_unknown = pf_id_is_nil(&one->id) || pf_id_is_nil(&other->id);
+    return one == other || (are_tenants && (is_unknown || pf_id_equal(&one->id, &other->id)));
 }
 
 /* The next four stay true while the graph leaves. */

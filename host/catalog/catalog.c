@@ -13,6 +13,7 @@
  */
 #include "host/catalog/catalog.h"
 #include "host/catalog/guards.h"
+#include "host/disk/ancestry.h"
 #include "host/disk/change.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
@@ -96,6 +97,7 @@ static host_graph *add_unusable(host_server *host, const char *path, const sluic
     if (graph) {
         graph->problem = *problem;
         graph->listed = graph->created = true;
+        host_entry_read_graph_id(host->config.directory, host_catalog_id(graph), &graph->id);
     }
     return graph;
 }

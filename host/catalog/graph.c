@@ -75,6 +75,13 @@ host_graph_state host_graph_read_mark(host_server *host, host_graph *graph)
 
 /* ---- coming and going ---- */
 
+/* A withdrawal finds a tenant's relatives by their ids, also those that are not served. */
+static void find_id(const host_server *host, host_graph *graph)
+{
+    if (graph->created)
+        host_entry_read_graph_id(host->config.directory, host_catalog_id(graph), &graph->id);
+}
+
 void host_graph_open(host_server *host, host_graph *graph)
 {
     /* Only a review opens a pending graph, because the entry must be read after the mark. */
@@ -82,8 +89,7 @@ void host_graph_open(host_server *host, host_graph *graph)
         return;
     host_graph_set_state(host, graph, host_graph_read_mark(host, graph));
     if (host_graph_is_pending(graph)) {
-        if (graph->created) /* a revocation finds a tenant's relatives by it */
-            host_entry_read_graph_id(host->config.directory, host_catalog_id(graph), &graph->id);
+        find_id(host, graph);
         return;
     }
     graph->problem = (sluice_error){0};
@@ -96,6 +102,7 @@ void host_graph_open(host_server *host, host_graph *graph)
         }
         host_log("error", "graph-not-hosted", "graph=%u code=%s", graph->number,
                  sluice_status_name(graph->problem.code));
+        find_id(host, graph);
         return;
     }
     char id[PF_ID_TEXT];

@@ -1,5 +1,6 @@
 /* See host/catalog/guards.h. */
 #include "host/catalog/guards.h"
+#include "host/copier/child.h"
 #include "host/disk/bucket.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/net/local_socket.h"
@@ -15,12 +16,17 @@
 #define RETRY_MS 10000
 #define POLL_MS  5 /* only a tick notices that a child has exited */
 
+/* The graphs in directories have a child of their own, so that no reply waits for an object store. */
+typedef struct guard_lane {
+    bool of_buckets;
+    bool has_due; /* it may have a graph that is HOST_GUARD_DUE */
+    co_background child;
+} guard_lane;
+
 static struct { /* a process has one supervisor */
-    co_background child, flusher;
-    /* Changes of guards are numbered. These are the last, and the last that a flusher was given or has made durable. */
-    uint64_t changed, begun, flushed;
+    guard_lane directories, buckets;
     int64_t retry_ns; /* 0: nothing is left to do */
-} guards;
+} guards = {.buckets.of_buckets = true};
 
 static void retry_later(void)
 {
@@ -77,11 +83,6 @@ static sluice_status update_guard(const host_server *host, const host_graph *gra
     return st_guard_store(volume, &next, err);
 }
 
-static void log_failure(const host_graph *graph, sluice_status status)
-{
-    host_log("error", "guard-not-updated", "graph=%u code=%s", graph->number, sluice_status_name(status));
-}
-
 /* Follows links. */
 static bool identify(const host_graph *graph, uint64_t *ret_device, uint64_t *ret_inode)
 {
@@ -108,95 +109,41 @@ static bool is_listed_again(const host_server *host, const host_graph *leaving)
     return false;
 }
 
-void host_guard_update(host_server *host, host_graph *graph)
+static guard_lane *lane_of(const host_graph *graph)
+{
+    return pf_is_s3_url(graph->config.path) ? &guards.buckets : &guards.directories;
+}
+
+static void make_due(host_server *host, host_graph *graph)
+{
+    graph->guard = HOST_GUARD_DUE;
+    lane_of(graph)->has_due = true;
+    host->next_tick_ns = 0;
+}
+
+static void note_failure(host_graph *graph, sluice_status status)
+{
+    host_log("error", "guard-not-updated", "graph=%u code=%s", graph->number, sluice_status_name(status));
+    graph->guard = HOST_GUARD_FAILED;
+    retry_later();
+}
+
+/* A killed supervisor may have stored the guard that this one finds, without flushing it. */
+static void update_in_directory(host_server *host, host_graph *graph)
 {
     bool is_changed = false;
     pf_volume *volume = NULL;
-    if (host_is_guest(host) || !host_graph_is_ready(graph) || pf_is_s3_url(graph->config.path))
-        return;
-    if (host_graph_is_leaving(graph) && !graph->created && is_listed_again(host, graph))
-        return;
     sluice_status status = pf_volume_open(graph->config.path, PF_WRITE, &volume, NULL);
     if (status == SLUICE_OK)
         status = update_guard(host, graph, volume, &is_changed, NULL);
     pf_volume_close(volume);
-    if (is_changed) {
-        graph->guard_change = ++guards.changed;
-        graph->awaits_guard = true;
-        host->next_tick_ns = 0;
-    }
-    if (status == SLUICE_OK || status == SLUICE_NOT_FOUND) /* host_graphs_check reports a lost directory */
-        return;
-    log_failure(graph, status);
-    retry_later();
-}
-
-/* ---- flushing ---- */
-
-static void leave_supervisor(void *host)
-{
-    host_regions_leave(host, NULL, false);
-}
-
-/* The result is a bool: have all succeeded? */
-static void flush_changed(void *context, void *result)
-{
-    const host_server *host = context;
-    bool succeeded = true;
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        pf_volume *volume = NULL;
-        if (graph->guard_change <= guards.flushed)
-            continue;
-        sluice_status status = pf_volume_open(graph->config.path, PF_WRITE, &volume, NULL);
-        if (status == SLUICE_OK)
-            status = st_guard_flush(volume, NULL);
-        pf_volume_close(volume);
-        if (status != SLUICE_OK && status != SLUICE_NOT_FOUND) { /* the graph may have been removed */
-            log_failure(graph, status);
-            succeeded = false;
-        }
-    }
-    *(bool *)result = succeeded;
-}
-
-static void end_flush(host_server *host, bool succeeded)
-{
-    if (succeeded)
-        guards.flushed = guards.begun;
-    else
-        retry_later();
-    for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        graph->awaits_guard &= graph->guard_change > guards.begun;
-    host_copy_answer(host);
-}
-
-static void start_flusher(host_server *host)
-{
-    const co_background_work work = {host, sizeof(bool), leave_supervisor, flush_changed};
-    if (guards.flusher.is_running || guards.begun == guards.changed)
-        return;
-    guards.begun = guards.changed;
-    if (co_background_start(&guards.flusher, work, &(sluice_error){0}) != SLUICE_OK)
-        end_flush(host, false);
-}
-
-static void await_flusher(host_server *host, pf_deadline deadline)
-{
-    if (!co_background_await(&guards.flusher, deadline))
-        return;
-    const bool succeeded = *(const bool *)guards.flusher.results.address;
-    co_background_end(&guards.flusher);
-    end_flush(host, succeeded);
-}
-
-/* ---- on an object store ---- */
-
-static sluice_status update_and_flush(const host_server *host, const host_graph *graph, pf_volume *volume,
-                                      sluice_error *err)
-{
-    bool is_changed = false;
-    PF_TRY(update_guard(host, graph, volume, &is_changed, err));
-    return is_changed ? st_guard_flush(volume, err) : SLUICE_OK;
+    const bool is_inherited = graph->guard == HOST_GUARD_UNCHECKED && needs_guard(host, graph);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND) /* host_graphs_check reports a lost directory */
+        note_failure(graph, status);
+    else if (is_changed || is_inherited || graph->guard == HOST_GUARD_FAILED)
+        make_due(host, graph);
+    else if (graph->guard == HOST_GUARD_UNCHECKED)
+        graph->guard = HOST_GUARD_DURABLE;
 }
 
 static sluice_status open_home(const host_graph *graph, pf_volume **ret_home, sluice_error *err)
@@ -211,11 +158,32 @@ static sluice_status open_home(const host_graph *graph, pf_volume **ret_home, sl
 static bool may_have_guard_in_bucket(const host_server *host, const host_graph *graph)
 {
     pf_volume *home = NULL;
-    if (!pf_is_s3_url(graph->config.path) || !host_graph_is_ready(graph))
-        return false;
     const bool is_noted = open_home(graph, &home, NULL) == SLUICE_OK && st_guard_read(home).is_set;
     pf_volume_close(home);
     return is_noted || needs_guard(host, graph);
+}
+
+void host_guard_update(host_server *host, host_graph *graph)
+{
+    if (!host_graph_is_ready(graph)) /* it is checked when it opens again */
+        graph->guard = HOST_GUARD_UNCHECKED;
+    if (host_is_guest(host) || !host_graph_is_ready(graph))
+        return;
+    if (host_graph_is_leaving(graph) && !graph->created && is_listed_again(host, graph))
+        return;
+    if (!lane_of(graph)->of_buckets)
+        update_in_directory(host, graph);
+    else if (may_have_guard_in_bucket(host, graph))
+        make_due(host, graph);
+}
+
+/* ---- in a child ---- */
+
+static sluice_status update_and_flush(const host_server *host, const host_graph *graph, pf_volume *volume,
+                                      sluice_error *err)
+{
+    PF_TRY(update_guard(host, graph, volume, &(bool){false}, err));
+    return st_guard_flush(volume, err);
 }
 
 /* The note in the home comes first, and goes last. */
@@ -230,84 +198,135 @@ static sluice_status update_in_bucket(const host_server *host, const host_graph 
     PF_GOTO(status, done, st_bucket_open(graph->config.path, PF_WRITE, &bucket, err));
     if (st_bucket_sequence(bucket) > 0 && !st_bucket_term(bucket).guarded) /* else there is no graph to write */
         PF_GOTO(status, done, update_and_flush(host, graph, bucket, err));
-    status = update_and_flush(host, graph, home, err);
+    if (!needs_guard(host, graph))
+        status = update_and_flush(host, graph, home, err);
 done:
     pf_volume_close(bucket);
     pf_volume_close(home);
     return status;
 }
 
-/* The result is a bool: have all succeeded? */
-static void update_all_buckets(void *context, void *result)
+static sluice_status flush_directory(const host_graph *graph)
 {
-    const host_server *host = context;
-    bool succeeded = true;
+    pf_volume *volume = NULL;
+    sluice_status status = pf_volume_open(graph->config.path, PF_WRITE, &volume, NULL);
+    if (status == SLUICE_OK)
+        status = st_guard_flush(volume, NULL);
+    pf_volume_close(volume);
+    return status == SLUICE_NOT_FOUND ? SLUICE_OK : status; /* the graph may have been removed */
+}
+
+typedef struct guard_result { /* a child has one for each graph's number */
+    bool is_finished;
+    sluice_status status;
+} guard_result;
+
+static void finish_guards(host_server *host, void *lane, void *results)
+{
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        sluice_error error = {0};
-        if (may_have_guard_in_bucket(host, graph) && update_in_bucket(host, graph, &error) != SLUICE_OK) {
-            log_failure(graph, error.code);
-            succeeded = false;
-        }
-    }
-    *(bool *)result = succeeded;
-}
-
-static void start_child(host_server *host)
-{
-    const co_background_work work = {host, sizeof(bool), leave_supervisor, update_all_buckets};
-    const host_graph *graph = host->graphs;
-    sluice_error error = {0};
-    co_background_end(&guards.child); /* it has earlier settings */
-    while (graph && !may_have_guard_in_bucket(host, graph))
-        graph = graph->next;
-    if (graph && co_background_start(&guards.child, work, &error) != SLUICE_OK) {
-        log_failure(graph, error.code);
-        retry_later();
+        if (graph->guard != HOST_GUARD_IN_CHILD || lane_of(graph) != lane)
+            continue;
+        guard_result *result = (guard_result *)results + graph->number;
+        if (lane_of(graph)->of_buckets)
+            result->status = update_in_bucket(host, graph, &(sluice_error){0});
+        else
+            result->status = flush_directory(graph);
+        result->is_finished = true;
     }
 }
 
-static void await_child(pf_deadline deadline)
+/* ---- the children ---- */
+
+/* A graph whose guard has become due again since the fork is left to the next child. */
+static void end_child(host_server *host, guard_lane *lane)
 {
-    if (!co_background_await(&guards.child, deadline))
+    const guard_result *results = lane->child.results.address;
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        if (graph->guard != HOST_GUARD_IN_CHILD || lane_of(graph) != lane)
+            continue;
+        if (!results || !results[graph->number].is_finished)
+            note_failure(graph, SLUICE_INTERNAL);
+        else if (results[graph->number].status != SLUICE_OK)
+            note_failure(graph, results[graph->number].status);
+        else
+            graph->guard = HOST_GUARD_DURABLE;
+    }
+    co_background_end(&lane->child);
+    host_copy_answer(host);
+}
+
+static void start_child(host_server *host, guard_lane *lane)
+{
+    const size_t result_bytes = ((size_t)host->graphs_ever + 1) * sizeof(guard_result);
+    if (lane->child.is_running || !lane->has_due)
         return;
-    if (!*(const bool *)guards.child.results.address)
-        retry_later();
-    co_background_end(&guards.child);
+    lane->has_due = false;
+    for (host_graph *graph = host->graphs; graph; graph = graph->next)
+        if (graph->guard == HOST_GUARD_DUE && lane_of(graph) == lane)
+            graph->guard = HOST_GUARD_IN_CHILD;
+    if (host_child_start(host, &lane->child, finish_guards, lane, result_bytes, &(sluice_error){0}) != SLUICE_OK)
+        end_child(host, lane);
+}
+
+/* Takes the results of a child that exits by the deadline, and starts the next one. */
+static void advance(host_server *host, guard_lane *lane, pf_deadline deadline)
+{
+    if (co_background_await(&lane->child, deadline))
+        end_child(host, lane);
+    start_child(host, lane);
 }
 
 void host_guards_settle(host_server *host)
 {
     const pf_deadline deadline = pf_deadline_in_ms(WAIT_MS);
-    if (host_is_guest(host))
-        return;
-    start_child(host);
-    await_flusher(host, deadline); /* it may have begun before the last changes */
-    start_flusher(host);
-    await_flusher(host, deadline);
-    await_child(deadline);
+    if (guards.buckets.has_due) { /* its child has earlier settings, and those graphs are due again */
+        co_background_end(&guards.buckets.child);
+        start_child(host, &guards.buckets);
+    }
+    advance(host, &guards.directories, deadline); /* its child may have begun before the last changes */
+    advance(host, &guards.directories, deadline);
+    advance(host, &guards.buckets, deadline);
+}
+
+sluice_status host_fail_unguarded(sluice_error *err)
+{
+    pf_fail(err, SLUICE_IO, "the settings are in force, but the host could not store a graph's guard durably");
+    pf_hint(err, "see the event guard-not-updated in the host's log, check the disk, and repeat the request");
+    err->committed = SLUICE_TRUE;
+    return SLUICE_IO;
+}
+
+sluice_status host_guards_check(const host_server *host, sluice_error *err)
+{
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+        if (graph->guard == HOST_GUARD_FAILED && !lane_of(graph)->of_buckets)
+            return host_fail_unguarded(err);
+    return SLUICE_OK;
 }
 
 void host_guards_tick(host_server *host)
 {
-    await_child(PF_AT_ONCE);
-    await_flusher(host, PF_AT_ONCE);
-    start_flusher(host);
+    if (guards.retry_ns != 0 && pf_monotonic_ns() >= guards.retry_ns && !guards.buckets.child.is_running) {
+        guards.retry_ns = 0;
+        for (host_graph *graph = host->graphs; graph; graph = graph->next)
+            host_guard_update(host, graph);
+    }
+    advance(host, &guards.buckets, PF_AT_ONCE);
+    advance(host, &guards.directories, PF_AT_ONCE);
     const int64_t poll_ns = pf_deadline_in_ms(POLL_MS).monotonic_ns;
-    if (guards.flusher.is_running && poll_ns < host->next_tick_ns)
+    if (guards.directories.child.is_running && poll_ns < host->next_tick_ns)
         host->next_tick_ns = poll_ns;
-    if (guards.retry_ns == 0 || pf_monotonic_ns() < guards.retry_ns || guards.child.is_running)
-        return;
-    guards.retry_ns = 0;
-    if (!guards.flusher.is_running)
-        guards.begun = guards.flushed;
-    for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        host_guard_update(host, graph);
-    start_child(host);
 }
 
 void host_guards_close(host_server *host)
 {
-    co_background_end(&guards.child);
-    co_background_end(&guards.flusher);
-    flush_changed(host, &(bool){false}); /* it logs a failure */
+    co_background_end(&guards.buckets.child);
+    co_background_end(&guards.directories.child);
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        if (graph->guard == HOST_GUARD_UNCHECKED || graph->guard == HOST_GUARD_DURABLE || lane_of(graph)->of_buckets)
+            continue;
+        const sluice_status status = flush_directory(graph);
+        if (status != SLUICE_OK)
+            note_failure(graph, status);
+    }
 }

@@ -10,20 +10,28 @@
  * The supervisor does not talk to an object store, so there a child does the work. A start or reload waits briefly for it. A
  * guard in the graph's home (host/disk/bucket.h) notes that the graph may have one, so other graphs cost no request.
  *
- * Nor does the supervisor flush. Another child flushes the guards of directories that have changed, and only those. The reply to
- * a tenant's change waits for that child, and a start or reload waits briefly.
+ * Nor does the supervisor flush. Another child flushes each guard that it has changed, or has found in place for the first time.
+ * A reply that confirms a tenant's settings waits for that child, and a start or reload waits briefly. Such a reply or reload
+ * fails if the guard of a graph in a directory could not be stored or flushed.
  *
- * Crash rule: each start sets the guards that are missing or out of date. After any failure, all guards are checked again a
- * little later, and a flush that has failed is repeated.
+ * Crash rule: each start sets the guards that are missing or out of date, and flushes all that are needed. After any failure, all
+ * guards are checked again a little later.
  */
 #ifndef HOST_CATALOG_GUARDS_H
 #define HOST_CATALOG_GUARDS_H
 
 #include "host/base/host.h"
 
-void host_guard_update(host_server *host, host_graph *graph); /* it skips a graph on an object store */
-void host_guards_settle(host_server *host);                   /* while the graphs that leave are still listed */
+void host_guard_update(host_server *host, host_graph *graph);
+void host_guards_settle(host_server *host); /* while the graphs that leave are still listed */
+sluice_status host_guards_check(const host_server *host, sluice_error *err); /* has none in a directory failed? */
+sluice_status host_fail_unguarded(sluice_error *err);
 void host_guards_tick(host_server *host);
 void host_guards_close(host_server *host); /* flushes what is left */
+
+static inline bool host_guard_is_awaited(const host_graph *graph)
+{
+    return graph->guard == HOST_GUARD_DUE || graph->guard == HOST_GUARD_IN_CHILD;
+}
 
 #endif

@@ -128,6 +128,8 @@ sluice_status host_reload(host_server *host, sluice_error *err)
     if (host_is_guest(host))
         return pf_fail(err, SLUICE_USAGE, "this supervisor has no configuration file");
     host->reload_failed = reload(host, err) != SLUICE_OK;
+    if (!host->reload_failed)
+        (void)host_guards_check(host, err);
     pf_notify_manager("READY=1"); /* with the old configuration, if the new one is none */
     return err->code;
 }

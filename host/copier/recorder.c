@@ -43,7 +43,7 @@ static sluice_status record_key(const host_server *host, host_transfer *transfer
     const host_graph *graph = find_hosted(host, key);
     if (!graph)
         return is_own_archive(transfer) ? host_withdrawals_record_key(transfer, key, ret_changed, err) : SLUICE_OK;
-    if (host->config.backup.lag_ms > 0 || graph->copy.recording <= host->recorder.done)
+    if (graph->copy.recording <= host->recorder.done)
         return SLUICE_OK;
     PF_TRY(host_withdrawals_record_key(transfer, key, ret_changed, err));
     return host_graph_is_pending(graph) ? host_withdrawals_check_pending(transfer, key, err) : SLUICE_OK;

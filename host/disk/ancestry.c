@@ -54,6 +54,12 @@ void host_entry_read_graph_id(const char *directory, const char *id, pf_id *ret_
     free(path);
 }
 
+static uint64_t lock_byte_of(const pf_id *graph_id)
+{
+    return 1 + (pf_xxh64_of(graph_id->bytes, sizeof graph_id->bytes) >> 2);
+}
+
+/* An entry whose graph id is unknown may be anybody's relative. It locks the byte of the nil id, which all others share. */
 sluice_status host_relatives_lock(const char *directory, pf_volume *catalog, const char *id, pf_file **ret_lock,
                                   sluice_error *err)
 {
@@ -62,11 +68,14 @@ sluice_status host_relatives_lock(const char *directory, pf_volume *catalog, con
     PF_TRY(pf_is_there(catalog, HOST_BACKUP_LOCK, &has_backups, err));
     if (!has_backups)
         return SLUICE_OK;
-    (void)pf_id_parse(id, &graph_id); /* an original's entry has the graph's id, even if the files are lost */
     host_entry_read_graph_id(directory, id, &graph_id);
     PF_TRY(pf_open(catalog, HOST_BACKUP_LOCK, PF_WRITE, ret_lock, err));
-    const uint64_t byte = 1 + (pf_xxh64_of(graph_id.bytes, sizeof graph_id.bytes) >> 2);
-    const sluice_status status = pf_lock(*ret_lock, byte, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_MS), err);
+    const pf_deadline deadline = pf_deadline_in_ms(LOCK_MS);
+    const bool is_known = !pf_id_is_nil(&graph_id);
+    sluice_status status =
+        pf_lock(*ret_lock, lock_byte_of(&(pf_id){0}), 1, is_known ? PF_LOCK_SHARED : PF_LOCK_EXCLUSIVE, deadline, err);
+    if (status == SLUICE_OK && is_known)
+        status = pf_lock(*ret_lock, lock_byte_of(&graph_id), 1, PF_LOCK_EXCLUSIVE, deadline, err);
     if (status != SLUICE_LIVE_WRITER_CONTENTION)
         return status;
     pf_error_clear(err);

@@ -5,6 +5,7 @@
  * (host/disk/pending.h), and this host acknowledges nothing for it. So it does no harm if the previous owner still does:
  * the attempt that finally succeeds locks that owner out first, and fetches those writes too.
  */
+#include "host/backup/withdrawals.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
 #include "host/failover/failover.h"
@@ -55,6 +56,7 @@ static sluice_status prepare_retry(host_transfer *transfer, const char *key, con
                                    sluice_error *err)
 {
     host_record record;
+    PF_TRY(host_document_lock(transfer, key, err)); /* the recorder may still be writing the removal */
     sluice_status status = host_record_read(&transfer->archive, key, &record, err);
     if (status == SLUICE_NOT_FOUND && !pf_is_store_failure(err))
         status = host_fail_lost_record(key, err);
@@ -69,6 +71,7 @@ static sluice_status prepare_retry(host_transfer *transfer, const char *key, con
     if (status == SLUICE_OK && pending->removed)
         status = host_pending_set_removed(transfer->catalog, key, false, err);
 done:
+    host_document_unlock(transfer, key);
     pf_buffer_free(&record.entry);
     return status;
 }

@@ -544,6 +544,12 @@ static bool waits_for_writes(const host_managing *request, sluice_status status)
     return status == SLUICE_OK && request->method->run == update_graph && request->graph->config.refuses_writes;
 }
 
+/* The settings of a graph decide its guard. */
+static bool confirms_settings(const host_managing *request)
+{
+    return request->method->run == update_graph || request->method->run == restore_graph;
+}
+
 /* Moves the result or the error into a job. NOT_FOUND waits too, since the retry of a revocation gets that. */
 static sluice_status hold_reply(host_managing *request, sluice_status status, sluice_error *err)
 {
@@ -556,6 +562,7 @@ static sluice_status hold_reply(host_managing *request, sluice_status status, sl
     job->hold.manages = true;
     job->hold.withdraws = request->ends_token;
     job->hold.records = waits_for_records(request);
+    job->hold.guards = confirms_settings(request);
     job->hold.of_removed = request->stored.has_removed_relatives;
     job->hold.awaits_writes = waits_for_writes(request, status);
     job->code = status;
@@ -655,7 +662,10 @@ sluice_status host_manage_end(host_managing *request, sluice_status status, slui
         (host_graph_is_pending(request->graph) && method->run != host_revoke_token))
         return status;
     host_copy_changed(request->graph);
-    if (waits_for_copy(method, request) || waits_for_records(request) || waits_for_writes(request, status))
+    const bool waits_for_guard =
+        status == SLUICE_OK && confirms_settings(request) && request->graph->guard != HOST_GUARD_DURABLE;
+    if (waits_for_copy(method, request) || waits_for_records(request) || waits_for_writes(request, status) ||
+        waits_for_guard)
         return hold_reply(request, status, err);
     return status;
 }

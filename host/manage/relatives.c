@@ -119,7 +119,7 @@ done:
     return status;
 }
 
-/* A graph whose id cannot be found counts as a relative. */
+/* A graph whose id cannot be found counts as a relative of every other. */
 static sluice_status narrow_if_relative(const withdrawal *change, const char *id, sluice_error *err)
 {
     host_managing *request = change->request;
@@ -131,7 +131,7 @@ static sluice_status narrow_if_relative(const withdrawal *change, const char *id
         (!request->ends_token && host_entry_depth(id) <= host_entry_depth(change->own_id)))
         return SLUICE_OK;
     host_entry_read_graph_id(request->host->config.directory, id, &graph_id);
-    if (!pf_id_equal(&graph_id, &change->graph_id))
+    if (!pf_id_is_nil(&change->graph_id) && !pf_id_equal(&graph_id, &change->graph_id))
         return SLUICE_OK;
     sluice_status status = host_entry_read_last(request->host->catalog, id, true, &text, &is_live, err);
     if (status == SLUICE_NOT_FOUND || (status == SLUICE_OK && host_document_parse(id, &text, &old, err) != SLUICE_OK)) {

@@ -15,11 +15,13 @@
  * or has never had one.
  *
  * A reply that withdraws access also waits for the rounds of the graph's relatives, and for the recorder
- * (host/copier/recorder.h) where no round writes the records. The reply to a tenant's change also waits for the flush of its
- * guard (host/catalog/guards.h).
+ * (host/copier/recorder.h) where no round writes the records. A reply that confirms a tenant's settings also waits for its
+ * guard (host/catalog/guards.h), and fails with IO unless that is durable.
  *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */
+#include "host/catalog/catalog.h"
+#include "host/catalog/guards.h"
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
@@ -121,6 +123,12 @@ static bool release_output(host_server *host, host_job *job)
 
 /* ---- replies ---- */
 
+static bool promises_guard(const host_job *job)
+{
+    return job->code == SLUICE_OK && (job->hold.guards || job->command == &host_create_def) &&
+           job->graph->guard != HOST_GUARD_UNCHECKED;
+}
+
 static bool is_overdue(const host_server *host, const host_job *job)
 {
     if (job->hold.recording > host->recorder.done && job->hold.recording <= host->recorder.failed)
@@ -139,7 +147,9 @@ static void replace_result(const host_server *host, host_job *job, bool copied)
     sluice_truth committed = job->hold.committed;
     const bool of_entry = job->hold.manages || host_is_change(job->command);
     pf_error_clear(error);
-    if (copied) {
+    if (copied && !job->hold.lost) {
+        (void)host_fail_unguarded(error);
+    } else if (copied) {
         pf_fail(error, SLUICE_RESOURCE_LIMIT, "the host could not keep the job's output while it waited for the copy");
         pf_hint(error, "return fewer rows from a write, and read the rest afterwards");
     } else if (host_visible_role(host) == HOST_PRIMARY && job->hold.recording > host->recorder.done) {
@@ -158,7 +168,7 @@ static void replace_result(const host_server *host, host_job *job, bool copied)
         pf_hint(error, "repeat the request at the primary host%s", of_entry ? "" : ", with the same operation id");
     }
     error->committed = committed;
-    error->acknowledged = copied ? committed : SLUICE_FALSE;
+    error->acknowledged = copied && job->hold.lost ? committed : SLUICE_FALSE;
     if (!job->hold.manages)
         pf_id_text(&job->operation, error->operation_id);
     if (committed == SLUICE_TRUE && !pf_id_is_nil(&job->commit))
@@ -186,13 +196,12 @@ static void answer_if_due(host_server *host, host_job *job)
             return;
         end_wait_for_writes(job);
     }
-    const bool of_entry = job->hold.manages || host_is_change(job->command);
-    if (of_entry && job->graph->awaits_guard && !is_overdue(host, job))
+    if (promises_guard(job) && host_guard_is_awaited(job->graph) && !is_overdue(host, job))
         return;
     const bool copied = is_copied(job) && is_recorded(host, job);
     if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(host, job))
         return;
-    if (!copied || job->hold.lost)
+    if (!copied || job->hold.lost || (promises_guard(job) && job->graph->guard != HOST_GUARD_DURABLE))
         replace_result(host, job, copied);
     host_spool_free(&job->hold.output);
     job->ended_ns = pf_monotonic_ns();
@@ -236,20 +245,28 @@ static bool depends_on_copy(const host_job *job)
             job->code == SLUICE_IDEMPOTENCY_CONFLICT || job->code == SLUICE_MERGE_CONFLICT);
 }
 
+/* No round succeeds for a graph that cannot be opened, so its record is the recorder's too. */
+static bool is_recorded_by_rounds(const host_server *host, const host_graph *graph)
+{
+    const bool may_open = host_graph_is_ready(graph) || host_graph_is_pending(graph);
+    return host->config.backup.lag_ms > 0 && may_open;
+}
+
 /* An unfinished pass of the recorder may be for an earlier attempt of this request. */
 static void await_records(host_server *host, host_job *job)
 {
-    const bool is_continuous = host->config.backup.lag_ms > 0;
-    if (!is_continuous || job->hold.of_removed || host->recorder.wanted > host->recorder.done)
+    if (job->hold.of_removed || host->recorder.wanted > host->recorder.done)
         job->hold.recording = host_recorder_request(host);
     for (host_graph *each = host->graphs; each; each = each->next) {
         if (!host_graphs_are_relatives(each, job->graph))
             continue;
-        if (!is_continuous) {
-            each->copy.recording = job->hold.recording;
+        if (!is_recorded_by_rounds(host, each)) {
+            each->copy.recording = job->hold.recording = host_recorder_request(host);
         } else if (each != job->graph) {
             host_copy_changed(each);
             each->copy.awaited = each->copy.withdrawal = each->copy.changes;
+            if (host_graph_is_pending(each)) /* which ends that wait unless its record lacks a revocation */
+                (void)host_graph_read_mark(host, each);
         }
     }
 }

@@ -162,10 +162,36 @@ class Guards(GuardTest):
         self.assertEqual((error["code"], error["committed"]), ("IO", None))
         self.assertEqual(self.finish(self.server).code, -9)
         self.check_refusal("query", graph, CREATE)
-        self.restart("guard.before_flush=killpool")  # the guard is unchanged, so this start does not get there
+        killed = self.start("serve", "--config", "c.json", env={"SLUICE_FAILPOINT": "guard.before_flush=killpool"})
+        self.assertEqual(self.finish(killed).code, -9)  # it finds the guard in place, and flushes it all the same
+        self.restart()
         self.operator.update("t", read_only=True)
         self.end()
         self.command("host", "release", graph, env={"SLUICE_FAILPOINT": "guard.before_flush=kill"}, code=-9)
+
+    def test_a_change_fails_unless_its_guard_is_stored_and_flushed(self) -> None:
+        self.manage(failpoint="guard.before_flush=error@*")
+        token = self.tenant("t", 1)
+        self.tenant("other", 1)
+        for read_only in True, True, None, None, True:
+            error = self.fails("IO", self.operator.update, "t", read_only=read_only)
+            self.assertEqual((error.committed, "guard" in str(error)), (True, True))
+        error = self.say(self.start("reload", "--socket", self.socket_path, "--json")).error
+        self.assertEqual((error["code"], error["committed"]), ("IO", True))
+        self.operator.update("other", weight=2)
+        self.operator.revoke("t", "app")
+        self.assertFalse(self.accepts("t", token))
+        self.operator.remove("t", keep="1d")
+        self.fails("IO", self.operator.restore, "t")
+        self.end(signal.SIGKILL, -signal.SIGKILL)
+        self.restart()
+        obstacle = Path(self.directory("other"), "cache/guard")
+        obstacle.mkdir()
+        self.fails("IO", self.operator.update, "other", read_only=True)
+        obstacle.rmdir()
+        self.operator.update("other", read_only=True)
+        self.command("reload", "--socket", self.socket_path)
+        self.end()
 
     def test_a_start_and_a_reload_flush_the_guards_that_they_change(self) -> None:
         self.graphs("G")
@@ -352,6 +378,18 @@ class Restored(MachinesTest):  # type: ignore[misc]
                     machine.command("query", "tenants/" + entries[name], CREATE, code=code)
         c.boot()
         c.command("query", "tenants/" + entries["copied"], CREATE)
+
+    def test_a_repeated_restore_completes_the_guard(self) -> None:
+        a = self.machine(destination=self.path("copy"), lag_seconds=0.1)
+        a.boot()
+        a.tenant("t", 1)
+        graph = "tenants/" + a.operator.show("t")["entry"]
+        a.end()
+        shutil.rmtree(a.path(graph))
+        for point in "host_restore.after_copy", "guard.before_flush", "guard.before_flush":
+            a.run_host("restore", env={"SLUICE_FAILPOINT": point + "=kill"}, code=-9)
+        a.run_host("restore")
+        a.command("query", graph, CREATE, code=5)
 
 
 class Uncopied(MachinesTest):  # type: ignore[misc]

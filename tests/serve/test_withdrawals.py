@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import signal
+from datetime import datetime, timedelta, timezone
 from typing import Any
 
 from gateway import entry
@@ -224,6 +225,46 @@ class Withdrawals(ManagedTest):
         self.assertFalse(self.accepts("copy", "G-admin"))
         self.end()
 
+    def test_a_revocation_on_a_tenant_without_files_reaches_its_relatives(self) -> None:
+        tokens = {"a": self.former, "lost": self.token}
+        self.copy("lost", "served")
+        self.transfer("backup")
+        entries = [self.operator.show(name)["entry"] for name in tokens]
+        self.end()
+        for key in entries:
+            shutil.rmtree(self.path("tenants/" + key))
+        self.restart()
+        for tenant, name in ("a", "former"), ("lost", "app"):
+            self.operator.revoke(tenant, name)
+            self.assertFalse(self.accepts("served", tokens[tenant]), tenant)
+        self.lose_disk()
+        for tenant in "a", "lost", "served":
+            self.assertEqual([self.accepts(tenant, token) for token in tokens.values()], [False, False], tenant)
+        self.end()
+
+    def test_a_removal_that_was_undone_does_not_make_the_copy_seem_newer(self) -> None:
+        copied = self.transfer("restore", "--graph", "a", "--as", "first").document["time"]
+        unwritten = self.transfer("backup", "elsewhere").document["time"]
+        self.ok("POST", "mutate", insert(2), graph="a", token=self.token)
+        self.operator.remove("a")
+        at = self.transfer("backup").document["time"]  # which passes over the removed tenant
+        self.operator.restore("a")
+        self.operator.revoke("a", "former")
+        for name, flags in ("newest", ()), ("then", ("--at", at)):
+            stated = self.transfer("restore", "--graph", "a", "--as", name, *flags).document["time"]
+            self.assertEqual(self.ids(name, self.token), [1])
+            self.assertLess(stated, unwritten, name)
+        listed = {copy["graph"]: copy["time"] for copy in self.transfer("list").document["copies"]}
+        self.assertEqual(listed["a"], copied)
+        record = f"bk/records/{self.operator.show('a')['entry']}.json"
+        self.end()
+        stored = datetime.fromtimestamp(0, timezone.utc) + timedelta(
+            microseconds=int(json.loads(self.read(record))["copy_time"])
+        )
+        self.assertEqual(stored, datetime.fromisoformat(copied.replace("Z", "+00:00")))
+        shutil.rmtree(self.path("tenants"))
+        self.assertEqual(self.transfer("restore").document["time"], copied)
+
     def test_a_killed_revocation_is_completed_by_its_repetition(self) -> None:
         self.copy("served", "kept")
         self.operator.remove("kept")
@@ -285,22 +326,46 @@ class CopiedWithdrawals(MachinesTest):
             b.run_host("restore", "--graph", name)
             self.assertEqual([b.accepts(name, each) for each in (token, before, after)], [True, False, False], name)
 
-    def promote_without_copy(self, **backup: float) -> tuple[Machine, dict[str, str], str]:
-        """Returns a host on which t's copy is pending, t's tokens, and the key of the copy's record."""
+    def test_a_standby_of_scheduled_backups_follows_a_narrowing_after_an_undone_removal(self) -> None:
+        a, b = self.machine({"keep_removed": None}), self.machine({"keep_removed": None}, lag_seconds=0.1)
+        a.boot()
+        token = a.tenant("t", 1)
+        a.run_host("backup")
+        a.operator.remove("t")
+        b.boot("--standby")
+        b.until("it follows", b.operator.removed)
+        b.end()
+        a.operator.restore("t")
+        a.command("tenant", "grant", "t", "app", "--sha256", digest(token), "--socket", a.socket_path)
+        a.kill()
+        b.run_host("promote")
+        b.boot()
+        self.assertEqual([each["role"] for each in b.operator.show("t")["tokens"]], ["read"])
+
+    def promote_without_copy(self, has_files: bool = True, **backup: float) -> tuple[Machine, dict[str, str], str]:
+        """Returns a host on which t's copy is pending, t's tokens, and the key of the copy's record.
+
+        The old primary has narrowed the copy's token "only" to reading, after the standby's last fetch.
+        """
         a, b = (self.machine(lag_seconds=0.1) for _ in range(2))
         a.boot()
         a.tenant("t", 1)
         tokens = {name: a.operator.grant("t", name)["token"] for name in ("own", "shared")}
         a.run_host("restore", "--graph", "t", "--as", "copy")
         a.tenant("sound", 1)
-        a.operator.grant("copy", "only")
+        self.only = a.operator.grant("copy", "only", role="write")["token"]
         key = a.operator.show("copy")["entry"]
         b.boot("--standby")
         b.until("it follows", lambda: b.names() == ["copy", "sound", "t"])
         b.end()
+        a.command("tenant", "grant", "copy", "only", "--sha256", digest(self.only), "--socket", a.socket_path)
         a.end()
+        self.stale_entry = b.read(f"tenants/{key}.json")
+        self.root = self.server.get(self.bucket, f"backup/graphs/{key}/ROOT")
         self.server.put(self.bucket, f"backup/graphs/{key}/ROOT", b"damaged")
         self.assertTrue(b.run_host("promote", code=6).error["details"]["promoted"])
+        if not has_files:
+            shutil.rmtree(b.path("tenants/" + key))
         config = json.loads(b.read("c.json"))
         b.write("c.json", {**config, "backup": {"destination": config["backup"]["destination"], **backup}})
         b.boot()
@@ -315,6 +380,107 @@ class CopiedWithdrawals(MachinesTest):
             self.assertFalse(b.accepts("t", tokens[name]))
         b.operator.grant("t", "new")
         b.operator.revoke("t", "new")
+
+    def read_record(self, record: str) -> tuple[str, dict[str, str]]:
+        """Returns its state, and the role of each token that has no expiry."""
+        document = json.loads(self.server.get(self.bucket, record))
+        tokens = json.loads(document["entry"])["settings"]["tokens"]
+        return document["state"], {token["name"]: token["role"] for token in tokens if "expires" not in token}
+
+    def repair_copy(self, record: str) -> None:
+        self.server.put(self.bucket, record.replace("records", "graphs").replace(".json", "/ROOT"), self.root)
+
+    def check_removal_of_pending(self, **backup: float) -> None:
+        b, _, record = self.promote_without_copy(**backup)
+        b.end()
+        b.write("tenants/" + os.path.basename(record), self.stale_entry)  # as if its takeover had been deferred
+        b.boot(failpoint="host_backup.after_record=killpool")
+        removal = b.start("tenant", "remove", "copy", "--keep", "1d", "--socket", b.socket_path)
+        self.assertNotEqual(b.say(removal).code, 0)
+        b.reap(-signal.SIGKILL)
+        b.boot()
+        b.await_rest()
+        b.fails("NOT_FOUND", b.operator.remove, "copy")
+        self.assertEqual(self.read_record(record)[0], "removed")
+        b.operator.revoke("t", "shared")
+        b.kill()
+        roles = self.read_record(record)[1]
+        self.assertEqual(("own" in roles, "shared" in roles, roles.get("only") == "write"), (True, False, False))
+        self.repair_copy(record)
+        other = self.machine(**backup)
+        other.run_host("restore", "--take-over")
+        other.boot()
+        self.assertEqual(other.names(), ["sound", "t"])
+        other.kill()
+        b.run_host("restore", "--graph", "copy", "--as", "again")
+        b.boot()
+        tokens = b.operator.show("again")["tokens"]
+        self.assertEqual([token["name"] for token in tokens if not token.get("expires")], ["app", "own"])
+
+    def test_a_removed_pending_tenant_is_recorded_with_the_withdrawals_of_both_primaries(self) -> None:
+        self.check_removal_of_pending(every_seconds=0)
+
+    def test_a_continuous_copy_records_a_removed_pending_tenant_likewise(self) -> None:
+        self.check_removal_of_pending(lag_seconds=0.1)
+
+    def test_a_copy_of_a_pending_tenant_has_the_withdrawals_of_the_old_primary(self) -> None:
+        b, _, record = self.promote_without_copy(every_seconds=0)
+        b.end()
+        b.write("tenants/" + os.path.basename(record), self.stale_entry)  # as if its takeover had been deferred
+        self.repair_copy(record)
+        self.assertIn("omitted the token only", b.run_host("restore", "--graph", "copy", "--as", "again").err)
+        b.boot()
+        self.assertEqual([token["name"] for token in b.operator.show("again")["tokens"]], ["app", "own", "shared"])
+
+    def test_a_revocation_waits_for_the_record_of_a_pending_copy_without_files(self) -> None:
+        b, tokens, record = self.promote_without_copy(has_files=False, lag_seconds=0.1)
+        for tenant, name in ("t", "shared"), ("copy", "own"):
+            b.operator.revoke(tenant, name)
+            self.assertNotIn(name, self.read_record(record)[1])
+            self.assertFalse(b.accepts("t", tokens[name]))
+
+    def test_a_revocation_fails_while_the_record_of_a_pending_copy_without_files_lacks_it(self) -> None:
+        b, _, record = self.promote_without_copy(has_files=False, every_seconds=0)
+        b.fails("IO", b.operator.revoke, "t", "shared")
+        b.run_host("promote", code=6)
+        b.fails("NOT_FOUND", b.operator.revoke, "t", "shared")
+        self.assertNotIn("shared", self.read_record(record)[1])
+
+    def test_a_revocation_reaches_the_record_of_a_copy_that_has_lost_its_files(self) -> None:
+        a = self.machine(lag_seconds=0.1)
+        a.boot()
+        token = a.tenant("t", 1)
+        a.run_host("restore", "--graph", "t", "--as", "copy")
+        a.ok("POST", "mutate", insert(2), graph="copy", token=token)
+        key = a.operator.show("copy")["entry"]
+        a.end()
+        shutil.rmtree(a.path("tenants/" + key))
+        a.boot()
+        a.operator.revoke("t", "app")
+        a.kill()
+        self.assertEqual(self.read_record(f"backup/records/{key}.json"), ("copied", {}))
+
+    def test_a_promotion_and_its_report_count_the_same_tenants(self) -> None:
+        a, running, stopped = (self.machine(lag_seconds=0.1, keep_removed="0s") for _ in range(3))
+        a.boot()
+        for name in "t", "kept", "deleted":
+            a.tenant(name, 1)
+        stopped.boot("--standby")
+        stopped.until("it follows", lambda: len(stopped.names()) == 3)
+        stopped.end()
+        config = json.loads(running.read("c.json"))
+        running.write("c.json", {**config, "backup": {**config["backup"], "lag_seconds": 3600}})
+        running.boot("--standby")
+        running.until("it follows", lambda: len(running.names()) == 3)
+        running.await_rest()
+        a.operator.remove("kept", keep="1d")
+        a.operator.remove("deleted", keep="0s")
+        a.await_rest()
+        a.kill()
+        report = stopped.run_host("promote", "--dry-run").document
+        self.assertEqual((report["graphs"], report["failures"]), (1, []))
+        said = running.command("host", "promote", "--config", "c.json").out
+        self.assertRegex(said, "^1 graph to take over .*\nprimary in term 2 with 1 graph")
 
     def test_without_a_continuous_copy_a_revocation_fails_until_a_pending_record_has_it(self) -> None:
         b, tokens, record = self.promote_without_copy(every_seconds=0)
