@@ -96,11 +96,12 @@ static sluice_status require_descriptor(void *context, const char *path, sluice_
 static sluice_status check_files(const co_host_task *task, const op_call *call, sluice_error *err)
 {
     if (op_output_path(call) && task->output < 0) {
-        pf_fail(err, SLUICE_PERMISSION, "a supervisor does not write files for other users");
-        pf_hint(err, "send a descriptor for the output, named \"" HOST_OUTPUT "\" in \"inputs\"");
+        pf_fail(err, SLUICE_PERMISSION, "a supervisor writes no file by its path");
+        pf_hint(err,
+                "use the command of the host's release, or send a descriptor named \"" HOST_OUTPUT "\" in \"inputs\"");
         return SLUICE_PERMISSION;
     }
-    return op_each_input(call, require_descriptor, NULL, err);
+    return task->foreign ? op_each_input(call, require_descriptor, NULL, err) : SLUICE_OK;
 }
 
 /* The retry of a write that has committed adds nothing, and must not be told that it failed. */
@@ -189,7 +190,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     wk_sink_limit_rows(call->op == &op_optimize_def ? 0 : task->memory / ROW_PART); /* optimize adds no row */
     if (call->op == &op_sql_def) /* DuckDB's own limit misses some allocations, such as one huge string */
         pf_memory_bound(2 * task->memory + QUERY_ENGINE_BYTES);
-    sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;
+    sluice_status status = check_files(task, call, err);
     /* It counts nothing; `status` reports it. */
     pf_allowance_set(&(pf_allowance){.quota = task->quota,
                                      .is_scheduled = task->is_scheduled && task->quota > 0,

@@ -251,14 +251,11 @@ static int run(work_state *worker, const st_node *params)
 {
     const st_node *words = st_node_member(params, "words");
     const op_def *op = worker->order.command;
-    const st_node *inputs = st_node_member(params, "inputs");
-    uint32_t input_count = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->count : 0;
     const char **list = texts_of(words);
     union { /* the program's own words are not const, and are not written to */
         const char **const_words;
         char **words;
     } given = {.const_words = list};
-    bool foreign = worker->order.foreign != 0;
     co_host_task task = {
         .command = op,
         .graph_path = worker->place->graph_path,
@@ -268,7 +265,7 @@ static int run(work_state *worker, const st_node *params)
         .looks = worker->order.looks != 0,
         .outcome = worker->order.looks || worker->order.attempt > 1 ? CO_HOST_OUTCOME_UNKNOWN : CO_HOST_NOT_COMMITTED,
         .terminal = is_true(params, "terminal"),
-        .foreign = foreign,
+        .foreign = worker->order.foreign,
         .is_scheduled = worker->order.is_scheduled,
         .unrequested = worker->order.unrequested,
         .may_wait_for_room = worker->order.may_wait_for_room,
@@ -310,8 +307,6 @@ static int run(work_state *worker, const st_node *params)
     if (!worker->order.reads_all)
         st_place_limit_names(host_patterns_allow, worker->line + worker->order.length + worker->order.companions);
     if (list) {
-        if (is_true(params, "folder") && !foreign && !task.looks)
-            (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
         if (is_true(params, "confirm") && !task.looks)
             pf_inputs_confirm_with(worker->descriptors[count_given(worker) - 1]);
         const char *format = op_member_text(op_member(params, "request"), "format");
@@ -355,14 +350,11 @@ static bool may_need_duckdb(const work_state *worker)
 }
 
 /* For good, at the first order. Opening the graph once before leaves the evidence of its preflight, whose probe works
- * beside the graph. A command that writes a file for its user (the request has his folder with it) is not confined. */
-static bool confine(work_state *worker, const st_node *params)
+ * beside the graph. */
+static bool confine(work_state *worker)
 {
     pf_confinement confinement;
     st_graph *graph = NULL;
-    if (!worker->place->stays && !worker->order.foreign && !worker->order.looks &&
-        !host_order_keeps_runner(&worker->order) && is_true(params, "folder"))
-        return true;
     if (!worker->place->stays &&
         co_graph_open(worker->place->graph_path, access_of(worker), &ad_registry, &graph, NULL) == SLUICE_OK) {
         if (worker->home)
@@ -407,7 +399,7 @@ static int run_order(work_state *worker)
     pf_stream_records_set((pf_stream_records){worker->descriptors + count_given(worker), worker->order.records,
                                               choose_copy_bytes(&worker->order)});
     if (host_files_begin(&worker->files, worker->order.looks ? NULL : params, worker->descriptors)) {
-        worker->confined = worker->confined || confine(worker, params);
+        worker->confined = worker->confined || confine(worker);
         exit = worker->confined ? run_redirected(worker, params) : -1;
     }
     host_files_end(&worker->files);

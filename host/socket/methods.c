@@ -126,8 +126,8 @@ uint32_t host_rpc_count_descriptors(const rpc_request *request)
 {
     const st_node *inputs = host_rpc_member(request, "inputs", ST_NODE_ARRAY);
 
-    return (inputs ? inputs->count : 0) + host_rpc_is_true(request, "folder", false) +
-           host_rpc_is_true(request, "output", false) + host_rpc_is_true(request, "confirm", false);
+    return (inputs ? inputs->count : 0) + host_rpc_is_true(request, "output", false) +
+           host_rpc_is_true(request, "confirm", false);
 }
 
 static bool read_order(const rpc_request *request, rpc_order *order)

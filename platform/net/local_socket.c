@@ -448,11 +448,6 @@ uint32_t pf_user(void)
     return geteuid();
 }
 
-sluice_status pf_working_folder_set(int fd, sluice_error *err)
-{
-    return fchdir(fd) == 0 ? SLUICE_OK : pf_fail_errno(err, errno, "entering a working directory");
-}
-
 sluice_status pf_folder_identity(const char *path, uint64_t *ret_device, uint64_t *ret_inode, bool *ret_open,
                                  sluice_error *err)
 {

@@ -81,8 +81,6 @@ bool pf_socket_peek(int fd, void *bytes, size_t room, size_t *ret_got);
 sluice_status pf_socket_bound(int fd, unsigned milliseconds, sluice_error *err);
 /* Effective user of this process. */
 uint32_t pf_user(void);
-/* From now on, relative paths begin at this directory. */
-sluice_status pf_working_folder_set(int fd, sluice_error *err);
 /* Which folder a path names, links not followed at its end, and whether this user may look into it. NOT_FOUND. */
 sluice_status pf_folder_identity(const char *path, uint64_t *ret_device, uint64_t *ret_inode, bool *ret_open,
                                  sluice_error *err);
