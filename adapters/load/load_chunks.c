@@ -136,11 +136,13 @@ void load_files_close(load_job *job)
 wk_chunk_view load_chunk_view(const load_job *job, uint32_t input, uint32_t chunk)
 {
     const load_file *file = &job->files[input];
+    const bool is_spooled = job->spec->inputs[input].spooled; /* so it may be in an object store */
+
     return (wk_chunk_view){.input = &file->input,
                            .columns = &file->columns,
                            .start = (uint64_t)chunk * job->chunk,
                            .place = &file->places[chunk],
-                           .piece = job->spec->piece};
+                           .piece = is_spooled ? job->spec->piece : load_local_piece(job->spec)};
 }
 
 sluice_status load_first_record(load_job *job, uint32_t input, wk_record_fn *each, void *context, sluice_error *err)

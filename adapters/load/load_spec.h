@@ -80,4 +80,11 @@ sluice_status load_find_request(st_graph *graph, const co_load_options *options,
 sluice_status load_repeat(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
                           sluice_error *err);
 
+/* Bytes per read of text on this machine. So few stay in the cache until they are parsed, and few are read beyond a chunk. */
+static inline size_t load_local_piece(const load_spec *spec)
+{
+    const size_t most = (size_t)64 << 10;
+    return spec->piece < most ? spec->piece : most;
+}
+
 #endif

@@ -153,6 +153,29 @@ static void a_printed_float_is_never_called_rounded(void **state)
     }
 }
 
+static void assert_both_tests_of_plain_numbers_agree(const char *text, size_t length)
+{
+    wk_plain_number number = {0};
+    size_t decimals = 0;
+    const bool is_plain = text[0] != '-' && wk_read_plain_number(text, length, &number);
+
+    if (wk_is_unsigned_plain(text, length, &decimals) != is_plain || (is_plain && decimals != number.fraction))
+        fail_msg("%.*s", (int)length, text);
+}
+
+static void a_plain_number_is_recognized_whatever_byte_replaces_a_digit(void **state)
+{
+    (void)state;
+    for (size_t length = 1; length <= WK_PLAIN_BYTES + 1; length++)
+        for (size_t point = 0; point <= length; point++)
+            for (size_t i = 0; i < 256 * length; i++) {
+                char text[] = "91827364509182736";
+                text[point] = '.';
+                text[i / 256] = (char)(i % 256);
+                assert_both_tests_of_plain_numbers_agree(text, length);
+            }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +184,7 @@ int main(void)
         cmocka_unit_test(a_decimal_comma_allows_points_between_thousands),
         cmocka_unit_test(a_type_keeps_the_text_or_its_change_is_known),
         cmocka_unit_test(a_printed_float_is_never_called_rounded),
+        cmocka_unit_test(a_plain_number_is_recognized_whatever_byte_replaces_a_digit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -473,15 +473,20 @@ static void check_integers(const wk_rows *rows, wk_record *record, uint32_t i, s
     wk_refuse_rounded(target, type, text, length, fault);
 }
 
-/* Is the field only digits, without quotes or a leading zero? In a column of integers, that passes every check. */
-static bool is_plain_integer(const wk_record *record, const wk_field *field)
+/* A shortcut for most numbers: the field is plain, has no sign or quotes, and passes every check of its column. */
+static bool is_usual_number(const wk_record *record, const wk_field *field, st_type type, wk_checks checks)
 {
     const char *text = (const char *)record->text + field->start;
-    bool is_plain = field->length > 0 && !(field->flags & WK_FIELD_QUOTED) && text[0] != '0';
+    const uint32_t allowed = (uint32_t)(checks >> WK_DECIMALS_SHIFT);
+    size_t decimals;
 
-    for (size_t at = 0; at < field->length; at++)
-        is_plain &= is_digit(text[at]);
-    return is_plain;
+    if ((type != ST_INT64 && type != ST_FLOAT64) || field->flags & WK_FIELD_QUOTED ||
+        !wk_is_unsigned_plain(text, field->length, &decimals))
+        return false;
+    if (type == ST_INT64)
+        return decimals == 0;
+    return (!allowed || allowed & decimals_bit(decimals)) &&
+           (checks & BIT(WK_CHANGE_ZEROS) || decimals == 0 || text[field->length - 1] != '0');
 }
 
 void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
@@ -498,7 +503,7 @@ void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
         const st_type type = rows->specs[target->column].type;
         if (checks == WK_NO_CODES && record->fields && !st_type_has_items(type))
             continue; /* its guard has judged it */
-        if (type == ST_INT64 && record->fields && is_plain_integer(record, &record->fields[i]))
+        if (record->fields && is_usual_number(record, &record->fields[i], type, checks))
             continue;
         const st_type item = st_type_has_items(type) ? st_type_item(type) : type;
         const bool may_round = checks & WK_NO_ROUNDING || (checks & WK_NO_CODES && (item != type || !record->fields));

@@ -9,6 +9,7 @@
 #ifndef WORKER_INGEST_NATURAL_H
 #define WORKER_INGEST_NATURAL_H
 
+#include "platform/bytes.h"
 #include "worker/ingest/format.h"
 
 /* What a natural type still drops from a text. Inference reports each kind once per column. */
@@ -41,6 +42,7 @@ typedef struct wk_nature { /* of a list: of all its items */
 } wk_nature;
 
 /* A *plain* number, such as -12 or 0.50, has at most 15 digits and no leading zero. Every type of numbers reads it alike. */
+#define WK_PLAIN_BYTES 15u
 typedef struct wk_plain_number {
     int64_t digits;    /* with the sign, and without the point */
     unsigned fraction; /* so many of them follow the point */
@@ -52,7 +54,7 @@ static inline bool wk_read_plain_number(const char *text, size_t length, wk_plai
     size_t point = 0;
     int64_t digits = 0;
 
-    if (length == sign || length > 15 || (text[sign] == '0' && length > sign + 1 && text[sign + 1] != '.'))
+    if (length == sign || length > WK_PLAIN_BYTES || (text[sign] == '0' && length > sign + 1 && text[sign + 1] != '.'))
         return false;
     for (size_t at = sign; at < length; at++)
         if (text[at] >= '0' && text[at] <= '9')
@@ -63,6 +65,41 @@ static inline bool wk_read_plain_number(const char *text, size_t length, wk_plai
             return false;
     *ret_number = (wk_plain_number){sign ? -digits : digits, point ? (unsigned)(length - point - 1) : 0};
     return digits != 0 || !sign;
+}
+
+/* Bit n is set if byte n is no digit. The text has 1 to WK_PLAIN_BYTES bytes, and no byte beyond them is read. */
+static inline unsigned wk_find_nondigits(const char *text, size_t length)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101), gather = UINT64_C(0x0002040810204081);
+    const size_t half = length >= 8 ? 8 : 4;
+    unsigned found[2] = {0}; /* in its first and its last bytes, which overlap */
+
+    if (length < 4) {
+        for (size_t at = 0; at < length; at++)
+            found[0] |= (unsigned)(text[at] < '0' || text[at] > '9') << at;
+        return found[0];
+    }
+    for (size_t i = 0; i < 2; i++) {
+        const uint8_t *from = (const uint8_t *)text + i * (length - half);
+        const uint64_t values = (half == 8 ? pf_get_u64(from) : pf_get_u32(from)) ^ ones * '0';
+        const uint64_t above_nine = (((values & ones * 0x7F) + ones * 0x76) | values) & ones * 0x80;
+        found[i] = (unsigned)(above_nine * gather >> 56) & ((1u << half) - 1);
+    }
+    return found[0] | found[1] << (length - half);
+}
+
+/* Is it a plain number without a sign? This is faster than reading it. */
+static inline bool wk_is_unsigned_plain(const char *text, size_t length, size_t *ret_decimals)
+{
+    if (length == 0 || length > WK_PLAIN_BYTES || (text[0] == '0' && length > 1 && text[1] != '.'))
+        return false;
+    const unsigned others = wk_find_nondigits(text, length);
+    *ret_decimals = 0;
+    if (others == 0)
+        return true;
+    const size_t point = (size_t)__builtin_ctz(others);
+    *ret_decimals = length - point - 1;
+    return others == 1u << point && text[point] == '.' && point > 0 && *ret_decimals > 0;
 }
 
 /* `cell` is text, or a JSON scalar or well-formed list. */

@@ -217,6 +217,8 @@ static inline bool needs_guard(const wk_quick *quick, const char *text, size_t l
 
     if (!guard->refuses_codes)
         return false;
+    if (quick->type == ST_FLOAT64 && wk_is_unsigned_plain(text, length, &(size_t){0}))
+        return guard->watches_floats && !wk_guard_knows_float(guard, text, length);
     if ((text[0] <= '0' || quick->type == ST_FLOAT64) && wk_may_be_code(text, length))
         return true;
     return guard->watches_floats && !wk_guard_knows_float(guard, text, length);

@@ -214,7 +214,8 @@ sluice_status imp_json_scan(const imp_scan *scan, sluice_error *err)
     st_token token;
 
     if (!table->document) {
-        wk_csv_start start = {.offset = table->input.mark, .line = 1, .piece = scan->job->spec.piece, .fields = 1};
+        wk_csv_start start = {
+            .offset = table->input.mark, .line = 1, .piece = load_local_piece(&scan->job->spec), .fields = 1};
         wk_csv *lines = NULL;
         if (scan->chunk && scan->chunk->place->records == 0)
             return SLUICE_OK;

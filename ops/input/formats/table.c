@@ -254,7 +254,7 @@ sluice_status imp_each_record(const imp_scan *scan, const wk_columns *columns, w
     wk_boundaries whole = {.bytes = input->source.size}; /* the input as one chunk */
     wk_chunk place;
     wk_shape shape;
-    wk_chunk_view view = {input, columns, input->mark, &place, .piece = job->spec.piece};
+    wk_chunk_view view = {input, columns, input->mark, &place, .piece = load_local_piece(&job->spec)};
 
     if (view.piece == 0 /* the inputs are not open yet */ || (scan->limit <= FEW_ROWS && view.piece > SMALL_PIECE))
         view.piece = SMALL_PIECE;

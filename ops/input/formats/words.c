@@ -14,8 +14,11 @@ bool imp_strip_suffix(char *text, const char *words)
     size_t longest = 0;
 
     for (size_t size; *words; words += size + (words[size] == ' ')) {
-        size = strcspn(words, " ");
-        if (size > longest && size < length && strncasecmp(text + length - size, words, size) == 0)
+        for (size = 0; words[size] && words[size] != ' ';)
+            size++;
+        if (size <= longest || size >= length || (text[length - 1] ^ words[size - 1]) & ~32) /* but for the case */
+            continue;
+        if (strncasecmp(text + length - size, words, size) == 0)
             longest = size;
     }
     text[length - longest] = '\0';

@@ -13,7 +13,7 @@ static char *fold(const char *text, size_t length, char folded[FOLDED])
 {
     size_t size = 0;
     for (size_t i = 0; i < length && size < FOLDED - 8; i++)
-        if (!strchr(" _-.~@#", text[i]))
+        if ((text[i] >= 'a' && text[i] <= 'z') || !strchr(" _-.~@#", text[i]))
             folded[size++] = (char)(text[i] >= 'A' && text[i] <= 'Z' ? text[i] + 32 : text[i]);
     folded[size] = '\0';
     return folded;
@@ -106,6 +106,15 @@ static uint32_t find_endpoint(const imp_table *table, const char *words, bool in
     return IMP_NONE;
 }
 
+/* Finds a column for each of the two lists of words. False if either has none. */
+static bool find_endpoints(const imp_table *table, const char *const words[2], bool inside, uint32_t ret_ends[2])
+{
+    for (int end = 0; end < 2; end++)
+        if ((ret_ends[end] = find_endpoint(table, words[end], inside)) == IMP_NONE)
+            return false;
+    return true;
+}
+
 /* The column target_X, if this one is source_X, or the like, and X is no point in time; IMP_NONE. */
 static uint32_t find_prefixed_partner(const imp_table *table, uint32_t column)
 {
@@ -190,10 +199,11 @@ static void add_weak_pairs(const imp_table *table, bool anywhere, imp_column_pai
                                            {"sender", "receiver recipient"},
                                            {"follower", "followee followed following"},
                                            {"citing", "cited"}};
+    uint32_t ends[2];
 
     for (size_t i = 0; i < sizeof roles / sizeof *roles; i++)
-        add_weak_pair(table, anywhere, find_endpoint(table, roles[i][0], false),
-                      find_endpoint(table, roles[i][1], false), pairs);
+        if (find_endpoints(table, roles[i], false, ends))
+            add_weak_pair(table, anywhere, ends[0], ends[1], pairs);
     for (uint32_t from = 0; from < table->count && (anywhere || from == 0); from++)
         add_weak_pair(table, anywhere, from, find_prefixed_partner(table, from), pairs);
 }
@@ -235,7 +245,8 @@ void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs
                          find_column(table, "id key type label labels", "") == IMP_NONE; /* Cytoscape */
     for (size_t i = 0; i < sizeof loose / sizeof *loose; i++)
         for (int inside = 0; inside < (bare_envelope ? 2 : 1); inside++)
-            add_pair(pairs, find_endpoint(table, loose[i][0], inside), find_endpoint(table, loose[i][1], inside));
+            if (find_endpoints(table, loose[i], inside, ends))
+                add_pair(pairs, ends[0], ends[1]);
     if (table->envelope && !pairs->count) /* Memgraph */
         add_pair(pairs, find_column(table, "start", ""), find_column(table, "end", ""));
     if (job->schema_only || table->json)

@@ -22,6 +22,7 @@ typedef struct endpoint_count {
     imp_job *job;
     uint32_t node, ranges;
     uint64_t connected;
+    uint64_t expected; /* at most so many hashes are in an average range */
 } endpoint_count;
 
 static uint64_t *slot_of(const node_set *set, uint64_t hash)
@@ -33,10 +34,13 @@ static uint64_t *slot_of(const node_set *set, uint64_t hash)
     return &set->slots[at];
 }
 
-static sluice_status grow(node_set *set, sluice_error *err)
+/* Makes room for more than so many hashes. */
+static sluice_status grow(node_set *set, uint64_t count, sluice_error *err)
 {
-    node_set larger = {NULL, set->room ? 2 * set->room : 256, set->count, set->has_zero};
+    node_set larger = {NULL, 256, set->count, set->has_zero};
 
+    while (larger.room <= 2 * count)
+        larger.room *= 2;
     PF_TRY(PF_NEW(larger.slots, larger.room, err));
     for (uint64_t i = 0; i < set->room; i++)
         if (set->slots[i])
@@ -51,7 +55,7 @@ static sluice_status add_entries(node_set *set, const st_table_reader *reader, u
 {
     for (const st_run_entry *entry = entries; entry < entries + count; entry++) {
         if (2 * set->count >= set->room)
-            PF_TRY(grow(set, err));
+            PF_TRY(grow(set, set->count, err));
         uint64_t *slot = slot_of(set, entry->hash);
         const bool is_known = entry->hash ? *slot != 0 : set->has_zero;
         if (is_known || st_table_reader_row_is_dead(reader, fragment, entry->position))
@@ -112,6 +116,7 @@ static sluice_status count_range(void *context, uint32_t range, sluice_error *er
     node_set set = {0};
 
     PF_TRY(imp_tally(all->job, &all->connected, sizeof all->connected, imp_merge_counts, err));
+    PF_TRY(grow(&set, all->expected, err));
     const sluice_status status = add_range(all, range, &set, err);
     all->connected += set.count;
     free(set.slots);
@@ -134,6 +139,7 @@ static sluice_status count_unconnected(imp_job *job, uint32_t node, uint64_t *re
     }
     PF_TRY(imp_count_workers(job, endpoints * ENDPOINT_BYTES, &tasks.workers, err));
     tasks.count = all.ranges = tasks.workers + (uint32_t)(nodes / RANGE_NODES);
+    all.expected = (nodes < endpoints ? nodes : endpoints) / all.ranges;
     PF_TRY(imp_tasks_run(job, &tasks, err));
     *ret_count = nodes - (all.connected < nodes ? all.connected : nodes);
     return SLUICE_OK;

@@ -69,6 +69,10 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     bool has_word;           /* some text has no digit */
 
     const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */
+
+    /* Of the plain numbers that were added, by whether they begin with 1 to 5 and by their decimals: bit n for n bytes. It only
+     * saves time, so it is not merged. Whoever clears one of the facts above must clear it too. */
+    uint16_t shapes[2][WK_PLAIN_BYTES - 1];
 } imp_values;
 
 typedef struct imp_property {

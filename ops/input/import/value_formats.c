@@ -377,6 +377,7 @@ st_type imp_respell_values(imp_values *values, const wk_spelling *spelling)
         return ST_FLOAT64;
     }
     values->impossible = values->unnatural;
+    memset(values->shapes, 0, sizeof values->shapes);
     values->typed = values->count - values->null_words;
     values->untyped = (imp_example){0};
     return values->unnatural ? imp_values_type(values) : ST_FLOAT64;

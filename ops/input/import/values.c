@@ -173,10 +173,38 @@ void imp_values_detect_tags(imp_values *values, const wk_cell *cell)
     values->has_point |= memmem(cell->text, length, tag, strlen(tag)) != NULL;
 }
 
+/* Has add_nature already seen a number that it cannot tell from this one? If not, the shape is noted, and the caller must add it.
+ *
+ * Of a plain number without a sign or a trailing zero after the point, it uses only the length, the number of decimals and whether
+ * it may be a serial date. That holds for a fraction only once a decimal comma is ruled out, which reads 1.234 as an integer. */
+static bool repeats_shape(imp_values *values, const wk_spelling *spelling, const wk_cell *cell)
+{
+    const bool may_be_number = cell->kind <= WK_CELL_QUOTED || cell->kind == WK_CELL_NUMBER;
+    size_t decimals;
+
+    if (!may_be_number || values->kinds != BIT(cell->kind) || spelling->decimal_comma || spelling->date_format ||
+        !wk_is_unsigned_plain(cell->text, cell->length, &decimals))
+        return false;
+    const bool may_be_thousands = cell->kind != WK_CELL_NUMBER && imp_marks_fit(values, IMP_DECIMAL_COMMA);
+    if (decimals > 0 && (cell->text[cell->length - 1] == '0' || may_be_thousands))
+        return false;
+    const bool is_low = cell->text[0] >= '1' && cell->text[0] <= '5';
+    const size_t length = cell->length == 1 && cell->text[0] == '0' ? 0 : cell->length; /* zero is unlike 1 to 9 */
+    uint16_t *lengths = &values->shapes[is_low][decimals];
+    const bool is_known = *lengths & BIT(length);
+    *lengths |= (uint16_t)BIT(length);
+    return is_known;
+}
+
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
 {
     if (cell->kind <= WK_CELL_NULL)
         return;
+    if (values->impossible != ~0u && repeats_shape(values, &table->dialect.spelling, cell)) {
+        values->count++;
+        values->typed++;
+        return;
+    }
     imp_values_detect_tags(values, cell);
     values->count++;
     values->empty += cell->length == 0;

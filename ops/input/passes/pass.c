@@ -155,7 +155,7 @@ static imp_piece describe_piece(const pass_run *run, piece_name name, wk_chunk_v
     if (name.chunk == IMP_NONE)
         return piece;
     *view = (wk_chunk_view){&table->input, NULL, name.chunk * table->chunk_bytes, &table->chunks[name.chunk],
-                            .piece = run->job->spec.piece};
+                            .piece = load_local_piece(&run->job->spec)};
     const bool has_header = table->input.format->has_header && !table->input.dialect->no_header;
     piece.scan.chunk = view;
     piece.scan.first_row = view->place->first_record - (has_header && view->place->first_record > 0);
