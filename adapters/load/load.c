@@ -104,6 +104,14 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
         spec->descriptors[number] = pf_scratch_descriptor(given->scratch);
         return SLUICE_OK;
     }
+    if (given->opened && given->opened->held) { /* or each worker would open it again for its header */
+        input->file = given->opened->file;
+        input->identity = given->opened->identity;
+        input->held = input->is_borrowed = true;
+        input->spooled = input->packing != WK_PACKING_NONE || wk_needs_tidying(input->format, &input->dialect);
+        spec->descriptors[number] = pf_input_descriptor(input->file);
+        return SLUICE_OK;
+    }
     PF_TRY(given->scratch ? pf_scratch_input(given->scratch, given->path, &input->file, err)
                           : pf_input_open(given->path, &input->file, err));
     for (uint32_t i = 0; !pf_input_is_regular(input->file) && i < number; i++)
@@ -112,10 +120,10 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
                                    "%s: a stream can be one input only: it cannot be read twice",
                                    pf_input_name(input->file));
     PF_TRY(pf_input_identify(input->file, &input->identity, err));
-    if (number >= OPEN_INPUTS_MAX && !given->is_plain) /* detection reads it anyway */
+    if (number >= OPEN_INPUTS_MAX && !given->opened) /* detection reads it anyway */
         hold_if_small(spec, input);
     wk_source source = load_file_source(input);
-    if (pf_input_is_regular(input->file) && !given->is_plain)
+    if (pf_input_is_regular(input->file) && !given->opened)
         PF_TRY(wk_detect(&source, input->path, given->dialect, &input->packing, &input->format, &input->dialect, err));
     find_header(spec, number); /* again, for what was detected */
     input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file) ||
@@ -129,7 +137,8 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
 void load_spec_close(load_spec *spec)
 {
     for (uint32_t i = 0; spec->inputs && i < spec->input_count; i++)
-        pf_input_close(spec->inputs[i].file);
+        if (!spec->inputs[i].is_borrowed)
+            pf_input_close(spec->inputs[i].file);
     free(spec->inputs);
     free(spec->descriptors);
     co_source_close(&spec->source);

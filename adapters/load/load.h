@@ -45,7 +45,9 @@ typedef struct co_load_input {
     const wk_dialect *dialect; /* instead of the load's */
     const wk_source *source;   /* its plain bytes, which are a part of `scratch` */
     wk_remap remap;
-    bool is_plain;              /* the caller has found that the file is uncompressed CSV in exactly this dialect */
+    /* The caller's own input, if it has found that the file is uncompressed CSV in exactly this dialect; or NULL. It must stay
+     * open during the load, which borrows the bytes that it holds. */
+    const struct load_input *opened;
     const st_type_def *planned; /* the type that remap.inferred describes, which another writer may change; or NULL */
     const char *given_name;     /* the label under which its rows were given, for messages; NULL: `type` */
     const struct load_route *route; /* instead of a file (load_bound.h) */

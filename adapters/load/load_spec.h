@@ -25,6 +25,7 @@ typedef struct load_input {
     bool held;                  /* its bytes were read into memory when it was opened */
     pf_input *file;             /* NULL: the caller gave a source */
     bool is_copy;               /* `file` is a temporary file */
+    bool is_borrowed;           /* `file` is the caller's to close */
     pf_input_identity identity; /* when it was opened */
 } load_input;
 wk_source load_file_source(const load_input *input); /* of a regular file, as it is */

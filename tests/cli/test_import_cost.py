@@ -87,6 +87,15 @@ class ImportCost(ProgramTest):  # type: ignore[misc]
         pools = self.read("tasks").partition(" task ")[0]  # those of the passes, since only the load's tasks are traced
         self.assertIn(" watch pool 2 ", pools)
 
+    def test_many_small_files_arrive_whole_from_the_bytes_that_the_import_holds(self) -> None:
+        """The files after the first 32 are held. Some have a byte order mark, or their columns in another order."""
+        inputs = []
+        for i in range(60):
+            text = table("id,score", [f"{i},{i}.5"]) if i % 2 else table("score,id", [f"{i}.5,{i}"])
+            inputs.append("T=" + self.write(f"part{i}.csv", "\ufeff" * (i % 3 == 0) + text))
+        self.done("import", "G", *inputs, "--workers", "3", env={"SLUICE_TEST_BULK": "1"})
+        self.assertEqual(self.ask("MATCH (t:T) RETURN t.id, t.score"), [(i, i + 0.5) for i in range(60)])
+
 
 if __name__ == "__main__":
     main()

@@ -149,7 +149,8 @@ static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping 
                         "edges give positions in %s, so its mapping needs \"columns\"", mapping->type->name);
     if (!named)
         PF_TRY(try_in_place(job, table, mapping, &input, err));
-    input.is_plain = input.dialect && table->format == WK_FORMAT_CSV && !table->unpacked;
+    if (input.dialect && table->format == WK_FORMAT_CSV && !table->unpacked)
+        input.opened = &job->spec.inputs[table->number];
     if (!input.dialect) {
         wk_dialect *dialect;
         if (table->sampled && !may_extract_sampled(job, table, mapping))
