@@ -373,7 +373,7 @@ static sluice_status survey_record(const host_archive *archive, const char *key,
     if (st_json_field(document, "term"))
         status = st_json_get_u64(document, "term", &term, err);
     if (status == SLUICE_OK)
-        status = get_time(document, &time_us, err);
+        status = get_time(document, "time", &time_us, err);
     st_json_free(document);
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
         return status;
