@@ -194,7 +194,7 @@ static bool has_selection(const age_search *search)
 /* Adds the writer's branches to those whose history the trials expire. */
 static sluice_status select_branches(age_search *search, const co_fit_writer *writer, sluice_error *err)
 {
-    if (!writer->is_limited)
+    if (!writer->limits)
         search->options.expiring = NULL;
     for (size_t i = 0; i < search->heads.count; i++) {
         const gc_head *head = &search->heads.items[i];
@@ -208,7 +208,7 @@ static sluice_status select_committed_writers(age_search *search, sluice_error *
 {
     const co_gc_fit *fit = search->fit;
     uint64_t used = 0;
-    co_fit_writer last;
+    const gc_head *last = NULL;
 
     select_nothing(search);
     for (uint32_t i = 0; i < fit->writer_count; i++) {
@@ -218,9 +218,9 @@ static sluice_status select_committed_writers(age_search *search, sluice_error *
     if (has_selection(search))
         return SLUICE_OK;
     PF_TRY(gc_charge(search->graph, fit, NULL, &used, err));
-    PF_TRY(gc_find_last_writer(search->graph, fit, &search->heads, &last, err));
-    if (used > fit->quota && last.has_committed)
-        PF_TRY(select_branches(search, &last, err));
+    PF_TRY(gc_find_last_commit(search->graph, &search->heads, &last, err));
+    if (used > fit->quota && last)
+        PF_TRY(pf_number_map_add(&search->selected, last->incarnation, 0, err));
     return SLUICE_OK;
 }
 
@@ -249,7 +249,7 @@ static bool have_same_branches(const age_search *search, const co_fit_writer *on
 static sluice_status measure_writer(age_search *search, co_fit_writer *writer, sluice_error *err)
 {
     for (const co_fit_writer *earlier = search->fit->writers; earlier < writer; earlier++) {
-        if (earlier->is_limited == writer->is_limited && have_same_branches(search, earlier, writer)) {
+        if (!earlier->limits == !writer->limits && have_same_branches(search, earlier, writer)) {
             writer->expirable = earlier->expirable;
             return SLUICE_OK;
         }

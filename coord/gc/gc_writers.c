@@ -87,31 +87,19 @@ void gc_heads_free(gc_heads *heads)
 
 bool gc_writer_has_branch(const co_gc_fit *fit, const co_fit_writer *writer, const gc_head *head)
 {
-    if (!writer->is_limited)
+    if (!writer->limits)
         return true;
-    if (writer->limits && head->name)
+    if (head->name)
         return fit->may_write(writer->limits, head->name);
-    return strcmp(writer->actor, head->actor) == 0;
+    return writer->actor && strcmp(writer->actor, head->actor) == 0;
 }
 
-/* Of the actors that are no token, only the local users are known to have no limits. */
-static co_fit_writer find_writer(const co_gc_fit *fit, const char *actor)
-{
-    for (uint32_t i = 0; i < fit->writer_count; i++) {
-        if (strcmp(fit->writers[i].actor, actor) == 0)
-            return fit->writers[i];
-    }
-    const bool is_local = strcmp(actor, "cli") == 0 || strncmp(actor, "uid:", strlen("uid:")) == 0;
-    return (co_fit_writer){.actor = actor, .is_limited = !is_local};
-}
-
-sluice_status gc_find_last_writer(st_graph *graph, const co_gc_fit *fit, const gc_heads *heads,
-                                  co_fit_writer *ret_writer, sluice_error *err)
+sluice_status gc_find_last_commit(st_graph *graph, const gc_heads *heads, const gc_head **ret_head, sluice_error *err)
 {
     const gc_head *last = NULL;
     st_control control = {0};
 
-    *ret_writer = (co_fit_writer){0};
+    *ret_head = NULL;
     for (size_t i = 0; i < heads->count; i++) {
         if (!last || heads->items[i].time_us > last->time_us)
             last = &heads->items[i];
@@ -119,11 +107,10 @@ sluice_status gc_find_last_writer(st_graph *graph, const co_gc_fit *fit, const g
     if (!last || !last->actor[0] || last->is_purge)
         return SLUICE_OK;
     PF_TRY(st_control_read(graph, &control, err));
-    *ret_writer = find_writer(fit, last->actor);
-    ret_writer->has_committed = true;
+    *ret_head = last;
     for (uint32_t i = 0; i < control.receipt_count; i++) {
         if (control.receipts[i].time_us > last->time_us)
-            ret_writer->has_committed = false;
+            *ret_head = NULL;
     }
     st_control_free(&control);
     return SLUICE_OK;

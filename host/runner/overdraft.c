@@ -65,18 +65,32 @@ static bool may_write(const void *token, const char *branch)
     return host_token_may_write(token, branch);
 }
 
+static bool are_same_patterns(const char *one, const char *other)
+{
+    return one == other || (one && other && strcmp(one, other) == 0);
+}
+
+/* Tokens may share a name. Returns NULL if the name then says nothing about the limits of a commit's token. */
+static const char *find_actor(const host_tokens *tokens, const host_token *token)
+{
+    for (const host_token *other = tokens->items; other < tokens->items + tokens->count; other++) {
+        const bool has_same_limits = are_same_patterns(token->branches, other->branches) &&
+                                     are_same_patterns(token->write_branches, other->write_branches);
+        if (other->role != HOST_READER && strcmp(token->name, other->name) == 0 && !has_same_limits)
+            return NULL;
+    }
+    return token->name;
+}
+
 /* The first writer stands for all that have no limits. An expired or suspended token stays a writer, because its commits do. */
 static sluice_status list_writers(const host_tokens *tokens, co_gc_fit *fit, sluice_error *err)
 {
     PF_TRY(PF_NEW(fit->writers, tokens->count + 1, err));
-    fit->writers[fit->writer_count++] = (co_fit_writer){.actor = ""};
+    fit->writers[fit->writer_count++] = (co_fit_writer){0};
     for (uint32_t i = 0; i < tokens->count; i++) {
         const host_token *token = &tokens->items[i];
-        co_fit_writer writer = {.actor = token->name, .is_limited = host_token_is_limited(token)};
-        if (writer.is_limited)
-            writer.limits = token;
-        if (token->role != HOST_READER)
-            fit->writers[fit->writer_count++] = writer;
+        if (token->role != HOST_READER && host_token_is_limited(token))
+            fit->writers[fit->writer_count++] = (co_fit_writer){.actor = find_actor(tokens, token), .limits = token};
     }
     return SLUICE_OK;
 }
@@ -112,7 +126,7 @@ static void publish(const co_gc_fit *fit, host_overdrafts *all)
     all->is_immediate = !fit->has_expired;
     all->unlimited = fit->writers[0].expirable;
     for (uint32_t i = 0; i < fit->writer_count; i++) {
-        if (!fit->writers[i].is_limited || fit->writers[i].expirable == 0)
+        if (!fit->writers[i].limits || fit->writers[i].expirable == 0)
             continue;
         all->limited[count].bytes = fit->writers[i].expirable; /* before the key, by which a write finds it */
         all->limited[count++].token = host_overdraft_key(fit->writers[i].limits);

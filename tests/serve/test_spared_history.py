@@ -247,9 +247,9 @@ class SparedHistory(ManagedTest):
         self.assert_main_is_whole()
         self.end()
 
-    def pass_the_quota(self) -> list[Any]:
-        """Commits beyond it with the token "nightly", before any history expires. Returns its earlier commits."""
-        nightly = self.open_limited("nightly", "nightly")
+    def pass_the_quota(self, name: str = "nightly") -> list[Any]:
+        """Commits beyond it with a token for "nightly", before any history expires. Returns its earlier commits."""
+        nightly = self.open_limited(name, "nightly")
         nightly.create_branch("nightly")
         commits = [self.load(nightly, 0, 2 * MIB, branch="nightly").commit for _ in range(4)]
         nightly.load(self.write_rows(0, 8 * MIB), mode="overwrite", branch="nightly")
@@ -264,7 +264,7 @@ class SparedHistory(ManagedTest):
 
     def test_a_kill_between_the_commit_and_the_expiry(self) -> None:
         self.begin(states=3)
-        commits = self.pass_the_quota()
+        commits = self.pass_the_quota("app")  # the token of main has the same name
         self.await_rest()
         self.server.kill()
         self.finish(self.server)
