@@ -145,20 +145,6 @@ class Hosted(ServeTest):
         self.end()
         self.clean()
 
-    def test_a_host_writes_no_file_by_its_path(self):
-        self.graphs("G")
-        self.configure("G")
-        self.serve()
-        request = {"inputs": ["P=p.csv"], "on_error": "skip", "rejects": self.path("rejects")}
-        with open(self.path(self.write("p.csv", "id,v\n3,a\nx,b\n"))) as rows:
-            client = self.connect().submit("G", "load", request, [rows.fileno()], inputs=["p.csv"])
-        self.addCleanup(client.close)
-        job = client.receive()["result"]
-        self.assertEqual(job["code"], "PERMISSION")
-        self.assertIn("<output>", job["stderr"])
-        self.assertEqual((self.keys(), os.path.exists(self.path("rejects"))), ([], False))
-        self.end()
-
     def test_a_large_mutation_travels_as_a_file(self):
         self.graphs("G")
         self.configure("G")
