@@ -96,7 +96,8 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
     input->is_copy = given->scratch != NULL;
     if (given->format)
         dialect.format = given->format;
-    dialect.may_repeat_header |= spec->options->dialect.may_repeat_header; /* no plan or record has it */
+    dialect.may_repeat_header |= spec->options->dialect.may_repeat_header; /* no plan or record has these */
+    dialect.accepted_oddities |= spec->options->dialect.accepted_oddities;
     PF_TRY(wk_dialect_resolve(&dialect, given->path, &input->dialect, &input->format, &input->packing, err));
     PF_TRY(wk_require_table(given->path, &input->dialect, err));
     find_header(spec, number);

@@ -12,7 +12,7 @@
 #include "platform/percent.h"
 #include "store/format/utf8.h"
 #include "worker/ingest/header_rows.h"
-#include "worker/ingest/odd_rows.h"
+#include "worker/ingest/row_watch.h"
 #include "worker/ingest/tidy.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -31,8 +31,9 @@ struct qy_csv {
     wk_lexer lexer, unescaper; /* the second makes a field's text */
     wk_csv *records;
     wk_dialect dialect;
-    uint64_t mark; /* the length of the byte order mark */
+    wk_input searched; /* for odd rows */
     wk_header_watch header;
+    wk_row_watch rows;
     const char *oddity; /* of the latest record; or NULL */
     char cause[WK_FAULT_TEXT + 32];
 };
@@ -156,9 +157,10 @@ static sluice_status open_file(void *context, qy_value name, char delimiter, cha
     PF_TRY(make_plain(file, packing, dialect, err));
     make_lexers(file, &dialect);
     PF_TRY(wk_source_skip_mark(&file->source, &start.offset, err));
-    file->mark = start.offset;
     file->dialect = dialect;
     file->dialect.short_rows = true;
+    file->searched =
+        (wk_input){.source = file->source, .mark = start.offset, .lexer = file->lexer, .dialect = &file->dialect};
     return wk_csv_open(&file->lexer, &file->source, &start, &file->records, err);
 }
 
@@ -187,15 +189,19 @@ static bool is_blank(const wk_record *record)
 }
 
 /* Before the fields are resolved. */
-static void watch_record(qy_csv *file, const wk_record *record)
+static sluice_status watch_record(qy_csv *file, const wk_record *record, sluice_error *err)
 {
-    file->oddity = NULL;
+    unsigned flag;
+
+    PF_TRY(wk_watch_row(&file->rows, record, &flag, err));
+    file->oddity = flag ? wk_describe_odd_row(flag) : NULL;
     if (record->number == 0)
         wk_header_watch_begin(&file->header, record);
     else if (file->header.count > 1 && is_blank(record))
         file->oddity = "this row has no values; remove it";
     else if (wk_is_header_row(&file->header, record))
         file->oddity = "this row repeats the header row, or begins another table; remove it";
+    return SLUICE_OK;
 }
 
 static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fields)
@@ -210,7 +216,7 @@ static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fie
     if (fault)
         return pf_fail_private(cx->err, SLUICE_INPUT_SYNTAX, fault, "%s:%" PRIu64 ": %s", file->name, record->line,
                                fault);
-    watch_record(file, record);
+    PF_TRY(watch_record(file, record, cx->err));
     file->run->records += ad_chain(record->number, pf_xxh64_of(record->text, record->length));
     PF_TRY(PF_ARENA_NEW(cx->arena, fields, record->kept, cx->err));
     for (uint32_t i = 0; i < record->kept; i++) {
@@ -236,9 +242,9 @@ static sluice_status find_odd_row(qy_csv *file, const char **ret_cause, sluice_e
     wk_csv_place(file->records, &number, &line);
     *ret_cause = file->oddity;
     if (number == 0) {
-        const wk_input input = {
-            .source = file->source, .mark = file->mark, .lexer = file->lexer, .dialect = &file->dialect};
-        PF_TRY(wk_find_odd_row(&(wk_odd_search){&input, true, .kinds = WK_ODD_ANY & ~WK_ODD_TITLE}, &odd, err));
+        wk_row_watch_begin(&file->rows, &file->searched, WK_ODD_ANY);
+        PF_TRY(
+            wk_find_odd_row(&(wk_odd_search){&file->searched, true, .kinds = WK_ODD_ANY & ~WK_ODD_TITLE}, &odd, err));
         if (odd.kind) {
             line = odd.line;
             *ret_cause = odd.text;
@@ -256,6 +262,7 @@ static void close_file(qy_csv *file)
     if (!file)
         return;
     wk_csv_close(file->records);
+    wk_row_watch_end(&file->rows);
     pf_scratch_close(file->converted);
     pf_input_close(file->input);
     free(file->name);

@@ -244,6 +244,41 @@ class ImportHints(ProgramTest):
         self.assertIn("t.csv:20002: this row has no values", self.refused(4, "import", "H", "t.csv").err)
         self.done("load", "G", ":L=t.csv", "--allow", "header-doubtful")
 
+    def save_around(self, line, above, below=3000):
+        """The rows above have the sum `above` times 12 in column n."""
+        rows = [f"k{i},Oslo,12,{i % 7}.5\n" for i in range(above + below)]
+        self.write("t.csv", "".join(["name,city,n,m\n", *rows[:above], line + "\n", *rows[above:]]))
+
+    def test_an_odd_row_is_refused_wherever_it_is(self):
+        self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK="8192")
+        self.done("init", "G", "--open")
+        load_csv = "LOAD CSV WITH HEADERS FROM 't.csv' AS r CREATE (:L {name: r.name})"
+        for above in 3, 3000:
+            for line, cause in [
+                (",,kg,kg", "may hold units"),
+                ("Ort,Land,Breite,Tiefe", "may hold units or begin another table"),
+                (",,Sales by city,", "may be a title or a note"),
+                ("Source: ONS,,,", "may be a title or a note"),
+                ("\nPage two,,,", "may be a title or a note"),
+                ("Oslo total,,5,", "may be a total"),
+                (f"Subtotal,Oslo,{above * 12},1.5", "may be a total"),
+            ]:
+                self.save_around(line, above)
+                said = f"t.csv:{above + 2 + line.count(chr(10))}: this row {cause}"
+                with self.subTest(line=line, above=above):
+                    self.assertIn(said, self.refused(4, "import", "H", "t.csv").err)
+                    self.assertIn(said, self.refused(4, "load", "G", ":L=t.csv").err)
+                    self.assertIn(said, self.refused(4, "query", "G", load_csv, "--import-dir", ".").err)
+        self.done("import", "H", "t.csv", "--on-error", "skip")
+        self.assertEqual(len(self.done("scan", "H", "t", "--format", "jsonl").out.splitlines()), 6000)
+
+    def test_rows_that_only_resemble_odd_ones_are_data(self):
+        self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK="8192")
+        for number, line in enumerate(["Ida Berg,,,", "Total,Paris,4,1.5", "Ida,Rome,tbd,tbd", "Utah,Provo,(D),(X)"]):
+            self.save_around(line, 3000)
+            self.done("import", f"G{number}", "t.csv")
+            self.assertEqual(len(self.done("scan", f"G{number}", "t", "--format", "jsonl").out.splitlines()), 6001)
+
     def test_columns_that_share_a_note_have_one(self):
         self.write("t.csv", "id,x,y\n1,2026-01-31T10:00+02:00,2026-01-31T11:00+01:00\n")
         [note] = re.findall(".*offset.*", self.done("import", "G", "t.csv").err)

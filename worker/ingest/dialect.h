@@ -26,7 +26,8 @@ typedef struct wk_dialect {
     /* See format_csv.c: */
     bool doubts_quotes; /* set by wk_dialect_resolve unless a quote is given; resolving again keeps it */
     bool may_repeat_header;
-    unsigned refused_oddities; /* by the loader (odd_rows.h); 0 once the caller has searched for them itself */
+    unsigned accepted_oddities; /* by the reader (row_watch.h) */
+    unsigned refused_oddities;  /* by the loader (odd_rows.h); 0 once the caller has searched for them itself */
     wk_spelling spelling;
     bool null_words;          /* NULL and \N without quotes are null in text too, except in a key */
     bool quoted_nulls;        /* quotes do not keep a field from being null */

@@ -1,20 +1,21 @@
 /*
  * CSV as a format: columns by the header, records by the record reader (csv.h), fields into rows.
  *
- * Two kinds of well-formed records are faults too, since they are hardly ever meant as one row: another header row
- * (header_rows.h), and one in which two stray quotes enclose other rows. Exports are exempt.
+ * Some well-formed records are faults too, since they are hardly ever meant as one row: another header row (header_rows.h),
+ * units, notes and totals (row_watch.h), and one in which two stray quotes enclose other rows. Exports are exempt.
  */
 #include "platform/files/decode.h"
 #include "worker/ingest/column_types.h"
 #include "worker/ingest/header_rows.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/quick.h"
+#include "worker/ingest/row_watch.h"
 #include "worker/ingest/rows_build.h"
 #include "worker/ingest/text.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define FIELD_FAULTS (WK_FIELD_JUNK | WK_FIELD_BARE_CR | WK_FIELD_HOLDS_ROWS | WK_FIELD_HEADING)
+#define FIELD_FAULTS (WK_FIELD_JUNK | WK_FIELD_BARE_CR | WK_FIELD_HOLDS_ROWS | WK_FIELD_HEADING | WK_FIELD_ODD)
 #define HEADER_PIECE 4096u /* bytes per read */
 
 typedef struct csv_reader {
@@ -24,6 +25,7 @@ typedef struct csv_reader {
     char delimiter;
     bool doubts_quotes, doubts_header;
     wk_header_watch header;
+    wk_row_watch rows;
 } csv_reader;
 
 static void prepare(wk_input *input)
@@ -164,6 +166,7 @@ static void close_reader(void *reader)
     if (r == NULL)
         return;
     wk_csv_close(r->csv);
+    wk_row_watch_end(&r->rows);
     free(r);
 }
 
@@ -180,6 +183,8 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
                       .delimiter = dialect->delimiter,
                       .doubts_quotes = dialect->doubts_quotes && !is_export,
                       .doubts_header = has_own_header && !dialect->may_repeat_header && !is_export};
+    if (!is_export && !dialect->is_exported && !dialect->is_retry)
+        wk_row_watch_begin(&r->rows, view->input, WK_ODD_ANY & ~dialect->accepted_oddities);
     sluice_status status = wk_text_open(view, view->columns->mapping.field_count, &r->csv, err);
     if (status == SLUICE_OK && r->doubts_header && view->place->first_record > 0)
         status = fetch_header(r, view->input, err);
@@ -225,10 +230,15 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     }
     if (r->dialect->quoted_nulls)
         unquote_nulls(r->dialect, record);
-    if (wk_is_header_row(&r->header, record) || is_unexpected_blank(r, record))
+    if (wk_is_header_row(&r->header, record) || is_unexpected_blank(r, record)) {
         record->fields[0].flags |= WK_FIELD_HEADING;
-    else if (record->open_quote >= record->offset && r->doubts_quotes)
+        return SLUICE_OK;
+    }
+    if (record->open_quote >= record->offset && r->doubts_quotes)
         mark_stray_quotes(r, record);
+    unsigned oddity;
+    PF_TRY(wk_watch_row(&r->rows, record, &oddity, err));
+    record->fields[0].flags |= oddity;
     return SLUICE_OK;
 }
 
@@ -280,6 +290,10 @@ static void refuse_field(const wk_input *input, const wk_record *record, uint32_
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "this row %s",
                      is_blank ? "has no values" : "repeats the header row, or begins another table");
         wk_hint(fault, "remove it, or give the parts as separate files; if it is data, add --allow header-doubtful");
+    } else if (field->flags & WK_FIELD_ODD) {
+        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "%s", wk_describe_odd_row(field->flags));
+        wk_hint(fault, "if the row is data, add --allow %s",
+                field->flags & WK_FIELD_WORDS ? "header-doubtful" : "reading-doubtful");
     } else if (field->flags & WK_FIELD_HOLDS_ROWS) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name, "a quote opens here, and encloses lines that look like rows");
         wk_hint(fault, "if quotes are plain text, add --quote ''; if those lines are one value, add --quote '\"'");

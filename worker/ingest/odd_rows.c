@@ -1,9 +1,7 @@
 /* See worker/ingest/odd_rows.h. */
 #include "worker/ingest/odd_rows.h"
 #include "platform/reason.h"
-#include "store/value/scalar.h"
 #include "worker/ingest/csv.h"
-#include "worker/ingest/natural.h"
 #include "worker/ingest/usual_names.h"
 #include <ctype.h>
 #include <math.h>
@@ -24,154 +22,12 @@
 #define FEW_DIGITS    3u /* of sums, in a row that has another sign of a total */
 #define MANY_DIGITS   5u /* in a row that has none */
 #define MANY_TERMS    6u /* in all columns of such a row, if it has only sums */
-#define SECTION_ROWS  2u /* at least, below a heading */
 #define ROUNDING      1e-3
 #define EXACT         1e-9
 
-#define TOTAL_WORDS                                                                                                    \
-    "total totals totale totaal totalt subtotal sum suma summa summe somme gesamt insgesamt celkem razem toplam "      \
-    "Összesen yhteensä Итого Всего 合計 合计 总计 합계 average mean"
 #define COUNT_WORDS "count rows records lines entries anzahl"
-#define NOTE_WORDS  "source sources note notes quelle total" /* before a colon */
-#define STAMP_WORDS "exported generated printed copyright"
-#define END_WORDS   "end eof trailer" /* in capitals */
-#define NOTE_MARKS  "*#(<"
-#define UNITS       "% $ € £ eur usd m mm cm km ft g mg kg t lb l ml s ms min h days years w kw mw kwh v °c °f km/h m/s"
 #define TYPE_WORDS                                                                                                     \
     "string str text varchar int integer int64 float float64 double numeric number date datetime bool boolean"
-
-/* ---- values ---- */
-
-/* Of a sign of a currency or a space between thousands, beyond ASCII; else 0. */
-static size_t measure_sign(const char *text, size_t length)
-{
-    static const char *const signs[] = {"€", "£", "¥", "\u00A0", "\u202F"};
-
-    for (size_t i = 0; (uint8_t)text[0] > 0x7F && i < sizeof signs / sizeof *signs; i++)
-        if (length >= strlen(signs[i]) && memcmp(text, signs[i], strlen(signs[i])) == 0)
-            return strlen(signs[i]);
-    return 0;
-}
-
-/* Of text that has digits and no letters. Two hyphens or slashes between digits make a date. */
-static wk_form form_of_figures(const wk_cell *cell)
-{
-    unsigned digits = 0, separators = 0;
-
-    for (size_t i = 0; i < cell->length; i++) {
-        const char c = cell->text[i];
-        const size_t sign = measure_sign(cell->text + i, cell->length - i);
-        if (c >= '0' && c <= '9')
-            digits++;
-        else if (sign > 0)
-            i += sign - 1;
-        else if (c == '/' || c == '-')
-            separators += digits > 0;
-        else if (!strchr(digits > 0 ? " .,:'$%" : " .+$", c))
-            return WK_FORM_TEXT;
-    }
-    if (digits == 0)
-        return WK_FORM_TEXT;
-    if (separators == 2)
-        return WK_FORM_DATE;
-    return separators == 0 ? WK_FORM_NUMBER : WK_FORM_TEXT;
-}
-
-wk_form wk_form_of(const wk_spelling *spelling, const wk_cell *cell)
-{
-    if (cell->length == 0 || wk_is_null_word(cell->text, cell->length, cell->kind != WK_CELL_BARE))
-        return WK_NO_VALUE;
-    const wk_form figures = form_of_figures(cell);
-    if (figures != WK_FORM_TEXT)
-        return figures;
-    const wk_nature nature = wk_nature_of(spelling, cell);
-    if (!nature.typed)
-        return WK_FORM_TEXT;
-    if (nature.natural & 1u << ST_BOOL)
-        return WK_FORM_TRUTH;
-    return nature.natural & 1u << ST_TIMESTAMP ? WK_FORM_DATE : WK_FORM_NUMBER;
-}
-
-enum { POINT_IS_DECIMAL, COMMA_IS_DECIMAL, NOTATIONS }; /* the file's own is not known yet */
-
-/* 0 if the number cannot be read with that decimal mark. */
-static double read_amount(const wk_cell *cell, char decimal)
-{
-    char digits[ST_SCALAR_TEXT_MAX];
-    size_t length = 0;
-    double amount;
-
-    for (size_t i = 0; i < cell->length && length < sizeof digits; i++)
-        if (cell->text[i] == decimal)
-            digits[length++] = '.';
-        else if (isdigit((uint8_t)cell->text[i]) || strchr("-eE", cell->text[i]))
-            digits[length++] = cell->text[i];
-    return st_parse_f64(digits, length, &amount) == ST_PARSE_OK ? amount : 0;
-}
-
-/* From the first digit that is not 0 to the last. */
-static unsigned count_significant_digits(const wk_cell *cell)
-{
-    unsigned digits = 0, significant = 0;
-
-    for (size_t i = 0; i < cell->length; i++)
-        if (cell->text[i] >= '1' && cell->text[i] <= '9')
-            significant = ++digits;
-        else
-            digits += digits > 0 && cell->text[i] == '0';
-    return significant;
-}
-
-static size_t measure_word(const char *text, size_t length)
-{
-    size_t size = 0;
-
-    while (size < length && isalpha((uint8_t)text[size]))
-        size++;
-    return size;
-}
-
-static bool begins_with(const wk_cell *cell, const char *words)
-{
-    const size_t size = measure_word(cell->text, cell->length);
-
-    return (size == cell->length || !isdigit((uint8_t)cell->text[size])) && wk_is_one_of(cell->text, size, words);
-}
-
-static bool ends_with(const wk_cell *cell, const char *words)
-{
-    size_t end = cell->length;
-
-    while (end > 0 && strchr(" :", cell->text[end - 1]))
-        end--;
-    size_t start = end;
-    while (start > 0 && cell->text[start - 1] != ' ')
-        start--;
-    return start < end && wk_is_one_of(cell->text + start, end - start, words);
-}
-
-static bool is_marked(const wk_cell *cell)
-{
-    return cell->length > 0 && memchr(NOTE_MARKS, cell->text[0], sizeof NOTE_MARKS - 1);
-}
-
-static bool is_question(const wk_cell *cell)
-{
-    return cell->length > 1 && cell->text[cell->length - 1] == '?';
-}
-
-/* As database shells and Markdown draw it, or an ellipsis. */
-static bool is_rule(const wk_cell *cell)
-{
-    size_t strokes = 0;
-
-    for (size_t i = 0; i < cell->length; i++)
-        if (cell->text[i] == '-' || cell->text[i] == '=' || cell->text[i] == '.')
-            strokes++;
-        else if (!strchr(" :+|", cell->text[i]))
-            return false;
-    return strokes > 1;
-}
 
 /* ---- rows and columns ---- */
 
@@ -179,7 +35,7 @@ typedef struct row {
     uint64_t line;
     wk_cell cells[COLUMNS_SEEN];
     wk_form forms[COLUMNS_SEEN];
-    double amounts[COLUMNS_SEEN][NOTATIONS];
+    double amounts[COLUMNS_SEEN][WK_NOTATIONS];
     uint32_t filled, typed, quoted; /* cells */
     uint32_t names, rules;          /* cells with text outside the columns of numbers or dates; with a rule */
     uint32_t first;                 /* that is filled; 0 if none is */
@@ -192,13 +48,13 @@ typedef struct row {
 typedef struct column {
     char name[WK_SHOWN_MAX + 1];
     char word[WK_SHOWN_MAX + 1];               /* its value in a first row of only words */
-    double top[NOTATIONS];                     /* its number in a first row that is called a total */
+    double top[WK_NOTATIONS];                  /* its number in a first row that is called a total */
     uint64_t values, marked, questions, terms; /* in the rows so far, without totals */
     uint64_t typed, untyped;                   /* likewise, below the rows of only words */
     uint64_t
         changes;   /* terms that are neither 0 nor as large as the one before: equal prices often add up to another */
     double latest; /* the size of that term */
-    double sums[NOTATIONS], magnitudes[NOTATIONS];
+    double sums[WK_NOTATIONS], magnitudes[WK_NOTATIONS];
 } column;
 
 typedef struct table {
@@ -214,16 +70,9 @@ typedef struct table {
     size_t longest;                 /* record */
     bool is_sample;                 /* rows in the middle were passed over */
     bool has_usual_name;
-    bool numbers_columns; /* the first row is 1,2,3 and so on */
-    uint32_t fewest;      /* values in a row that is data */
-    bool has_other_table; /* so the footer goes on to the end */
-    uint64_t names_line;  /* that of the previous row, if it may be the header row of another table; else 0 */
-    bool repeats_names;   /* the first row has only usual names, and no later row has any */
-    struct {              /* lone words, each above complete rows, from the first row on */
-        bool is_possible;
-        uint64_t count, last; /* `last` is the number of a row */
-        char word[WK_SHOWN_MAX + 1];
-    } headings;
+    bool numbers_columns;  /* the first row is 1,2,3 and so on */
+    uint32_t fewest;       /* values in a row that is data */
+    bool repeats_names;    /* the first row has only usual names, and no later row has any */
     struct {               /* a column without a name or any value, between two others */
         uint32_t at;       /* 0: there is none */
         bool has_ended[2]; /* a row has had no value on that side of it */
@@ -262,6 +111,11 @@ static wk_cell cell_of(const char *text)
     return (wk_cell){WK_CELL_BARE, text, strlen(text)};
 }
 
+static bool is_question(const wk_cell *cell)
+{
+    return cell->length > 1 && cell->text[cell->length - 1] == '?';
+}
+
 static bool is_typed(const column *c)
 {
     return c->typed >= TERMS_MIN && c->untyped == 0;
@@ -289,15 +143,16 @@ static void describe_row(table *t, wk_record *record)
             r->first = i;
         r->typed += r->forms[i] > WK_FORM_TEXT;
         r->names += r->forms[i] == WK_FORM_TEXT && !is_typed(&t->columns[i]);
-        r->rules += r->forms[i] == WK_FORM_TEXT && is_rule(cell);
+        r->rules += r->forms[i] == WK_FORM_TEXT && wk_is_rule(cell);
         r->quoted += cell->kind == WK_CELL_QUOTED;
         r->has_hole |= r->forms[i] == WK_NO_VALUE && t->summed >= TERMS_MIN && t->columns[i].values == t->summed;
-        for (int n = 0; n < NOTATIONS; n++)
-            r->amounts[i][n] = r->forms[i] == WK_FORM_NUMBER ? read_amount(cell, ".,"[n]) : 0;
+        memset(r->amounts[i], 0, sizeof r->amounts[i]);
+        if (r->forms[i] == WK_FORM_NUMBER)
+            wk_read_amounts(cell, r->amounts[i]);
     }
     const bool has_name = r->forms[r->first] == WK_FORM_TEXT;
-    r->begins_total = has_name && begins_with(&r->cells[r->first], TOTAL_WORDS);
-    r->ends_total = has_name && ends_with(&r->cells[r->first], TOTAL_WORDS);
+    r->begins_total = has_name && wk_begins_with(&r->cells[r->first], WK_TOTAL_WORDS);
+    r->ends_total = has_name && wk_ends_with(&r->cells[r->first], WK_TOTAL_WORDS);
     r->is_nameless = false;
     for (uint32_t i = 0; i < r->first && r->typed == r->filled && r->has_hole; i++)
         r->is_nameless |= t->columns[i].values == t->summed;
@@ -314,17 +169,17 @@ static void add_to_columns(table *t)
     for (uint32_t i = 0; i < t->seen; i++) {
         column *c = &t->columns[i];
         c->values += r->forms[i] != WK_NO_VALUE;
-        c->marked += is_marked(&r->cells[i]);
+        c->marked += wk_is_marked(&r->cells[i]);
         c->questions += is_question(&r->cells[i]);
         c->terms += r->forms[i] == WK_FORM_NUMBER;
         c->typed += r->forms[i] > WK_FORM_TEXT;
         c->untyped += r->forms[i] == WK_FORM_TEXT && is_below_words;
-        const double size = fmax(fabs(r->amounts[i][POINT_IS_DECIMAL]), fabs(r->amounts[i][COMMA_IS_DECIMAL]));
+        const double size = fmax(fabs(r->amounts[i][WK_POINT_IS_DECIMAL]), fabs(r->amounts[i][WK_COMMA_IS_DECIMAL]));
         if (size > 0 && size != c->latest) {
             c->changes++;
             c->latest = size;
         }
-        for (int n = 0; n < NOTATIONS; n++) {
+        for (int n = 0; n < WK_NOTATIONS; n++) {
             c->sums[n] += r->amounts[i][n];
             c->magnitudes[n] += fabs(r->amounts[i][n]);
         }
@@ -365,7 +220,7 @@ static void check_first_row(table *t)
     }
     t->numbers_columns = t->seen > 2;
     for (uint32_t i = 0; i < t->seen; i++)
-        t->numbers_columns &= r->amounts[i][POINT_IS_DECIMAL] == i + 1;
+        t->numbers_columns &= r->amounts[i][WK_POINT_IS_DECIMAL] == i + 1;
     if (r->rules > 0 && r->rules == r->filled)
         set_odd(t, &t->top, WK_ODD_TOP, r->line, "this row is only a rule below the header row; remove it");
     if (dashes > 0 && r->filled == 0 && t->seen > 1)
@@ -413,7 +268,7 @@ static void check_units(table *t)
         }
         if (!first)
             first = c;
-        const bool is_unit = strpbrk(c->word, "([") || wk_is_one_of(c->word, strlen(c->word), UNITS);
+        const bool is_unit = strpbrk(c->word, "([") || wk_is_one_of(c->word, strlen(c->word), WK_UNITS);
         is_one_plain_word &= strcmp(c->word, first->word) == 0 && !is_unit;
     }
     if (first && !(has_name && is_one_plain_word))
@@ -424,48 +279,23 @@ static void check_units(table *t)
                 wk_shown(first->name, strlen(first->name), shown[1]));
 }
 
-/* ---- the middle ---- */
-
 static void follow_names(table *t)
 {
     for (uint32_t i = 0; i < t->seen && t->repeats_names && t->rows > 1; i++)
         t->repeats_names = !wk_is_usual_name(t->row.cells[i].text, t->row.cells[i].length);
 }
 
-/* Then the lone word is rather the root of a hierarchy, which has no parent. */
-static bool refers_to_heading(const table *t)
+/* Once the first rows are read, so that the length of the table makes no difference. */
+static void check_top(table *t)
 {
-    char value[WK_SHOWN_MAX + 1];
-
-    for (uint32_t i = 1; i < t->seen; i++) {
-        keep_text(value, &t->row.cells[i]);
-        if (strcmp(value, t->headings.word) == 0)
-            return true;
-    }
-    return false;
+    check_units(t);
+    if (t->repeats_names && t->rows > TERMS_MIN)
+        set_odd(
+            t, &t->top, WK_ODD_WORDS, t->top_line,
+            "this row may be a second header row, since it has only usual names of columns; remove it if it is one");
 }
 
-/* A row that lacks all values but its name looks like a heading too. So the whole table must consist of such sections. */
-static void follow_headings(table *t)
-{
-    const row *r = &t->row;
-    bool is_heading = r->filled == 1 && r->forms[0] == WK_FORM_TEXT && t->seen > 1;
-
-    for (uint32_t i = 1; i < t->seen && is_heading; i++)
-        is_heading = r->cells[i].length == 0;
-    /* Beside only one other column, a missing value is too common. */
-    if (t->rows == 1)
-        t->headings.is_possible = is_heading && t->seen > 2;
-    else if (is_heading)
-        t->headings.is_possible &= t->rows - t->headings.last > SECTION_ROWS;
-    else if (t->headings.is_possible)
-        t->headings.is_possible = r->filled == t->seen && !refers_to_heading(t);
-    if (is_heading) {
-        keep_text(t->headings.word, &r->cells[0]);
-        t->headings.count++;
-        t->headings.last = t->rows;
-    }
-}
+/* ---- tables side by side ---- */
 
 /* In the header row. Each side has at least two columns. */
 static uint32_t find_spacer(const table *t)
@@ -474,11 +304,6 @@ static uint32_t find_spacer(const table *t)
         if (!t->columns[i].name[0] && t->columns[i - 1].name[0])
             return i;
     return 0;
-}
-
-static bool have_same_text(const wk_cell *a, const wk_cell *b)
-{
-    return a->length == b->length && memcmp(a->text, b->text, a->length) == 0;
 }
 
 /* Two tables side by side both begin in the first row, and neither goes on once it has ended. */
@@ -499,22 +324,12 @@ static void follow_sides(table *t)
         t->spacer.has_ended[side] |= filled[side] == 0;
     }
     t->spacer.keys_differ |= t->columns[0].name[0] && strcasecmp(t->columns[0].name, t->columns[second].name) == 0 &&
-                             !have_same_text(&r->cells[0], &r->cells[second]);
+                             !wk_have_same_text(&r->cells[0], &r->cells[second]);
 }
 
 /* A sample can only give cause to read all rows. */
-static void check_middle(table *t)
+static void check_sides(table *t)
 {
-    const bool has_sections = t->headings.count > 1 && t->rows - t->headings.last >= SECTION_ROWS;
-
-    if (t->repeats_names && t->rows > TERMS_MIN)
-        set_odd(
-            t, &t->top, WK_ODD_WORDS, t->top_line,
-            "this row may be a second header row, since it has only usual names of columns; remove it if it is one");
-    if (t->headings.is_possible && (has_sections || t->is_sample))
-        set_odd(t, &t->footer, WK_ODD_FOOTER, t->top_line,
-                "this row may be a heading, since lone words like it divide the complete rows; if it is one, move each "
-                "heading into a column of its rows");
     if (t->spacer.at && (t->spacer.keys_differ || t->spacer.has_ended[0] != t->spacer.has_ended[1]))
         set_odd(
             t, &t->footer, WK_ODD_FOOTER, t->header_line,
@@ -526,9 +341,9 @@ static void check_middle(table *t)
 /* ---- totals ---- */
 
 /* A spreadsheet saves numbers as it shows them, so each may be rounded by up to a half. A sample can only rule a sum out. */
-static bool is_sum(const table *t, const column *c, const double amounts[NOTATIONS], double tolerance)
+static bool is_sum(const table *t, const column *c, const double amounts[WK_NOTATIONS], double tolerance)
 {
-    for (int n = 0; n < NOTATIONS && c->terms >= TERMS_MIN; n++) {
+    for (int n = 0; n < WK_NOTATIONS && c->terms >= TERMS_MIN; n++) {
         const double size = fabs(amounts[n]);
         if (size > 0 && t->is_sample && (tolerance > EXACT || size >= c->magnitudes[n]))
             return true;
@@ -538,9 +353,9 @@ static bool is_sum(const table *t, const column *c, const double amounts[NOTATIO
     return false;
 }
 
-static bool is_mean(const column *c, const double amounts[NOTATIONS])
+static bool is_mean(const column *c, const double amounts[WK_NOTATIONS])
 {
-    for (int n = 0; n < NOTATIONS && c->terms > TERMS_MIN; n++)
+    for (int n = 0; n < WK_NOTATIONS && c->terms > TERMS_MIN; n++)
         if (fabs(c->sums[n] / (double)c->terms - amounts[n]) < fmin(fabs(amounts[n]) * ROUNDING * 10, 0.5))
             return true;
     return false;
@@ -556,7 +371,7 @@ static const column *find_sum(const table *t)
     const wk_cell *name = &r->cells[r->first];
     const bool is_unlike = r->has_hole || (r->forms[r->first] == WK_FORM_TEXT && is_typed(&t->columns[r->first]));
     const bool is_named = r->ends_total || (r->begins_total && is_unlike);
-    const bool is_hinted = is_named || r->begins_total || r->is_nameless || begins_with(name, "all");
+    const bool is_hinted = is_named || r->begins_total || r->is_nameless || wk_begins_with(name, "all");
     const column *found = NULL;
     uint32_t numbers = 0, agreeing = 0, digits = 0;
     uint32_t plain_sums = 0; /* of terms that are not negative */
@@ -572,8 +387,8 @@ static const column *find_sum(const table *t)
         if (has_sum && !found)
             found = c;
         if (has_sum && c->changes > TERMS_MIN)
-            digits += count_significant_digits(&r->cells[i]);
-        if (has_sum && c->changes > TERMS_MIN && c->sums[POINT_IS_DECIMAL] >= c->magnitudes[POINT_IS_DECIMAL]) {
+            digits += wk_count_significant_digits(&r->cells[i]);
+        if (has_sum && c->changes > TERMS_MIN && c->sums[WK_POINT_IS_DECIMAL] >= c->magnitudes[WK_POINT_IS_DECIMAL]) {
             plain_sums++;
             terms += c->changes;
         }
@@ -585,25 +400,7 @@ static const column *find_sum(const table *t)
     return agreeing * 2 >= numbers && digits >= (is_unlike ? FEW_DIGITS : MANY_DIGITS) ? found : NULL;
 }
 
-/* Is it the mean of different numbers, to its last decimal? Any integer may be near a mean, so it must be exact. */
-static bool is_exact_mean(const column *c, const wk_cell *cell, const double amounts[NOTATIONS])
-{
-    size_t start = cell->length; /* of its last digits */
-
-    while (start > 0 && isdigit((uint8_t)cell->text[start - 1]))
-        start--;
-    for (int n = 0; n < NOTATIONS && c->changes > TERMS_MIN; n++) {
-        double tolerance = EXACT;
-        if (start > 0 && cell->text[start - 1] == ".,"[n])
-            tolerance += pow(10, -(double)(cell->length - start)) / 2;
-        if (amounts[n] != 0 && fabs(c->sums[n] / (double)c->terms - amounts[n]) <= tolerance)
-            return true;
-    }
-    return false;
-}
-
-/* Average may also be a category, and then occurs earlier too, or has the mean of only a year or the like. Without such a word,
- * the means must be exact. */
+/* Average may also be a category, and then occurs earlier too, or has the mean of only a year or the like. */
 static bool has_means(const table *t)
 {
     const row *r = &t->row;
@@ -613,12 +410,7 @@ static bool has_means(const table *t)
         if (r->forms[i] != WK_FORM_NUMBER)
             continue;
         numbers++;
-        if (t->is_sample)
-            means++;
-        else if (r->ends_total)
-            means += is_mean(&t->columns[i], r->amounts[i]);
-        else
-            means += is_exact_mean(&t->columns[i], &r->cells[i], r->amounts[i]);
+        means += t->is_sample || is_mean(&t->columns[i], r->amounts[i]);
     }
     return means * 2 > numbers && t->summed + 1 == t->rows;
 }
@@ -627,15 +419,15 @@ static bool has_means(const table *t)
 static bool has_count(const table *t)
 {
     const row *r = &t->row;
-    const bool is_named = r->forms[r->first] == WK_FORM_TEXT && ends_with(&r->cells[r->first], COUNT_WORDS);
+    const bool is_named = r->forms[r->first] == WK_FORM_TEXT && wk_ends_with(&r->cells[r->first], COUNT_WORDS);
     uint32_t counts = 0;
 
     if ((!is_named && !r->ends_total) || r->typed + 1 != r->filled || t->summed < TERMS_MIN)
         return false;
     for (uint32_t i = 0; i < t->seen; i++) {
-        const double amount = r->amounts[i][POINT_IS_DECIMAL], above = (double)t->summed;
+        const double amount = r->amounts[i][WK_POINT_IS_DECIMAL], above = (double)t->summed;
         const bool numbers_rows =
-            t->columns[i].sums[POINT_IS_DECIMAL] == above * (above - 1) / 2 && t->columns[i].latest == above - 1;
+            t->columns[i].sums[WK_POINT_IS_DECIMAL] == above * (above - 1) / 2 && t->columns[i].latest == above - 1;
         counts += t->is_sample ? amount >= above : amount == above && !numbers_rows;
     }
     return counts > 0 && counts == r->typed;
@@ -652,8 +444,6 @@ static void report_sum(table *t, uint64_t line, const char *role, const column *
 
 /* ---- notes ---- */
 
-#define OTHER_TABLE "it looks like the header row of another table"
-
 static void report_footer(table *t, uint64_t line, const char *cause)
 {
     set_odd(t, &t->footer, WK_ODD_FOOTER, line, "this row may be a footer, since %s; remove it if it is one", cause);
@@ -666,68 +456,25 @@ static bool counts_rows(const wk_cell *cell)
            memmem(cell->text, cell->length, " row", 4);
 }
 
-/* Such as END, <EOF> or END OF REPORT. */
-static bool marks_end(const wk_cell *cell)
-{
-    const size_t mark = is_marked(cell);
-    const wk_cell rest = {cell->kind, cell->text + mark, cell->length - mark};
-
-    return begins_with(&rest, END_WORDS) && isupper((uint8_t)rest.text[1]);
-}
-
 /* A note usually has fewer values than a row, and differs from the values above it by a mark, a gap or its type. */
 static bool is_note(const table *t)
 {
     const row *r = &t->row;
     const wk_cell *cell = &r->cells[r->first];
     const column *c = &t->columns[r->first];
-    const size_t word = measure_word(cell->text, cell->length);
-    const bool is_labelled = word < cell->length && cell->text[word] == ':' && begins_with(cell, NOTE_WORDS);
+    const bool is_labelled = wk_is_labelled_note(cell);
 
     if (r->forms[r->first] != WK_FORM_TEXT || t->rows == 1)
         return false;
     if (t->width == 1)
         return counts_rows(cell) && c->marked == 0;
-    if (r->rules == r->filled || (r->has_hole && (is_labelled || r->follows_gap || marks_end(cell))))
+    if (r->rules == r->filled || (r->has_hole && (is_labelled || r->follows_gap || wk_marks_end(cell))))
         return true;
     if (r->filled > 1)
-        return r->follows_gap && (is_labelled || begins_with(cell, STAMP_WORDS));
-    const bool is_phrase = memchr(cell->text, ' ', cell->length);
-    const bool is_misplaced = is_typed(c) && (is_phrase || count_significant_digits(cell) == 0); /* A17 may be a key */
-    const bool is_remark = is_marked(cell) && c->marked == 0 && (is_phrase || cell->text[0] == '*');
-    const bool is_stamp = is_phrase && begins_with(cell, STAMP_WORDS);
-    const bool stands_out = r->follows_gap || is_misplaced || is_remark || is_stamp;
+        return r->follows_gap && (is_labelled || wk_is_remark(cell));
+    const bool stands_out =
+        r->follows_gap || (is_typed(c) && !wk_may_be_key(cell)) || (wk_is_remark(cell) && c->marked == 0);
     return is_labelled || (stands_out && t->lone == 0);
-}
-
-/* Another table begins with words in all columns of numbers or dates. Unless it follows a gap or a note, a row of data may have
- * those too. So no two of them may be equal, as placeholders are, and numbers or dates must go on in the next row. */
-static void follow_other_table(table *t)
-{
-    const row *r = &t->row;
-    uint32_t typed = 0;
-    bool are_names = true;
-
-    if (t->names_line && r->typed > 0) {
-        t->has_other_table = true;
-        report_footer(t, t->names_line, OTHER_TABLE);
-    }
-    t->names_line = 0;
-    if (r->typed > 0 || r->filled < t->seen)
-        return;
-    for (uint32_t i = 0; i < t->seen; i++) {
-        if (!is_typed(&t->columns[i]))
-            continue;
-        typed++;
-        are_names &=
-            measure_word(r->cells[i].text, r->cells[i].length) > 0 && count_significant_digits(&r->cells[i]) == 0;
-        for (uint32_t other = 0; other < i; other++)
-            are_names &= !have_same_text(&r->cells[i], &r->cells[other]);
-    }
-    if (r->follows_gap || t->footer.kind)
-        t->has_other_table |= typed > 0 && t->seen > 1;
-    else if (typed > 1 && are_names)
-        t->names_line = r->line;
 }
 
 /* A footer begins with a total or a note, and goes on only with more of those, or with rows of fewer values than any above it. */
@@ -738,19 +485,14 @@ static void follow_footer(table *t)
     const column *summed = t->width > 1 ? find_sum(t) : NULL;
     const char *cause = NULL;
 
-    follow_other_table(t);
     if (summed)
         report_sum(t, r->line, "a footer", summed);
     else if (r->ends_total && r->names <= 1 && (r->has_hole || has_means(t)))
         cause = "it is named like a total, and is unlike the rows above";
-    else if (r->is_nameless && has_means(t))
-        cause = "it has no name, and has the means of the rows above";
     else if (has_count(t))
         cause = "it has the number of the rows above";
     else if (is_note(t))
         cause = "it has only a note";
-    else if (t->has_other_table)
-        cause = OTHER_TABLE;
     else if (r->filled == 0 && r->quoted == t->seen && t->seen > 1 && t->rows > 1)
         cause = "it has only empty values";
     else if (last->length > 0 && last->text[last->length - 1] == '\x1A')
@@ -796,7 +538,6 @@ static void take_row(table *t, wk_record *record, bool follows_empty_line)
     for (uint32_t i = 0; t->rows == 1 && r->ends_total && i < t->seen; i++)
         memcpy(t->columns[i].top, r->amounts[i], sizeof r->amounts[i]);
     follow_names(t);
-    follow_headings(t);
     if (t->spacer.at)
         follow_sides(t);
     follow_footer(t);
@@ -805,6 +546,8 @@ static void take_row(table *t, wk_record *record, bool follows_empty_line)
     const bool is_subtotal = r->ends_total || r->is_nameless || (r->begins_total && r->has_hole);
     if (!is_subtotal)
         add_to_columns(t);
+    if (t->rows == HEAD_ROWS)
+        check_top(t);
 }
 
 static void take_record(table *t, wk_record *record)
@@ -839,7 +582,7 @@ static sluice_status read_rows(table *t, uint64_t offset, bool may_skip, sluice_
         if (!is_tail || count > 1)
             take_record(t, record);
         t->end = record->offset + record->length;
-        if (may_skip && count == HEAD_ROWS &&
+        if (may_skip && count == HEAD_ROWS + 1 &&
             search->input->source.size > t->end + TAIL_BYTES + TAIL_ROWS * t->longest) {
             t->is_sample = true;
             break;
@@ -858,8 +601,9 @@ static sluice_status read_table(table *t, const wk_odd_search *search, bool may_
     PF_TRY(read_rows(t, search->input->mark, may_skip, err));
     if (t->is_sample)
         PF_TRY(read_rows(t, search->input->source.size - TAIL_BYTES - TAIL_ROWS * t->longest, false, err));
-    check_units(t);
-    check_middle(t);
+    if (t->rows < HEAD_ROWS)
+        check_top(t);
+    check_sides(t);
     for (const column *c = t->columns; c < t->columns + t->seen; c++)
         if (is_sum(t, c, c->top, ROUNDING))
             report_sum(t, t->top_line, "a total", c);

@@ -1,26 +1,23 @@
 /*
- * Finds the rows of a CSV table that were written for its readers and are no data: units or a rule below the header row, headings,
- * another table, and totals or notes at the end. Imports, loads and LOAD CSV all ask here. docs/reference/table-shapes.md lists the signs.
+ * Finds the rows of a CSV table that were written for its readers, and whose place is part of the evidence: units or a rule below the
+ * header row, a table at the side, and totals or notes at the end. The readers find those between the rows (row_watch.h).
+ * Imports, loads and LOAD CSV all ask here. docs/reference/table-shapes.md lists the signs.
  *
  * Invariants:
  *   1. Only the first and last rows are read, unless they give cause to read all.
- *   2. A heading, another table, a total or a note is reported only after all rows were read.
+ *   2. A table at the side, a total or a note is reported only after all rows were read.
  *   3. A malformed record is no evidence, since the caller's reader reports or skips it.
  */
 #ifndef WORKER_INGEST_ODD_ROWS_H
 #define WORKER_INGEST_ODD_ROWS_H
 
-#include "worker/ingest/format.h"
-
-/* What a value looks like, however it is spelled: 1,881 and 45% are numbers, and 3/1/22 is a date. */
-typedef enum wk_form { WK_NO_VALUE, WK_FORM_TEXT, WK_FORM_NUMBER, WK_FORM_DATE, WK_FORM_TRUTH, WK_FORMS } wk_form;
-wk_form wk_form_of(const wk_spelling *spelling, const wk_cell *cell);
+#include "worker/ingest/cell_signs.h"
 
 typedef enum wk_oddity {
     WK_ODD_TITLE = 1,  /* the header row, above the true one */
-    WK_ODD_WORDS = 2,  /* the row below it has units or more names, and may be the true one too */
+    WK_ODD_WORDS = 2,  /* a row has units or more names; directly below it, that may be the true one too */
     WK_ODD_TOP = 4,    /* that row is a rule or the like, or both were saved in a wrong way */
-    WK_ODD_FOOTER = 8, /* a total, a note, a heading or another table */
+    WK_ODD_FOOTER = 8, /* a total, a note or a table at the side */
     WK_ODD_ANY = 15
 } wk_oddity;
 

@@ -23,8 +23,13 @@ typedef enum wk_field_flag {
     WK_FIELD_AMBIGUOUS = 512,   /* CSV, once resolved: it has a backslash sequence that may or may not be literal */
     WK_FIELD_HOLDS_ROWS = 1024, /* CSV: its quotes span lines that are each as wide as the table */
     WK_FIELD_HEADING = 2048,    /* CSV: it begins a record that repeats the header row */
-    WK_FIELD_ABSENT = 4096      /* extracted rows: the source record has no member for it */
+    WK_FIELD_ABSENT = 4096,     /* extracted rows: the source record has no member for it */
+    WK_FIELD_WORDS = 8192,      /* CSV: it begins a row of units or names (row_watch.h) */
+    WK_FIELD_NOTE = 16384,      /* likewise a title or a note */
+    WK_FIELD_TOTAL = 32768
 } wk_field_flag;
+
+#define WK_FIELD_ODD (WK_FIELD_WORDS | WK_FIELD_NOTE | WK_FIELD_TOTAL)
 
 typedef struct wk_field {
     size_t start, length; /* in the record's text, without the quotes */

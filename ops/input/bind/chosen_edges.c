@@ -350,7 +350,8 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
 
     PF_TRY(imp_list_members(job, table, err));
     if (strchr(link->column, ','))
-        return refuse_link(table, link, "so it cannot have several columns", NULL, err);
+        return refuse_link(table, link, "so it cannot have several columns", "load its edges from a file of their own",
+                           err);
     writer.to = imp_match_column(table, link->column);
     const int property = st_type_find_property(link->ends[0], link->column);
     if (property >= 0 && imp_has_default(&link->ends[0]->properties[property]))
@@ -364,11 +365,14 @@ static sluice_status add_link_table(imp_job *job, imp_table *table, const imp_bo
     const st_rule *identity = find_identity(&writer);
     if (!identity)
         return refuse_link(table, link, "the file has none", "add the column of a unique constraint", err);
-    if (job->options.mode == CO_LOAD_UPSERT || job->options.skip_bad_rows)
-        return refuse_link(table, link, "so it cannot move edges or skip rows", "sync all rows, or omit the column",
+    if (job->options.mode == CO_LOAD_UPSERT)
+        return refuse_link(table, link, "so it cannot move edges", "sync all rows, or omit the column", err);
+    if (job->options.skip_bad_rows)
+        return refuse_link(table, link, "so it cannot skip rows", "correct the bad rows instead, or omit the column",
                            err);
     if (job->options.mode != CO_LOAD_INSERT && !has_all_sources(job, table, link))
-        return refuse_link(table, link, "the input covers only some of them", "give all rows of their label", err);
+        return refuse_link(table, link, "the input covers only some of them",
+                           "give all rows of their label, without a filter", err);
     if (job->options.mode == CO_LOAD_SYNC)
         PF_TRY(imp_keeps_absent(job, table, link->ends[0], link->column, &writer.needs_reference, err));
     PF_TRY(name_edges(job, table, link, &name, err));

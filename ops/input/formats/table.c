@@ -11,6 +11,7 @@
 #include "worker/ingest/column_types.h"
 #include "worker/ingest/echo.h"
 #include "worker/ingest/hints.h"
+#include "worker/ingest/odd_rows.h"
 #include "worker/ingest/text.h"
 #include "worker/ingest/tidy.h"
 #include <stdlib.h>
@@ -200,6 +201,7 @@ wk_dialect imp_extracted_dialect(const imp_table *table)
                         .quote = '"',
                         .no_header = true,
                         .format = "csv",
+                        .accepted_oddities = WK_ODD_ANY,
                         .spelling = table->dialect.spelling,
                         .null_words = table->dialect.null_words && table->format == WK_FORMAT_CSV};
 }

@@ -51,7 +51,7 @@ static sluice_status check_in(void *job, sluice_error *err)
 }
 
 /* An import has settled which row is the header, but a load takes the first. */
-static sluice_status warn_of_odd_row(imp_job *job, const imp_table *table, sluice_error *err)
+static sluice_status warn_of_odd_row(imp_job *job, imp_table *table, sluice_error *err)
 {
     const imp_reading *reading = imp_recalled_reading(job, table);
     wk_odd_search search = {&table->input, !table->dialect.no_header, WK_ODD_WORDS | WK_ODD_TOP, check_in, job};
@@ -59,7 +59,9 @@ static sluice_status warn_of_odd_row(imp_job *job, const imp_table *table, sluic
 
     if (job->as_loaded && !imp_option(job, "header")->given)
         search.kinds |= WK_ODD_TITLE;
-    if (!reading || !reading->signs.has_total)
+    if (reading && reading->signs.has_total)
+        table->dialect.accepted_oddities |= WK_ODD_FOOTER;
+    else
         search.kinds |= WK_ODD_FOOTER;
     PF_TRY(wk_find_odd_row(&search, &odd, err));
     if (!odd.kind)
