@@ -1,6 +1,5 @@
 /* See host/catalog/guards.h. */
 #include "host/catalog/guards.h"
-#include "host/copier/child.h"
 #include "host/disk/bucket.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/net/local_socket.h"
@@ -21,6 +20,7 @@ typedef struct guard_lane {
     bool of_buckets;
     bool has_due; /* it may have a graph that is HOST_GUARD_DUE */
     co_background child;
+    host_server *host; /* for that child */
 } guard_lane;
 
 static struct { /* a process has one supervisor */
@@ -221,8 +221,14 @@ typedef struct guard_result { /* a child has one for each graph's number */
     sluice_status status;
 } guard_result;
 
-static void finish_guards(host_server *host, void *lane, void *results)
+static void leave_supervisor(void *lane)
 {
+    host_regions_leave(((guard_lane *)lane)->host, NULL, false);
+}
+
+static void finish_guards(void *lane, void *results)
+{
+    const host_server *host = ((guard_lane *)lane)->host;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         if (graph->guard != HOST_GUARD_IN_CHILD || lane_of(graph) != lane)
             continue;
@@ -264,7 +270,9 @@ static void start_child(host_server *host, guard_lane *lane)
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
         if (graph->guard == HOST_GUARD_DUE && lane_of(graph) == lane)
             graph->guard = HOST_GUARD_IN_CHILD;
-    if (host_child_start(host, &lane->child, finish_guards, lane, result_bytes, &(sluice_error){0}) != SLUICE_OK)
+    lane->host = host;
+    const co_background_work work = {lane, result_bytes, leave_supervisor, finish_guards};
+    if (co_background_start(&lane->child, work, &(sluice_error){0}) != SLUICE_OK)
         end_child(host, lane);
 }
 
@@ -286,14 +294,6 @@ void host_guards_settle(host_server *host)
     advance(host, &guards.directories, deadline); /* its child may have begun before the last changes */
     advance(host, &guards.directories, deadline);
     advance(host, &guards.buckets, deadline);
-}
-
-sluice_status host_fail_unguarded(sluice_error *err)
-{
-    pf_fail(err, SLUICE_IO, "the settings are in force, but the host could not store a graph's guard durably");
-    pf_hint(err, "see the event guard-not-updated in the host's log, check the disk, and repeat the request");
-    err->committed = SLUICE_TRUE;
-    return SLUICE_IO;
 }
 
 sluice_status host_guards_check(const host_server *host, sluice_error *err)

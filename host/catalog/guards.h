@@ -25,13 +25,7 @@
 void host_guard_update(host_server *host, host_graph *graph);
 void host_guards_settle(host_server *host); /* while the graphs that leave are still listed */
 sluice_status host_guards_check(const host_server *host, sluice_error *err); /* has none in a directory failed? */
-sluice_status host_fail_unguarded(sluice_error *err);
 void host_guards_tick(host_server *host);
 void host_guards_close(host_server *host); /* flushes what is left */
-
-static inline bool host_guard_is_awaited(const host_graph *graph)
-{
-    return graph->guard == HOST_GUARD_DUE || graph->guard == HOST_GUARD_IN_CHILD;
-}
 
 #endif

@@ -20,9 +20,8 @@
  *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */
-#include "host/catalog/catalog.h"
-#include "host/catalog/guards.h"
 #include "host/disk/change.h"
+#include "host/disk/pending.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "ops/waiting.h"
@@ -123,6 +122,14 @@ static bool release_output(host_server *host, host_job *job)
 
 /* ---- replies ---- */
 
+sluice_status host_fail_unguarded(sluice_error *err)
+{
+    pf_fail(err, SLUICE_IO, "the settings are in force, but the host could not store a graph's guard durably");
+    pf_hint(err, "see the event guard-not-updated in the host's log, check the disk, and repeat the request");
+    err->committed = SLUICE_TRUE;
+    return SLUICE_IO;
+}
+
 static bool promises_guard(const host_job *job)
 {
     return job->code == SLUICE_OK && (job->hold.guards || job->command == &host_create_def) &&
@@ -196,7 +203,8 @@ static void answer_if_due(host_server *host, host_job *job)
             return;
         end_wait_for_writes(job);
     }
-    if (promises_guard(job) && host_guard_is_awaited(job->graph) && !is_overdue(host, job))
+    const bool is_flushing = job->graph->guard == HOST_GUARD_DUE || job->graph->guard == HOST_GUARD_IN_CHILD;
+    if (promises_guard(job) && is_flushing && !is_overdue(host, job))
         return;
     const bool copied = is_copied(job) && is_recorded(host, job);
     if (copied ? !release_output(host, job) : host_visible_role(host) == HOST_PRIMARY && !is_overdue(host, job))
@@ -252,6 +260,16 @@ static bool is_recorded_by_rounds(const host_server *host, const host_graph *gra
     return host->config.backup.lag_ms > 0 && may_open;
 }
 
+/* The mark of a pending graph tells whether its record has all that its entry has lost. */
+static bool may_lack_withdrawal(const host_server *host, const host_graph *graph)
+{
+    host_pending pending;
+    if (!host_graph_is_pending(graph) ||
+        host_pending_read(host->catalog, host_catalog_id(graph), &pending, NULL) != SLUICE_OK)
+        return true;
+    return !pending.marked || pending.revoked || pending.removed || pending.is_clearing;
+}
+
 /* An unfinished pass of the recorder may be for an earlier attempt of this request. */
 static void await_records(host_server *host, host_job *job)
 {
@@ -262,11 +280,9 @@ static void await_records(host_server *host, host_job *job)
             continue;
         if (!is_recorded_by_rounds(host, each)) {
             each->copy.recording = job->hold.recording = host_recorder_request(host);
-        } else if (each != job->graph) {
+        } else if (each != job->graph && may_lack_withdrawal(host, each)) {
             host_copy_changed(each);
             each->copy.awaited = each->copy.withdrawal = each->copy.changes;
-            if (host_graph_is_pending(each)) /* which ends that wait unless its record lacks a revocation */
-                (void)host_graph_read_mark(host, each);
         }
     }
 }

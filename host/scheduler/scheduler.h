@@ -190,7 +190,8 @@ void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int
                      const sluice_error *error);
 /* Such a round has failed, but the copy grants no access that those changes have withdrawn. */
 void host_copy_withdrew(host_server *host, host_graph *graph, uint64_t changes);
-void host_copy_answer(host_server *host); /* the jobs in HOST_COPYING that need wait no longer */
+void host_copy_answer(host_server *host);             /* the jobs in HOST_COPYING that need wait no longer */
+sluice_status host_fail_unguarded(sluice_error *err); /* for a reply whose settings lack their durable guard */
 void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 void host_job_conclude(host_server *host, host_job *job);     /* its work has ended: replies now, or after the copy */
 void host_job_add_repeated(host_server *host, host_job *job); /* takes over one that is done without running */
