@@ -17,6 +17,7 @@
  * | any       | branch incarnation gone      | -             | undo, discard                                          |
  */
 #include "adapters/common/commit.h"
+#include "adapters/load/load_decimals.h"
 #include "adapters/load/load_redo.h"
 #include "adapters/load/load_respelled.h"
 #include "adapters/load/load_review.h"
@@ -206,11 +207,13 @@ static sluice_status annotate(load_job *job, co_write *write, sluice_error *err)
     st_schema *evolved = NULL;
 
     if (options->dry_run)
-        return SLUICE_OK;
+        return load_decimals_judge(job, base->schema, write, err);
     if (st_delta_changes_schema(&write->delta))
         PF_TRY(st_graph_fetch_new_schema(write->graph, &write->delta.new_schema, &evolved, err));
     const st_schema *schema = evolved ? evolved : base->schema;
-    sluice_status status = load_supplied_note(job, schema, write, err);
+    sluice_status status = load_decimals_judge(job, schema, write, err);
+    if (status == SLUICE_OK)
+        status = load_supplied_note(job, schema, write, err);
     if (status == SLUICE_OK && options->annotate)
         status = options->annotate(options->annotate_context, base, schema, &write->delta, err);
     st_schema_free(evolved);

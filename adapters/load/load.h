@@ -32,7 +32,13 @@ typedef struct co_load_supplied {
     const char *const *names;
     size_t count;
     uint64_t origin; /* under which the loader keeps a list of its own (load_supplied.h); 0: it keeps none */
+    bool is_afresh;  /* that list is written, but not applied */
 } co_load_supplied;
+
+typedef struct co_load_column { /* of an input whose rows the loader gets by a route */
+    const char *property;
+    wk_digits digits; /* of its floats, if they are to be compared with earlier ones (load_decimals.h) */
+} co_load_column;
 
 typedef struct co_load_input {
     const char *type;           /* as named in the command */
@@ -55,6 +61,8 @@ typedef struct co_load_input {
     bool has_text_marks;            /* whatever the dialect says */
     bool reads_null_words;          /* likewise */
     co_load_supplied supplied;
+    const co_load_column *columns;
+    uint32_t column_count;
     bool is_sparse;       /* each record names its own properties, although the loader gets them in another format */
     bool has_guessed_key; /* nobody has stated that the endpoints alone identify its edges */
     bool may_be_empty;    /* it stands for rows that a file no longer has (load_limit.h) */

@@ -54,8 +54,9 @@ static sluice_status loosen_type(const co_load_options *options, const st_type_d
         const int at = st_type_find_property(type, property->name);
         const bool retyped = old < 0 || before->properties[old].type != property->type;
         const bool nullable = property->nullable && (old < 0 || !before->properties[old].nullable);
-        if (at >= 0 && old >= 0 && retyped && before->properties[old].type == ST_STRING &&
-            type->properties[at].type == ST_STRING &&
+        const st_type former = old >= 0 ? before->properties[old].type : ST_KINDS;
+        const bool may_be_provisional = former == ST_STRING || st_vector_length(former) > 0;
+        if (at >= 0 && retyped && may_be_provisional && type->properties[at].type == former &&
             st_property_may_retype(schema, type, (uint32_t)at, property->type)) /* it had no value */
             PF_TRY(st_schema_retype_property(schema, type->table, (uint32_t)at, property->type, err));
         else if (at >= 0)

@@ -6,7 +6,6 @@
  */
 #include "adapters/load/load_mode.h"
 #include "platform/sabotage.h"
-#include "worker/ingest/chunk_decimals.h"
 #include "worker/maintain/neighbourhood.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -268,17 +267,6 @@ sluice_status load_catalogue_get(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A fault that fails the load anyway is reported instead, since it has a line. */
-static sluice_status check_decimals(const load_job *job, sluice_error *err)
-{
-    wk_fault least;
-
-    load_rows_least(job, &least);
-    if (least.present && !job->spec->options->skip_bad_rows)
-        return SLUICE_OK;
-    return wk_check_decimals(job->payload.schema, job->catalogue.items, job->catalogue.count, err);
-}
-
 sluice_status load_rows_run(load_job *job, sluice_error *err)
 {
     if (job->names.set_count > 0)
@@ -286,7 +274,6 @@ sluice_status load_rows_run(load_job *job, sluice_error *err)
     PF_TRY(co_phase_run(&job->runner, &load_rows_phase, job->chunk_count, err));
     PF_TRY(load_inputs_check(job, err));
     PF_TRY(load_catalogue_get(job, err));
-    PF_TRY(check_decimals(job, err));
     return load_sync_folders(job, &job->catalogue, err);
 }
 

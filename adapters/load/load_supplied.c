@@ -77,7 +77,7 @@ sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st
     char key[KEY_BYTES];
     const st_note like = name_note(type, origin, label, key), *own = st_notes_find(notes, &like);
 
-    /* The spilled members of records are not noted, and nor are records without a name. */
+    /* The members of a record's own `_extra` are not noted, and records without a name may have another source. */
     *ret_is_known = own && !st_type_spills(type) && origin > CO_LOAD_FROM_PARTS;
     if (own)
         return add_noted(own, type, arena, names, err);
@@ -114,14 +114,27 @@ static sluice_status add_property(noting *n, const st_property *property, sluice
     return add_name(n, (wk_name){property->name, strlen(property->name)}, err);
 }
 
+/* Records that name their own properties show them only when they are staged. */
+static sluice_status add_staged(noting *n, const st_type_def *type, sluice_error *err)
+{
+    const wk_catalogue *chunks = &n->job->catalogue;
+
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        bool is_given = false;
+        for (const wk_staged *chunk = chunks->items; !is_given && chunk < chunks->items + chunks->count; chunk++)
+            is_given = chunk->table == type->table && wk_staged_gives(chunk, i);
+        if (is_given)
+            PF_TRY(add_property(n, &type->properties[i], err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status add_header(noting *n, uint32_t input, sluice_error *err)
 {
     const co_load_input *given = &n->job->spec->options->inputs[input];
 
-    for (uint32_t i = 0; given->route && i < given->remap.count; i++) {
-        const wk_name heading = given->remap.headings[i];
-        PF_TRY(add_name(n, wk_heading_split(heading.text, heading.length).name, err));
-    }
+    for (uint32_t i = 0; i < given->column_count; i++)
+        PF_TRY(add_name(n, (wk_name){given->columns[i].property, strlen(given->columns[i].property)}, err));
     if (given->route)
         return SLUICE_OK;
     const wk_columns *columns = &n->job->files[input].columns;
@@ -132,7 +145,7 @@ static sluice_status add_header(noting *n, uint32_t input, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* What a sync has found in any record of the input's type. */
+/* The commit of parts has no headers, but only what its sync has found in any record of the input's type. */
 static sluice_status add_found(noting *n, uint32_t input, sluice_error *err)
 {
     const st_type_def *type = n->job->files[input].columns.type;
@@ -166,15 +179,14 @@ static sluice_status add_given(noting *n, const st_type_def *type, uint32_t firs
                                sluice_error *err)
 {
     const load_job *job = n->job;
-    const bool has_compared = job->spec->options->mode == CO_LOAD_SYNC && !job->wide;
 
     *ret_has_header = true;
     for (uint32_t i = first; i < job->spec->input_count; i++)
         *ret_has_header &= !has_same_note(job, type, first, i) || !load_is_sparse(job, i);
-    if (!*ret_has_header && (!has_compared || load_supplied_origin(job, first) <= CO_LOAD_FROM_PARTS))
-        return SLUICE_OK;
-    if (!*ret_has_header || load_commits_parts(job))
+    if (load_commits_parts(job))
         return add_found(n, first, err);
+    if (!*ret_has_header && !job->layout)
+        PF_TRY(add_staged(n, job->files[first].columns.type, err));
     for (uint32_t i = first; i < job->spec->input_count; i++) {
         const load_route *route = job->spec->options->inputs[i].route;
         if (has_same_note(job, type, first, i) && (!route || route->records > 0))
@@ -202,25 +214,47 @@ static sluice_status join_names(load_name_list *names, const st_type_def *type, 
     return pf_buffer_append(text, "", 1, err);
 }
 
+sluice_status co_load_put_supplied(uint64_t origin, const char *label, const st_type_def *type, load_name_list *names,
+                                   st_delta *delta, sluice_error *err)
+{
+    char key[KEY_BYTES];
+    st_note note = name_note(type, origin, label, key);
+    pf_buffer text = {0};
+    sluice_status status = join_names(names, type, &text, err);
+
+    note.text = (const char *)text.data;
+    if (status == SLUICE_OK && text.length <= TEXT_BYTES_MAX)
+        status = st_notes_put(delta, &note, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static uint32_t count_notes(const noting *n, uint64_t table)
+{
+    uint32_t count = 0;
+
+    for (const st_note *note = n->notes.items; note < n->notes.items + n->notes.count; note++)
+        count += co_load_is_columns_note(note, table) && note->text[0];
+    return count;
+}
+
 /* Leaves the type at most `room` notes of the base. Concurrent loads may have added more than NOTES_MAX.
  * Notes have no age, so those with the fewest properties go, since they are least likely those of a dump. */
 static sluice_status make_room(noting *n, uint64_t table, uint32_t room, st_delta *delta, sluice_error *err)
 {
-    for (;;) {
+    for (uint32_t count = count_notes(n, table); count > room; count--) {
         st_note *shortest = NULL;
-        uint32_t count = 0;
         for (st_note *note = n->notes.items; note < n->notes.items + n->notes.count; note++) {
             if (!co_load_is_columns_note(note, table) || !note->text[0])
                 continue;
-            count++;
             if (!shortest || strlen(note->text) < strlen(shortest->text))
                 shortest = note;
         }
-        if (count <= room)
-            return SLUICE_OK;
+        PF_ALWAYS(shortest);
         shortest->text = "";
         PF_TRY(st_notes_put(delta, shortest, err));
     }
+    return SLUICE_OK;
 }
 
 static sluice_status note_input(noting *n, uint32_t input, const st_type_def *type, uint8_t *created, co_write *write,
@@ -241,7 +275,8 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
         return SLUICE_OK;
     if (origin == CO_LOAD_FROM_PARTS && (!is_sync || options->where))
         return SLUICE_OK;
-    if (!earlier && !replaces && !is_first)
+    const bool may_displace = replaces || is_first || options->annotate; /* the last is of an import */
+    if (!earlier && !may_displace && count_notes(n, type->table) + *created >= NOTES_MAX)
         return SLUICE_OK;
     n->names.count = text->length = 0;
     PF_TRY(add_given(n, type, input, &has_header, err));

@@ -6,12 +6,11 @@
  *
  *   | the load                                                 | its note                                     |
  *   | a sync or an overwrite of all rows, from a header        | lists the properties anew                    |
- *   | any other sync; a load into a type without rows          | is created, or gains the properties          |
- *   | any other                                                | gains the properties, if there is one        |
+ *   | any other sync; an import; a load into an empty type     | is created, or gains the properties          |
+ *   | any other                                                | likewise, but it displaces no other note     |
  *
  * Nothing shows that two inputs without a name have the same source. So they are noted only if they give all rows of the type: they
- * replace those, or are the first. Records without a header are noted only by a sync, since no other mode finds out which properties
- * they give.
+ * replace those, or are the first.
  *
  * A note has the id of each property beside its name, so it still means the property after a rename.
  *
@@ -37,6 +36,9 @@ const char *load_supplied_label(const load_job *job, uint32_t input);
 /* Appends what the earlier inputs of this origin and label gave to the type. The arena gets the list and its names. */
 sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
                                     pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err);
+/* Writes a note that an export has brought. It sorts the names, which must be those of properties. */
+sluice_status co_load_put_supplied(uint64_t origin, const char *label, const st_type_def *type, load_name_list *names,
+                                   st_delta *delta, sluice_error *err);
 /* Adds the notes that change to a complete plan, which will have this schema. */
 sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err);
 

@@ -25,9 +25,14 @@ void imp_use_copies(imp_job *job)
     }
 }
 
+/* A link needs an import's steps, and so does an empty vector that must become a list. */
 static sluice_status load_as_given(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    if (job->meets_links)
+    if (!job->meets_links && imp_meets_inferred_vector(job)) {
+        PF_TRY(imp_open_for_loader(job, err));
+        PF_TRY(imp_find_provisional(job, err));
+    }
+    if (job->meets_links || job->retypes)
         return op_load_linked(job, result, err);
     return op_load_run(job->call, &job->options, result, err);
 }
@@ -125,6 +130,10 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
     bind_need need;
 
     imp_warn_of_linked_edges(job);
+    if (job->as_loaded && imp_meets_worded_text(job)) {
+        PF_TRY(imp_open_for_loader(job, err));
+        PF_TRY(imp_examine_worded_text(job, err));
+    }
     if (imp_may_bind_edges(job)) {
         PF_TRY(imp_open_for_loader(job, err));
         PF_TRY(imp_find_generated_ends(job, err));

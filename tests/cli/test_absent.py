@@ -234,6 +234,53 @@ class Syncs(Base):
         self.sync("T.csv", "--keep", "c")
         self.assertEqual(self.ask("MATCH (t:T) RETURN t.a, t.c"), ["z,y"])
 
+    def test_so_is_one_that_is_renamed_in_the_import_of_an_export(self) -> None:
+        self.done("import", "old", self.put("T.csv", "id,a,b", "1,x,y", "2,x,"))
+        self.done("export", "old", "exported")
+        self.imports("exported")
+        schema = json.loads(self.done("schema", "show", "G").out)
+        properties = schema["nodes"]["T"]["properties"]
+        properties["c"] = {"type": properties.pop("b"), "renamed_from": "b"}
+        self.done("schema", "apply", "G", self.put("schema.json", schema))
+        self.put("T.csv", "id,a", "1,z")
+        for command in "load", "import":
+            self.assertIn("lacks T.c,", self.refusal(command, "T=T.csv", "--mode", "sync"))
+
+    def test_every_mode_remembers_the_members_of_json(self) -> None:
+        properties = {"id": "int64", "a": "string?", "b": "string?", "own": "int64?"}
+        declared = {"nodes": {"T": {"key": "id", "properties": properties}}}
+        for mode in "insert", "upsert", "overwrite":
+            for name, schema in ("T", declared), (":T", {"open": True}):
+                graph = mode + name.replace(":", "-")
+                self.init(schema, graph)
+                if name == ":T":
+                    self.done("query", graph, "CREATE CONSTRAINT FOR (n:T) REQUIRE n.id IS UNIQUE")
+                self.done("query", graph, "CREATE (:T {id: 0})")
+                self.put("dump.jsonl", {"id": 1, "a": "x"}, {"id": 2, "a": "x", "b": "y"})
+                self.done("load", graph, f"{name}=dump.jsonl", "--mode", mode)
+                self.done("query", graph, "MATCH (n:T) SET n.own = 1")
+                words = [f"{name}=" + self.put("dump.csv", "id,a", "1,z", "2,z"), "--mode", "sync"]
+                refusal = self.refused(4, "load", graph, *words).err
+                self.assertIn("lacks T.b,", refusal)
+                self.assertNotIn("T.own", refusal)
+
+    def test_a_sync_remembers_a_file_of_which_nothing_was_known(self) -> None:
+        """As after a load of release 0.6.0."""
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?", "b": "string?"}}}})
+        self.ask("CREATE (:T {id: 1, a: 'x', b: 'y'})")
+        self.load("T=" + self.put("dump.csv", "id,a", "1,z"), "--mode", "sync")
+        self.assertEqual(self.ask("MATCH (t:T) RETURN t.a, t.b"), ["z,y"])
+        refusal = self.refusal("load", "T=" + self.put("dump.csv", "id", "1"), "--mode", "sync")
+        self.assertIn("lacks T.a,", refusal)
+        self.assertNotIn("T.b", refusal)
+
+    def test_a_property_without_a_column_is_missed_too(self) -> None:
+        self.done("init", "G", "--open")
+        self.ask("CREATE CONSTRAINT FOR (n:T) REQUIRE n.id IS UNIQUE")
+        self.load(":T=" + self.put("dump.csv", "id,a", "1,5"))
+        self.ask("MATCH (n:T) SET n.a = 'five'")
+        self.assertIn("T.a", self.refusal("load", ":T=" + self.put("dump.csv", "id", "1"), "--mode", "sync"))
+
     def test_labels_in_a_shared_type_each_remember_their_own_columns(self) -> None:
         shared = {"SLUICE_TEST_OWN_TYPES": "0"}
         self.done("init", "G", "--open")
@@ -340,6 +387,18 @@ class Syncs(Base):
         self.assertIn("Shop.city", self.refusal("load", *words))
         self.load(*words, "--allow", "values-removed")
         self.assertEqual(self.ask("MATCH (s:Shop) OPTIONAL MATCH (s)-->(c) RETURN count(s.city), count(c)"), ["0,0"])
+
+    def test_a_skipped_reference_leaves_its_value_and_no_edge(self) -> None:
+        self.put("Shop.csv", "id,city,n", "1,1,1", "2,2,1")
+        self.imports(self.put("City.csv", "id", "1", "2"), "Shop.csv", "--link", "Shop.city=City")
+        linked = "MATCH (s:Shop) OPTIONAL MATCH (s)-->(c) RETURN s.id, s.city, c.id"
+        words = ["Shop=" + self.put("Shop.csv", "id,city,n", "1,9,2", "2,1,bad", "3,2,1"), "--mode", "upsert"]
+        self.assertIn('no City with the key "9"', self.done("load", "G", *words, "--on-error", "skip").err)
+        self.assertEqual(self.ask(linked), ["1,9,", "2,2,2", "3,2,2"])
+        self.load("City=" + self.put("City.csv", "id", "9"))
+        self.put("Shop.csv", "id,city,n", "1,9,2")
+        self.load(*words)
+        self.assertEqual(self.ask(linked), ["1,9,9", "2,2,2", "3,2,2"])
 
 
 class Limits(Base):

@@ -143,6 +143,85 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
         self.done("load", "G", "P=a.csv", "P=b.csv", "--type", "P.v=float64")
         self.expect("G", [1.25, 1.1, 1.1])
 
+    def test_all_earlier_files_count_for_trailing_zeros(self) -> None:
+        for number, (second, third) in enumerate([("1.10", "1.1"), ("1.1", "1.10")]):
+            graphs = [f"{letter}{number}" for letter in "ITOL"]
+            self.save("1.25")
+            self.done("import", graphs[0], "P.csv")
+            self.done("import", graphs[1], "P.csv")
+            self.done("import", graphs[2], "P.csv", "--open")
+            self.done("query", graphs[2], "CREATE (:P:Staff {id: 0, v: 2.75})")
+            self.open_graph(graphs[3])
+            self.done("load", graphs[3], ":P=P.csv")
+            for command, graph, name in zip(["import", "load", "load", "load"], graphs, ["P", "P", ":P", ":P"]):
+                words = command, graph, f"{name}=P.csv"
+                self.save(second, first=2)
+                self.done(*words)
+                self.save(third, first=3)
+                self.assertIn("--type 'P.v=float64'", self.refused(4, *words).err)
+                self.done("export", graph, f"{graph}-export")
+                self.done("import", f"{graph}-copy", f"{graph}-export")
+                self.assertIn("trailing zeros", self.refused(4, command, f"{graph}-copy", f"{name}=P.csv").err)
+                self.done(*words, "--type", "P.v=float64")
+
+    def test_so_do_the_rows_of_a_first_file_after_its_sample(self) -> None:
+        self.save(*["1.25"] * 11_000, "1.1")
+        self.done("import", "G", "P.csv")
+        self.save("1.10", first=0)
+        self.assertIn("trailing zeros", self.refused(4, "import", "G", "P.csv").err)
+
+    def test_a_sync_ends_the_spelling_of_earlier_files(self) -> None:
+        self.save("12.50", "3.25")
+        for words in self.routes():
+            self.save("12.5", "4.25")
+            self.done(*words)
+            self.save("13.5")
+            self.done(*words[:-1], "upsert")
+            self.expect(words[1], [13.5, 4.25])
+
+    def test_the_hint_for_a_later_zero_keeps_the_decimal_comma(self) -> None:
+        self.save("1,1", delimiter=";")
+        for words in self.routes():
+            self.save("1,10", delimiter=";")
+            self.assertIn("--type 'P.v=float64{decimal:comma}'", self.refused(4, *words).err)
+            self.done(*words, "--type", "P.v=float64{decimal:comma}")
+
+    def test_no_load_stores_numbers_as_text_after_a_single_word_for_null(self) -> None:
+        self.save("NA")
+        self.done("import", "G", "P.csv")
+        self.done("import", "O", "P.csv", "--open")
+        self.write("rows.csv", "2,5\n")
+        self.save(*["NA"] * 11_000, "5", first=2)
+        for graph in "G", "O":
+            for words in ["P=P.csv"], ["P=P.csv", "--evolve"], ["P=rows.csv", "--no-header"]:
+                self.assertIn("word-as-null", self.refused(4, "load", graph, *words).err)
+        with sluice.Graph.open(self.path("G")) as opened, sluice.DistributedLoad(opened, 1) as load:
+            result = sluice.stage(opened.path, load.ticket, 0, {"P": self.path("P.csv")})
+            with self.assertRaisesRegex(sluice.SluiceError, "word-as-null"):
+                load.commit([result])
+        self.save("5", "ZA", first=2)
+        self.done("load", "G", "P=P.csv")
+        self.save("6", first=4)
+        self.done("load", "G", "P=P.csv", "--type", "P.v=string")
+        self.expect("G", ["NA", "5", "ZA", "6"])
+
+    def test_no_load_rounds_the_first_vector_of_an_inferred_column(self) -> None:
+        """The indexes of release 0.6.0 left such columns."""
+        wide = [0.123456789012, 1.5]
+        properties = {"id": "int64", "v": "vector<2>?"}
+        schema = {"open": True, "nodes": {"P": {"key": "id", "properties": properties, "inferred": ["v"]}}}
+        self.write("P.jsonl", f'{{"id": 1, "v": {wide}}}\n')
+        self.save(f'"{wide}"')
+        self.write("rows.csv", f'1,"{wide}"\n')
+        pyarrow.parquet.write_table(pyarrow.table({"id": [1], "v": [wide]}), self.path("P.parquet"))
+        inputs = [["P.jsonl"], ["P.csv"], ["P.parquet"], ["rows.csv", "--no-header"], ["P.jsonl", "--evolve"]]
+        commands = [("load", *words) for words in inputs] + [("import", "P.jsonl")]
+        for number, (command, file, *flags) in enumerate(commands):
+            with self.subTest(command=command, file=file, flags=flags):
+                self.init(schema, f"G{number}")
+                self.done(command, f"G{number}", f"type:P={file}", *flags)
+                self.expect(f"G{number}", [wide])
+
     def test_a_part_reads_words_for_null_as_a_load_does(self) -> None:
         self.save("Smith", "NULL")
         self.done("import", "G", "P.csv")

@@ -25,6 +25,9 @@ FILES = {
     "note.csv": "id,version,size,note,new\n1,1.10,NA,5,x\n",
     "later/Release.csv": "id,version,size,note\n1,1.10,NA,\n",
     "Zip.csv": "id,zip\n1,10115\n",
+    "Tool.csv": "id,version\n1,1.25\n",
+    "tool-zero.csv": "id,version\n2,1.10\n",
+    "tool-short.csv": "id,version\n3,1.1\n",
     "zero.csv": "id,zip\n2,02134\n",
 }
 COMMANDS = {
@@ -39,6 +42,7 @@ COMMANDS = {
     "import copy Release=note.csv --mode sync --evolve": 0,
     "scan copy Release": 0,
     "load Z Zip=zero.csv": 4,
+    "load T Tool=tool-short.csv": 4,
 }
 
 
@@ -58,7 +62,9 @@ class Freezer(Session):  # type: ignore[misc]
         self.done("import", "Z", "Zip.csv", "--plan-out", "plan.json")
         self.done("import", "Z", "--plan", "plan.json")
         self.done("imports", "forget", "Z", "Zip")
-        for graph in "GRZ":
+        self.done("import", "T", "Tool.csv")
+        self.done("load", "T", "Tool=tool-zero.csv")
+        for graph in "GRZT":
             self.done("gc", graph, "--keep", "1")
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")

@@ -118,7 +118,7 @@ class Loads(Links):
     def test_an_open_graph_gains_a_new_column(self) -> None:
         self.begin("--open")
         for mode, column, city in ("upsert", "a", 2), ("sync", "b", 3), ("overwrite", "c", 1):
-            files = {"Shop=a.csv": f"id,name,city,{column}\n1,Ann,{city},7\n2,Bo,1,8\n"}
+            files = {f"Shop={column}.csv": f"id,name,city,{column}\n1,Ann,{city},7\n2,Bo,1,8\n"}
             words = f"--mode {mode} --op-id {uuid.uuid4()}"
             self.assertEqual(self.give("load", files, words)["commit"], self.give("load", files, words)["commit"])
             self.assertEqual(self.edges(), [(1, city), (2, 1)])

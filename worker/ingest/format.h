@@ -26,6 +26,12 @@ typedef enum wk_codes { /* what becomes of 007 in a column of numbers that has n
                         WK_CODES_REFUSED
 } wk_codes;
 
+typedef struct wk_digits { /* how some floats are written */
+    uint32_t decimals;     /* as in wk_nature */
+    bool has_zeros;        /* one has a trailing zero, as 1.10 does */
+    bool has_comma;        /* as its decimal mark */
+} wk_digits;
+
 typedef struct wk_remap {    /* what a plan or its path changes about an input; zero: nothing */
     const wk_name *headings; /* replace its column names, by position */
     uint32_t count;
@@ -36,9 +42,9 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     wk_codes codes;
     bool guards_formats; /* bad rows are skipped, which would hide that a remembered format no longer fits */
     const wk_partition *partitions;
-    bool is_sparse;     /* extracted rows may mark values as absent */
-    bool guards_floats; /* no survey has looked for 1.10 beside 1.1 (guard.h) */
-    bool replaces_rows; /* as for wk_earlier_floats there */
+    bool is_sparse;             /* extracted rows may mark values as absent */
+    bool guards_floats;         /* no survey has looked for 1.10 beside 1.1 (guard.h) */
+    const wk_dialect *surveyed; /* one has, in CSV of this dialect, so the guards only report the floats; or NULL */
     bool
         reads_guessed_nulls; /* NULL and \N are null in guessed text (store/schema/guess.h). An import sets the headings instead */
 } wk_remap;

@@ -11,7 +11,7 @@
 
 static bool has_leading_zero(const char *text, size_t length)
 {
-    if (length < 2 || (text[0] > '0' && text[0] <= '9'))
+    if (length < 2 || (text[0] > '0' && text[0] <= '9') || (text[0] == '0' && text[1] == '.'))
         return false;
     const wk_name bare = wk_strip_padding((wk_name){text, length});
     if (bare.length >= 6 && memcmp(bare.text, "\xEF\xBC\x90\xEF\xBC", 5) == 0) /* in full-width digits */
@@ -37,32 +37,30 @@ bool wk_may_be_versions(uint32_t decimals)
     return __builtin_popcount(decimals) > 1 && decimals >> ST_MANY_DECIMALS == 0;
 }
 
-wk_earlier wk_earlier_floats(st_guess guess, bool replaces_rows)
+wk_digits wk_first_digits(st_guess guess)
 {
-    const uint32_t decimals = st_guessed_decimals(guess);
-
-    if (!replaces_rows || decimals == 0)
-        return (wk_earlier){decimals, guess & ST_GUESS_ZEROS};
-    return (wk_earlier){.decimals = UINT32_C(1) << (31 - __builtin_clz(decimals))};
+    return (wk_digits){.decimals = st_guessed_decimals(guess) >> ST_MANY_DECIMALS ? WK_MEASURED : 0};
 }
 
 bool wk_guard_knows_float(const wk_guard *guard, const char *text, size_t length)
 {
     size_t first = 0, decimals = 0;
 
+    if (guard->is_surveyed && guard->digits.decimals >> ST_MANY_DECIMALS)
+        return true;
     while (first < length && text[first] <= '0') /* the sign, the point and zeros */
         first++;
     if (length - first > FLOAT_DIGITS &&
         length - first > FLOAT_DIGITS + (memchr(text + first, '.', length - first) != NULL))
         return false;
-    if (first == length || (guard->decimals >> ST_MANY_DECIMALS && !guard->is_key))
+    if (first == length || (guard->digits.decimals >> ST_MANY_DECIMALS && !guard->is_key))
         return true;
     while (decimals < length && text[length - 1 - decimals] != '.')
         decimals++;
     if (decimals == length)
         decimals = 0;
     const bool has_zero = decimals > 1 && text[length - 1] == '0';
-    return decimals < 32 && guard->decimals >> decimals & 1 && (guard->has_zeros || !has_zero);
+    return decimals < 32 && guard->digits.decimals >> decimals & 1 && (guard->digits.has_zeros || !has_zero);
 }
 
 /* What the value would lose, as the end of a sentence; NULL. */
@@ -76,16 +74,18 @@ static const char *find_loss(wk_guard *guard, const wk_guarded *value)
         return NULL;
     const wk_nature nature = wk_nature_of(value->spelling, &(wk_cell){WK_CELL_BARE, value->text, value->length});
     const bool has_zero = nature.changes & 1u << WK_CHANGE_ZEROS;
-    const bool are_versions = guard->is_key || wk_may_be_versions(guard->decimals | nature.decimals);
+    const bool are_versions =
+        !guard->is_surveyed && (guard->is_key || wk_may_be_versions(guard->digits.decimals | nature.decimals));
 
-    if (nature.changes & 1u << WK_CHANGE_DIGITS)
+    if (!guard->is_surveyed && nature.changes & 1u << WK_CHANGE_DIGITS)
         return "would be rounded";
     if (are_versions && has_zero)
         return "would lose its trailing zeros, and so may equal another value,";
-    if (are_versions && guard->has_zeros)
+    if (are_versions && guard->digits.has_zeros)
         return "may equal an earlier value that loses its trailing zeros";
-    guard->decimals |= nature.decimals;
-    guard->has_zeros |= has_zero;
+    guard->digits.decimals |= nature.decimals;
+    guard->digits.has_zeros |= has_zero;
+    guard->digits.has_comma |= value->spelling->decimal_comma;
     return NULL;
 }
 

@@ -2,35 +2,31 @@
  * Guards the numbers of a property whose type was guessed (store/schema/guess.h), where each of them is converted. A load has no
  * survey, so this is how it refuses what an import would: a code such as 007, a version such as 1.10, and too many digits.
  *
- * A guard starts from the decimals and zeros of the property's first file, and adds those of the values that it accepts.
+ * A guard of floats collects how its values are written, so that the leader can compare them with those of other chunks and earlier
+ * inputs (adapters/load/load_decimals.h).
  */
 #ifndef WORKER_INGEST_GUARD_H
 #define WORKER_INGEST_GUARD_H
 
 #include "store/schema/schema.h"
-#include "worker/ingest/fault.h"
-#include "worker/ingest/spelling.h"
+#include "worker/ingest/format.h"
 
 typedef struct wk_guard { /* zero: it accepts everything */
     bool refuses_codes;
     bool watches_floats;
-    bool is_key;       /* so every trailing zero is refused */
-    bool has_zeros;    /* it has accepted one */
-    uint32_t decimals; /* as in wk_nature */
+    bool is_surveyed; /* so it refuses no float */
+    bool is_key;      /* so every trailing zero is refused */
+    wk_digits digits; /* of the floats that it has accepted */
 } wk_guard;
+
+#define WK_MEASURED (UINT32_C(1) << 31) /* among the decimals: the property's first file had too many for versions */
 
 bool wk_may_be_code(const char *text,
                     size_t length); /* such as 007, -01.5, +1 and 12E3, which inference keeps as text */
 /* May a trailing zero tell values apart, as in the versions 1.1 and 1.10? `decimals` is the union of their wk_nature.decimals. */
 bool wk_may_be_versions(uint32_t decimals);
 
-typedef struct wk_earlier {
-    uint32_t decimals;
-    bool has_zeros;
-} wk_earlier;
-/* What counts of a property's first file beside a later input. If that replaces all rows, only the most decimals do:
- * 1.50 may follow 1.5 and 2.25, as when amounts get a fixed format, but 1.10 may not follow 1.9. */
-wk_earlier wk_earlier_floats(st_guess guess, bool replaces_rows);
+wk_digits wk_first_digits(st_guess guess); /* with which the guard of such a property begins */
 
 /* For the quick path: would wk_guard_number accept this float in the standard spelling, and learn nothing from it? */
 bool wk_guard_knows_float(const wk_guard *guard, const char *text, size_t length);

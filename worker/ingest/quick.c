@@ -3,7 +3,7 @@
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/read/snapshot.h"
-#include "store/schema/guess.h"
+#include "store/schema/grow.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/column_types.h"
 #include "worker/ingest/natural.h"
@@ -46,15 +46,18 @@ static wk_guard make_guard(const wk_rows *rows, const wk_target *target, st_type
         return (wk_guard){0};
     const bool is_guessed = property->guess || remap->codes == WK_CODES_NEED_TYPE;
     const bool is_checked = remap->inferred && remap->inferred[target->column] & WK_NO_CODES;
-    const wk_column_type given = wk_find_column_type(rows->input->dialect, rows->columns->type->name, property->name);
+    const wk_dialect *dialect = remap->surveyed ? remap->surveyed : rows->input->dialect;
+    const wk_column_type given = wk_find_column_type(dialect, rows->columns->type->name, property->name);
     const bool is_stated = given.item.text && !given.is_found;
-    const wk_earlier earlier = wk_earlier_floats(property->guess, remap->replaces_rows);
+    const bool has_header = rows->input->format->has_header, judges_floats = remap->guards_floats && has_header;
+    /* A binder reports the floats of inferred columns itself. */
+    const bool reports_floats = remap->surveyed && (has_header || !st_property_is_inferred(property));
     return (wk_guard){.refuses_codes = is_guessed || is_checked || remap->codes == WK_CODES_REFUSED,
-                      .watches_floats = is_guessed && !is_stated && type == ST_FLOAT64 && remap->guards_floats &&
-                                        rows->input->format->has_header,
+                      .watches_floats =
+                          is_guessed && !is_stated && type == ST_FLOAT64 && (judges_floats || reports_floats),
+                      .is_surveyed = !judges_floats,
                       .is_key = wk_rows_is_key(rows, target->column),
-                      .has_zeros = earlier.has_zeros,
-                      .decimals = earlier.decimals};
+                      .digits = wk_first_digits(property->guess)};
 }
 
 static void set_quick(wk_rows *rows, const wk_target *target)

@@ -53,6 +53,7 @@ static const st_field staged_fields[] = {
     ST_FIELD_TEXT(wk_staged, order, "order"),
     ST_FIELD_TEXT(wk_staged, unknown, "unknown", .presence = ST_OPTIONAL),
     ST_FIELD_TEXT(wk_staged, decimals, "decimals", .presence = ST_OPTIONAL),
+    ST_FIELD_TEXT(wk_staged, given, "given", .presence = ST_OPTIONAL),
     ST_FIELD_BOOL(wk_staged, has_odd_keys, "odd_keys", .presence = ST_OPTIONAL),
     ST_FIELD_OBJECT(wk_staged, least, fault_fields, "least", .presence = ST_NULLABLE,
                     ST_FLAG(wk_staged, least.present)),
@@ -146,6 +147,20 @@ void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines)
         else
             *(char *)mempcpy(at, lines, length) = '\0';
     }
+}
+
+void wk_staged_add_given(wk_staged *staged, uint32_t property)
+{
+    PF_ASSERT(property < ST_SCHEMA_PROPERTIES_MAX);
+    for (uint32_t end = property / 4 + 1; end > 0 && !staged->given[end - 1]; end--)
+        staged->given[end - 1] = '@';
+    staged->given[property / 4] |= (char)(1 << property % 4);
+}
+
+bool wk_staged_gives(const wk_staged *staged, uint32_t property)
+{
+    PF_ASSERT(property < ST_SCHEMA_PROPERTIES_MAX);
+    return staged->given[property / 4] >> property % 4 & 1;
 }
 
 uint64_t wk_staged_record(const wk_staged *staged, uint64_t position)

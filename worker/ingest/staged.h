@@ -11,6 +11,7 @@
 #include "worker/sink/spool.h"
 
 #define WK_UNKNOWN_BYTES 1024u
+#define WK_GIVEN_BYTES   (ST_SCHEMA_PROPERTIES_MAX / 4 + 1)
 
 typedef struct wk_staged {
     uint64_t table;
@@ -29,6 +30,7 @@ typedef struct wk_staged {
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
     char unknown[WK_UNKNOWN_BYTES];  /* the columns that --ignore-unknown skipped (wk_unknown_add) */
     char decimals[WK_UNKNOWN_BYTES]; /* what the guards of floats have seen (chunk_decimals.h) */
+    char given[WK_GIVEN_BYTES];      /* the properties that any record without a header has (wk_staged_gives) */
     bool has_odd_keys;               /* worker/load/key_forms.h */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
@@ -43,6 +45,10 @@ sluice_status wk_staged_decode(const void *bytes, size_t length, wk_staged *ret_
 
 /* Adds those of `lines` that `list` lacks; each line ends with a line feed. A full list ends with the line "...". */
 void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines);
+
+/* `given` has a character for each four properties: `@` plus their bits. */
+void wk_staged_add_given(wk_staged *staged, uint32_t property);
+bool wk_staged_gives(const wk_staged *staged, uint32_t property);
 
 /* The record in which row `position` of the fragment began, where they stand as they came (else: wk_catalogue_origin).
  */

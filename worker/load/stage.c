@@ -176,6 +176,16 @@ static void note_unknown(staging *s, const wk_mapping *mapping)
             wk_unknown_add(s->out->unknown, line);
 }
 
+/* Of a record that has a mapping of its own. */
+static void note_given(staging *s, const wk_mapping *mapping)
+{
+    const uint32_t endpoints = s->input->view.columns->type->edge ? 2 : 0;
+
+    for (const wk_target *target = mapping->targets; target < mapping->targets + mapping->field_count; target++)
+        if (target->kind == WK_TARGET_COLUMN && target->column >= endpoints)
+            wk_staged_add_given(s->out, target->column - endpoints);
+}
+
 /* If it takes following records too, *alike becomes their number. */
 static sluice_status take_record(staging *s, uint64_t number, uint64_t *alike, sluice_error *err)
 {
@@ -218,6 +228,8 @@ static sluice_status take_record(staging *s, uint64_t number, uint64_t *alike, s
     }
     if (record->mapping->unknown != s->unknown)
         note_unknown(s, record->mapping);
+    if (!s->input->view.columns->mapping.targets)
+        note_given(s, record->mapping);
     if (s->format->add_alike && s->input->view.columns->partial && !s->lines) {
         PF_TRY(wk_rows_add_alike(s->rows, record, WK_BATCH_ROWS - wk_rows_length(s->rows), WK_BATCH_BYTES, alike, err));
         s->seen += *alike * input_bytes;

@@ -4,7 +4,6 @@
 #include "adapters/load/parts/load_parts_impl.h"
 #include "coord/files/lease.h"
 #include "platform/reason.h"
-#include "worker/ingest/chunk_decimals.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -462,8 +461,7 @@ static sluice_status adopt_parts(void *context, co_write *write, sluice_error *e
     PF_TRY(co_input_add(&job->runner, &co_description_input, parts->description.data, parts->description.length,
                         &job->payload.number, err));
     job->payload.schema = st_schema_share(st_snapshot_view(write->base)->schema);
-    PF_TRY(adopt_results(job, err));
-    return wk_check_decimals(job->payload.schema, job->catalogue.items, job->catalogue.count, err);
+    return adopt_results(job, err);
 }
 
 sluice_status load_commit_open(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,

@@ -36,8 +36,8 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
             PF_TRY(PF_ARENA_RESERVE(arena, &names, supplied->count, err));
             for (size_t at = 0; at < supplied->count; at++)
                 names.items[names.count++] = supplied->names[at];
-            PF_TRY(
-                co_load_find_supplied(load_supplied_origin(job, i), label, type, notes, arena, &names, &is_noted, err));
+            const uint64_t origin = supplied->is_afresh ? 0 : load_supplied_origin(job, i);
+            PF_TRY(co_load_find_supplied(origin, label, type, notes, arena, &names, &is_noted, err));
         }
         ret_keep->is_sparse |= load_is_sparse(job, i);
         ret_keep->knows_supplied &= supplied->is_known || is_noted || !load_is_sparse(job, i);

@@ -548,7 +548,10 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
 void bind_apply_guess(const bind_state *binder, uint32_t column);                        /* once it has a type */
 sluice_status bind_guard_number(bind_state *binder, uint32_t column, sluice_error *err); /* may refuse the row */
 st_guess bind_make_guess(const bind_input *input, const bind_field *field,
-                         st_type column);         /* for a column that it adds */
+                         st_type column); /* for a column that it adds */
+/* Tells the loader which properties the input gives, and how it writes their floats. */
+sluice_status bind_list_columns(const bind_state *binder, const bind_input *input, pf_arena *arena,
+                                co_load_input *route, sluice_error *err);
 void bind_doubt_values(const bind_state *binder); /* of all columns */
 
 /* ---- stored_values.c ---- */

@@ -386,7 +386,7 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
         PF_TRY(open_target(binder, field, place, err));
     const bool has_column = place->at >= 0 && !place->is_provisional && !(value->tagged && value->type == ST_JSON);
     const st_type of = has_column ? type->properties[place->at].type : WK_UNTYPED;
-    if (of == value->type && is_final(binder, value))
+    if (of == value->type && is_final(binder, value) && !field->guard.watches_floats) /* the loader notes its digits */
         return put_value(&own->pending, of, value->datum, err);
     PF_TRY(bind_print_floats(input, column, err));
     if (of == value->type)

@@ -41,9 +41,9 @@ static bool is_unique_or_key(const bind_state *binder, const char *name)
 }
 
 /* The union of the guesses of the label's columns for the field's property, if they are of its kind. */
-static st_guess find_guess(const bind_state *binder, const bind_field *field)
+static st_guess find_guess(const bind_input *input, const bind_field *field)
 {
-    const st_source *source = binder->input->source;
+    const st_source *source = input->source;
     st_guess guess = 0;
 
     for (uint32_t i = 0; i < source->part_count; i++) {
@@ -212,7 +212,8 @@ static void choose_null_words(const bind_state *binder, uint32_t column)
     const bool is_recorded =
         input->table->dialect.null_words || strstr(find_column_type(binder, column).heading, "{null:words}");
 
-    field->reads_null_words = is_recorded || find_guess(binder, field) || (field->loose && !field->has_stored_values);
+    field->reads_null_words =
+        is_recorded || find_guess(binder->input, field) || (field->loose && !field->has_stored_values);
     if (is_recorded || !field->reads_null_words)
         return;
     field->reads_quoted_nulls = input->table->quotes_every_field;
@@ -223,8 +224,7 @@ static void choose_null_words(const bind_state *binder, uint32_t column)
 static void set_guard(const bind_state *binder, bind_field *field)
 {
     const imp_table *table = binder->input->table;
-    const st_guess guess = find_guess(binder, field);
-    const wk_earlier earlier = imp_earlier_floats(binder->job, guess);
+    const st_guess guess = find_guess(binder->input, field);
 
     if (!guess && !imp_was_inferred(binder->job, binder->input->declared))
         return;
@@ -232,8 +232,7 @@ static void set_guard(const bind_state *binder, bind_field *field)
                               .watches_floats = field->type == ST_FLOAT64 && table->format == WK_FORMAT_CSV &&
                                                 imp_guards_floats(binder->job),
                               .is_key = field->identifies,
-                              .has_zeros = earlier.has_zeros,
-                              .decimals = earlier.decimals};
+                              .digits = wk_first_digits(guess)};
 }
 
 void bind_apply_guess(const bind_state *binder, uint32_t column)
@@ -267,6 +266,40 @@ sluice_status bind_guard_number(bind_state *binder, uint32_t column, sluice_erro
     return BIND_REFUSE(binder, fault.code, imp_format(binder->job, "%s", fault.hint), "%s", fault.text);
 }
 
+/* A scan writes the integers among floats as floats, and such cells keep the stored values. */
+static bool may_be_scanned(const bind_field *field)
+{
+    return field->scanned && field->scanned->type != ST_INT64 && !field->uniform && !field->is_key;
+}
+
+/* The survey has seen the values of a loose field. Those of any other reach the loader's guard as text. */
+sluice_status bind_list_columns(const bind_state *binder, const bind_input *input, pf_arena *arena,
+                                co_load_input *route, sluice_error *err)
+{
+    co_load_column *columns;
+
+    PF_TRY(PF_ARENA_NEW(arena, columns, input->fields.count + 1, err));
+    route->columns = columns;
+    if (input->table->format == WK_FORMAT_CSV && !input->from_scan && !input->table->given.is_exported &&
+        imp_guards_floats(binder->job))
+        route->remap.surveyed = &input->table->dialect;
+    for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++) {
+        const imp_digits *digits = &field->values.digits;
+        const bool is_stated = field->parts.typed && !field->is_respelled;
+        const bool has_zeros = digits->changes & 1u << WK_CHANGE_ZEROS;
+        const bool is_doubted = has_zeros && (field->is_key || wk_may_be_versions(digits->decimals));
+        if (field->role != BIND_PROPERTY)
+            continue;
+        co_load_column *column = &columns[route->column_count++];
+        column->property = field->name;
+        if (route->remap.surveyed && field->loose && field->type == ST_FLOAT64 && !is_stated && !is_doubted &&
+            !may_be_scanned(field) && find_guess(input, field))
+            column->digits =
+                (wk_digits){digits->decimals, has_zeros, strstr(field->heading, "{decimal:comma}") != NULL};
+    }
+    return SLUICE_OK;
+}
+
 /* ---- doubts ---- */
 
 static void note_numbers_as_text(const bind_state *binder, const bind_field *field)
@@ -274,7 +307,7 @@ static void note_numbers_as_text(const bind_state *binder, const bind_field *fie
     const st_type own = imp_values_type(&field->values);
 
     warn(binder, imp_doubt_later_numbers(binder->job, binder->input->table, binder->input->name, field->name,
-                                         &field->values, find_guess(binder, field)));
+                                         &field->values, find_guess(binder->input, field)));
     if (own != ST_STRING && own != WK_UNTYPED && field->values.typed > 1 && !field->is_key)
         op_warn(binder->job->call, OP_WARN_NUMBERS_AS_TEXT,
                 "%s.%s stays text, since the graph has only text there; to convert the column, add %s",
@@ -310,13 +343,9 @@ void bind_doubt_values(const bind_state *binder)
             continue;
         if (!field->has_stored_values)
             warn(binder, imp_doubt_serials(binder->job, input->table, input->name, field->name, &field->values));
-        /* A scan writes the integers among floats as floats, and such cells keep the stored values. */
-        const bool may_be_scanned =
-            field->scanned && field->scanned->type != ST_INT64 && !field->uniform && !field->is_key;
         const imp_floats floats = {field->stored_type, field->is_key,
-                                   field->is_respelled ? strrchr(field->heading, '{') : NULL,
-                                   imp_earlier_floats(binder->job, find_guess(binder, field))};
-        if ((field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64)) && !may_be_scanned)
+                                   field->is_respelled ? strrchr(field->heading, '{') : NULL};
+        if ((field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64)) && !may_be_scanned(field))
             warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, floats));
         else if (field->type == ST_STRING && field->usual_type == ST_STRING)
             note_numbers_as_text(binder, field);

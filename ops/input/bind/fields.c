@@ -21,6 +21,7 @@
 #include "ops/write/inputs.h"
 #include "store/format/mix.h"
 #include "store/labels/first_value.h"
+#include "store/labels/spilled_vectors.h"
 
 /* ---- what the graph has ---- */
 
@@ -77,6 +78,8 @@ static sluice_status find_stored_type(bind_state *binder, bind_field *field, boo
         found = own ? !provisional : first.found;
         if (own ? found : first.in_column || first.type == ST_STRING)
             field->type = own ? type->properties[at].type : first.type;
+        if (provisional && binder->input->as_stored && st_vector_length(type->properties[at].type) > 0)
+            field->type = ST_EXACT_VECTORS; /* the input is meant for a vector, so even CSV has lists there */
         field->exact =
             provisional || (!binder->input->as_stored && (at < 0 || st_property_is_inferred(&type->properties[at])));
         field->loose = provisional || st_fit_keeps_kinds(&binder->input->policy, binder->base, type, at);

@@ -342,7 +342,8 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     input->as_stored = has_stored_layout(binder, input);
     input->policy = st_policies[ST_LOAD];
     input->policy.evolves = imp_evolves(binder->job);
-    input->policy.retypes_vectors = input->policy.spills_vectors = !input->as_stored;
+    input->policy.retypes_vectors = true;
+    input->policy.spills_vectors = !input->as_stored;
     const bool upserts_nodes = binder->mode == CO_LOAD_UPSERT && !input->edge;
     input->outsiders = st_outsider_decide(&input->policy, binder->base, source->type, source->alias, upserts_nodes);
     for (uint32_t i = 0; i < (source->type ? st_type_label_count(source->type) : source->scope.count); i++)

@@ -82,8 +82,10 @@ static sluice_status list_inputs(const bind_request *request, bind_state *binder
         inputs[i].is_sparse = owner->tables[own->file].json || owner->tables[own->file].given.is_sparse;
         inputs[i].supplied = owner->tables[own->file].given.supplied;
         inputs[i].has_guessed_key = binder && has_guessed_key(&binder->inputs[own->input], type);
-        if (binder)
-            PF_TRY(bind_list_headings(binder, own, state->schema, type, &state->arena, &inputs[i].remap, err));
+        if (!binder)
+            continue;
+        PF_TRY(bind_list_headings(binder, own, state->schema, type, &state->arena, &inputs[i].remap, err));
+        PF_TRY(bind_list_columns(binder, &binder->inputs[own->input], &state->arena, &inputs[i], err));
     }
     options->inputs = inputs;
     options->input_count = state->route_count;

@@ -9,6 +9,7 @@
  */
 #include "ops/input/import/value_formats.h"
 #include "store/labels/first_value.h"
+#include "store/labels/spilled_vectors.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "worker/ingest/widen.h"
@@ -41,17 +42,36 @@ static bool is_inferred_string(const imp_job *job, const st_type_def *type, int 
     return property->type == ST_STRING && property->nullable && st_property_is_inferred(property);
 }
 
+/* The vector indexes of earlier releases added their property as a vector<N>, which nobody has asked to round. While such a column is
+ * empty, an input that has it makes it a list. */
+static bool is_inferred_vector(const imp_job *job, const st_type_def *type, int at)
+{
+    return at >= 0 && job->base->open && !job->exported && st_vector_length(type->properties[at].type) > 0 &&
+           st_property_is_inferred(&type->properties[at]);
+}
+
+bool imp_meets_inferred_vector(const imp_job *job)
+{
+    for (uint32_t i = 0; job->base && job->base->open && i < job->options.input_count; i++) {
+        const st_type_def *type = st_schema_find(job->base, job->options.inputs[i].type);
+        for (uint32_t at = 0; type && at < type->property_count; at++)
+            if (is_inferred_vector(job, type, (int)at))
+                return true;
+    }
+    return false;
+}
+
 sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *name, bool *ret_may, sluice_error *err)
 {
     const int at = st_type_find_property(type, name);
     st_snapshot *seen;
 
     *ret_may = false;
-    if (!is_inferred_string(job, type, at))
+    if (!is_inferred_string(job, type, at) && !is_inferred_vector(job, type, at))
         return SLUICE_OK;
     PF_TRY(imp_see(job, &seen, err));
     PF_TRY(imp_record_read_of(job, type->name, name, IMP_FOR_ADVICE, &(uint32_t){0}, err));
-    return st_column_is_provisional(seen, type->table, name, false, ret_may, err);
+    return st_column_is_provisional(seen, type->table, name, true, ret_may, err);
 }
 
 sluice_status imp_check_blocked_retype(imp_inference *in, const st_type_def *type, const imp_property *property,
@@ -97,7 +117,7 @@ static sluice_status retype(imp_job *job, st_schema *schema, const st_type_def *
 {
     bool may = false;
 
-    if (wanted != ST_STRING && st_property_may_retype(schema, type, at, wanted))
+    if (wanted != ST_STRING && wanted != type->properties[at].type && st_property_may_retype(schema, type, at, wanted))
         PF_TRY(imp_may_retype(job, type, type->properties[at].name, &may, err));
     if (!may)
         return SLUICE_OK;
@@ -221,8 +241,9 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
         to->properties[i] = at < (int)known ? at : -1;
         if (to->properties[i] >= 0) {
             const st_type before = type->properties[at].type;
+            const st_type wanted = st_vector_length(before) ? ST_EXACT_VECTORS : choose_type(in->job, table, property);
             given[at] = true;
-            PF_TRY(retype(in->job, schema, type, (uint32_t)at, choose_type(in->job, table, property), err));
+            PF_TRY(retype(in->job, schema, type, (uint32_t)at, wanted, err));
             if (type->properties[at].type != before)
                 PF_TRY(check_untagged(in->job, table, property, err));
         } else if (stored && !in->job->options.ignore_unknown) {
@@ -255,6 +276,18 @@ static bool has_changed(const st_type_def *before, const st_type_def *after)
     return !same;
 }
 
+/* A load matches the columns of a file without names by their position, so such a file has every vector of its type. */
+static sluice_status keep_positional_vectors(imp_job *job, const imp_table *table, sluice_error *err)
+{
+    const bool is_positional = job->as_loaded && table->dialect.no_header && !table->dialect.columns;
+    const st_type_def *type = is_positional ? find_type(job->grown, table->given.type) : NULL;
+
+    for (uint32_t i = 0; type && table->format == WK_FORMAT_CSV && i < type->property_count; i++)
+        if (is_inferred_vector(job, type, (int)i))
+            PF_TRY(retype(job, job->grown, type, i, ST_EXACT_VECTORS, err));
+    return SLUICE_OK;
+}
+
 sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
 {
     imp_job *job = in->job;
@@ -265,6 +298,8 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
     if (!adds_columns(job) && !job->retypes)
         return SLUICE_OK;
     PF_TRY(st_schema_copy(job->base, &job->grown, err));
+    for (uint32_t i = 0; i < job->table_count; i++)
+        PF_TRY(keep_positional_vectors(job, &job->tables[i], err));
     IMP_EACH (imp_group, group, in->groups) {
         group->work = NULL;
         if (group->type->known && group->type->has_row_labels)

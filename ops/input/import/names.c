@@ -159,8 +159,8 @@ static bool was_property(const imp_table *table, uint32_t column)
     bool was = false;
 
     if (earlier->knows_supplied) {
-        for (size_t i = 0; i < earlier->supplied.count; i++)
-            was |= imp_column_resembles(table, column, earlier->supplied.items[i]);
+        for (size_t i = 0; i < table->given.supplied.count; i++)
+            was |= imp_column_resembles(table, column, table->given.supplied.names[i]);
         return was;
     }
     for (size_t i = 0; i < earlier->filled.count; i++)

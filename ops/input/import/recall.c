@@ -69,7 +69,7 @@ static bool applies_readings(const imp_job *job)
 /* See co_load_supplied. An export has the names of the dumps, but also the properties that they never gave. */
 static uint64_t find_origin(imp_job *job, const co_load_input *input)
 {
-    if (input->is_exported || !applies_readings(job))
+    if (input->is_exported || job->exported)
         return 0;
     if (imp_is_pipe(input) || (input->scratch && input->format && !input->source))
         return CO_LOAD_FROM_STREAM;
@@ -319,8 +319,10 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
 
     if (job->recall || (job->schema_only && !job->as_loaded))
         return SLUICE_OK;
-    for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++)
+    for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++) {
         inputs[i].supplied.origin = find_origin(job, &inputs[i]);
+        inputs[i].supplied.is_afresh = !applies_readings(job);
+    }
     if (!job->base)
         return SLUICE_OK;
     IMP_NEW(job, job->recall, 1);

@@ -3,6 +3,7 @@
  * types and properties by id. Whatever refers to a dropped one is skipped.
  */
 #include "ops/input/import/record.h"
+#include "adapters/load/load_supplied.h"
 #include "ops/input/import/links.h"
 #include <inttypes.h>
 
@@ -330,6 +331,14 @@ sluice_status imp_read_note(imp_record *record, const st_note *note, const st_no
     return read_inferred(record, note, err);
 }
 
+static sluice_status keep_columns(imp_record *record, const st_note *note, sluice_error *err)
+{
+    PF_TRY(PF_ARENA_RESERVE(record->arena, &record->columns, 1, err));
+    record->columns.items[record->columns.count++] =
+        (st_note){note->table, 0, format(record, "%s", note->key), format(record, "%s", note->text)};
+    return SLUICE_OK;
+}
+
 static sluice_status read_notes(const st_view *view, bool with_readings, imp_record *record, sluice_error *err)
 {
     st_notes notes;
@@ -341,6 +350,8 @@ static sluice_status read_notes(const st_view *view, bool with_readings, imp_rec
         if (is_link || (with_readings && strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0))
             status = op_with_document(note->text, strlen(note->text), is_link ? read_link : read_reading,
                                       &(note_reader){record, note}, err);
+        else if (with_readings && co_load_is_columns_note(note, note->table))
+            status = keep_columns(record, note, err);
         else if (with_readings)
             status = read_inferred(record, note, err);
     }

@@ -85,8 +85,8 @@ typedef struct imp_reading { /* how the files of one name were read */
     bool name_was_given;     /* as NAME=FILE */
     imp_stored_types filled; /* without `type`: those that got rows */
     imp_names shared[2];     /* the labels of those rows in shared types: of the nodes, and of the edges */
-    imp_names supplied;      /* the properties that they gave (supplied.h) */
-    bool knows_supplied;     /* that list is complete */
+    imp_names supplied;      /* the labels that they gave; in an export, also the properties (supplied.h) */
+    bool knows_supplied;     /* the loader has noted their properties, which release 0.6.0 did not */
 
     /* The decisions */
     const char *format; /* that the name of the files implied */
@@ -119,6 +119,7 @@ typedef struct imp_record { /* everything lies in the arena, or in the schema */
     PF_ARRAY(imp_stored_link) links;
     PF_ARRAY(const st_property *) unlinked; /* whose link was forgotten, or has lost its edges */
     PF_ARRAY(imp_reading) readings;
+    st_notes columns;          /* the loader's notes of what files have given (adapters/load/load_supplied.h) */
     imp_stored_types inferred; /* those with the note IMP_INFERRED_KEY */
 } imp_record;
 

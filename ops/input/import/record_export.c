@@ -4,7 +4,8 @@
  * The export's schema gets a list of the notes (record.h). The new graph gives its types and properties other ids, so these notes
  * have names instead. The list is sorted, so equal graphs have equal exports. The guesses of its properties travel too.
  */
-#include "ops/input/import/record.h"
+#include "adapters/load/load_decimals.h"
+#include "ops/input/import/supplied.h"
 #include "store/schema/guess.h"
 
 /* ---- exporting ---- */
@@ -47,8 +48,10 @@ static sluice_status list_notes(const imp_record *record, lines *all, sluice_err
     st_note note;
 
     for (size_t i = 0; i < record->readings.count; i++) {
-        PF_TRY(imp_reading_note(record, &record->readings.items[i], &note, err));
-        PF_TRY(add_line(record, record->readings.items[i].type, NULL, &note, all, err));
+        imp_reading reading = record->readings.items[i];
+        PF_TRY(imp_list_supplied(record, &record->readings.items[i], true, &reading.supplied, err));
+        PF_TRY(imp_reading_note(record, &reading, &note, err));
+        PF_TRY(add_line(record, reading.type, NULL, &note, all, err));
     }
     for (size_t i = 0; i < record->links.count; i++) {
         imp_stored_link link = record->links.items[i];
@@ -76,11 +79,19 @@ static sluice_status begin_member(pf_buffer *text, const char *name, sluice_erro
     return pf_buffer_append_format(text, err, ",\n  \"%s\": ", name);
 }
 
-static sluice_status append_guesses(const st_schema *schema, pf_buffer *text, sluice_error *err)
+static sluice_status append_guesses(const st_view *view, pf_buffer *text, sluice_error *err)
 {
+    st_schema *schema = NULL;
+    sluice_status status;
+
     PF_TRY(begin_member(text, "guessed", err));
-    PF_TRY(st_guesses_write(schema, text, err));
-    return pf_buffer_append_text(text, "\n}\n", err);
+    PF_TRY(st_schema_copy(view->schema, &schema, err));
+    PF_GOTO(status, done, co_load_update_guesses(view, schema, err));
+    PF_GOTO(status, done, st_guesses_write(schema, text, err));
+    status = pf_buffer_append_text(text, "\n}\n", err);
+done:
+    st_schema_free(schema);
+    return status;
 }
 
 static sluice_status append_member(const lines *all, pf_buffer *text, sluice_error *err)
@@ -100,7 +111,7 @@ sluice_status imp_record_export(const st_view *view, pf_buffer *schema_text, slu
     sluice_status status;
 
     if (st_schema_has_guesses(view->schema))
-        PF_TRY(append_guesses(view->schema, schema_text, err));
+        PF_TRY(append_guesses(view, schema_text, err));
     PF_GOTO(status, done, imp_record_read(view, &record, err));
     record.has_names = true;
     PF_GOTO(status, done, list_notes(&record, &all, err));
@@ -189,6 +200,7 @@ sluice_status imp_record_adopt(const imp_record *record, const char *schema_text
     for (size_t i = 0; i < exported.readings.count; i++) {
         if (has_reading(record, &exported.readings.items[i]))
             continue;
+        PF_TRY(imp_adopt_supplied(record, &exported.readings.items[i], delta, err));
         PF_TRY(imp_reading_note(record, &exported.readings.items[i], &note, err));
         PF_TRY(st_notes_put(delta, &note, err));
     }

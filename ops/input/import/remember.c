@@ -591,6 +591,7 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
     if (!earlier && !r->changes_graph && !states_a_choice(r->job, table))
         return SLUICE_OK;
     PF_TRY(observe(r, table, earlier, &reading, err));
+    reading.knows_supplied = (same && same->knows_supplied) || r->delta->edit_count > 0;
     reading.has_declared_types = earlier ? earlier->has_declared_types : fills_declared_type(r, &reading);
     const bool had_stated_quotes = earlier && earlier->dialect.quoted_nulls && !earlier->has_guessed_quotes;
     reading.has_guessed_quotes =

@@ -6,6 +6,7 @@
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
 #include "ops/input/import/supplied.h"
+#include "ops/input/import/value_formats.h"
 #include "worker/load/absent.h"
 
 /* ---- in place ---- */
@@ -119,6 +120,12 @@ static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table
                     "--mode sync cannot make nodes of %s from endpoints: --where covers only some of them", node->name);
 }
 
+/* A plan and an export state the types of their columns. */
+static bool has_guessed_floats(const imp_job *job, const imp_table *table)
+{
+    return table->format == WK_FORMAT_CSV && !job->entries && !job->exported && imp_guards_floats(job);
+}
+
 /* Nodes from endpoints and the edges of links have no properties, whatever their file gives to other types. */
 static void describe_source(imp_job *job, const imp_table *table, imp_mapping *mapping, co_load_input *input)
 {
@@ -132,6 +139,7 @@ static void describe_source(imp_job *job, const imp_table *table, imp_mapping *m
     input->only_adds = mapping->if_missing && only_gains_nodes(job, mapping->type);
     input->is_sparse = has_properties && (table->json || table->given.is_sparse);
     input->remap.is_sparse = input->is_sparse && input->remap.extracted;
+    input->remap.surveyed = has_properties && has_guessed_floats(job, table) ? &table->dialect : NULL;
     input->has_guessed_key = has_properties && imp_has_guessed_key(job, mapping->type);
 }
 

@@ -8,21 +8,14 @@
 #include "store/schema/labels.h"
 #include "store/schema/property_rules.h"
 
-#define SUPPLIED_BYTES_MAX 65536u /* of all names in one note; the properties of a wider file count as unknown */
-
-static sluice_status add_name(imp_job *job, imp_names *names, wk_name name, sluice_error *err)
-{
-    for (size_t i = 0; i < names->count; i++)
-        if (imp_equals(name, names->items[i]))
-            return SLUICE_OK;
-    PF_TRY(PF_ARENA_RESERVE(&job->arena, names, 1, err));
-    names->items[names->count++] = imp_format(job, "%.*s", (int)name.length, name.text);
-    return SLUICE_OK;
-}
-
 static sluice_status add_text(imp_job *job, imp_names *names, const char *text, sluice_error *err)
 {
-    return add_name(job, names, (wk_name){text, strlen(text)}, err);
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(text, names->items[i]) == 0)
+            return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(&job->arena, names, 1, err));
+    names->items[names->count++] = imp_format(job, "%s", text);
+    return SLUICE_OK;
 }
 
 static bool is_endpoints_only(const st_type_def *type)
@@ -41,36 +34,23 @@ static bool states_edge_key(imp_job *job, const st_type_def *edges)
 
 /* ---- remembering ---- */
 
-static sluice_status add_property(imp_job *job, const char *prefix, wk_heading heading, imp_reading *reading,
-                                  sluice_error *err)
+static bool names_labels(wk_heading heading)
 {
-    wk_name name = heading.name;
-
-    if (imp_has_word(&heading, "LABEL"))
-        name = (wk_name){co_load_labels_name, strlen(co_load_labels_name)};
-    if (name.length == 0 || imp_has_word(&heading, "IGNORE START_ID END_ID TYPE"))
-        return SLUICE_OK;
-    return add_text(job, &reading->supplied, imp_format(job, "%s%.*s", prefix, (int)name.length, name.text), err);
+    return imp_has_word(&heading, "LABEL") || imp_equals(heading.name, co_load_labels_name);
 }
 
-static sluice_status add_columns(imp_job *job, const imp_table *table, imp_reading *reading, sluice_error *err)
+static bool has_column_of_labels(const imp_table *table, bool is_mapped)
 {
-    for (uint32_t i = 0; i < table->count; i++)
-        PF_TRY(add_property(job, "", imp_heading_of(table, i), reading, err));
-    return SLUICE_OK;
-}
+    bool has = false;
 
-/* A file with labels may give a property to only some of its types. */
-static sluice_status add_mapped(imp_job *job, const imp_mapping *mapping, imp_reading *reading, sluice_error *err)
-{
-    const char *prefix = reading->name ? "" : imp_format(job, "[%s]", mapping->type->name);
-
-    for (uint32_t i = 0; i < mapping->count; i++) {
-        const wk_heading heading = wk_heading_split(mapping->headings[i].text, mapping->headings[i].length);
-        if (!mapping->type->edge || !wk_is_one_of(heading.name.text, heading.name.length, "from to"))
-            PF_TRY(add_property(job, prefix, heading, reading, err));
+    for (uint32_t i = 0; (!is_mapped || (table->mapping_count > 0 && table->mappings->as_is)) && i < table->count; i++)
+        has |= names_labels(imp_heading_of(table, i));
+    for (uint32_t m = 0; is_mapped && m < table->mapping_count; m++) {
+        const imp_mapping *mapping = &table->mappings[m];
+        for (uint32_t i = 0; i < mapping->count; i++)
+            has |= names_labels(wk_heading_split(mapping->headings[i].text, mapping->headings[i].length));
     }
-    return SLUICE_OK;
+    return has;
 }
 
 /* The labels of a file are known only if inference has seen each text of its column. Otherwise none is listed. */
@@ -116,17 +96,6 @@ static sluice_status add_shared(imp_job *job, const imp_source *source, imp_read
     return SLUICE_OK;
 }
 
-/* A later record of JSON may have a member that the first ones lack. If its type is new, that makes the import read all rows. */
-static bool has_seen_all_names(const imp_job *job, const imp_table *table, bool is_mapped)
-{
-    for (uint32_t i = 0; table->json && is_mapped && i < table->mapping_count; i++) {
-        const imp_mapping *mapping = &table->mappings[i];
-        if (mapping->as_is || (table->sampled && job->base && st_schema_find(job->base, mapping->type->name)))
-            return false;
-    }
-    return true;
-}
-
 /* Does an argument of --keep begin with the name of another input? */
 static bool is_for_other_input(const imp_job *job, const char *argument, const imp_reading *reading)
 {
@@ -167,7 +136,6 @@ sluice_status imp_inherit_supplied(imp_job *job, const imp_table *first, const i
             PF_TRY(add_text(job, &reading->shared[edges], earlier->shared[edges].items[i], err));
     if (!is_same_file || (replaces_all && !first->json))
         return SLUICE_OK;
-    reading->knows_supplied = earlier->knows_supplied;
     for (size_t i = 0; i < earlier->supplied.count; i++)
         PF_TRY(add_text(job, &reading->supplied, earlier->supplied.items[i], err));
     return SLUICE_OK;
@@ -181,18 +149,14 @@ static int compare_names(const void *left, const void *right)
 sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_mapped, imp_reading *reading,
                                    sluice_error *err)
 {
-    size_t bytes = 0;
-
     if (!is_mapped)
         reading->has_guessed_key = part->given.has_guessed_key;
-    if (!is_mapped || (part->mapping_count > 0 && part->mappings->as_is))
-        PF_TRY(add_columns(job, part, reading, err));
+    if (has_column_of_labels(part, is_mapped))
+        PF_TRY(add_text(job, &reading->supplied, co_load_labels_name, err));
     for (uint32_t i = 0; is_mapped && i < part->mapping_count; i++) {
         const imp_mapping *mapping = &part->mappings[i];
-        if (mapping->if_missing || imp_linked_property(job, part, mapping))
-            continue;
-        PF_TRY(add_mapped(job, mapping, reading, err));
-        reading->has_guessed_key |= imp_has_guessed_key(job, mapping->type);
+        if (!mapping->if_missing && !imp_linked_property(job, part, mapping))
+            reading->has_guessed_key |= imp_has_guessed_key(job, mapping->type);
     }
     PF_TRY(add_labels(job, part, is_mapped, reading, err));
     if (is_mapped && job->inference && !job->entries)
@@ -201,12 +165,102 @@ sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_
     PF_ARRAY_SORT(&reading->supplied, compare_names);
     PF_ARRAY_SORT(&reading->shared[0], compare_names);
     PF_ARRAY_SORT(&reading->shared[1], compare_names);
-    reading->knows_supplied |= has_seen_all_names(job, part, is_mapped);
+    return SLUICE_OK;
+}
+
+/* ---- the loader's notes of a reading's files ---- */
+
+/* The reading's name from its first label on, as the loader has it for a shared type. */
+static const char *find_label(const imp_reading *reading)
+{
+    return reading->name ? reading->name + strspn(reading->name, "[:") : "";
+}
+
+/* A file of the same name may have been loaded as another type. */
+static bool may_have_filled(const imp_record *record, const imp_reading *reading, const st_type_def *type)
+{
+    const char *name = imp_without_type_prefix(reading->name ? reading->name : "");
+    const char *label = name + strspn(name, "[:");
+
+    if (imp_has_filled(reading, type))
+        return true;
+    return reading->name &&
+           st_type_may_have_label(type, pf_arena_format(record->arena, "%.*s", (int)strcspn(label, ":]"), label));
+}
+
+static sluice_status add_noted_names(const imp_record *record, uint64_t origin, const imp_reading *reading,
+                                     const st_type_def *type, bool with_type, imp_names *names, sluice_error *err)
+{
+    load_name_list noted = {0};
+
+    PF_TRY(co_load_find_supplied(origin, find_label(reading), type, &record->columns, record->arena, &noted, &(bool){0},
+                                 err));
+    if (noted.count == 0 && type->shared) /* the rows were mapped to it, and not given under a label */
+        PF_TRY(co_load_find_supplied(origin, "", type, &record->columns, record->arena, &noted, &(bool){0}, err));
+    if (noted.count == 0 || !may_have_filled(record, reading, type))
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(record->arena, names, noted.count, err));
+    for (size_t i = 0; i < noted.count; i++) {
+        if (i > 0 && strcmp(noted.items[i - 1], noted.items[i]) == 0) /* by its name, and by its id */
+            continue;
+        names->items[names->count++] =
+            with_type ? pf_arena_format(record->arena, "[%s]%s", type->name, noted.items[i]) : noted.items[i];
+    }
+    return SLUICE_OK;
+}
+
+/* The loader does not know a pipe by its name. */
+sluice_status imp_list_supplied(const imp_record *record, const imp_reading *reading, bool with_types,
+                                imp_names *ret_names, sluice_error *err)
+{
+    const st_schema *schema = record->schema;
+    const uint64_t origins[] = {reading->file, CO_LOAD_FROM_STREAM};
+    const bool has_one_type = reading->type && !schema->open;
+    const st_type_def *first = has_one_type ? reading->type : schema->types;
+    const st_type_def *end = has_one_type ? first + 1 : first + schema->type_count;
+
+    *ret_names = (imp_names){0};
+    for (size_t i = 0; i < sizeof origins / sizeof *origins && ret_names->count == 0; i++)
+        for (const st_type_def *type = first; type < end; type++)
+            PF_TRY(add_noted_names(record, origins[i], reading, type, with_types, ret_names, err));
+    PF_TRY(PF_ARENA_RESERVE(record->arena, ret_names, reading->supplied.count, err));
     for (size_t i = 0; i < reading->supplied.count; i++)
-        bytes += strlen(reading->supplied.items[i]) + sizeof "\"\",";
-    if (bytes > SUPPLIED_BYTES_MAX) {
-        reading->supplied.count = 0;
-        reading->knows_supplied = false;
+        ret_names->items[ret_names->count++] = reading->supplied.items[i];
+    return SLUICE_OK;
+}
+
+/* The property in an item of `supplied`, if it is one of this type; otherwise NULL. */
+static const char *find_exported_name(const imp_reading *reading, const st_type_def *type, const char *item)
+{
+    const size_t length = strlen(type->name);
+    const char *name = type == reading->type ? item : NULL;
+
+    if (item[0] == '[')
+        name = strncmp(item + 1, type->name, length) == 0 && item[1 + length] == ']' ? item + length + 2 : NULL;
+    return name && st_name_is_valid(name, strlen(name), type->edge) ? name : NULL;
+}
+
+sluice_status imp_adopt_supplied(const imp_record *record, imp_reading *reading, st_delta *delta, sluice_error *err)
+{
+    const st_schema *schema = record->schema;
+    const char *label = reading->name && imp_is_label_name(reading->name) ? find_label(reading) : "";
+    imp_names *items = &reading->supplied;
+
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        load_name_list names = {0};
+        size_t left = 0;
+        for (size_t i = 0; i < items->count; i++) {
+            const char *name = items->items[i][0] == ':' ? NULL : find_exported_name(reading, type, items->items[i]);
+            if (!name || name[0] == '_') {
+                items->items[left++] = items->items[i];
+                continue;
+            }
+            PF_TRY(PF_ARENA_RESERVE(record->arena, &names, 1, err));
+            names.items[names.count++] = name;
+        }
+        items->count = left;
+        if (names.count > 0)
+            PF_TRY(co_load_put_supplied(reading->file, label, type, &names, delta, err));
     }
     return SLUICE_OK;
 }
@@ -228,19 +282,6 @@ static sluice_status add_keep(imp_job *job, const char *argument, sluice_error *
     options->keep = items;
     options->recalled_keep_count++;
     return SLUICE_OK;
-}
-
-/* A file of a new name is taken for a version of the widest one with its target, since other files only add some columns. */
-static const imp_reading *find_widest(const imp_job *job, const imp_reading *latest)
-{
-    const imp_record *record = imp_recalled_record(job);
-    const imp_reading *widest = latest;
-
-    for (const imp_reading *other = record->readings.items; other < record->readings.items + record->readings.count;
-         other++)
-        if (imp_have_same_target(other, latest) && other->supplied.count > widest->supplied.count)
-            widest = other;
-    return widest;
 }
 
 /* Release 0.6.0 kept these without --keep, so they show nothing about the files: embeddings, and properties with a merge rule. */
@@ -272,22 +313,43 @@ static sluice_status add_declared(imp_job *job, const st_type_def *type, imp_nam
 /* Earlier releases listed no properties, so the types that the file has filled stand for that list. */
 static sluice_status list_supplied(imp_job *job, const imp_reading *reading, imp_names *ret_names, sluice_error *err)
 {
-    *ret_names = reading->supplied;
-    if (reading->knows_supplied || reading->supplied.count > 0)
+    PF_TRY(imp_list_supplied(imp_recalled_record(job), reading, !reading->name, ret_names, err));
+    if (reading->knows_supplied || ret_names->count > 0)
         return SLUICE_OK;
-    *ret_names = (imp_names){0};
     for (size_t i = 0; i < reading->filled.count; i++)
         PF_TRY(add_declared(job, reading->filled.items[i].type, ret_names, err));
     return reading->type ? add_declared(job, reading->type, ret_names, err) : SLUICE_OK;
 }
 
+/* A file of a new name is taken for a version of the widest one with its target, since other files only add some columns. */
+static sluice_status find_widest(imp_job *job, const imp_reading **widest, imp_names *names, sluice_error *err)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    for (const imp_reading *other = record->readings.items; other < record->readings.items + record->readings.count;
+         other++) {
+        imp_names own = {0};
+        if (other != *widest && imp_have_same_target(other, *widest))
+            PF_TRY(list_supplied(job, other, &own, err));
+        if (own.count > names->count) {
+            *widest = other;
+            *names = own;
+        }
+    }
+    return SLUICE_OK;
+}
+
 sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err)
 {
-    const imp_reading *dump = reading->file == imp_file_hash(job, input->path) ? reading : find_widest(job, reading);
-    imp_names names;
+    const imp_reading *dump = reading;
+    imp_names names = {0};
 
-    PF_TRY(list_supplied(job, dump, &names, err));
-    input->supplied = (co_load_supplied){dump->knows_supplied, names.items, names.count, input->supplied.origin};
+    PF_TRY(list_supplied(job, reading, &names, err));
+    if (job->options.mode == CO_LOAD_SYNC && reading->file != imp_file_hash(job, input->path))
+        PF_TRY(find_widest(job, &dump, &names, err));
+    input->supplied.is_known = dump->knows_supplied;
+    input->supplied.names = names.items;
+    input->supplied.count = names.count;
     if (reading->type)
         input->has_guessed_key = imp_remembers_guessed_key(imp_recalled_record(job), reading->type->name);
     for (size_t i = 0; job->options.mode == CO_LOAD_SYNC && i < reading->kept.count; i++)
@@ -295,9 +357,9 @@ sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_l
     return SLUICE_OK;
 }
 
-static sluice_status add_noted(imp_job *job, const st_notes *notes, const st_type_def *type, co_load_supplied *supplied,
-                               sluice_error *err)
+static sluice_status add_noted(imp_job *job, const st_type_def *type, co_load_supplied *supplied, sluice_error *err)
 {
+    const st_notes *notes = &imp_recalled_record(job)->columns;
     const uint64_t origin = job->options.inputs_are_parts ? CO_LOAD_FROM_PARTS : supplied->origin;
     load_name_list names = {0};
     bool is_known = false;
@@ -310,7 +372,9 @@ static sluice_status add_noted(imp_job *job, const st_notes *notes, const st_typ
     PF_TRY(PF_ARENA_RESERVE(&job->arena, &names, supplied->count, err));
     for (size_t i = 0; i < supplied->count; i++)
         names.items[names.count++] = supplied->names[i];
-    *supplied = (co_load_supplied){supplied->is_known || is_known, names.items, names.count, supplied->origin};
+    supplied->is_known |= is_known;
+    supplied->names = names.items;
+    supplied->count = names.count;
     return SLUICE_OK;
 }
 
@@ -335,22 +399,14 @@ sluice_status imp_recall_noted(imp_job *job, co_load_input *inputs, uint32_t cou
 {
     const imp_record *record = imp_recalled_record(job);
     const st_schema *schema = record->schema;
-    st_snapshot *snapshot = NULL;
-    st_notes notes = {0};
-    sluice_status status;
 
     if (job->options.mode != CO_LOAD_SYNC || record->links.count == 0)
         return SLUICE_OK;
-    PF_TRY(imp_snapshot(job, &snapshot, err));
-    PF_GOTO(status, done, st_notes_read(st_snapshot_view(snapshot), NULL, &notes, err));
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
         for (uint32_t i = 0; i < count && is_linked(record, type); i++)
-            if (may_fill(schema, &inputs[i], type))
-                PF_GOTO(status, done, add_noted(job, &notes, type, &inputs[i].supplied, err));
-done:
-    st_notes_free(&notes);
-    st_snapshot_close(snapshot);
-    return status;
+            if (!inputs[i].supplied.is_afresh && may_fill(schema, &inputs[i], type))
+                PF_TRY(add_noted(job, type, &inputs[i].supplied, err));
+    return SLUICE_OK;
 }
 
 /* The name of a file may be a coincidence, so one of its types must be the same too. */

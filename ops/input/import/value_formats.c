@@ -119,16 +119,6 @@ bool imp_guards_floats(const imp_job *job)
     return op_refuses(job->call, OP_WARN_SPELLING_LOST) && op_refuses(job->call, OP_WARN_VALUE_ROUNDED);
 }
 
-static bool replaces_rows(const imp_job *job)
-{
-    return (job->options.mode == CO_LOAD_SYNC || job->options.mode == CO_LOAD_OVERWRITE) && !job->options.where;
-}
-
-wk_earlier imp_earlier_floats(const imp_job *job, st_guess guess)
-{
-    return wk_earlier_floats(guess, replaces_rows(job));
-}
-
 static bool has_only_words(const imp_values *values)
 {
     return values->null_words >= values->count && values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE);
@@ -149,7 +139,6 @@ void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
 {
     input->remap.guards_formats = job->options.skip_bad_rows;
     input->remap.guards_floats = imp_guards_floats(job);
-    input->remap.replaces_rows = replaces_rows(job);
     input->remap.reads_guessed_nulls = !input->is_exported && !input->defaults;
 }
 
@@ -429,23 +418,18 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     const imp_digits *digits = &values->digits;
     const bool is_list = values->kinds & BIT(WK_CELL_LIST);
     op_warning code = OP_WARN_VALUE_ROUNDED;
-    const char *cause, *subject = NULL;
+    const char *cause;
     wk_change change;
 
     if (digits->changes & BIT(change = WK_CHANGE_DIGITS)) {
         cause = "has more digits than a float holds";
     } else if (digits->changes & BIT(change = WK_CHANGE_SHORTENED) && !digits->has_fraction && stored != ST_FLOAT64) {
         cause = "looks like an integer that a spreadsheet has rounded";
-    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) &&
-               wk_may_be_versions(digits->decimals | floats.earlier.decimals)) {
+    } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && wk_may_be_versions(digits->decimals)) {
         cause = "loses its trailing zeros as a float, although other values have more or fewer decimals";
         code = OP_WARN_SPELLING_LOST;
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && floats.is_key) {
         cause = "loses its trailing zeros as a float, so it may name the node of another key";
-        code = OP_WARN_SPELLING_LOST;
-    } else if (floats.earlier.has_zeros && wk_may_be_versions(digits->decimals | floats.earlier.decimals)) {
-        subject = "the first file had a value such as 1.10, which";
-        cause = "has lost its trailing zeros as a float, and may equal one of this input's, which have other decimals";
         code = OP_WARN_SPELLING_LOST;
     } else {
         return (imp_finding_note){0};
@@ -454,10 +438,9 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     const char *as_floats =
         imp_type_flag(job, type, column,
                       is_list ? "list<float64>" : imp_format(job, "float64%s", floats.options ? floats.options : ""));
-    return (imp_finding_note){code,
-                              imp_format(job, "%s %s; if %s.%s holds floats, add %s%s",
-                                         subject ? subject : values->changed[change], cause, type, column, as_floats,
-                                         stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
+    return (imp_finding_note){
+        code, imp_format(job, "%s %s; if %s.%s holds floats, add %s%s", values->changed[change], cause, type, column,
+                         as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
 }
 
 /* As in `date`, `start_date` and `OrderDate`, but not in `update`. */

@@ -42,7 +42,6 @@ bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
 void imp_mark_guesses(imp_job *job);        /* gives the new properties of job->schema theirs */
 bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
-wk_earlier imp_earlier_floats(const imp_job *job, st_guess guess);
 st_guess imp_make_guess(st_type type,
                         const imp_values *values); /* for a property of text or numbers, from its first values */
 void imp_guard_unsurveyed(const imp_job *job,
@@ -95,7 +94,6 @@ typedef struct imp_floats { /* a property whose values become floats */
     st_type stored;         /* WK_UNTYPED: it is new */
     bool is_key;
     const char *options; /* of its spelling; NULL */
-    wk_earlier earlier;
 } imp_floats;
 
 /* Of a later file, for a property of text with this guess. */
@@ -115,6 +113,17 @@ imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, cons
 /* Of the first values of a property in a load by type, which applies no format that it has to find. */
 imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table, const char *type, const char *column,
                                            const imp_values *values);
+
+/* ---- evolve.c ---- */
+
+bool imp_meets_inferred_vector(const imp_job *job); /* in the type of an input */
+
+/* ---- later_numbers.c ---- */
+
+/* Does a load by type have an input for a property whose first file had only a word such as NA? */
+bool imp_meets_worded_text(const imp_job *job);
+/* Raises the doubt of imp_doubt_later_numbers for such inputs, whose tables must be open. */
+sluice_status imp_examine_worded_text(imp_job *job, sluice_error *err);
 
 /* ---- files that quote every field ---- */
 

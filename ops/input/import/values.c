@@ -465,10 +465,10 @@ void imp_end_value_report(imp_job *job)
 }
 
 /* What the rows after the sample must have in common with it, so that all rows would give the same type and the same doubts. */
-static wk_checks choose_checks(const imp_type *type, const imp_property *p, uint32_t null_words, wk_earlier earlier)
+static wk_checks choose_checks(const imp_type *type, const imp_property *p, uint32_t null_words)
 {
     const imp_digits *digits = &p->values.digits;
-    const bool has_zeros = changes_of(p) & BIT(WK_CHANGE_ZEROS) || earlier.has_zeros;
+    const bool has_zeros = changes_of(p) & BIT(WK_CHANGE_ZEROS);
     const bool has_even_zeros = has_zeros && __builtin_popcount(digits->decimals) == 1 &&
                                 wk_may_be_versions(digits->decimals | BIT(0)); /* so one integer would raise a doubt */
 
@@ -477,14 +477,6 @@ static wk_checks choose_checks(const imp_type *type, const imp_property *p, uint
     if (p->type == ST_STRING)
         return null_words && !(p->values.words & null_words & ~WK_WORDS_SURE) ? WK_NO_WORDS : 0;
     return WK_INFERRED | changes_of(p) | (has_even_zeros ? (wk_checks)digits->decimals << WK_DECIMALS_SHIFT : 0);
-}
-
-static st_guess find_stored_guess(const imp_job *job, const st_type_def *type, const imp_property *p)
-{
-    const st_type_def *stored = job->base ? st_schema_find(job->base, type->name) : NULL;
-    const int at = stored ? st_type_find_property(stored, p->name) : -1;
-
-    return at < 0 ? 0 : stored->properties[at].guess;
 }
 
 sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type, wk_remap *remap,
@@ -506,8 +498,7 @@ sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_t
         IMP_EACH (const imp_property, p, source->groups[g]->type->properties) {
             const int at = st_type_find_property(type, p->name);
             if (at >= 0)
-                inferred[ends + (uint32_t)at] = choose_checks(source->groups[g]->type, p, source->null_words,
-                                                              imp_earlier_floats(job, find_stored_guess(job, type, p)));
+                inferred[ends + (uint32_t)at] = choose_checks(source->groups[g]->type, p, source->null_words);
         }
     return SLUICE_OK;
 }

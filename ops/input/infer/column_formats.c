@@ -68,7 +68,7 @@ static sluice_status check_digits(imp_inference *in, const imp_type *type, const
     const st_type stated = find_stated_type(given);
     const bool is_accepted = property->declared && !(stated >= ST_INT32 && stated <= ST_UINT64);
     const imp_floats floats = {stored ? stored->type : WK_UNTYPED, !type->edge && is_key(in->job, type, property),
-                               property->spelling->options, imp_earlier_floats(in->job, stored ? stored->guess : 0)};
+                               property->spelling->options};
 
     if (is_accepted || !(may_widen || (of == ST_FLOAT64 && property->is_guessed)))
         return SLUICE_OK;
