@@ -658,8 +658,9 @@ sluice_status host_record_read(host_archive *archive, const char *key, host_reco
     status = blame(id, status, err);
     if (status == SLUICE_CORRUPT)
         pf_hint(err,
-                "if the host has the graph, back up again; else `sluice backup PLACE/graphs/%.36s DIRECTORY` restores "
-                "its data, without its settings and tokens. Then delete the record",
+                "if the host has the graph, back up again; else copy graphs/%.36s out with the command backup, which "
+                "restores "
+                "its data without its settings and tokens, and then delete the record",
                 key);
     return status;
 }

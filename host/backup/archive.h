@@ -225,8 +225,8 @@ sluice_status host_transfer_ask(const host_transfer *transfer, const char *metho
 
 /* ---- damaged_head.c ---- */
 
-/* After the archive's opening has failed with CORRUPT in `err`: warns and succeeds if the call can go on without host.json. */
-sluice_status host_head_stand_in(host_transfer *transfer, sluice_error *err);
+/* host_transfer_begin, which warns and succeeds if host.json is damaged and the call can go on without it. */
+sluice_status host_transfer_begin_despite_damage(host_transfer *transfer, sluice_error *err);
 
 /* ---- inspect.c ---- */
 

@@ -449,7 +449,7 @@ static bool lacks_graph(host_transfer *transfer)
 static sluice_status run(host_transfer *transfer, sluice_error *err)
 {
     int64_t began_us = pf_wall_us();
-    PF_TRY(host_transfer_begin(transfer, err));
+    PF_TRY(host_transfer_begin_despite_damage(transfer, err));
     if (transfer->call->scheduled) /* the destination may have been unreachable at the start, or be that of a reload */
         PF_TRY(host_destination_check_release(&transfer->config, &transfer->archive, err));
     PF_TRY(host_term_resume(transfer, err));

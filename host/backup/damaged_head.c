@@ -61,13 +61,15 @@ static sluice_status stand_in_for_restore(host_transfer *transfer, bool is_own, 
     return archive->configuration ? SLUICE_OK : pf_fail_memory(err);
 }
 
-sluice_status host_head_stand_in(host_transfer *transfer, sluice_error *err)
+sluice_status host_transfer_begin_despite_damage(host_transfer *transfer, sluice_error *err)
 {
     const host_backup_call *call = transfer->call;
     host_archive *archive = &transfer->archive;
     const bool is_automatic = call->scheduled || call->config;
-    if (is_automatic || !(archive->volume || archive->objects))
-        return SLUICE_CORRUPT;
+    const sluice_status status = host_transfer_begin(transfer, err);
+    const bool is_damaged = status == SLUICE_CORRUPT && (archive->volume || archive->objects);
+    if (is_automatic || !is_damaged)
+        return status;
     sluice_error warning = {0};
     pf_id directory;
     PF_TRY(host_archive_salvage_directory(archive, &directory, err));

@@ -568,7 +568,7 @@ sluice_status host_restore(host_backup_call *call, sluice_error *err)
     pf_buffer keys = {0};
     sluice_status status;
     PF_GOTO(status, done, host_restore_configuration(&transfer, err));
-    PF_GOTO(status, done, host_transfer_begin(&transfer, err));
+    PF_GOTO(status, done, host_transfer_begin_despite_damage(&transfer, err));
     PF_GOTO(status, done, check_standing(&transfer, err));
     PF_GOTO(status, done, host_record_keys(&transfer.archive, &keys, err));
     if (transfer.catalog)

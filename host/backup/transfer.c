@@ -152,9 +152,7 @@ sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err)
     PF_TRY(host_backup_check(config->directory, path, err));
     if (transfer->archive.path)
         return SLUICE_OK;
-    const sluice_status status =
-        host_archive_open(path, transfer->restores ? PF_READ : PF_WRITE, &transfer->archive, err);
-    return status == SLUICE_CORRUPT ? host_head_stand_in(transfer, err) : status;
+    return host_archive_open(path, transfer->restores ? PF_READ : PF_WRITE, &transfer->archive, err);
 }
 
 sluice_status host_transfer_join(host_transfer *transfer, const char *path, pf_access access, sluice_error *err)

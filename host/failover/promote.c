@@ -165,7 +165,7 @@ static sluice_status become_primary(host_transfer *transfer, bool restores, pf_b
     host_standing standing;
     (void)pf_raise_descriptors();
     PF_TRY(host_restore_configuration(transfer, err));
-    PF_TRY(host_transfer_begin(transfer, err));
+    PF_TRY(host_transfer_begin_despite_damage(transfer, err));
     PF_TRY(admit_candidate(transfer, restores, err));
     if (transfer->archive.volume) { /* it exists, so opening it for writing creates nothing */
         pf_volume_close(transfer->archive.volume);

@@ -86,7 +86,7 @@ class DamagedBackup(ManagedTest):
             self.replace(record, "checksum", name)
             for words in ("verify",), ("restore",), ("restore", "--graph", "a"):
                 hint = self.transfer(*words, code=6).error["hint"]
-                self.assertIn(f"`sluice backup PLACE/graphs/{self.key} DIRECTORY`", hint)
+                self.assertIn(f"copy graphs/{self.key} out with the command backup", hint)
         self.command("backup", str(self.copy), "G")
         self.assertEqual(self.command("count", "G", "P").out.split()[-1], "1")
 
