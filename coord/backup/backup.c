@@ -392,6 +392,7 @@ sluice_status co_backup_lock_copy(co_backup_job *job, sluice_error *err)
 static sluice_status begin_again(co_backup_job *job, sluice_error *err)
 {
     bool there = false;
+    unsigned format = 0;
     PF_TRY(co_backup_lock_copy(job, err));
     PF_TRY(admit(job, err));
     PF_TRY(pf_is_there(job->to, ST_BACKUP_BEFORE, &there, err));
@@ -404,6 +405,8 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
     PF_TRY(pf_is_there(job->to, ST_BACKUP_NEW, &there, err));
     if (there)
         PF_TRY(st_cut_remove(job->to, ST_BACKUP_NEW, err)); /* of a first one that died behind its end */
+    PF_TRY(st_format_read(job->to, &format, err));
+    job->before.has_checksum = format >= ST_CUT_CHECKSUM_FORMAT;
     PF_TRY(st_cut_write(job->to, ST_BACKUP_BEFORE, &job->before, err));
     job->begun = true; /* only now: what was not touched is not put back, on a full disk least of all */
     return SLUICE_OK;
@@ -434,6 +437,7 @@ sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error
     PF_ALWAYS(job->held_count > 0 || st_is_bucket(job->to));
     PF_ALWAYS(pf_id_equal(&job->cut.graph, st_graph_id(job->source)) && st_cut_find_log(&job->cut, 0));
     co_backup_note_tails(job);
+    job->cut.has_checksum = format >= ST_CUT_CHECKSUM_FORMAT || job->before.has_checksum;
     PF_TRY(co_past_note(job->to, &job->cut, job->cut_us, job->report->first, job->hooks.keep_seconds > 0, err));
     PF_TRY(st_cut_write(job->to, ST_BACKUP_FILE, &job->cut, err));
     if (job->report->first)

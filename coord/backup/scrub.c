@@ -1,6 +1,7 @@
 /* Compares and repairs the data files and images of a copy (coord/backup/scrub.h). */
 #include "coord/backup/scrub.h"
 #include "coord/backup/backup_job.h"
+#include "coord/control/past.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -423,6 +424,23 @@ static sluice_status rewrite_claim(scrubbing *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Nothing can repair the file of a period. On S3 these files are in the images, which are checked anyway. */
+static sluice_status check_periods(scrubbing *run, sluice_error *err)
+{
+    const needed_file folder = {.path = "past"};
+    co_scrub *scrub = run->scrub;
+    if (st_is_bucket(run->to) || (scrub->budget == 0 && scrub->recheck.path_hash != spot_of(&folder).path_hash))
+        return SLUICE_OK;
+    const sluice_status status = co_past_check(run->to, err);
+    if (status != SLUICE_CORRUPT)
+        return status;
+    scrub->report(scrub->owner.context, folder.path, err);
+    pf_error_clear(err);
+    if (!scrub->unrepaired.path_hash)
+        scrub->unrepaired = spot_of(&folder);
+    return SLUICE_OK;
+}
+
 static sluice_status check_files(scrubbing *run, const st_cut *cut, sluice_error *err)
 {
     PF_TRY(co_scrub_open_source(run->scrub, &run->source, err));
@@ -439,7 +457,8 @@ static sluice_status check_files(scrubbing *run, const st_cut *cut, sluice_error
         PF_TRY(compare_content(run, err));
     PF_TRY(verify_suspects(run, err));
     PF_TRY(rewrite_claim(run, err));
-    return repair_suspects(run, err);
+    PF_TRY(repair_suspects(run, err));
+    return check_periods(run, err);
 }
 
 sluice_status co_scrub_check(co_scrub *scrub, sluice_error *err)

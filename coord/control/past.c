@@ -86,7 +86,7 @@ static sluice_status append_line(const st_cut *cut, pf_buffer *text, sluice_erro
 {
     const size_t start = text->length;
     PF_TRY(st_cut_encode(cut, text, err));
-    return st_checksum_add(text, start, err);
+    return cut->has_checksum ? st_checksum_add(text, start, err) : SLUICE_OK;
 }
 
 /* `previous` may be NULL. */

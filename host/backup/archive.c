@@ -52,8 +52,8 @@ static sluice_status blame(const char *id, sluice_status status, sluice_error *e
 /* A document without a checksum ends with one of these members. So damage to the checksum's name does not turn it off. */
 static bool predates_checksums(const cJSON *document)
 {
-    static const char *const names[] = {"configuration", "release",    "entry", "revision_term",
-                                        "min_term",      "kept_until", "term"};
+    static const char *const names[] = {"configuration", "release",    "entry",     "revision_term",
+                                        "min_term",      "kept_until", "copy_time", "term"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         const cJSON *member = st_json_field(document, names[i]);
         if (member && !member->next)

@@ -12,7 +12,8 @@
  *
  * A restore writes nothing. A backup replaces host.json like a lost one, unless a record has a higher term than its
  * directory. A promotion replaces it in its ordinary swap. The lost term may exceed that of every record, by one for each
- * interrupted start or promotion. So the new term is at least the time in seconds, which no count of those reaches.
+ * interrupted start or promotion. So the new term skips more than any count of those, whatever the clock shows. It also skips
+ * the time in seconds, and thus exceeds the term of an earlier such promotion that has reached no record.
  */
 #include "host/backup/archive.h"
 #include <stdlib.h>

@@ -26,6 +26,7 @@
 #define FORMAT_1     "sluice-host-term/1" /* has the same members */
 #define STANDING     "term"
 #define STANDING_MAX (UINT32_C(64) << 10)
+#define LOST_TERMS   UINT64_C(1000000) /* more than the interrupted starts and promotions between two complete ones */
 
 static const char *destination_of(const host_config *config)
 {
@@ -223,9 +224,8 @@ sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sl
         standing.owner.previous = standing.owner.term;
     if (standing.owner.term <= archive->owner.term)
         standing.owner.term = archive->owner.term + 1;
-    const uint64_t seconds = (uint64_t)(pf_wall_us() / 1000000);
-    if (archive->has_damaged_head && role != HOST_PRIMARY && standing.owner.term < seconds) /* see damaged_head.c */
-        standing.owner.term = seconds;
+    if (archive->has_damaged_head && role != HOST_PRIMARY) /* see damaged_head.c */
+        standing.owner.term += LOST_TERMS + (uint64_t)(pf_wall_us() / 1000000);
     standing.role = role;
     PF_TRY(standing.owner.previous ? pf_sync_dir(transfer->catalog, "", err) /* that term may not be durable yet */
                                    : host_standing_write(transfer, &standing, err));

@@ -298,9 +298,11 @@ void host_guards_settle(host_server *host)
 
 sluice_status host_guards_check(const host_server *host, sluice_error *err)
 {
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        if (graph->guard == HOST_GUARD_FAILED && !lane_of(graph)->of_buckets)
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        const bool is_late = graph->guard == HOST_GUARD_DUE || graph->guard == HOST_GUARD_IN_CHILD;
+        if (graph->guard == HOST_GUARD_FAILED || (is_late && !lane_of(graph)->of_buckets))
             return host_fail_unguarded(err);
+    }
     return SLUICE_OK;
 }
 

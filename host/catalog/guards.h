@@ -12,7 +12,8 @@
  *
  * Nor does the supervisor flush. Another child flushes each guard that it has changed, or has found in place for the first time.
  * A reply that confirms a tenant's settings waits for that child, and a start or reload waits briefly. Such a reply or reload
- * fails if the guard of a graph in a directory could not be stored or flushed.
+ * fails if a guard could not be stored, or if one in a directory is not flushed in time. An object store that is only slow
+ * fails no reload, since each reload begins with all of its graphs again.
  *
  * Crash rule: each start sets the guards that are missing or out of date, and flushes all that are needed. After any failure, all
  * guards are checked again a little later.
@@ -24,7 +25,7 @@
 
 void host_guard_update(host_server *host, host_graph *graph);
 void host_guards_settle(host_server *host); /* while the graphs that leave are still listed */
-sluice_status host_guards_check(const host_server *host, sluice_error *err); /* has none in a directory failed? */
+sluice_status host_guards_check(const host_server *host, sluice_error *err); /* for a reload, once they have settled */
 void host_guards_tick(host_server *host);
 void host_guards_close(host_server *host); /* flushes what is left */
 

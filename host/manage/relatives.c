@@ -100,39 +100,14 @@ done:
     return status;
 }
 
-/* A takeover must neither run meanwhile, nor undo the change later. */
-static sluice_status write_live_entry(const host_managing *request, const char *id, const pf_buffer *entry,
-                                      sluice_error *err)
-{
-    pf_volume *catalog = request->host->catalog;
-    pf_file *key_lock = NULL;
-    host_pending pending;
-    sluice_status status;
-    PF_TRY(host_pending_read(catalog, id, &pending, err));
-    if (pending.marked)
-        PF_GOTO(status, done, host_lock_out_takeover(catalog, id, &key_lock, &pending.marked, err));
-    if (pending.marked)
-        PF_GOTO(status, done, host_pending_set_revoked(catalog, id, true, err));
-    status = host_entry_write(catalog, id, entry, err);
-done:
-    (void)pf_close(key_lock, NULL); /* only locked */
-    return status;
-}
-
-/* A graph whose id cannot be found counts as a relative of every other. */
-static sluice_status narrow_if_relative(const withdrawal *change, const char *id, sluice_error *err)
+/* The record of a pending graph may grant what its entry has not fetched, so it is marked even if the entry loses nothing.
+ * An entry that is named by its id only stands in for a lost record. */
+static sluice_status narrow_relative(const withdrawal *change, const char *id, bool is_pending, sluice_error *err)
 {
     host_managing *request = change->request;
     host_document old = {0}, narrowed = {0};
     pf_buffer text = {0}, entry = {0};
-    pf_id graph_id = change->graph_id;
     bool is_live = false;
-    if (!pf_id_parse(id, &(pf_id){0}) || strcmp(id, change->own_id) == 0 ||
-        (!request->ends_token && host_entry_depth(id) <= host_entry_depth(change->own_id)))
-        return SLUICE_OK;
-    host_entry_read_graph_id(request->host->config.directory, id, &graph_id);
-    if (!pf_id_is_nil(&change->graph_id) && !pf_id_equal(&graph_id, &change->graph_id))
-        return SLUICE_OK;
     sluice_status status = host_entry_read_last(request->host->catalog, id, true, &text, &is_live, err);
     if (status == SLUICE_NOT_FOUND || (status == SLUICE_OK && host_document_parse(id, &text, &old, err) != SLUICE_OK)) {
         status = err->code == SLUICE_RESOURCE_LIMIT ? err->code : SLUICE_OK; /* else the entry grants nothing */
@@ -140,13 +115,15 @@ static sluice_status narrow_if_relative(const withdrawal *change, const char *id
     }
     if (status != SLUICE_OK)
         goto done;
+    if (is_pending && strcmp(old.config.name, id) != 0)
+        PF_GOTO(status, done, host_pending_set_revoked(request->host->catalog, id, true, err));
     PF_GOTO(status, done, encode_narrowed(change, &old, &entry, err));
     PF_GOTO(status, done, host_document_parse(id, &entry, &narrowed, err));
     if (!host_settings_withdraw_access(&old.config, &narrowed.config))
         goto done;
     request->stored.has_removed_relatives |= !is_live;
     if (is_live)
-        status = write_live_entry(request, id, &entry, err);
+        status = host_entry_write(request->host->catalog, id, &entry, err);
     else
         status = host_replace_removed_entry(request->host->catalog, id, &entry, err);
 done:
@@ -156,6 +133,29 @@ done:
     host_document_free(&narrowed);
     pf_buffer_free(&text);
     pf_buffer_free(&entry);
+    return status;
+}
+
+/* A graph whose id cannot be found counts as a relative of every other. No takeover may run between the reading of its entry
+ * and the writing. */
+static sluice_status narrow_if_relative(const withdrawal *change, const char *id, sluice_error *err)
+{
+    const host_server *host = change->request->host;
+    pf_id graph_id = change->graph_id;
+    pf_file *key_lock = NULL;
+    host_pending pending;
+    if (!pf_id_parse(id, &(pf_id){0}) || strcmp(id, change->own_id) == 0 ||
+        (!change->request->ends_token && host_entry_depth(id) <= host_entry_depth(change->own_id)))
+        return SLUICE_OK;
+    host_entry_read_graph_id(host->config.directory, id, &graph_id);
+    if (!pf_id_is_nil(&change->graph_id) && !pf_id_equal(&graph_id, &change->graph_id))
+        return SLUICE_OK;
+    sluice_status status = host_pending_read(host->catalog, id, &pending, err);
+    if (status == SLUICE_OK && pending.marked)
+        status = host_lock_out_takeover(host->catalog, id, &key_lock, &pending.marked, err);
+    if (status == SLUICE_OK)
+        status = narrow_relative(change, id, pending.marked, err);
+    (void)pf_close(key_lock, NULL); /* only locked */
     return status;
 }
 
@@ -174,6 +174,8 @@ sluice_status host_relatives_withdraw(host_managing *request, const host_graph_c
 {
     withdrawal change = {request, before, after, host_catalog_id(request->graph), request->graph->id};
     if (!request->relatives_lock || !request->withdraws)
+        return SLUICE_OK;
+    if (!request->ends_token && !host_settings_withdraw_access(before, after))
         return SLUICE_OK;
     host_entry_read_graph_id(request->host->config.directory, change.own_id, &change.graph_id);
     PF_TRY(host_entries_each(request->host->catalog, visit_entry, &change, err));

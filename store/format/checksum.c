@@ -34,10 +34,11 @@ bool st_checksum_is_valid(const uint8_t *text, size_t length)
     return memcmp(text + length - ENDING_BYTES, ending, ENDING_BYTES) == 0;
 }
 
-void st_checksum_remove(uint8_t *text, size_t *length)
+bool st_checksum_remove(uint8_t *text, size_t *length)
 {
     if (!st_checksum_is_valid(text, *length))
-        return;
+        return false;
     memcpy(text + *length - ENDING_BYTES, plain_ending, sizeof plain_ending);
     *length -= ENDING_BYTES - sizeof plain_ending;
+    return true;
 }

@@ -12,7 +12,8 @@
 /* Adds the member to the object that begins at `start`, and ends the buffer with its LF. */
 sluice_status st_checksum_add(pf_buffer *text, size_t start, sluice_error *err);
 bool st_checksum_is_valid(const uint8_t *text, size_t length);
-/* Removes the member if it is valid. A decoder that requires the canonical form then refuses every damaged document. */
-void st_checksum_remove(uint8_t *text, size_t *length);
+/* Removes the member if it is valid, and returns whether it was.
+ * A decoder that requires the canonical form then refuses every damaged document. */
+bool st_checksum_remove(uint8_t *text, size_t *length);
 
 #endif

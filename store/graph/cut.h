@@ -26,12 +26,16 @@ typedef struct st_cut_ref {
     uint64_t incarnation;
 } st_cut_ref;
 
+/* Releases that know only earlier formats take a cut with a checksum for a damaged one, and must still use their copies. */
+#define ST_CUT_CHECKSUM_FORMAT 5u
+
 typedef struct st_cut {
     pf_id graph;
     st_cut_ref *refs; /* ordered by their file names */
     uint32_t ref_count;
     st_log_cut *logs; /* ascending by incarnation, then 0: control/ */
     uint32_t log_count;
+    bool has_checksum; /* as it was read, or is to be stored */
 } st_cut;
 void st_cut_free(st_cut *cut); /* its insides; safe on a zeroed one */
 sluice_status st_cut_add_ref(st_cut *cut, const char *name, uint64_t incarnation, sluice_error *err);

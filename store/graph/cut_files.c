@@ -23,8 +23,9 @@ sluice_status st_cut_read(pf_volume *volume, const char *file, st_cut *ret_cut, 
     pf_buffer bytes = {0};
     sluice_status status = st_document_read(volume, file, ST_BACKUP_MAX, &bytes, err);
     if (status == SLUICE_OK) {
-        st_checksum_remove(bytes.data, &bytes.length);
+        const bool has_checksum = st_checksum_remove(bytes.data, &bytes.length);
         status = st_document_blame(file, st_cut_decode(bytes.data, bytes.length, ret_cut, err), err);
+        ret_cut->has_checksum = has_checksum;
     }
     pf_buffer_free(&bytes);
     return status;
@@ -35,7 +36,8 @@ sluice_status st_cut_write(pf_volume *volume, const char *file, const st_cut *cu
     pf_buffer bytes = {0};
     sluice_status status;
     PF_GOTO(status, done, st_cut_encode(cut, &bytes, err));
-    PF_GOTO(status, done, st_checksum_add(&bytes, 0, err));
+    if (cut->has_checksum)
+        PF_GOTO(status, done, st_checksum_add(&bytes, 0, err));
     PF_GOTO(status, done, pf_remove_if_there(volume, IN_THE_MAKING, err));
     PF_GOTO(status, done, st_make_file(volume, IN_THE_MAKING, bytes.data, bytes.length, err));
     PF_GOTO(status, done, pf_remove_if_there(volume, file, err));

@@ -30,6 +30,7 @@ class Freezer(Copies):  # type: ignore[misc]
         host.end()
         records = [json.loads(path.read_text()) for path in pathlib.Path(self.folder).glob("*/copy/records/*.json")]
         self.assertEqual(sorted(record["kept_until"] == "1" for record in records), [False, True])
+        self.assertTrue(all("copy_time" in record for record in records))
         release.mkdir()
         pack(self.folder, release / "removals.tar.xz")
         (release / "removals.json").write_text(json.dumps({"token": token, "until": until}, indent=1) + "\n")

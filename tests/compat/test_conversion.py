@@ -421,6 +421,17 @@ class Upgraded(Receipts):  # type: ignore[misc]
                 self.assertFalse(self.done("upgrade", "G", "--json").document["upgraded"])
                 self.replay(release, read_steps(release)["graph"])
 
+    def test_only_the_backup_of_a_converted_graph_has_a_checksum_in_its_cut(self) -> None:
+        """An earlier release takes such a cut for damaged, and that backup is the way back to it."""
+        self.unpack(RELEASES / "0.6.0")
+        stamp = pathlib.Path(self.path("way-back/backup"))
+        for _ in range(2):
+            self.done("backup", "G", "way-back")
+            self.assertNotIn("checksum", stamp.read_text())
+        self.done("upgrade", "G")
+        self.done("backup", "G", "way-back")
+        self.assertIn("checksum", stamp.read_text())
+
     def test_an_upgraded_graph_recognizes_retries(self) -> None:
         extract(newest_release() / "receipts.tar.xz", self.folder, "")
         for stored in find_graphs(newest_release() / "receipts.tar.xz"):

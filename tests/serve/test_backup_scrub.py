@@ -45,7 +45,7 @@ class BackupTest(ScrubTest):
         self.assertIn("cannot be repaired", self.health())
         self.host.operator.backup()
         self.await_health("ok")
-        self.host.run_host("verify")
+        self.assertIn("an earlier state cannot be restored", self.host.run_host("verify", code=6).err)
 
 
 class OnS3(BackupTest):
@@ -56,7 +56,7 @@ class OnS3(BackupTest):
         self.check_repairs(("records/", True), ("ROOT", False), ("ROOT", True))
 
     def test_files_that_the_graph_has_dropped_are_checked_too(self) -> None:
-        self.start_backups()
+        self.start_backups(keep_seconds=10**7)
         self.act("branch create t side")
         self.host.operator.backup()
         self.check_dropped_files()
@@ -92,10 +92,19 @@ class InDirectory(BackupTest):
         self.check_repairs(("/keys/", False), ("/fragments/", True), ("records/", False), ("branches/.*seg", False))
 
     def test_files_that_the_graph_has_dropped_are_checked_too(self) -> None:
-        self.start_backups(destination=self.path("backup"))
+        self.start_backups(destination=self.path("backup"), keep_seconds=10**7)
         self.act("branch create t side")
         self.host.operator.backup()
         self.check_dropped_files()
+
+    def test_a_damaged_cut_of_an_earlier_state_is_reported(self) -> None:
+        self.start_backups(destination=self.path("backup"), keep_seconds=10**7)
+        period = self.files("/past/")[0]
+        intact = self.get(period)
+        self.put(period, intact.replace(b'"main"', b'"mail"'))
+        self.await_health("cannot be repaired")
+        self.put(period, intact)
+        self.await_health("ok")
 
     def test_no_repair_replaces_a_backup_that_runs_only_on_request(self) -> None:
         self.start_backups(destination=self.path("backup"), every_seconds=0)

@@ -105,6 +105,24 @@ class DamagedBackup(ManagedTest):
             self.transfer("restore", "--graph", "a", "--as", f"b{number}")  # the newest state needs no cut
             self.replace(file, '"mail"', '"main"')
 
+    def test_a_file_that_only_an_earlier_state_needs_is_verified(self) -> None:
+        self.back_up_tenant()
+        graph = "tenants/" + self.key
+        self.command("load", graph, "P=" + self.write("p.csv", "id\n" + "\n".join(map(str, range(2, 3000)))))
+        self.transfer("backup")
+        files = list(self.copy.glob("tables/*/fragments/*.arrow"))
+        self.command("query", graph, "MATCH (p:P) DELETE p")
+        self.command("optimize", graph)
+        self.command("gc", graph, "--keep", "1")
+        self.transfer("backup")
+        self.transfer("verify")
+        self.damage(files[0])
+        self.command("verify", str(self.copy))
+        self.assertIn("an earlier state cannot be restored", self.transfer("verify", code=6).err)
+        files[0].unlink()
+        self.assertIn(files[0].name, self.transfer("verify", code=6).err)
+        self.end()
+
     def test_a_damaged_watermark_stops_no_restore(self) -> None:
         self.back_up_tenant()
         self.ok("POST", "branch_create", name="side", graph="a", token=self.secret)

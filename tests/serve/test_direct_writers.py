@@ -193,6 +193,14 @@ class Guards(GuardTest):
         self.command("reload", "--socket", self.socket_path)
         self.end()
 
+    def test_a_reload_fails_while_a_guard_is_not_flushed(self) -> None:
+        self.graphs("G")
+        self.manage("G", failpoint="guard.before_flush=stop")
+        self.configure_api(host={"graphs": [{"path": "G", "read_only": True}]})
+        error = self.say(self.start("reload", "--socket", self.socket_path, "--json")).error
+        self.assertEqual((error["code"], error["committed"]), ("IO", True))
+        self.end()
+
     def test_a_start_and_a_reload_flush_the_guards_that_they_change(self) -> None:
         self.graphs("G")
         self.manage("G", failpoint="guard.before_flush=killpool")

@@ -381,6 +381,30 @@ class CopiedWithdrawals(MachinesTest):
         b.operator.grant("t", "new")
         b.operator.revoke("t", "new")
 
+    def test_a_revocation_reaches_a_grant_that_a_pending_relative_has_not_fetched(self) -> None:
+        a, b = (self.machine(lag_seconds=0.1) for _ in range(2))
+        a.boot()
+        token = a.tenant("t", 1)
+        a.run_host("restore", "--graph", "t", "--as", "copy")
+        a.ok("POST", "mutate", insert(2), graph="copy", token=token)
+        late = a.operator.grant("t", "late")["token"]
+        record = f"backup/records/{a.operator.show('copy')['entry']}.json"
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["copy", "t"])
+        b.end()
+        a.command("tenant", "grant", "copy", "late", "--sha256", digest(late), "--socket", a.socket_path)
+        a.end()
+        intact = self.server.get(self.bucket, record)
+        self.server.put(self.bucket, record, b"damaged")
+        b.run_host("promote", code=6)
+        self.server.put(self.bucket, record, intact)
+        b.write("c.json", {**json.loads(b.read("c.json")), "backup": {**ON_REQUEST, "destination": self.url("backup")}})
+        b.boot()  # without a continuous copy, it does not retry the takeover by itself
+        self.assertTrue(b.fails("IO", b.operator.revoke, "t", "late").committed)
+        b.run_host("promote")
+        self.assertEqual([b.accepts("copy", each) for each in (token, late)], [True, False])
+        self.assertNotIn("late", self.read_record(record)[1])
+
     def read_record(self, record: str) -> tuple[str, dict[str, str]]:
         """Returns its state, and the role of each token that has no expiry."""
         document = json.loads(self.server.get(self.bucket, record))
