@@ -256,7 +256,8 @@ class ImportHints(ProgramTest):
         for above in 3, 3000:
             for line, cause in [
                 (",,kg,kg", "may hold units"),
-                ("Ort,Land,Breite,Tiefe", "may hold units or begin another table"),
+                ("product,maker,width,depth", "may hold units or begin another table"),
+                ("\nOrt,Land,Breite,Tiefe", "may hold units or begin another table"),
                 (",,Sales by city,", "may be a title or a note"),
                 ("Source: ONS,,,", "may be a title or a note"),
                 ("\nPage two,,,", "may be a title or a note"),
@@ -274,10 +275,22 @@ class ImportHints(ProgramTest):
 
     def test_rows_that_only_resemble_odd_ones_are_data(self):
         self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK="8192")
-        for number, line in enumerate(["Ida Berg,,,", "Total,Paris,4,1.5", "Ida,Rome,tbd,tbd", "Utah,Provo,(D),(X)"]):
+        placeholders = ["Ida,Rome,tbd,tbd", "Utah,Provo,(D),(X)", "Top,Bern,unlimited,custom"]
+        for number, line in enumerate(["Ida Berg,,,", "Total,Paris,4,1.5", *placeholders]):
             self.save_around(line, 3000)
             self.done("import", f"G{number}", "t.csv")
             self.assertEqual(len(self.done("scan", f"G{number}", "t", "--format", "jsonl").out.splitlines()), 6001)
+
+    def test_an_empty_line_counts_at_the_start_of_a_chunk(self):
+        self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK="8192")
+        self.done("init", "G", "--open")
+        rows = "name,city\n" + "ada,Oslo\n" * 909  # one byte less than a chunk
+        for number, gap in enumerate(["\n", "\r\n"]):
+            self.write("t.csv", f"{rows}{gap}product,maker\n" + "pen,Bic\n" * 900)
+            said = self.refused(4, "load", "G", f":L{number}=t.csv").err
+            self.assertIn("t.csv:912: this row repeats the header row, or begins another table", said)
+        self.write("t.csv", "kind,size\n\n" + "pen,big\n\n" * 2 + "team,big\n\n" * 3000)
+        self.done("load", "G", ":Spaced=t.csv")
 
     def test_columns_that_share_a_note_have_one(self):
         self.write("t.csv", "id,x,y\n1,2026-01-31T10:00+02:00,2026-01-31T11:00+01:00\n")

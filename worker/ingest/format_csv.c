@@ -98,19 +98,38 @@ static wk_name trim_record(const wk_record *record)
     return (wk_name){text.text + mark, text.length - mark};
 }
 
-/* For a chunk that does not begin with it. */
+/* For a chunk that does not begin with it. The rows below it tell whether the file has an empty line after each. */
 static sluice_status fetch_header(csv_reader *r, const wk_input *input, sluice_error *err)
 {
     const wk_csv_start start = {.offset = input->mark, .line = 1, .piece = HEADER_PIECE, .fields = WK_COLUMNS_COMPARED};
-    wk_record *header = NULL;
+    wk_record *record = NULL;
     wk_csv *csv = NULL;
 
     PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
-    sluice_status status = wk_csv_next(csv, &header, err);
-    if (status == SLUICE_OK && header)
-        wk_header_watch_begin(&r->header, header);
+    sluice_status status = wk_csv_next(csv, &record, err);
+    if (status == SLUICE_OK && record)
+        wk_header_watch_begin(&r->header, record);
+    for (int rows = 0; rows < 2 && status == SLUICE_OK && record; rows++) {
+        status = wk_csv_next(csv, &record, err);
+        if (record)
+            (void)wk_is_header_row(&r->header, record);
+    }
     wk_csv_close(csv);
     return status;
+}
+
+/* Tells the watches of a later chunk whether an empty line is above its first record. */
+static sluice_status find_previous_end(csv_reader *r, const wk_chunk_view *view, sluice_error *err)
+{
+    const uint64_t first = view->place->first;
+    char above[3] = {0};
+
+    if (first >= sizeof above)
+        PF_TRY(wk_source_read(&view->input->source, first - sizeof above, above, sizeof above, err));
+    const bool is_empty = above[1] == '\n' || (above[1] == '\r' && above[0] == '\n');
+    r->header.end = r->rows.end = first - is_empty;
+    r->header.is_after_gap = false;
+    return SLUICE_OK;
 }
 
 /* Would each line of the record be a row of the table if quotes were plain text? */
@@ -188,6 +207,8 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     sluice_status status = wk_text_open(view, view->columns->mapping.field_count, &r->csv, err);
     if (status == SLUICE_OK && r->doubts_header && view->place->first_record > 0)
         status = fetch_header(r, view->input, err);
+    if (status == SLUICE_OK && view->place->first_record > 0)
+        status = find_previous_end(r, view, err);
     if (status == SLUICE_OK)
         *ret_reader = r;
     else
@@ -230,11 +251,9 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     }
     if (r->dialect->quoted_nulls)
         unquote_nulls(r->dialect, record);
-    if (wk_is_header_row(&r->header, record) || is_unexpected_blank(r, record)) {
+    if (wk_is_header_row(&r->header, record) || is_unexpected_blank(r, record))
         record->fields[0].flags |= WK_FIELD_HEADING;
-        return SLUICE_OK;
-    }
-    if (record->open_quote >= record->offset && r->doubts_quotes)
+    else if (record->open_quote >= record->offset && r->doubts_quotes)
         mark_stray_quotes(r, record);
     unsigned oddity;
     PF_TRY(wk_watch_row(&r->rows, record, &oddity, err));

@@ -3,13 +3,13 @@
 #include "platform/array.h"
 #include "worker/ingest/csv.h"
 #include "worker/ingest/usual_names.h"
-#include <ctype.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define COLUMNS_SEEN 64u /* one bit each */
 #define PIECE_BYTES  8192u
+#define HEAD_ROWS    1024u
 #define AFFIX_BYTES  3u /* no word for a total is shorter */
 #define WORDY_ROWS   3u /* at most, above the values of a table */
 #define MISSES_MAX   4u /* rows that are only named like totals, after which such a name means nothing */
@@ -26,6 +26,7 @@ typedef struct shape { /* of a record; the sets have a bit for each column */
     total_sign total;
     bool is_lone;  /* it has one word, and else only empty cells */
     bool has_note; /* whatever the other rows have */
+    bool follows_empty_line;
 } shape;
 
 typedef struct tally {
@@ -35,11 +36,15 @@ typedef struct tally {
 
 typedef struct wk_history {
     uint64_t end; /* of its last record */
-    uint64_t width, rows, gaps;
-    uint64_t with_figure, with_figures, with_word, with_hole; /* columns; the second has several */
+    uint64_t width;
+    uint64_t rows, gaps; /* of the head */
+    uint64_t with_figure, with_figures,
+        typed;                     /* columns of the head; the second has several, and the third no word beside */
+    uint64_t with_word, with_hole; /* columns */
     bool has_lone_row;
     unsigned misses[TOTAL_SIGNS];
     tally all[COLUMNS_SEEN], section[COLUMNS_SEEN]; /* the section begins after the last miss */
+    double squares[COLUMNS_SEEN][WK_NOTATIONS];     /* the sums of those of all terms */
     unsigned odd_flag;                              /* of the first odd row; 0: there is none yet */
     uint64_t odd_offset;
     total_sign odd_total;
@@ -111,10 +116,11 @@ static total_sign find_total_sign(const wk_row_watch *watch, const shape *s)
     return wk_begins_with(&s->first, WK_TOTAL_WORDS) ? BEGINS_TOTAL : NO_TOTAL;
 }
 
-static shape find_shape(const wk_row_watch *watch, const wk_record *record)
+static shape find_shape(const wk_row_watch *watch, const wk_record *record, uint64_t previous_end)
 {
-    const char *null_token = watch->input->dialect->null_token;
-    shape s = {.record = record};
+    const wk_dialect *dialect = watch->input->dialect;
+    const char *null_token = dialect->null_token;
+    shape s = {record, .follows_empty_line = record->offset > previous_end && !dialect->comment};
     uint32_t texts = 0;
 
     for (uint32_t i = 0; i < record->kept && i < COLUMNS_SEEN; i++) {
@@ -132,7 +138,7 @@ static shape find_shape(const wk_row_watch *watch, const wk_record *record)
     s.first = cell_at(record, lowest(s.figures | s.words));
     s.total = find_total_sign(watch, &s);
     s.is_lone = texts == 1 && s.words;
-    s.has_note = !s.figures;
+    s.has_note = !s.figures && (s.words & 1 || record->fields[0].length == 0);
     for (uint64_t rest = s.words; rest && s.has_note; rest &= rest - 1) {
         const wk_cell cell = cell_at(record, lowest(rest));
         s.has_note = (cell.length > 2 && wk_is_rule(&cell)) || (s.is_lone && wk_is_labelled_note(&cell));
@@ -153,17 +159,28 @@ static bool is_suspect(const wk_history *h, const shape *s)
     return !s->figures && (s->words & ~h->with_word || s->has_note || (s->is_lone && !h->has_lone_row));
 }
 
-static uint64_t find_typed_columns(const wk_history *h)
-{
-    return h->with_figures & ~h->with_word;
-}
-
 /* A spreadsheet saves numbers as it shows them, so each may be rounded by up to a half. */
 static bool is_sum(const tally *t, const double amounts[WK_NOTATIONS], uint64_t terms_min)
 {
     for (int n = 0; n < WK_NOTATIONS && t->terms >= terms_min; n++)
         if (amounts[n] != 0 && fabs(t->sums[n] - amounts[n]) <= fmin(fabs(amounts[n]) * ROUNDING, (double)t->terms / 2))
             return true;
+    return false;
+}
+
+/* Below the head, a sum must outweigh its terms: its square is at least the sum of theirs, as is certain if they have one sign. */
+static bool may_be_sum(const wk_history *h, const shape *s)
+{
+    if (h->rows < HEAD_ROWS)
+        return true;
+    for (uint64_t rest = s->figures & h->with_figure; rest; rest &= rest - 1) {
+        const wk_cell cell = cell_at(s->record, lowest(rest));
+        double amounts[WK_NOTATIONS];
+        wk_read_amounts(&cell, amounts);
+        for (int n = 0; n < WK_NOTATIONS; n++)
+            if (amounts[n] != 0 && amounts[n] * amounts[n] >= h->squares[lowest(rest)][n])
+                return true;
+    }
     return false;
 }
 
@@ -193,10 +210,12 @@ static bool is_total(const wk_history *h, const shape *s)
 {
     const bool has_hole =
         h->rows >= TERMS_MIN && (h->with_figure | h->with_word) & ~h->with_hole & ~(s->figures | s->words);
-    const bool is_unlike = has_hole || s->words & find_typed_columns(h);
+    const bool is_unlike = has_hole || s->words & h->typed & ~h->with_word;
 
     if (s->total == ENDS_TOTAL && is_unlike && !has_several(s->words))
         return true;
+    if (!may_be_sum(h, s))
+        return false;
     return h->odd_flag ? s->total == ENDS_TOTAL || s->total == h->odd_total : has_sums(h, s);
 }
 
@@ -216,22 +235,26 @@ static bool has_unit(const shape *s, uint64_t typed)
     return false;
 }
 
-/* Names have no digits, and no two are equal, as placeholders are. */
-static bool has_names(const shape *s, uint64_t typed)
+/* Names have no digits, and no two are equal, as placeholders are. Top,unlimited,custom is a row too, so without a gap above them
+ * one must be a usual name. */
+static bool has_names(const shape *s, uint64_t typed, bool follows_gap)
 {
+    bool stands_out = follows_gap;
+
     if (typed & ~s->words)
         return false;
     for (uint64_t rest = typed; rest; rest &= rest - 1) {
         const wk_cell cell = cell_at(s->record, lowest(rest));
         if (!is_letter(cell.text[0]) || wk_count_significant_digits(&cell) > 0)
             return false;
+        stands_out |= wk_is_usual_name(cell.text, cell.length);
         for (uint64_t later = rest & (rest - 1); later; later &= later - 1) {
             const wk_cell other = cell_at(s->record, lowest(later));
             if (wk_have_same_text(&cell, &other))
                 return false;
         }
     }
-    return true;
+    return stands_out || wk_is_usual_name(s->first.text, s->first.length);
 }
 
 static sluice_status open_at(const wk_row_watch *watch, uint64_t offset, wk_csv **ret_csv, sluice_error *err)
@@ -253,18 +276,18 @@ static sluice_status check_resumption(const wk_row_watch *watch, const shape *s,
         status = wk_csv_next(csv, &record, err);
         if (status != SLUICE_OK || !record)
             break;
-        *ret_resumes = find_shape(watch, record).figures & s->words;
+        *ret_resumes = find_shape(watch, record, record->offset).figures & s->words;
     }
     wk_csv_close(csv);
     return status;
 }
 
-/* Of a suspect. `follows_gap`: an empty line, which is rare in this file. */
-static sluice_status judge(const wk_row_watch *watch, const shape *s, bool follows_gap, unsigned *ret_flag,
-                           sluice_error *err)
+/* Of a suspect. A *gap* is an empty line in a file that has few. */
+static sluice_status judge(const wk_row_watch *watch, const shape *s, unsigned *ret_flag, sluice_error *err)
 {
     const wk_history *h = watch->history;
-    const uint64_t typed = find_typed_columns(h);
+    const bool follows_gap = s->follows_empty_line && (h->gaps + 1) * 2 <= h->rows;
+    const uint64_t typed = h->typed;
     const bool is_first_lone_row = s->is_lone && !h->has_lone_row && h->rows >= TERMS_MIN;
     bool stands = true;
     unsigned flag = 0;
@@ -280,7 +303,7 @@ static sluice_status judge(const wk_row_watch *watch, const shape *s, bool follo
     } else if (s->is_lone && s->words & typed && !wk_may_be_key(&s->first)) {
         flag = WK_FIELD_NOTE;
         PF_TRY(check_resumption(watch, s, &stands, err));
-    } else if ((has_several(typed) || (typed && follows_gap)) && has_names(s, typed)) {
+    } else if ((has_several(typed) || (typed && follows_gap)) && has_names(s, typed, follows_gap)) {
         flag = WK_FIELD_WORDS;
         PF_TRY(check_resumption(watch, s, &stands, err));
     }
@@ -293,10 +316,15 @@ static sluice_status judge(const wk_row_watch *watch, const shape *s, bool follo
 
 static void add_row(wk_history *h, const shape *s)
 {
-    if (++h->rows <= WORDY_ROWS && !s->figures && !s->is_lone) /* perhaps units, which tell nothing about the columns */
-        return;
-    h->with_figures |= h->with_figure & s->figures;
-    h->with_figure |= s->figures;
+    if (h->rows < HEAD_ROWS) {
+        h->gaps += s->follows_empty_line;
+        if (++h->rows <= WORDY_ROWS && !s->figures &&
+            !s->is_lone) /* perhaps units, which tell nothing about the columns */
+            return;
+        h->with_figures |= h->with_figure & s->figures;
+        h->with_figure |= s->figures;
+        h->typed = h->with_figures & ~(h->with_word | s->words);
+    }
     h->with_word |= s->words;
     h->with_hole |= ~(s->figures | s->words);
     h->has_lone_row |= s->is_lone;
@@ -310,6 +338,7 @@ static void add_row(wk_history *h, const shape *s)
         for (int n = 0; n < WK_NOTATIONS; n++) {
             h->all[i].sums[n] += amounts[n];
             h->section[i].sums[n] += amounts[n];
+            h->squares[i][n] += amounts[n] * amounts[n];
         }
     }
     if (s->total) {
@@ -322,19 +351,18 @@ static sluice_status take_record(const wk_row_watch *watch, const wk_record *rec
 {
     const wk_dialect *dialect = watch->input->dialect;
     wk_history *h = watch->history;
-    const shape s = find_shape(watch, record);
-    const bool is_first = h->width == 0, follows_empty_line = !is_first && record->offset > h->end && !dialect->comment;
+    const bool is_first = h->width == 0;
+    const shape s = find_shape(watch, record, is_first ? record->offset : h->end);
     const bool may_be_row = dialect->no_header || (dialect->header_first_only && s.figures);
 
     h->end = record->offset + record->length;
-    h->gaps += follows_empty_line;
     if (is_first)
         h->width = record->count;
     const bool fits = record->count == h->width || (record->count < h->width && dialect->short_rows);
     if ((is_first && !may_be_row) || !fits || (!s.figures && !s.words))
         return SLUICE_OK;
     if (is_suspect(h, &s))
-        PF_TRY(judge(watch, &s, follows_empty_line && h->gaps * 2 <= h->rows, &h->odd_flag, err));
+        PF_TRY(judge(watch, &s, &h->odd_flag, err));
     if (h->odd_flag) {
         h->odd_offset = record->offset;
         h->odd_total = s.total;
@@ -344,18 +372,21 @@ static sluice_status take_record(const wk_row_watch *watch, const wk_record *rec
     return SLUICE_OK;
 }
 
-static bool needs_history(const wk_history *h, const shape *s)
+/* `is_accused`: the record is odd by the history so far. */
+static bool needs_history(const wk_history *h, const shape *s, bool is_accused)
 {
-    return !h->odd_flag && h->end <= s->record->offset && is_suspect(h, s);
+    if (h->odd_flag || h->end > s->record->offset || !is_suspect(h, s))
+        return false;
+    return h->rows < HEAD_ROWS || is_accused || (s->total && may_be_sum(h, s));
 }
 
-static sluice_status read_history(const wk_row_watch *watch, const shape *s, sluice_error *err)
+static sluice_status read_history(const wk_row_watch *watch, const shape *s, bool is_accused, sluice_error *err)
 {
     wk_record *record = NULL;
     wk_csv *csv = NULL;
     sluice_status status = open_at(watch, watch->history->end, &csv, err);
 
-    while (status == SLUICE_OK && needs_history(watch->history, s)) {
+    while (status == SLUICE_OK && needs_history(watch->history, s, is_accused)) {
         status = wk_csv_next(csv, &record, err);
         if (status != SLUICE_OK || !record)
             break;
@@ -363,6 +394,21 @@ static sluice_status read_history(const wk_row_watch *watch, const shape *s, slu
     }
     wk_csv_close(csv);
     return status;
+}
+
+static sluice_status find_verdict(const wk_row_watch *watch, const shape *s, bool is_accused, unsigned *ret_flag,
+                                  sluice_error *err)
+{
+    const wk_history *h = watch->history;
+
+    *ret_flag = 0;
+    if (needs_history(h, s, is_accused))
+        PF_TRY(read_history(watch, s, is_accused, err));
+    if (h->odd_flag && s->record->offset == h->odd_offset)
+        *ret_flag = h->odd_flag;
+    else if (h->end <= s->record->offset && is_suspect(h, s))
+        PF_TRY(judge(watch, s, ret_flag, err));
+    return SLUICE_OK;
 }
 
 /* ---- the watch ---- */
@@ -407,7 +453,7 @@ static bool is_ordinary(wk_row_watch *watch, const wk_record *record)
         return false;
     if (has_figure(watch, record))
         return true;
-    if (!h || first.text[0] == '-' || first.text[0] == '=' || first.text[0] == '.')
+    if (!h || wk_is_rule(&first))
         return false;
     uint64_t texts = 0;
     for (uint32_t i = 0; i < record->kept && i < COLUMNS_SEEN; i++)
@@ -415,24 +461,30 @@ static bool is_ordinary(wk_row_watch *watch, const wk_record *record)
     return h->width == 1 || (has_several(texts) && !(texts & ~h->with_word));
 }
 
-sluice_status wk_watch_row(wk_row_watch *watch, const wk_record *record, unsigned *ret_flag, sluice_error *err)
+static sluice_status examine(wk_row_watch *watch, const wk_record *record, uint64_t previous_end, unsigned *ret_flag,
+                             sluice_error *err)
 {
-    *ret_flag = 0;
-    if (!watch->kinds || is_ordinary(watch, record))
-        return SLUICE_OK;
-    const shape s = find_shape(watch, record);
+    const shape s = find_shape(watch, record, previous_end);
+
     if (!watch->history) {
         PF_TRY(PF_NEW(watch->history, 1, err));
         watch->history->end = watch->input->mark;
     }
-    const wk_history *h = watch->history;
-    if (needs_history(h, &s))
-        PF_TRY(read_history(watch, &s, err));
-    if (h->odd_flag && record->offset == h->odd_offset)
-        *ret_flag = h->odd_flag;
-    else if (h->odd_flag && is_suspect(h, &s))
-        PF_TRY(judge(watch, &s, false, ret_flag, err));
+    PF_TRY(find_verdict(watch, &s, false, ret_flag, err));
+    if (*ret_flag)
+        PF_TRY(find_verdict(watch, &s, true, ret_flag, err));
     return SLUICE_OK;
+}
+
+sluice_status wk_watch_row(wk_row_watch *watch, const wk_record *record, unsigned *ret_flag, sluice_error *err)
+{
+    const uint64_t previous_end = watch->end;
+
+    watch->end = record->offset + record->length;
+    *ret_flag = 0;
+    if (!watch->kinds || is_ordinary(watch, record))
+        return SLUICE_OK;
+    return examine(watch, record, previous_end, ret_flag, err);
 }
 
 const char *wk_describe_odd_row(unsigned flags)

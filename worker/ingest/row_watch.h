@@ -3,22 +3,25 @@
  * concatenated. A reader passes each record to the watch. docs/reference/table-shapes.md lists the signs.
  *
  * The usual record costs a few comparisons. A *suspect* is one whose own cells fit a sign. For it, the watch reads the file again from
- * its start, and gathers the *history* of the rows above, until that clears the suspect or reaches it.
+ * its start, and gathers the *history* of the rows above, until that clears the suspect or reaches it. Only the *head*, which is the
+ * first rows, tells which columns hold numbers or dates.
  *
  * Invariants:
  *   1. More history never makes a record a suspect. So the verdict depends only on the file, and not on how it is split into chunks.
- *   2. The history ends at the first odd row, so a file with many is not read again for each chunk. Later totals need no sum.
+ *   2. The history ends at the first odd row. Later totals need no sum.
+ *   3. A reader reads only the head again, unless a suspect is odd by the head, or has a number large enough to be a sum.
  */
 #ifndef WORKER_INGEST_ROW_WATCH_H
 #define WORKER_INGEST_ROW_WATCH_H
 
 #include "worker/ingest/odd_rows.h"
 
-#define WK_AFFIX_HASHES 1024u
+#define WK_AFFIX_HASHES 4096u
 
 typedef struct wk_row_watch {      /* zero: it recognizes nothing */
     const wk_input *input;         /* as in wk_odd_search */
     unsigned kinds;                /* the oddities to look for */
+    uint64_t end;                  /* of the previous record; a reader that begins in the middle sets it */
     uint32_t probe;                /* the column in which a figure was seen last */
     bool affixes[WK_AFFIX_HASHES]; /* the hashes of the first and last bytes of the words for totals */
     struct wk_history *history;    /* NULL until there is a suspect */
