@@ -396,9 +396,9 @@ static void follow_ids(qy_binder *b, qy_expr *e, bool had_id)
     bool takes_id = false;
     QY_EACH (arg, e->args)
         takes_id |= (*arg)->may_hold_id;
-    const bool is_float = (e->kinds & ~QY_IS(QY_NULL)) == QY_IS(QY_FLOAT);
+    const bool computes_float = e->kind != QY_X_CASE && (e->kinds & ~QY_IS(QY_NULL)) == QY_IS(QY_FLOAT);
     const bool only_collects = e->kind == QY_X_LIST || e->kind == QY_X_MAP || e->kind == QY_X_PROJECTION;
-    b->ast->tests_ids |= takes_id && e->args.count > 1 && !is_float && !only_collects;
+    b->ast->tests_ids |= takes_id && e->args.count > 1 && !computes_float && !only_collects;
     if (e->kinds & (QY_IS(QY_INTEGER) | QY_IS(QY_STRING) | LIST | QY_IS(QY_MAP)))
         e->may_hold_id = is_id || takes_id || e->kind == QY_X_VARIABLE || e->kind == QY_X_SUBQUERY;
     b->has_id = had_id || e->may_hold_id;

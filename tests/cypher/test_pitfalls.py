@@ -62,6 +62,7 @@ class Pitfalls(Case):
             "MATCH (n) WITH id(n) AS own, count(*) AS c WHERE id(n) = $id RETURN c",
             "MATCH (n) RETURN id(n), count(*) ORDER BY id(n) = $id",
             "MATCH (n) RETURN CASE id(n) WHEN $id THEN 1 END",
+            "MATCH (n) RETURN CASE id(n) WHEN $id THEN 1.0 ELSE 0.0 END",
             "MATCH (n) WHERE EXISTS { WITH id(n) AS own WHERE own = $id } RETURN n",
             "RETURN $id IN COLLECT { MATCH (n) RETURN id(n) }",
             "MATCH (n) CALL apoc.cypher.run('RETURN $a = $b', {a: id(n), b: $id}) YIELD value RETURN value",
