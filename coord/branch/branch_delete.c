@@ -6,6 +6,7 @@
  *                                                     lost, would be an intent of a branch that is gone: discarded)
  *   the end of its log is made whole and synced       nothing else
  *   receipt in control/, its creation marked done     the branch; a retry goes on
+ *   under "fit_quota", its name is noted              the same
  *   the ref is removed, if it holds this incarnation  no branch; the barrier is the next writer's
  *   barrier of refs/                                  no branch, durably; its folder is collected later
  * (coord/gc/gc_branch.c)
@@ -22,6 +23,7 @@
 #include "platform/clock.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "platform/volume/allowance.h"
 #include "store/graph/transaction.h"
 #include <stdio.h>
 #include <string.h>
@@ -186,6 +188,9 @@ static sluice_status delete_locked(deletion *del, uint64_t incarnation, sluice_e
                                         .time_us = pf_wall_us()};
     PF_TRY(complete_log(del, incarnation, err));
     PF_TRY(st_control_update(del->graph, put_receipt, del, del->deadline, err));
+    /* A deletion must work on a full disk too. Without the note, the branch's history is only kept for longer. */
+    if (pf_allowance_fits_quota())
+        (void)co_deleted_note_name(del->graph, incarnation, del->request->name, NULL);
     PF_TRY(PF_FAILPOINT(BRANCH_BEFORE_REMOVE, err));
     del->tried = true;
     PF_TRY(st_ref_remove(del->graph, del->request->name, incarnation, err));

@@ -1,5 +1,6 @@
 /*
- * Finds a commit of a deleted branch, so that a new branch can start there (coord/branch/branch_impl.h).
+ * Finds a commit of a deleted branch, so that a new branch can start there, and the name that the branch had
+ * (coord/branch/branch_impl.h).
  *
  * Deleting a branch removes only its name. Its log and files stay until gc finds that nothing leads to them.
  *
@@ -10,9 +11,15 @@
  *      logs of the lineage and the files of the commit are checked.
  */
 #include "coord/branch/branch_impl.h"
+#include "platform/array.h"
 #include "platform/reason.h"
+#include "store/format/document.h"
 #include "store/state/lineage.h"
 #include "store/state/seen.h"
+#include <stdio.h>
+
+#define NAME_FILE  "name"
+#define NAME_BYTES 256u
 
 typedef struct deleted_search {
     st_graph *graph;
@@ -85,4 +92,33 @@ sluice_status co_source_open_deleted(st_graph *graph, const pf_id *commit, pf_de
         return pf_fail(err, SLUICE_NOT_FOUND, "gc has removed files of the deleted branch that had that commit");
     PF_TRY(status);
     return co_view_acknowledge(graph, view, deadline, err);
+}
+
+sluice_status co_deleted_note_name(st_graph *graph, uint64_t incarnation, const char *name, sluice_error *err)
+{
+    char folder[64];
+    st_branch_folder(incarnation, folder);
+    return st_document_create(st_graph_volume(graph), folder, NAME_FILE, name, strlen(name), err);
+}
+
+sluice_status co_deleted_read_name(st_graph *graph, uint64_t incarnation, char **ret_name, sluice_error *err)
+{
+    char folder[64], path[80];
+    pf_buffer bytes = {0};
+    sluice_status status;
+
+    *ret_name = NULL;
+    st_branch_folder(incarnation, folder);
+    (void)snprintf(path, sizeof path, "%s/" NAME_FILE, folder);
+    PF_GOTO(status, done, st_document_read(st_graph_volume(graph), path, NAME_BYTES, &bytes, err));
+    if (bytes.length == 0 || !st_branch_name_is_valid((const char *)bytes.data, bytes.length))
+        goto done;
+    PF_GOTO(status, done, PF_NEW(*ret_name, bytes.length + 1, err));
+    memcpy(*ret_name, bytes.data, bytes.length);
+done:
+    pf_buffer_free(&bytes);
+    if (status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
 }

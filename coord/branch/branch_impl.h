@@ -32,6 +32,11 @@ sluice_status co_source_find(st_graph *graph, const char *from, const char *at, 
                              sluice_error *err);
 /* Fails unless everything that this view of a deleted branch needs still exists. An earlier gc may have removed a part. */
 sluice_status co_deleted_check_intact(st_graph *graph, const st_view *view, sluice_error *err);
+/* Notes the name of a branch that is about to be deleted, so that a token's limits still apply to its history
+ * (coord/gc/gc_writers.h). ALREADY_EXISTS after an earlier attempt. */
+sluice_status co_deleted_note_name(st_graph *graph, uint64_t incarnation, const char *name, sluice_error *err);
+/* The caller frees the name. It is NULL if there is no valid note. */
+sluice_status co_deleted_read_name(st_graph *graph, uint64_t incarnation, char **ret_name, sluice_error *err);
 /* Finds, pins and holds a commit that only a deleted branch has. The caller closes the source, also on failure. */
 sluice_status co_source_open_deleted(st_graph *graph, const pf_id *commit, pf_deadline deadline, co_source *ret_source,
                                      sluice_error *err);

@@ -204,29 +204,15 @@ static sluice_status select_branches(age_search *search, const co_fit_writer *wr
     return SLUICE_OK;
 }
 
-static sluice_status select_committed_writers(age_search *search, sluice_error *err)
+static sluice_status expire_for_commits(age_search *search, sluice_error *err)
 {
     const co_gc_fit *fit = search->fit;
-    uint64_t used = 0;
-    const gc_head *last = NULL;
 
     select_nothing(search);
     for (uint32_t i = 0; i < fit->writer_count; i++) {
         if (fit->writers[i].has_committed)
             PF_TRY(select_branches(search, &fit->writers[i], err));
     }
-    if (has_selection(search))
-        return SLUICE_OK;
-    PF_TRY(gc_charge(search->graph, fit, NULL, &used, err));
-    PF_TRY(gc_find_last_commit(search->graph, &search->heads, &last, err));
-    if (used > fit->quota && last)
-        PF_TRY(pf_number_map_add(&search->selected, last->incarnation, 0, err));
-    return SLUICE_OK;
-}
-
-static sluice_status expire_for_commits(age_search *search, sluice_error *err)
-{
-    PF_TRY(select_committed_writers(search, err));
     for (bool is_due = has_selection(search); is_due;) {
         PF_TRY(cut_history(search, err));
         PF_TRY(await_release(search, &is_due, err));

@@ -5,8 +5,7 @@
  * near its quota (gc_writers.h). The caller names those writers. Once the committed bytes (gc_charge.h) reach three quarters of
  * the quota, the history of their branches is cut to half of the *room*: the part of the quota that would be free without it.
  *
- * The caller's list does not survive a crash or a failover, and lacks direct writers. So if it is empty, and the committed bytes
- * exceed the quota itself, the history of the last commit's branch is cut. That commit's writer could write at least this one.
+ * The caller's list may lack writers, as after a crash or a failover. Their history then stays until they commit again.
  *
  * Dry runs search for one age, which applies to all of those branches. Where ages do not tell commits apart, as after the
  * clock was set back, they also search for a number of generations. An ordinary gc with those limits then does the work, so
@@ -18,7 +17,6 @@
 #include "coord/gc/gc.h"
 
 typedef struct co_fit_writer {
-    const char *actor;  /* of its commits; NULL if a writer with other limits has the same */
     const void *limits; /* for `may_write`; NULL: it may write every branch */
     bool has_committed; /* near the quota, since history last expired for it */
     uint64_t expirable; /* a result: the history that is left on its branches, in bytes; 0 while a backup keeps it */

@@ -65,23 +65,6 @@ static bool may_write(const void *token, const char *branch)
     return host_token_may_write(token, branch);
 }
 
-static bool are_same_patterns(const char *one, const char *other)
-{
-    return one == other || (one && other && strcmp(one, other) == 0);
-}
-
-/* Tokens may share a name. Returns NULL if the name then says nothing about the limits of a commit's token. */
-static const char *find_actor(const host_tokens *tokens, const host_token *token)
-{
-    for (const host_token *other = tokens->items; other < tokens->items + tokens->count; other++) {
-        const bool has_same_limits = are_same_patterns(token->branches, other->branches) &&
-                                     are_same_patterns(token->write_branches, other->write_branches);
-        if (other->role != HOST_READER && strcmp(token->name, other->name) == 0 && !has_same_limits)
-            return NULL;
-    }
-    return token->name;
-}
-
 /* The first writer stands for all that have no limits. An expired or suspended token stays a writer, because its commits do. */
 static sluice_status list_writers(const host_tokens *tokens, co_gc_fit *fit, sluice_error *err)
 {
@@ -90,7 +73,7 @@ static sluice_status list_writers(const host_tokens *tokens, co_gc_fit *fit, slu
     for (uint32_t i = 0; i < tokens->count; i++) {
         const host_token *token = &tokens->items[i];
         if (token->role != HOST_READER && host_token_is_limited(token))
-            fit->writers[fit->writer_count++] = (co_fit_writer){.actor = find_actor(tokens, token), .limits = token};
+            fit->writers[fit->writer_count++] = (co_fit_writer){.limits = token};
     }
     return SLUICE_OK;
 }

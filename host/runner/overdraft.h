@@ -6,7 +6,7 @@
  * once it has waited for such a gc. If the last one has made no room, every write gets it at once, since waiting would not help.
  *
  * A write that commits near the quota notes its token in the account. The next such gc takes the notes, and expires history
- * on the branches of those tokens alone.
+ * on the branches of those tokens alone. A note that is lost costs no write, since the next one has the same overdraft.
  */
 #ifndef HOST_RUNNER_OVERDRAFT_H
 #define HOST_RUNNER_OVERDRAFT_H

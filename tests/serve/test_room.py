@@ -54,6 +54,12 @@ class Room(ManagedTest):
             self.load(0, MIB)
         self.operator.update("t", quota=QUOTA)
 
+    def fill_and_commit(self) -> None:
+        """One write waits, and commits beyond the quota. So the next gc expires history."""
+        self.fill()
+        self.load(0, 1000)
+        self.fill(1)  # under a new quota, the next write waits again
+
     def count_waits(self) -> int:
         return int(self.read("log").count("event=job-needs-room"))
 
@@ -154,12 +160,12 @@ class Room(ManagedTest):
     def test_a_waiting_write_blocks_no_read_and_can_be_cancelled(self) -> None:
         self.begin("gc.before_boundary=stop", queue=2, max_jobs=1)
         other = self.tenant("other")
-        self.fill()
+        self.fill_and_commit()
         cancelled, timed = self.connect(), self.connect()
         cancelled.submit("t", "mutate", {"text": insert(1000)})
         gc = self.stopped()
         timed.submit("t", "query", {"query": "CREATE (:P {id: 1001})", "timeout": 30})
-        self.until("both wait", lambda: self.count_waits() == 2)
+        self.until("both wait", lambda: self.count_waits() == 3)
         self.assertEqual(self.graph.query("MATCH (p:P) RETURN count(p) AS n")[0]["n"], 100)
         self.ok("POST", "mutate", insert(1), graph="other", token=other)
         (job,) = (job for job in self.jobs() if job["state"] == "queued" and job["command"] == "mutate")
@@ -282,7 +288,7 @@ class Room(ManagedTest):
 
     def test_the_deadline_of_the_graph_ends_a_wait(self) -> None:
         self.begin("gc.before_boundary=stop", deadline_seconds=600)
-        self.fill()
+        self.fill_and_commit()
         writer = self.connect().submit("t", "mutate", {"text": insert(1000)})
         self.stopped()
         self.clock.skip(601)  # which ends the stopped gc too
@@ -353,6 +359,7 @@ class Room(ManagedTest):
         self.restart()
         self.graph = self.open()
         self.assert_waits(lambda: self.graph.mutate(insert(1000)), 1)
+        self.elapse(3000)  # the schedule dates from before the clock was set back
         self.fails("NOT_FOUND", self.graph.count, "P", at=commits[0])
         self.assertEqual(self.graph.count("P", at=commits[-2]), 100)
         self.end()

@@ -4,6 +4,7 @@
 The schedule clock is held, so a round of maintenance begins for a waiting write, or when the test lets time pass.
 """
 
+import hashlib
 import json
 import os
 import signal
@@ -13,7 +14,7 @@ from typing import Any
 
 from machines import MachinesTest
 from managed import ManagedTest, sluice
-from serving import insert
+from serving import insert, process_state
 from support.program import main
 from support.seeds import noise
 
@@ -26,6 +27,10 @@ QUOTA = 16 * MIB
 def make_rows(first: int, size: int) -> str:
     """A hundred of them."""
     return "id,v\n" + "".join(f"{key},{noise(size // 200).hex()}\n" for key in range(first, first + 100))
+
+
+def read_status(pid: int) -> dict[str, str]:
+    return dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
 
 
 class SparedHistory(ManagedTest):
@@ -87,6 +92,13 @@ class SparedHistory(ManagedTest):
         self.assertNotIn("history-expired-early", self.read("log"))
         self.end()
 
+    def await_interrupt_of_parent(self, worker: int) -> None:
+        """The runner gets the signal. It has told its workers once it has taken that and sleeps again."""
+        runner = int(read_status(worker)["PPid"])
+        bit = 1 << (signal.SIGINT - 1)
+        self.until("the runner takes the signal", lambda: not int(read_status(runner)["ShdPnd"], 16) & bit)
+        self.until("the runner sleeps", lambda: process_state(runner) == "S")
+
     def test_a_cancelled_write_costs_nothing(self) -> None:
         self.begin()
         self.end()
@@ -95,12 +107,13 @@ class SparedHistory(ManagedTest):
         with open(self.write_rows(1000, 11 * MIB)["P"], "rb") as rows:
             load = self.connect().submit("t", "load", {"inputs": ["P=-"]}, [rows.fileno()], inputs=["-"])
         self.addCleanup(load.close)
-        runner = self.stopped()
+        worker = self.stopped()
         files = [path for path in Path(self.path("tenants")).glob("*/tables/**/*") if path.is_file()]
         self.assertGreater(sum(path.stat().st_size for path in files), QUOTA)
         (job,) = (job for job in self.jobs() if job["state"] == "running" and job["command"] == "load")
         self.assertIn("result", client.ask("cancel", job=job["job"]))
-        os.kill(runner, signal.SIGCONT)
+        self.await_interrupt_of_parent(worker)
+        os.kill(worker, signal.SIGCONT)
         self.assertIn("CANCELLED", json.dumps(load.receive()))
         client.close()
         self.assert_main_is_whole()
@@ -200,6 +213,64 @@ class SparedHistory(ManagedTest):
         self.assert_main_is_whole()
         self.end()
 
+    def test_a_lower_quota_costs_nothing_until_a_write_commits(self) -> None:
+        self.begin(states=9)
+        self.operator.update("t", quota=QUOTA // 2)
+        self.assert_main_is_whole()
+        self.fails("QUOTA", self.load, self.graph, 1000, 2 * QUOTA, "insert")  # after a purge, which adds files
+        self.assert_main_is_whole()
+        self.graph.mutate(insert(1000))
+        self.elapse(700)
+        self.assertEqual(self.count_kept(self.states[:2]), 0)
+        self.end()
+
+    def test_a_mutation_in_a_group_has_only_the_overdraft_of_its_own_token(self) -> None:
+        self.begin(states=9, max_jobs=1, maintenance={"optimize": False})  # which would meet the failpoint
+        limited = self.operator.grant("t", "nightly", role="write", write_branches="nightly")["token"]
+        self.graph.create_branch("nightly")
+        self.operator.update("t", quota=QUOTA // 2)
+        self.end()
+        self.restart("prepare.after_plan=stop@1")
+
+        def submit(key: int, token: str) -> Any:
+            digest = hashlib.sha256(token.encode()).hexdigest()
+            client = self.connect().submit("t", "mutate", {"text": insert(key), "branch": "nightly"}, token=digest)
+            self.addCleanup(client.close)
+            return client
+
+        clients = [submit(1000, self.token)]
+        runner = self.stopped()  # it has waited for the overdrafts
+        for token in self.token, limited, self.token:
+            clients.append(submit(1000 + len(clients), token))
+            self.until("it waits", lambda: self.graph_status("t")["queued"] == len(clients) - 1)
+        os.kill(runner, signal.SIGCONT)
+        results = [json.loads(client.receive()["result"]["stdout"]) for client in clients]
+        first = results[0]["commit"]["generation"]
+        self.assertEqual([result["commit"]["generation"] - first for result in results], [0, 1, 2, 1])
+        self.assertEqual(self.read("log").count("event=job-needs-room"), 2)
+        self.end()
+
+    def test_a_deleted_branch_belongs_to_the_tokens_that_could_write_it(self) -> None:
+        self.begin(states=1)
+        wide = self.open_limited("job", "*")
+        commits = {}
+        for branch in "work", "nightly/0":
+            wide.create_branch(branch)
+            commits[branch] = self.load(wide, 0, MIB, branch=branch).commit
+            wide.delete_branch(branch)
+        self.operator.revoke("t", "job")
+        self.end()
+        self.restart()
+        self.graph, narrow = self.open(self.token), self.open_limited("job", "nightly/*")
+        narrow.create_branch("nightly/1")
+        for _ in range(7):
+            self.load(narrow, 0, 2 * MIB, branch="nightly/1")
+        self.assert_main_is_whole()
+        self.fails("NOT_FOUND", self.graph.create_branch, "nightly/0", commits["nightly/0"])
+        self.graph.create_branch("work", commits["work"])
+        self.assertEqual(self.graph.count("P", branch="work"), 100)
+        self.end()
+
     def test_a_limited_token_spends_its_own_history_and_deleted_branches(self) -> None:
         self.begin()
         self.graph.create_branch("work")
@@ -247,9 +318,9 @@ class SparedHistory(ManagedTest):
         self.assert_main_is_whole()
         self.end()
 
-    def pass_the_quota(self, name: str = "nightly") -> list[Any]:
+    def pass_the_quota(self) -> list[Any]:
         """Commits beyond it with a token for "nightly", before any history expires. Returns its earlier commits."""
-        nightly = self.open_limited(name, "nightly")
+        nightly = self.open_limited("nightly", "nightly")
         nightly.create_branch("nightly")
         commits = [self.load(nightly, 0, 2 * MIB, branch="nightly").commit for _ in range(4)]
         nightly.load(self.write_rows(0, 8 * MIB), mode="overwrite", branch="nightly")
@@ -257,27 +328,30 @@ class SparedHistory(ManagedTest):
         self.assertEqual(self.count_kept(commits, "nightly"), 4)
         return commits
 
-    def assert_only_nightly_has_paid(self, commits: list[Any]) -> None:
+    def assert_the_next_commit_pays(self, commits: list[Any]) -> None:
+        self.assert_main_is_whole()
+        self.assertEqual(self.count_kept(commits, "nightly"), 4)
+        self.load(self.open_limited("next", "nightly"), 0, 1000, branch="nightly")
         self.assert_main_is_whole()
         self.assertEqual((self.count_kept(commits[:2], "nightly"), self.graph.count("P", branch="nightly")), (0, 100))
         self.assertLess(self.graph.status()["disk_bytes"], QUOTA)
 
     def test_a_kill_between_the_commit_and_the_expiry(self) -> None:
         self.begin(states=3)
-        commits = self.pass_the_quota("app")  # the token of main has the same name
+        commits = self.pass_the_quota()
         self.await_rest()
         self.server.kill()
         self.finish(self.server)
         self.restart()
         self.graph = self.open(self.token)
-        self.assert_only_nightly_has_paid(commits)
+        self.assert_the_next_commit_pays(commits)
         self.end()
 
     def test_a_revocation_between_the_commit_and_the_expiry(self) -> None:
         self.begin(states=3)
         commits = self.pass_the_quota()
         self.operator.revoke("t", "nightly")
-        self.assert_only_nightly_has_paid(commits)
+        self.assert_the_next_commit_pays(commits)
         self.end()
 
     def test_the_last_of_many_limited_tokens_can_use_its_history(self) -> None:
@@ -303,7 +377,7 @@ class SparedHistory(ManagedTest):
 class Failover(MachinesTest):
     real_time = False
 
-    def test_the_new_primary_expires_the_history_of_the_last_writer(self) -> None:
+    def test_the_new_primary_expires_history_for_its_first_commit(self) -> None:
         defaults = {**PACKAGED, "quota": QUOTA // 2, "maintenance": {"optimize": OPTIMIZE}}
         first, second = (self.machine({"defaults": defaults}, lag_seconds=0.1) for _ in range(2))
         first.boot()
@@ -329,6 +403,9 @@ class Failover(MachinesTest):
         second.await_role("primary")
         with sluice.connect(second.url("t"), token=token) as graph:
             self.assertGreater(graph.status()["disk_bytes"], QUOTA // 2)
+            self.assertEqual(graph.count("P", at=expired, branch="nightly"), 100)
+            with sluice.connect(second.url("t"), token=limited) as nightly:
+                nightly.mutate([{"op": "update", "node": "P", "key": 0, "set": {"v": "x"}}], branch="nightly")
             second.until("history expires", lambda: "history-expired-early" in second.read("log"), step=60)
             self.assertEqual((graph.count("P", at=kept), graph.count("P", branch="nightly")), (100, 100))
             second.fails("NOT_FOUND", graph.count, "P", at=expired, branch="nightly")
