@@ -1,23 +1,13 @@
 /* See load_decimals.h. The text of a note is the bits of a guess, in decimal. */
 #include "adapters/load/load_decimals.h"
 #include "adapters/load/load_supplied.h"
+#include "coord/read_set/rule_reads.h"
 #include "store/schema/guess.h"
 #include "store/schema/labels.h"
 #include "worker/ingest/chunk_decimals.h"
 #include "worker/ingest/guard.h"
 
-#define KEY "decimals"
-
 /* ---- earlier loads ---- */
-
-static st_guess find_guess(const st_notes *notes, const st_type_def *type, const st_property *property)
-{
-    const st_note *note = st_notes_find(notes, &(st_note){type->table, property->id, .key = KEY});
-
-    if (!note || !st_type_is_number(property->type))
-        return property->guess;
-    return (st_guess)(ST_GUESSED | strtoul(note->text, NULL, 10) % ST_GUESS_WORDS);
-}
 
 sluice_status co_load_update_guesses(const st_view *view, st_schema *schema, sluice_error *err)
 {
@@ -27,7 +17,7 @@ sluice_status co_load_update_guesses(const st_view *view, st_schema *schema, slu
     for (st_type_def *type = schema->types; status == SLUICE_OK && type < schema->types + schema->type_count; type++)
         for (st_property *own = type->properties; own < type->properties + type->property_count; own++)
             if (own->guess)
-                own->guess = find_guess(&notes, type, own);
+                own->guess = st_notes_find_guess(&notes, type, own);
     st_notes_free(&notes);
     return status;
 }
@@ -48,23 +38,33 @@ static bool share_label(const st_type_def *one, const st_type_def *other)
     return one->table == other->table;
 }
 
+static uint32_t keep_most_decimals(st_guess guess)
+{
+    const uint32_t decimals = st_guessed_decimals(guess);
+
+    return decimals ? UINT32_C(1) << (31 - __builtin_clz(decimals)) : 0;
+}
+
 /* The rows of a label may lie in several types. Each is taken as it was before the load, which may widen the property. */
-static wk_digits find_earlier(const judging *j, const st_type_def *type, const char *name)
+static wk_digits find_earlier(const judging *j, const st_type_def *type, const char *name, wk_digits given)
 {
     const st_schema *base = st_snapshot_view(j->write->base)->schema;
     const co_load_options *options = j->job->spec->options;
-    st_guess guess = 0;
+    st_guess first = 0, guess = 0;
 
     for (const st_type_def *other = base->types; other < base->types + base->type_count; other++) {
         const int at = share_label(type, other) ? st_type_find_property(other, name) : -1;
-        if (at >= 0 && st_type_is_number(other->properties[at].type))
-            guess |= find_guess(&j->notes, other, &other->properties[at]);
+        if (at < 0 || !st_type_is_number(other->properties[at].type))
+            continue;
+        first |= other->properties[at].guess;
+        guess |= st_notes_find_guess(&j->notes, other, &other->properties[at]);
     }
-    const uint32_t decimals = st_guessed_decimals(guess);
     const bool replaces_rows = (options->mode == CO_LOAD_SYNC || options->mode == CO_LOAD_OVERWRITE) && !options->where;
-    if (replaces_rows && decimals > 0)
-        return (wk_digits){.decimals = UINT32_C(1) << (31 - __builtin_clz(decimals))};
-    return (wk_digits){decimals, .has_zeros = guess & ST_GUESS_ZEROS};
+    if (replaces_rows && given.decimals == keep_most_decimals(first))
+        return (wk_digits){0};
+    if (replaces_rows)
+        return (wk_digits){.decimals = keep_most_decimals(guess)};
+    return (wk_digits){st_guessed_decimals(guess), .has_zeros = guess & ST_GUESS_ZEROS};
 }
 
 /* ---- this load ---- */
@@ -112,6 +112,18 @@ static sluice_status refuse(const char *owner, const char *property, wk_digits g
     return SLUICE_CONSTRAINT_TYPE;
 }
 
+/* If one load brings the first trailing zeros and a concurrent one other decimals, the later one must be judged again. */
+static sluice_status exclude_rivals(co_write *write, const char *property, st_guess gained, sluice_error *err)
+{
+    const uint64_t zeros = pf_xxh64_of(property, strlen(property)), decimals = ~zeros;
+
+    if (gained & ST_GUESS_ZEROS)
+        PF_TRY(co_exclude_fact(&write->reads, &write->delta.changes, zeros, decimals, err));
+    if (st_guessed_decimals(gained))
+        PF_TRY(co_exclude_fact(&write->reads, &write->delta.changes, decimals, zeros, err));
+    return SLUICE_OK;
+}
+
 static sluice_status judge_property(judging *j, const st_type_def *type, const char *owner, const st_property *property,
                                     wk_digits given, sluice_error *err)
 {
@@ -120,18 +132,19 @@ static sluice_status judge_property(judging *j, const st_type_def *type, const c
     if (!j->has_notes)
         PF_TRY(st_notes_read(st_snapshot_view(j->write->base), NULL, &j->notes, err));
     j->has_notes = true;
-    wk_digits all = find_earlier(j, type, property->name);
+    wk_digits all = find_earlier(j, type, property->name, given);
     add_digits(&all, given);
     if (all.has_zeros && wk_may_be_versions(all.decimals))
         return refuse(owner, property->name, given, err);
     const bool has_even_zeros = all.has_zeros && __builtin_popcount(all.decimals) == 1;
     const st_guess guess = (st_guess)(st_make_guess(all.decimals) | (has_even_zeros ? ST_GUESS_ZEROS : 0));
-    const st_guess known = find_guess(&j->notes, type, property);
+    const st_guess known = st_notes_find_guess(&j->notes, type, property);
     const bool is_measured = st_guessed_decimals(known) >> ST_MANY_DECIMALS;
     if (guess == known || is_measured || j->write->delta.edit_count == 0 || j->job->spec->options->dry_run)
         return SLUICE_OK;
+    PF_TRY(exclude_rivals(j->write, property->name, guess & ~known, err));
     (void)snprintf(text, sizeof text, "%u", guess & ~ST_GUESSED);
-    return st_notes_put(&j->write->delta, &(st_note){type->table, property->id, KEY, text}, err);
+    return st_notes_put(&j->write->delta, &(st_note){type->table, property->id, ST_NOTE_DECIMALS, text}, err);
 }
 
 static sluice_status judge_type(judging *j, const st_type_def *type, sluice_error *err)
@@ -162,7 +175,7 @@ static bool may_have_floats(const load_job *job, const st_type_def *type)
 
 sluice_status load_decimals_judge(load_job *job, const st_schema *schema, co_write *write, sluice_error *err)
 {
-    const st_schema *staged = job->payload.schema;
+    const st_schema *staged = job->wide ? schema : job->payload.schema; /* a wide load stages no rows */
     judging j = {job, schema, .write = write};
     sluice_status status = SLUICE_OK;
 

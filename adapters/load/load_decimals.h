@@ -3,7 +3,8 @@
  *
  * The rule: all values that files have given to the property are judged as one column. It may have trailing zeros or unequal numbers
  * of decimals, but not both. A load that replaces all rows leaves none of the earlier values, so of those only the most decimals count:
- * 1.50 may follow 1.5 and 2.25, as when amounts get a fixed format, but 1.10 may not follow 1.9.
+ * 1.50 may follow 1.5 and 2.25, as when amounts get a fixed format, but 1.10 may not follow 1.9. It may always return to the most
+ * decimals of the first file.
  *
  * The property's guess describes its first file. If a later load changes that description, its commit writes the note `decimals` about
  * the property (store/state/notes.h), which then holds instead.

@@ -3,18 +3,28 @@
 #include "adapters/load/load_supplied.h"
 #include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
+#include "platform/number_map.h"
 #include "store/arrow/bits.h"
 #include "store/format/utf8.h"
+#include "store/state/lineage.h"
 #include <inttypes.h>
 
-#define KEY_HEAD       "columns-"
-#define NOTES_MAX      8u      /* of one type */
-#define TEXT_BYTES_MAX 131072u /* a wider file is not noted */
-#define KEY_BYTES      (sizeof KEY_HEAD + 16)
+#define KEY_HEAD         "columns-"
+#define POOL_HEAD        KEY_HEAD "pool-"
+#define FILES_MAX        8u   /* with a note of their own, in one type */
+#define SHARED_FILES_MAX 256u /* in a shared type */
+#define COMMITS_SEARCHED 1000u
+#define TEXT_BYTES_MAX   131072u /* a wider file is not noted */
+#define KEY_BYTES        (sizeof POOL_HEAD + 16)
 
 bool co_load_is_columns_note(const st_note *note, uint64_t table)
 {
     return note->table == table && strncmp(note->key, KEY_HEAD, strlen(KEY_HEAD)) == 0;
+}
+
+static bool is_pooled(const st_note *note, uint64_t table)
+{
+    return note->table == table && strncmp(note->key, POOL_HEAD, strlen(POOL_HEAD)) == 0;
 }
 
 uint64_t load_supplied_origin(const load_job *job, uint32_t input)
@@ -54,8 +64,8 @@ static wk_name find_name(const st_type_def *type, const char *item)
     return (wk_name){"", 0};
 }
 
-static sluice_status add_noted(const st_note *note, const st_type_def *type, pf_arena *arena, load_name_list *names,
-                               sluice_error *err)
+sluice_status co_load_list_noted(const st_note *note, const st_type_def *type, pf_arena *arena, load_name_list *names,
+                                 sluice_error *err)
 {
     for (const char *tab = strchr(note->text, '\t'); tab; tab = strchr(tab + 1, '\t')) {
         const wk_name found = find_name(type, tab + 1);
@@ -80,10 +90,19 @@ sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st
     /* The members of a record's own `_extra` are not noted, and records without a name may have another source. */
     *ret_is_known = own && !st_type_spills(type) && origin > CO_LOAD_FROM_PARTS;
     if (own)
-        return add_noted(own, type, arena, names, err);
+        return co_load_list_noted(own, type, arena, names, err);
     for (size_t i = 0; origin == CO_LOAD_FROM_PARTS && i < notes->count; i++)
         if (co_load_is_columns_note(&notes->items[i], type->table))
-            PF_TRY(add_noted(&notes->items[i], type, arena, names, err));
+            PF_TRY(co_load_list_noted(&notes->items[i], type, arena, names, err));
+    return SLUICE_OK;
+}
+
+sluice_status co_load_find_pooled(const st_type_def *type, const st_notes *notes, pf_arena *arena,
+                                  load_name_list *names, sluice_error *err)
+{
+    for (size_t i = 0; i < notes->count; i++)
+        if (is_pooled(&notes->items[i], type->table))
+            PF_TRY(co_load_list_noted(&notes->items[i], type, arena, names, err));
     return SLUICE_OK;
 }
 
@@ -91,18 +110,26 @@ sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st
 
 typedef struct noting {
     load_job *job;
-    st_notes notes; /* of the base; one that has made room has an empty text */
+    co_write *write;
+    st_notes notes;            /* of the base; one that has made room has an empty text */
+    PF_ARRAY(st_note) created; /* likewise, for the new notes of files */
+    pf_number_map pooled;      /* the hashes of the types and names that the load has added to a pool */
     pf_arena arena;
     load_name_list names; /* for the note at hand */
 } noting;
 
-static sluice_status add_name(noting *n, wk_name name, sluice_error *err)
+static bool may_be_noted(wk_name name)
 {
     bool is_printable = name.length > 0 && st_utf8_is_valid((const uint8_t *)name.text, name.length);
 
     for (size_t i = 0; is_printable && i < name.length; i++)
         is_printable = (uint8_t)name.text[i] >= ' ';
-    if (!is_printable || name.text[0] == '_') /* hidden properties have rules of their own */
+    return is_printable && name.text[0] != '_'; /* hidden properties have rules of their own */
+}
+
+static sluice_status add_name(noting *n, wk_name name, sluice_error *err)
+{
+    if (!may_be_noted(name))
         return SLUICE_OK;
     PF_TRY(PF_ARENA_RESERVE(&n->arena, &n->names, 1, err));
     n->names.items[n->names.count++] = pf_arena_copy(&n->arena, name.text, name.length);
@@ -214,60 +241,165 @@ static sluice_status join_names(load_name_list *names, const st_type_def *type, 
     return pf_buffer_append(text, "", 1, err);
 }
 
-sluice_status co_load_put_supplied(uint64_t origin, const char *label, const st_type_def *type, load_name_list *names,
-                                   st_delta *delta, sluice_error *err)
+sluice_status co_load_put_supplied(const char *key, const st_type_def *type, load_name_list *names, st_delta *delta,
+                                   sluice_error *err)
 {
-    char key[KEY_BYTES];
-    st_note note = name_note(type, origin, label, key);
+    bool is_valid = strlen(key) < KEY_BYTES && key[strspn(key, POOL_HEAD "0123456789abcdef")] == '\0';
     pf_buffer text = {0};
-    sluice_status status = join_names(names, type, &text, err);
 
-    note.text = (const char *)text.data;
+    for (size_t i = 0; i < names->count; i++)
+        is_valid &= may_be_noted((wk_name){names->items[i], strlen(names->items[i])});
+    if (!is_valid)
+        return pf_fail(err, SLUICE_INPUT_SYNTAX, "a list of a file's columns in the export's schema is malformed");
+    sluice_status status = join_names(names, type, &text, err);
     if (status == SLUICE_OK && text.length <= TEXT_BYTES_MAX)
-        status = st_notes_put(delta, &note, err);
+        status = st_notes_put(delta, &(st_note){type->table, 0, key, (const char *)text.data}, err);
     pf_buffer_free(&text);
     return status;
 }
 
-static uint32_t count_notes(const noting *n, uint64_t table)
-{
-    uint32_t count = 0;
+/* ---- room for files ---- */
 
-    for (const st_note *note = n->notes.items; note < n->notes.items + n->notes.count; note++)
-        count += co_load_is_columns_note(note, table) && note->text[0];
-    return count;
+/* Moves n->names to the type's pool. Each has a note of its own, so concurrent loads and merges lose none. */
+static sluice_status pool_names(noting *n, const st_type_def *type, sluice_error *err)
+{
+    char key[KEY_BYTES];
+
+    for (size_t i = 0; i < n->names.count; i++) {
+        const uint64_t hash = pf_xxh64_of(n->names.items[i], strlen(n->names.items[i]));
+        load_name_list one = {.items = &n->names.items[i], .count = 1};
+        if (pf_number_map_find(&n->pooled, hash + type->table) != PF_NO_POSITION)
+            continue;
+        PF_TRY(pf_number_map_add(&n->pooled, hash + type->table, 0, err));
+        (void)snprintf(key, sizeof key, POOL_HEAD "%016" PRIx64, hash);
+        if (!st_notes_find(&n->notes, &(st_note){.table = type->table, .key = key}))
+            PF_TRY(co_load_put_supplied(key, type, &one, &n->write->delta, err));
+    }
+    n->names.count = 0;
+    return SLUICE_OK;
 }
 
-/* Leaves the type at most `room` notes of the base. Concurrent loads may have added more than NOTES_MAX.
- * Notes have no age, so those with the fewest properties go, since they are least likely those of a dump. */
-static sluice_status make_room(noting *n, uint64_t table, uint32_t room, st_delta *delta, sluice_error *err)
+static uint32_t limit_files(const st_type_def *type)
 {
-    for (uint32_t count = count_notes(n, table); count > room; count--) {
-        st_note *shortest = NULL;
-        for (st_note *note = n->notes.items; note < n->notes.items + n->notes.count; note++) {
-            if (!co_load_is_columns_note(note, table) || !note->text[0])
-                continue;
-            if (!shortest || strlen(note->text) < strlen(shortest->text))
-                shortest = note;
-        }
-        PF_ALWAYS(shortest);
-        shortest->text = "";
-        PF_TRY(st_notes_put(delta, shortest, err));
+    return type->shared ? SHARED_FILES_MAX : FILES_MAX;
+}
+
+typedef PF_ARRAY(st_note *) file_notes;
+
+static sluice_status list_files(noting *n, uint64_t table, file_notes *ret_files, sluice_error *err)
+{
+    *ret_files = (file_notes){0};
+    for (size_t i = 0; i < n->notes.count + n->created.count; i++) {
+        st_note *note = i < n->notes.count ? &n->notes.items[i] : &n->created.items[i - n->notes.count];
+        if (!co_load_is_columns_note(note, table) || is_pooled(note, table) || !note->text[0])
+            continue;
+        PF_TRY(PF_ARENA_RESERVE(&n->arena, ret_files, 1, err));
+        ret_files->items[ret_files->count++] = note;
     }
     return SLUICE_OK;
 }
 
-static sluice_status note_input(noting *n, uint32_t input, const st_type_def *type, uint8_t *created, co_write *write,
-                                pf_buffer *text, sluice_error *err)
+static size_t count_files_with(const file_notes *files, const char *text)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < files->count; i++)
+        count += strcmp(files->items[i]->text, text) == 0;
+    return count;
+}
+
+/* Notes have no age. One that equals another goes first, and then the one with the fewest properties, which is least likely that
+ * of a dump. */
+static size_t choose_displaced(const file_notes *files)
+{
+    size_t shortest = 0;
+
+    for (size_t i = 0; i < files->count; i++) {
+        if (count_files_with(files, files->items[i]->text) > 1)
+            return i;
+        if (strlen(files->items[i]->text) < strlen(files->items[shortest]->text))
+            shortest = i;
+    }
+    return shortest;
+}
+
+/* The note lists n->names. Concurrent loads may have exceeded the limit of files. */
+static sluice_status create_note(noting *n, const st_type_def *type, st_note note, sluice_error *err)
+{
+    file_notes files;
+
+    PF_TRY(list_files(n, type->table, &files, err));
+    if (files.count >= limit_files(type) && count_files_with(&files, note.text) > 0)
+        return pool_names(n, type, err);
+    while (files.count >= limit_files(type)) {
+        const size_t at = choose_displaced(&files);
+        n->names.count = 0;
+        PF_TRY(co_load_list_noted(files.items[at], type, &n->arena, &n->names, err));
+        PF_TRY(pool_names(n, type, err));
+        files.items[at]->text = "";
+        PF_TRY(st_notes_put(&n->write->delta, files.items[at], err));
+        files.items[at] = files.items[--files.count];
+    }
+    PF_TRY(PF_ARENA_RESERVE(&n->arena, &n->created, 1, err));
+    n->created.items[n->created.count++] = (st_note){type->table, 0, pf_arena_format(&n->arena, "%s", note.key),
+                                                     pf_arena_format(&n->arena, "%s", note.text)};
+    return n->arena.failed ? pf_fail_memory(err) : st_notes_put(&n->write->delta, &note, err);
+}
+
+/* ---- types that an earlier release has loaded ---- */
+
+typedef struct load_search {
+    uint64_t table;
+    uint32_t commits;
+    bool is_ruled_out;
+} load_search;
+
+static sluice_status examine_commit(void *context, const st_generation *generation, uint32_t index, bool *stop,
+                                    sluice_error *err)
+{
+    load_search *search = context;
+    const st_commit *commit = &generation->commits[index];
+
+    (void)err;
+    search->is_ruled_out = strcmp(commit->kind, "init") == 0;
+    const bool is_load = strcmp(commit->kind, "load") == 0 || strcmp(commit->kind, "sync") == 0;
+    *stop = ++search->commits == COMMITS_SEARCHED;
+    for (uint32_t i = 0; i < commit->edit_count; i++)
+        *stop |= commit->edits[i].table == search->table && is_load;
+    return SLUICE_OK;
+}
+
+/* Is nothing known of the type's files, although a load may have written its rows? */
+static sluice_status lacks_notes(const noting *n, uint64_t table, bool *ret_lacks, sluice_error *err)
+{
+    load_search search = {.table = table};
+    st_log *log;
+
+    *ret_lacks = false;
+    for (size_t i = 0; i < n->notes.count; i++)
+        if (co_load_is_columns_note(&n->notes.items[i], table))
+            return SLUICE_OK;
+    PF_TRY(st_graph_log(n->write->graph, st_snapshot_view(n->write->base)->incarnation, &log, err));
+    PF_TRY(st_lineage_each(n->write->graph, log, examine_commit, &search, err));
+    *ret_lacks = !search.is_ruled_out;
+    return SLUICE_OK;
+}
+
+/* ---- the notes of a load ---- */
+
+typedef struct type_progress {
+    uint32_t new_files; /* that had no note */
+    bool has_pooled_staged;
+} type_progress;
+
+static sluice_status note_input(noting *n, uint32_t input, const st_type_def *type, const st_note *earlier,
+                                st_note note, pf_buffer *text, sluice_error *err)
 {
     const co_load_options *options = n->job->spec->options;
     const uint64_t origin = load_supplied_origin(n->job, input);
-    const st_table_entry *stored = st_view_table(st_snapshot_view(write->base), type->table);
+    const st_table_entry *stored = st_view_table(st_snapshot_view(n->write->base), type->table);
     const bool is_sync = options->mode == CO_LOAD_SYNC, replaces = is_sync || options->mode == CO_LOAD_OVERWRITE;
-    char key[KEY_BYTES];
-    st_note note = name_note(type, origin, load_supplied_label(n->job, input), key);
-    const st_note *found = st_notes_find(&n->notes, &note), *earlier = found && found->text[0] ? found : NULL;
-    bool has_header;
+    bool has_header, may_write = n->write->delta.edit_count > 0;
 
     const bool is_first = !stored || stored->rows == 0;
     const bool gives_all_rows = is_first || (replaces && !options->where);
@@ -275,8 +407,9 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
         return SLUICE_OK;
     if (origin == CO_LOAD_FROM_PARTS && (!is_sync || options->where))
         return SLUICE_OK;
-    const bool may_displace = replaces || is_first || options->annotate; /* the last is of an import */
-    if (!earlier && !may_displace && count_notes(n, type->table) + *created >= NOTES_MAX)
+    if (!may_write && !is_first && origin > CO_LOAD_FROM_PARTS && options->inputs[input].supplied.count == 0)
+        PF_TRY(lacks_notes(n, type->table, &may_write, err));
+    if (!may_write && (!earlier || options->keep_count == 0))
         return SLUICE_OK;
     n->names.count = text->length = 0;
     PF_TRY(add_given(n, type, input, &has_header, err));
@@ -284,39 +417,72 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
     if (n->names.count == 0 && (!earlier || !type->edge || load_commits_parts(n->job) || options->inputs[input].route))
         return SLUICE_OK;
     if (earlier && !(replaces && has_header && !options->where))
-        PF_TRY(add_noted(earlier, type, &n->arena, &n->names, err));
+        PF_TRY(co_load_list_noted(earlier, type, &n->arena, &n->names, err));
     PF_TRY(join_names(&n->names, type, text, err));
     note.text = (const char *)text->data;
     if (text->length > TEXT_BYTES_MAX || (earlier && strcmp(earlier->text, note.text) == 0))
         return SLUICE_OK;
-    const bool has_fewer = earlier && strlen(note.text) < strlen(earlier->text);
-    if (write->delta.edit_count == 0 && !has_fewer)
-        return SLUICE_OK;
     if (!earlier)
-        PF_TRY(make_room(n, type->table, NOTES_MAX - ++*created, &write->delta, err));
-    return st_notes_put(&write->delta, &note, err);
+        return create_note(n, type, note, err);
+    const bool has_fewer = strlen(note.text) < strlen(earlier->text);
+    return may_write || has_fewer ? st_notes_put(&n->write->delta, &note, err) : SLUICE_OK;
+}
+
+/* A load may have thousands of files, so this one is not compared with the others. */
+static sluice_status pool_input(noting *n, uint32_t input, const st_type_def *type, type_progress *progress,
+                                sluice_error *err)
+{
+    const load_job *job = n->job;
+    const load_route *route = job->spec->options->inputs[input].route;
+
+    if (!st_delta_changes_notes(&n->write->delta) && n->write->delta.edit_count == 0)
+        return SLUICE_OK;
+    n->names.count = 0;
+    if (load_is_sparse(job, input) && !job->layout && !progress->has_pooled_staged) {
+        PF_TRY(add_staged(n, job->files[input].columns.type, err));
+        progress->has_pooled_staged = true;
+    }
+    if (!route || route->records > 0)
+        PF_TRY(add_header(n, input, err));
+    return pool_names(n, type, err);
+}
+
+static sluice_status take_input(noting *n, uint32_t input, const st_type_def *type, type_progress *progress,
+                                pf_buffer *text, sluice_error *err)
+{
+    const uint64_t origin = load_supplied_origin(n->job, input);
+    char key[KEY_BYTES];
+    const st_note note = name_note(type, origin, load_supplied_label(n->job, input), key);
+    const st_note *found = st_notes_find(&n->notes, &note), *earlier = found && found->text[0] ? found : NULL;
+
+    if (!earlier && origin > CO_LOAD_FROM_PARTS && progress->new_files >= limit_files(type))
+        return pool_input(n, input, type, progress, err);
+    if (!is_first_of_note(n->job, type, input))
+        return SLUICE_OK;
+    progress->new_files += !earlier;
+    return note_input(n, input, type, earlier, note, text, err);
 }
 
 sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err)
 {
-    const co_load_options *options = job->spec->options;
-    noting n = {.job = job};
+    const co_load_mode mode = job->spec->options->mode;
+    noting n = {job, .write = write};
     pf_buffer text = {0};
-    uint8_t *created; /* per type: the number of its new notes */
+    type_progress *progress;
     sluice_status status;
 
-    if (options->mode == CO_LOAD_DELETE || (write->delta.edit_count == 0 && options->keep_count == 0))
+    if (mode == CO_LOAD_DELETE || (write->delta.edit_count == 0 && mode != CO_LOAD_SYNC))
         return SLUICE_OK;
     PF_GOTO(status, done, st_notes_read(st_snapshot_view(write->base), schema, &n.notes, err));
-    PF_GOTO(status, done, PF_ARENA_NEW(&n.arena, created, (size_t)schema->type_count + 1, err));
+    PF_GOTO(status, done, PF_ARENA_NEW(&n.arena, progress, (size_t)schema->type_count + 1, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const st_type_def *type = st_schema_find(schema, job->spec->inputs[i].type);
-        uint8_t *count = type ? &created[type - schema->types] : NULL;
-        if (count && *count < NOTES_MAX && load_supplied_origin(job, i) && is_first_of_note(job, type, i))
-            PF_GOTO(status, done, note_input(&n, i, type, count, write, &text, err));
+        if (type && load_supplied_origin(job, i))
+            PF_GOTO(status, done, take_input(&n, i, type, &progress[type - schema->types], &text, err));
     }
 done:
     st_notes_free(&n.notes);
+    pf_number_map_free(&n.pooled);
     pf_arena_free(&n.arena);
     pf_buffer_free(&text);
     return status;

@@ -6,8 +6,10 @@
  *
  *   | the load                                                 | its note                                     |
  *   | a sync or an overwrite of all rows, from a header        | lists the properties anew                    |
- *   | any other sync; an import; a load into an empty type     | is created, or gains the properties          |
- *   | any other                                                | likewise, but it displaces no other note     |
+ *   | any other                                                | is created, or gains the properties          |
+ *
+ * Only 8 files of a type have a note. The properties of all others are in the type's *pool*, with which a sync compares every file that
+ * has no note. So a file may be blamed for the column of another one, but none is forgotten.
  *
  * Nothing shows that two inputs without a name have the same source. So they are noted only if they give all rows of the type: they
  * replace those, or are the first.
@@ -15,8 +17,9 @@
  * A note has the id of each property beside its name, so it still means the property after a rename.
  *
  * Invariants:
- *   1. A load that changes no row changes a note only if --keep has settled a vanished property.
- *   2. A load that creates notes leaves a type at most 8, however many files it has.
+ *   1. A load that changes no row changes a note only if --keep has settled a vanished property, or if it is a sync of a type whose
+ *      rows were loaded without notes, as release 0.6.0 did.
+ *   2. A load that creates notes leaves a type those of at most 8 files, and a shared type those of 256.
  */
 #ifndef ADAPTERS_LOAD_LOAD_SUPPLIED_H
 #define ADAPTERS_LOAD_LOAD_SUPPLIED_H
@@ -36,9 +39,14 @@ const char *load_supplied_label(const load_job *job, uint32_t input);
 /* Appends what the earlier inputs of this origin and label gave to the type. The arena gets the list and its names. */
 sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
                                     pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err);
-/* Writes a note that an export has brought. It sorts the names, which must be those of properties. */
-sluice_status co_load_put_supplied(uint64_t origin, const char *label, const st_type_def *type, load_name_list *names,
-                                   st_delta *delta, sluice_error *err);
+/* Likewise for the type's pool, and for one note of the type. */
+sluice_status co_load_find_pooled(const st_type_def *type, const st_notes *notes, pf_arena *arena,
+                                  load_name_list *names, sluice_error *err);
+sluice_status co_load_list_noted(const st_note *note, const st_type_def *type, pf_arena *arena, load_name_list *names,
+                                 sluice_error *err);
+/* Writes a note, and sorts the names. They and the key may come from an export, so they are checked. */
+sluice_status co_load_put_supplied(const char *key, const st_type_def *type, load_name_list *names, st_delta *delta,
+                                   sluice_error *err);
 /* Adds the notes that change to a complete plan, which will have this schema. */
 sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err);
 

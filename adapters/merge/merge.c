@@ -192,6 +192,8 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, const st_history *
     PF_TRY(mrg_warn_of_rules(job, err));
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(mrg_warn_of_names(job, err));
+    if (target)
+        PF_TRY(mrg_warn_of_decimals(job, err));
     PF_TRY(merge_notes(job, write, err));
     PF_TRY(declare_follow_up(job, write, err));
     PF_TRY(mrg_put_rows(job, err));

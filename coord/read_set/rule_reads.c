@@ -55,12 +55,22 @@ sluice_status co_read_spread_value(co_read_set *reads, const st_rule *rule, st_d
     return co_read_hash(reads, (co_read){CO_READ_UNIQUE_ABSENT, {.table = table_of(rule)}}, hash_of(rule, value), err);
 }
 
+static sluice_status change_hash(st_changes *changes, uint64_t table, uint64_t hash, sluice_error *err)
+{
+    if (changes->count == 0 || changes->items[changes->count - 1].table != table)
+        PF_TRY(PF_APPEND(changes->items, changes->count, err, (st_change){table, .space = ST_SPACE_UNIQUE_SET}));
+    return insert(&changes->items[changes->count - 1], hash, err);
+}
+
 sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, st_datum value, sluice_error *err)
 {
-    if (changes->count == 0 || changes->items[changes->count - 1].table != table_of(rule))
-        PF_TRY(
-            PF_APPEND(changes->items, changes->count, err, (st_change){table_of(rule), .space = ST_SPACE_UNIQUE_SET}));
-    return insert(&changes->items[changes->count - 1], hash_of(rule, value), err);
+    return change_hash(changes, table_of(rule), hash_of(rule, value), err);
+}
+
+sluice_status co_exclude_fact(co_read_set *reads, st_changes *changes, uint64_t own, uint64_t other, sluice_error *err)
+{
+    PF_TRY(co_read_hash(reads, (co_read){CO_READ_UNIQUE_ABSENT, {.table = CO_RULE_TABLE_FIRST}}, other, err));
+    return change_hash(changes, CO_RULE_TABLE_FIRST, own, err);
 }
 
 sluice_status co_change_all_spread_values(st_changes *changes, const st_rule *rule, sluice_error *err)

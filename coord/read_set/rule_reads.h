@@ -20,6 +20,9 @@ sluice_status co_read_hash(co_read_set *reads, co_read like, uint64_t hash, slui
 sluice_status co_read_spread_value(co_read_set *reads, const st_rule *rule, st_datum value, sluice_error *err);
 sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, st_datum value, sluice_error *err);
 sluice_status co_change_all_spread_values(st_changes *changes, const st_rule *rule, sluice_error *err);
+/* The commit makes one fact true, and relies on no concurrent commit's making the other one true. Facts are hashes that the callers
+ * agree on. They are listed like the values of a spread rule, so a conflict only repeats the plan. */
+sluice_status co_exclude_fact(co_read_set *reads, st_changes *changes, uint64_t own, uint64_t other, sluice_error *err);
 /* A write that any other conflict ends (co_request.once) plans again after a change of such a read: the values of a spread rule,
  * which the validator checks again, and the rows by which a load by label found its endpoints. */
 static inline bool co_read_is_repeatable(co_read_kind kind, uint64_t table)

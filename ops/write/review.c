@@ -9,6 +9,7 @@ static const struct {
     [AD_WARN_ROWS_SIMILAR] = {OP_WARN_ROWS_SIMILAR, "warning: "},
     [AD_WARN_LINK_MIXED] = {OP_WARN_LINK_MIXED, "warning: "},
     [AD_WARN_TERMS_UNITED] = {OP_WARN_TERMS_UNITED, "warning: "},
+    [AD_WARN_SPELLING_LOST] = {OP_WARN_SPELLING_LOST, "warning: "},
     [AD_WARN_VECTORS_UNINDEXED] = {OP_WARN_VECTORS_UNINDEXED, "warning: "},
     [AD_WARN_MAP_AS_POINT] = {OP_WARN_MAP_AS_POINT, "warning: "},
     [AD_WARN_RULES_CHANGED] = {OP_WARN_RULES_CHANGED, "warning: "},

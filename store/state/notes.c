@@ -2,7 +2,9 @@
 #include "store/state/notes.h"
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/schema/guess.h"
 #include "store/state/page.h"
+#include "store/value/value.h"
 #include <inttypes.h>
 
 #define HEAD        ST_NOTES_FORMAT "\n"
@@ -38,6 +40,15 @@ static int by_identity_and_line(const void *a, const void *b)
 const st_note *st_notes_find(const st_notes *notes, const st_note *like)
 {
     return notes->count > 0 ? bsearch(like, notes->items, notes->count, sizeof *like, by_identity) : NULL;
+}
+
+st_guess st_notes_find_guess(const st_notes *notes, const st_type_def *type, const st_property *property)
+{
+    const st_note *note = st_notes_find(notes, &(st_note){type->table, property->id, .key = ST_NOTE_DECIMALS});
+
+    if (!note || !st_type_is_number(property->type))
+        return property->guess;
+    return (st_guess)(ST_GUESSED | strtoul(note->text, NULL, 10) % ST_GUESS_WORDS);
 }
 
 /* Sorts the notes, and keeps the last of each identity, unless that is a removal or the schema lacks its subject. */

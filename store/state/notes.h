@@ -21,9 +21,10 @@
 #include "platform/array.h"
 #include "store/state/apply.h"
 
-#define ST_NOTES_TABLE  (UINT64_C(1) << 42) /* above the ids of types and of rules */
-#define ST_NOTES_FORMAT "sluice-notes/1"
-#define ST_NOTE_LINK    "link" /* the key under which an import records the edges of a column */
+#define ST_NOTES_TABLE   (UINT64_C(1) << 42) /* above the ids of types and of rules */
+#define ST_NOTES_FORMAT  "sluice-notes/1"
+#define ST_NOTE_DECIMALS "decimals" /* the key under which a load renews the guess of a number (store/schema/guess.h) */
+#define ST_NOTE_LINK     "link"     /* the key under which an import records the edges of a column */
 
 typedef struct st_note {
     uint64_t table, property; /* 0: the note is about the branch, or about the entire type */
@@ -42,6 +43,8 @@ typedef struct st_notes { /* ascending by subject and key. A zeroed one is empty
 sluice_status st_notes_read(const st_view *view, const st_schema *schema, st_notes *ret_notes, sluice_error *err);
 void st_notes_free(st_notes *notes);
 const st_note *st_notes_find(const st_notes *notes, const st_note *like); /* by subject and key; NULL */
+/* That of the property's note, or else its own. */
+st_guess st_notes_find_guess(const st_notes *notes, const st_type_def *type, const st_property *property);
 
 /* Adds a note to the delta's patch, or with an empty text its removal. Of two for one note, the later counts. */
 sluice_status st_notes_put(st_delta *delta, const st_note *note, sluice_error *err);

@@ -293,15 +293,59 @@ class Syncs(Base):
         self.load(":A=" + self.put("data.csv", "id,a", "1,z"), "--mode", "sync")
         self.assertEqual(self.ask("MATCH (n:A) RETURN n.a, n.b"), ["z,own"])
 
-    def test_a_type_remembers_the_columns_of_only_eight_files(self) -> None:
-        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?"}}}})
-        nights = [[f"{night}{letter}.csv" for letter in "abcdefghijkl"] for night in ("mon", "tue")]
-        for names in nights:
-            self.load(*(f"T={self.put(name, 'id,a', f'{i},{name}')}" for i, name in enumerate(names)), "--mode", "sync")
+    def test_the_columns_of_more_than_eight_files_are_pooled(self) -> None:
+        properties = {"id": "int64", "a": "string?", "b": "string?", "rating": "int64?", "own": "int64?"}
+        self.init({"nodes": {"T": {"key": "id", "properties": properties}}})
+        names = [f"{letter}.csv" for letter in "abcdefghijkl"]
+        parts = [f"T={self.put(name, 'id,a,b' if i == 11 else 'id,a', f'{i},x' + ',y' * (i == 11))}"
+                 for i, name in enumerate(names)]
+        self.load(*parts, "--mode", "sync")
+        self.load("T=" + self.put("ratings.csv", "id,rating", "0,5"), "--mode", "upsert")
+        self.ask("MATCH (t:T) SET t.own = 1")
+        before = self.commits()
+        self.load(*parts, "--mode", "sync")
+        self.assertEqual(self.commits(), before)
         keys = "id", *map(str, range(12))
-        codes = {name: self.run_program("load", "G", f"T={self.put(name, *keys)}", "--mode", "sync").code
-                 for names in nights for name in names}
-        self.assertEqual({name: code for name, code in codes.items() if code}, dict.fromkeys(nights[1][:8], 4))
+        for name, lost in ("a.csv", "a"), ("h.csv", "a"), ("l.csv", "b"), ("ratings.csv", "rating"):
+            refusal = self.refusal("load", f"T={self.put(name, *keys)}", "--mode", "sync")
+            self.assertIn(f"T.{lost}", refusal)
+            self.assertNotIn("T.own", refusal)
+            self.assertEqual("T.rating" in refusal, lost == "rating")
+
+    def test_an_insert_is_remembered_beside_eight_files_and_through_an_export(self) -> None:
+        properties = {"id": "int64", "a": "string?", "b": "string?"}
+        self.init({"nodes": {"T": {"key": "id", "properties": properties}}})
+        self.load(*(f"T={self.put(f'{letter}.csv', 'id,a', f'{i},x')}" for i, letter in enumerate("abcdefgh")))
+        self.load("T=" + self.put("same.csv", "id,a", "8,x"))
+        self.load("T=" + self.put("wider.csv", "id,a,b", "9,x,y"))
+        self.done("export", "G", "exported")
+        self.done("import", "copy", "exported")
+        for graph in "G", "copy":
+            for name, rows, lost in ("same.csv", ["id", "8"], "a"), ("wider.csv", ["id,a", "9,x"], "b"):
+                refusal = self.refused(4, "load", graph, f"T={self.put(name, *rows)}", "--mode", "sync").err
+                self.assertIn(f"lacks T.{lost},", refusal)
+            self.done("load", graph, "T=" + self.put("new.csv", "id,a", "9,x"), "--mode", "sync")
+
+    def test_an_unchanged_sync_commits_only_a_missing_record_of_loaded_rows(self) -> None:
+        """Release 0.6.0 left as little as `imports forget` does."""
+        self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?"}}}})
+        self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
+        for label, name in ("T", "T"), ("L", ":L"):
+            self.ask(f"CREATE (:{label} {{id: 1, a: 'x'}})")
+            words = f"{name}=" + self.put("dump.csv", "id,a", "1,x"), "--mode", "sync"
+            before = self.commits()
+            self.load(*words)
+            self.assertEqual(self.commits(), before)
+            self.put("dump.csv", "id,a", "1,y")
+            self.load(*words)
+            self.done("imports", "forget", "G", label)
+            self.load(*words)
+            before = self.commits()
+            self.load(*words)
+            self.assertEqual(self.commits(), before)
+            self.put("dump.csv", "id", "1")
+            self.assertIn(f"lacks {label}.a,", self.refusal("load", *words))
+        self.clean()
 
     def test_a_load_remembers_that_edges_have_lost_their_last_property(self) -> None:
         self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64"}}},

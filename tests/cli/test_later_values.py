@@ -3,6 +3,8 @@
 
 import datetime
 import math
+import os
+import signal
 from typing import Any
 
 import pandas
@@ -178,6 +180,70 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
             self.save("13.5")
             self.done(*words[:-1], "upsert")
             self.expect(words[1], [13.5, 4.25])
+
+    def test_a_sync_may_return_to_the_format_of_the_first_file(self) -> None:
+        nights = [("12.50", "3.10"), ("12.5", "3.1"), ("12.125", "3.1"), ("12.50", "3.20"), ("1.50", "3.10")]
+        self.save(*nights[0])
+        for words in self.routes():
+            for cells in nights:
+                self.save(*cells)
+                self.done(*words)
+            self.expect(words[1], [1.5, 3.1])
+
+    def test_concurrent_loads_are_compared_for_trailing_zeros(self) -> None:
+        switches = {"SLUICE_FAILPOINT": "prepare.after_plan=stop@1", "SLUICE_CHECK_READS": "1"}
+        self.save("1.25")
+        races = [("1.10", "1.1", 4), ("1.1", "1.10", 4), ("1.10", "2.20", 0), ("1.1", "1.125", 0)]
+        for number, (slow, fast, code) in enumerate(races):
+            graph = f"G{number}"
+            self.done("import", graph, "P.csv")
+            self.save(slow, name="slow.csv", first=2)
+            self.save(fast, name="fast.csv", first=3)
+            process = self.start("load", graph, "P=slow.csv", env=switches)
+            self.addCleanup(process.kill)
+            stopped = self.stopped_process(process)
+            self.assertEqual(self.finish(self.start("load", graph, "P=fast.csv")).code, 0)
+            os.kill(stopped, signal.SIGCONT)
+            result = self.finish(process)
+            self.assertEqual((result.code, "trailing zeros" in result.err), (code, code != 0), result.err)
+            self.done("verify", graph)
+
+    def test_so_are_branches(self) -> None:
+        self.save("1.25")
+        self.done("import", "G", "P.csv")
+        for key, (branch, cell) in enumerate([("zero", "1.10"), ("short", "1.1"), ("long", "1.125")], 2):
+            self.save(cell, name=f"{branch}.csv", first=key)
+            self.done("load", "G", f"P={branch}.csv", "--branch", branch, "--create-branch")
+        self.done("merge", "G", "short")
+        self.done("merge", "G", "long")
+        self.assertIn("spelling-lost", self.refused(4, "merge", "G", "zero").err)
+        self.done("merge", "G", "zero", "--allow", "spelling-lost")
+        self.expect("G", [1.25, 1.1, 1.1, 1.125])
+
+    def test_so_is_the_last_of_many_columns(self) -> None:
+        header = ",".join(["id", *(f"c{i}" for i in range(300))])
+        for key, last in enumerate(["1.25", "1.10", "1.1"]):
+            self.write(f"{key}.csv", f"{header}\n{key},{'2.25,' * 299}{last}\n")
+        self.done("import", "G", "P=0.csv")
+        self.done("load", "G", "P=1.csv")
+        self.assertIn("P.c299", self.refused(4, "load", "G", "P=2.csv").err)
+
+    def test_dates_in_json_are_found_under_a_label(self) -> None:
+        def give(command: str, key: int, day: str, *flags: str) -> list[str]:
+            self.write("P.jsonl", f'{{"id": {key}, "v": "{day}", "text": "31/12/2026"}}\n')
+            return [command, command, ":P=P.jsonl", "--mode", "upsert", *flags]
+
+        for command in "import", "load":
+            self.open_graph(command)
+            self.done("query", command, "CREATE (:P {id: 0, text: 'soon'})")
+            self.assertIn("--date-format", self.run_program(*give(command, 1, "01/02/2026")).err)
+            self.done(*give(command, 1, "31/01/2026"))
+            self.done(*give(command, 2, "28/02/2026"))
+            flags = ["--date-format", "%d/%m/%Y"] if command == "load" else []
+            self.done(*give(command, 3, "01/03/2026", *flags))
+            days = [datetime.date(2026, 1, 31), datetime.date(2026, 2, 28), datetime.date(2026, 3, 1)]
+            self.expect(command, [None, *days])
+            self.expect(command, ["soon", *["31/12/2026"] * 3], "text")
 
     def test_the_hint_for_a_later_zero_keeps_the_decimal_comma(self) -> None:
         self.save("1,1", delimiter=";")

@@ -1,6 +1,7 @@
 /*
- * Carries what the guards of a chunk have seen of its floats (guard.h) to the leader, as lines of "PROPERTY DECIMALS HAS_ZEROS
- * HAS_COMMA" in wk_staged.decimals. A report has room for about a hundred columns.
+ * Carries what the guards of a chunk have seen of its floats (guard.h) to the leader. wk_staged.decimals has two characters for each
+ * property, up to the last one with floats. Each is `@` plus some bits: first those of the numbers of decimals below
+ * ST_MANY_DECIMALS, then flags.
  */
 #ifndef WORKER_INGEST_CHUNK_DECIMALS_H
 #define WORKER_INGEST_CHUNK_DECIMALS_H

@@ -10,8 +10,9 @@
 #include "worker/ingest/fault.h"
 #include "worker/sink/spool.h"
 
-#define WK_UNKNOWN_BYTES 1024u
-#define WK_GIVEN_BYTES   (ST_SCHEMA_PROPERTIES_MAX / 4 + 1)
+#define WK_UNKNOWN_BYTES  1024u
+#define WK_DECIMALS_BYTES (2 * ST_SCHEMA_PROPERTIES_MAX + 1)
+#define WK_GIVEN_BYTES    (ST_SCHEMA_PROPERTIES_MAX / 4 + 1)
 
 typedef struct wk_staged {
     uint64_t table;
@@ -28,10 +29,10 @@ typedef struct wk_staged {
     uint64_t first_line;      /* of the first data record */
     bool lines_listed;        /* some record does not begin on the line that its number says: the lines are in a file */
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
-    char unknown[WK_UNKNOWN_BYTES];  /* the columns that --ignore-unknown skipped (wk_unknown_add) */
-    char decimals[WK_UNKNOWN_BYTES]; /* what the guards of floats have seen (chunk_decimals.h) */
-    char given[WK_GIVEN_BYTES];      /* the properties that any record without a header has (wk_staged_gives) */
-    bool has_odd_keys;               /* worker/load/key_forms.h */
+    char unknown[WK_UNKNOWN_BYTES];   /* the columns that --ignore-unknown skipped (wk_unknown_add) */
+    char decimals[WK_DECIMALS_BYTES]; /* what the guards of floats have seen (chunk_decimals.h) */
+    char given[WK_GIVEN_BYTES];       /* the properties that any record without a header has (wk_staged_gives) */
+    bool has_odd_keys;                /* worker/load/key_forms.h */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
     char

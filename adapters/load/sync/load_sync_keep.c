@@ -22,7 +22,7 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
     const co_load_supplied *previous = NULL;
     const char *previous_label = "";
     load_name_list names = {0};
-    bool is_noted = false;
+    bool is_noted = false, lacks_note = false;
 
     *ret_keep = (wk_keep){listed, spec->options->overwrites, .knows_supplied = true};
     for (uint32_t i = 0; i < spec->input_count; i++) {
@@ -37,13 +37,17 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
             for (size_t at = 0; at < supplied->count; at++)
                 names.items[names.count++] = supplied->names[at];
             const uint64_t origin = supplied->is_afresh ? 0 : load_supplied_origin(job, i);
+            const size_t known = names.count;
             PF_TRY(co_load_find_supplied(origin, label, type, notes, arena, &names, &is_noted, err));
+            lacks_note |= origin != 0 && names.count == known;
         }
         ret_keep->is_sparse |= load_is_sparse(job, i);
         ret_keep->knows_supplied &= supplied->is_known || is_noted || !load_is_sparse(job, i);
         previous = supplied;
         previous_label = label;
     }
+    if (lacks_note)
+        PF_TRY(co_load_find_pooled(type, notes, arena, &names, err));
     ret_keep->supplied = names.items;
     ret_keep->supplied_count = names.count;
     return SLUICE_OK;

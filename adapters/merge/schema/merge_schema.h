@@ -22,6 +22,9 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
 /* merge_restored.c: likewise for a step that adds one. */
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
+/* merge_decimals.c: adds to result->remaining. */
+sluice_status mrg_warn_of_decimals(mrg_job *job, sluice_error *err);
+
 /* merge_names.c: adds to result->remaining. */
 sluice_status mrg_warn_of_names(mrg_job *job, sluice_error *err);
 

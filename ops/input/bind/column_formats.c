@@ -140,11 +140,31 @@ static bool is_foreign_csv(const bind_input *input)
 static imp_spelling find_spelling(const bind_state *binder, const imp_values *values)
 {
     const bind_input *input = binder->input;
+    const char *stated = input->table->dialect.spelling.date_format;
 
+    if (input->table->json && stated && values->kinds == 1u << WK_CELL_STRING &&
+        bind_is_same_kind(imp_values_type(values), ST_DATE))
+        return (imp_spelling){imp_format(binder->job, strchr(stated, ',') ? "{format:'%s'}" : "{format:%s}", stated),
+                              .spelling.date_format = stated};
     for (uint32_t i = 0; i < input->fields.count && imp_points_may_separate(input->table, values); i++)
         if (imp_has_decimal_comma(&input->fields.items[i].values))
             return (imp_spelling){"{}", .is_doubtful = true};
     return imp_find_spelling(binder->job, input->table, values);
+}
+
+/* The strings of JSON become dates only in a property that is new, or that has dates. */
+static sluice_status may_respell(bind_state *binder, const bind_field *field, bool *ret_may, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    st_first_value first;
+
+    *ret_may = is_foreign_csv(input);
+    if (!input->table->json || !field->literal || field->type != WK_UNTYPED || input->table->given.is_exported ||
+        !find_spelling(binder, &field->values).options)
+        return SLUICE_OK;
+    PF_TRY(bind_find_any_value(binder, field->name, &first, err));
+    *ret_may = !first.found || first.type == ST_DATE || first.type == ST_TIMESTAMP;
+    return SLUICE_OK;
 }
 
 sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err)
@@ -153,9 +173,11 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
     bind_field *field = &input->fields.items[column];
     const wk_column_type given = find_column_type(binder, column);
     const st_type stored = field->type != WK_UNTYPED ? field->type : field->usual_type;
+    bool may;
 
-    if (!is_foreign_csv(input) || field->parts.typed || stored == ST_STRING || binder->mode == CO_LOAD_DELETE ||
-        field->is_key || (field->unread && !given.is_found))
+    PF_TRY(may_respell(binder, field, &may, err));
+    if (!may || field->parts.typed || stored == ST_STRING || binder->mode == CO_LOAD_DELETE || field->is_key ||
+        (field->unread && !given.is_found))
         return SLUICE_OK;
     if (field->has_stored_values && field->usual_type == WK_UNTYPED) /* some of the stored values may be such texts */
         return SLUICE_OK;

@@ -85,7 +85,7 @@ typedef struct imp_reading { /* how the files of one name were read */
     bool name_was_given;     /* as NAME=FILE */
     imp_stored_types filled; /* without `type`: those that got rows */
     imp_names shared[2];     /* the labels of those rows in shared types: of the nodes, and of the edges */
-    imp_names supplied;      /* the labels that they gave; in an export, also the properties (supplied.h) */
+    imp_names supplied;      /* the labels that they gave (supplied.h) */
     bool knows_supplied;     /* the loader has noted their properties, which release 0.6.0 did not */
 
     /* The decisions */

@@ -5,7 +5,8 @@
  * have names instead. The list is sorted, so equal graphs have equal exports. The guesses of its properties travel too.
  */
 #include "adapters/load/load_decimals.h"
-#include "ops/input/import/supplied.h"
+#include "adapters/load/load_supplied.h"
+#include "ops/input/import/record.h"
 #include "store/schema/guess.h"
 
 /* ---- exporting ---- */
@@ -43,16 +44,46 @@ static int compare_lines(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
+/* Its type is inside the note, so that release 0.6.0 skips the item. */
+static sluice_status add_columns(const imp_record *record, st_note note, lines *all, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(record->schema, note.table);
+    load_name_list names = {0};
+    pf_buffer text = {0};
+    st_json json;
+
+    if (!type)
+        return SLUICE_OK;
+    PF_TRY(co_load_list_noted(&note, type, record->arena, &names, err));
+    PF_ARRAY_SORT(&names, compare_lines);
+    st_json_begin(&json, &text);
+    st_json_object(&json);
+    op_put_text(&json, "type", type->name);
+    st_json_name(&json, "columns");
+    st_json_array(&json);
+    for (size_t i = 0; i < names.count; i++)
+        if (i == 0 || strcmp(names.items[i - 1], names.items[i]) != 0)
+            st_json_text(&json, names.items[i]);
+    st_json_array_end(&json);
+    st_json_object_end(&json);
+    sluice_status status = st_json_end(&json, false, err);
+    if (status == SLUICE_OK)
+        note.text = pf_arena_format(record->arena, "%.*s", (int)text.length, (const char *)text.data);
+    pf_buffer_free(&text);
+    PF_TRY(status);
+    return record->arena->failed ? pf_fail_memory(err) : add_line(record, NULL, NULL, &note, all, err);
+}
+
 static sluice_status list_notes(const imp_record *record, lines *all, sluice_error *err)
 {
     st_note note;
 
     for (size_t i = 0; i < record->readings.count; i++) {
-        imp_reading reading = record->readings.items[i];
-        PF_TRY(imp_list_supplied(record, &record->readings.items[i], true, &reading.supplied, err));
-        PF_TRY(imp_reading_note(record, &reading, &note, err));
-        PF_TRY(add_line(record, reading.type, NULL, &note, all, err));
+        PF_TRY(imp_reading_note(record, &record->readings.items[i], &note, err));
+        PF_TRY(add_line(record, record->readings.items[i].type, NULL, &note, all, err));
     }
+    for (size_t i = 0; i < record->columns.count; i++)
+        PF_TRY(add_columns(record, record->columns.items[i], all, err));
     for (size_t i = 0; i < record->links.count; i++) {
         imp_stored_link link = record->links.items[i];
         if (link.members > 0)
@@ -124,8 +155,32 @@ done:
 
 /* ---- importing ---- */
 
-static sluice_status read_item(imp_record *exported, const st_node *item, sluice_error *err)
+typedef struct adoption {
+    const imp_record *record;
+    imp_record *exported;
+    st_delta *delta;
+} adoption;
+
+/* The graph's own note stays. */
+static sluice_status adopt_columns(const adoption *a, const char *key, const st_node *text, sluice_error *err)
 {
+    const char *type_name = op_member_text(text, "type");
+    const st_type_def *type = type_name ? st_schema_find(a->record->schema, type_name) : NULL;
+    pf_arena *arena = a->record->arena;
+    load_name_list names = {0};
+
+    if (!type || st_notes_find(&a->record->columns, &(st_note){.table = type->table, .key = key}))
+        return SLUICE_OK;
+    IMP_EACH (const st_node, name, op_member_first(text, "columns")) {
+        PF_TRY(PF_ARENA_RESERVE(arena, &names, 1, err));
+        names.items[names.count++] = name->kind == ST_NODE_STRING ? name->text : "";
+    }
+    return co_load_put_supplied(key, type, &names, a->delta, err);
+}
+
+static sluice_status read_item(const adoption *a, const st_node *item, sluice_error *err)
+{
+    imp_record *exported = a->exported;
     const char *type_name = op_member_text(item, "type"), *property = op_member_text(item, "property");
     const st_type_def *type = type_name ? st_schema_find(exported->schema, type_name) : NULL;
     const st_node *text = op_member(item, "note");
@@ -137,6 +192,8 @@ static sluice_status read_item(imp_record *exported, const st_node *item, sluice
                        "an item of \"" IMP_EXPORTED_RECORD "\" in the export's schema is malformed");
     if (type_name && !type) /* its file is no input */
         return SLUICE_OK;
+    if (co_load_is_columns_note(&note, 0))
+        return adopt_columns(a, note.key, text, err);
     if (property) {
         const int at = st_type_find_property(type, property);
         if (at < 0)
@@ -146,10 +203,10 @@ static sluice_status read_item(imp_record *exported, const st_node *item, sluice
     return imp_read_note(exported, &note, text, err);
 }
 
-static sluice_status read_list(void *exported, const st_node *root, sluice_error *err)
+static sluice_status read_list(void *context, const st_node *root, sluice_error *err)
 {
     IMP_EACH (const st_node, item, op_member_first(root, IMP_EXPORTED_RECORD))
-        PF_TRY(read_item(exported, item, err));
+        PF_TRY(read_item(context, item, err));
     return SLUICE_OK;
 }
 
@@ -196,11 +253,10 @@ sluice_status imp_record_adopt(const imp_record *record, const char *schema_text
     imp_record exported = {.schema = record->schema, .arena = record->arena, .has_names = true};
     st_note note;
 
-    PF_TRY(op_with_document(schema_text, strlen(schema_text), read_list, &exported, err));
+    PF_TRY(op_with_document(schema_text, strlen(schema_text), read_list, &(adoption){record, &exported, delta}, err));
     for (size_t i = 0; i < exported.readings.count; i++) {
         if (has_reading(record, &exported.readings.items[i]))
             continue;
-        PF_TRY(imp_adopt_supplied(record, &exported.readings.items[i], delta, err));
         PF_TRY(imp_reading_note(record, &exported.readings.items[i], &note, err));
         PF_TRY(st_notes_put(delta, &note, err));
     }

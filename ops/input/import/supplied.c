@@ -189,7 +189,7 @@ static bool may_have_filled(const imp_record *record, const imp_reading *reading
 }
 
 static sluice_status add_noted_names(const imp_record *record, uint64_t origin, const imp_reading *reading,
-                                     const st_type_def *type, bool with_type, imp_names *names, sluice_error *err)
+                                     const st_type_def *type, imp_names *names, sluice_error *err)
 {
     load_name_list noted = {0};
 
@@ -204,14 +204,14 @@ static sluice_status add_noted_names(const imp_record *record, uint64_t origin, 
         if (i > 0 && strcmp(noted.items[i - 1], noted.items[i]) == 0) /* by its name, and by its id */
             continue;
         names->items[names->count++] =
-            with_type ? pf_arena_format(record->arena, "[%s]%s", type->name, noted.items[i]) : noted.items[i];
+            reading->name ? noted.items[i] : pf_arena_format(record->arena, "[%s]%s", type->name, noted.items[i]);
     }
     return SLUICE_OK;
 }
 
 /* The loader does not know a pipe by its name. */
-sluice_status imp_list_supplied(const imp_record *record, const imp_reading *reading, bool with_types,
-                                imp_names *ret_names, sluice_error *err)
+static sluice_status list_noted(const imp_record *record, const imp_reading *reading, imp_names *ret_names,
+                                sluice_error *err)
 {
     const st_schema *schema = record->schema;
     const uint64_t origins[] = {reading->file, CO_LOAD_FROM_STREAM};
@@ -222,46 +222,10 @@ sluice_status imp_list_supplied(const imp_record *record, const imp_reading *rea
     *ret_names = (imp_names){0};
     for (size_t i = 0; i < sizeof origins / sizeof *origins && ret_names->count == 0; i++)
         for (const st_type_def *type = first; type < end; type++)
-            PF_TRY(add_noted_names(record, origins[i], reading, type, with_types, ret_names, err));
+            PF_TRY(add_noted_names(record, origins[i], reading, type, ret_names, err));
     PF_TRY(PF_ARENA_RESERVE(record->arena, ret_names, reading->supplied.count, err));
     for (size_t i = 0; i < reading->supplied.count; i++)
         ret_names->items[ret_names->count++] = reading->supplied.items[i];
-    return SLUICE_OK;
-}
-
-/* The property in an item of `supplied`, if it is one of this type; otherwise NULL. */
-static const char *find_exported_name(const imp_reading *reading, const st_type_def *type, const char *item)
-{
-    const size_t length = strlen(type->name);
-    const char *name = type == reading->type ? item : NULL;
-
-    if (item[0] == '[')
-        name = strncmp(item + 1, type->name, length) == 0 && item[1 + length] == ']' ? item + length + 2 : NULL;
-    return name && st_name_is_valid(name, strlen(name), type->edge) ? name : NULL;
-}
-
-sluice_status imp_adopt_supplied(const imp_record *record, imp_reading *reading, st_delta *delta, sluice_error *err)
-{
-    const st_schema *schema = record->schema;
-    const char *label = reading->name && imp_is_label_name(reading->name) ? find_label(reading) : "";
-    imp_names *items = &reading->supplied;
-
-    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
-        load_name_list names = {0};
-        size_t left = 0;
-        for (size_t i = 0; i < items->count; i++) {
-            const char *name = items->items[i][0] == ':' ? NULL : find_exported_name(reading, type, items->items[i]);
-            if (!name || name[0] == '_') {
-                items->items[left++] = items->items[i];
-                continue;
-            }
-            PF_TRY(PF_ARENA_RESERVE(record->arena, &names, 1, err));
-            names.items[names.count++] = name;
-        }
-        items->count = left;
-        if (names.count > 0)
-            PF_TRY(co_load_put_supplied(reading->file, label, type, &names, delta, err));
-    }
     return SLUICE_OK;
 }
 
@@ -313,7 +277,7 @@ static sluice_status add_declared(imp_job *job, const st_type_def *type, imp_nam
 /* Earlier releases listed no properties, so the types that the file has filled stand for that list. */
 static sluice_status list_supplied(imp_job *job, const imp_reading *reading, imp_names *ret_names, sluice_error *err)
 {
-    PF_TRY(imp_list_supplied(imp_recalled_record(job), reading, !reading->name, ret_names, err));
+    PF_TRY(list_noted(imp_recalled_record(job), reading, ret_names, err));
     if (reading->knows_supplied || ret_names->count > 0)
         return SLUICE_OK;
     for (size_t i = 0; i < reading->filled.count; i++)
@@ -365,6 +329,8 @@ static sluice_status add_noted(imp_job *job, const st_type_def *type, co_load_su
     bool is_known = false;
 
     PF_TRY(co_load_find_supplied(origin, "", type, notes, &job->arena, &names, &is_known, err));
+    if (names.count == 0 && origin != 0)
+        PF_TRY(co_load_find_pooled(type, notes, &job->arena, &names, err));
     if (names.count == 0)
         return SLUICE_OK;
     for (size_t i = 0; i < names.count; i++)

@@ -3,7 +3,7 @@
  * others, and stays (worker/load/keep.h).
  *
  * The record (record.h) has the labels and the types. The properties are noted only by the loader, which every write of a file
- * passes (adapters/load/load_supplied.h). An export lists them with the labels, and its import makes notes of them again.
+ * passes (adapters/load/load_supplied.h).
  */
 #ifndef OPS_INPUT_IMPORT_SUPPLIED_H
 #define OPS_INPUT_IMPORT_SUPPLIED_H
@@ -17,14 +17,6 @@ sluice_status imp_inherit_supplied(imp_job *job, const imp_table *first, const i
                                    imp_reading *reading, sluice_error *err);
 sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_mapped, imp_reading *reading,
                                    sluice_error *err);
-
-/* ---- properties ---- */
-
-/* The labels and properties that the reading's files have given. `with_types`: each property is listed as [TYPE]NAME. */
-sluice_status imp_list_supplied(const imp_record *record, const imp_reading *reading, bool with_types,
-                                imp_names *ret_names, sluice_error *err);
-/* Moves the properties from the reading of an export to notes of the loader. */
-sluice_status imp_adopt_supplied(const imp_record *record, imp_reading *reading, st_delta *delta, sluice_error *err);
 
 /* ---- for the load ---- */
 

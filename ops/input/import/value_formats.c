@@ -254,11 +254,10 @@ static imp_spelling find_marks(const imp_table *table, const imp_values *values)
                           .is_settled = has_comma != has_point, .may_be_lists = may_be_lists};
 }
 
-/* JSON has no dates, so an import looks for them in its strings. Not so in the export of a graph, whose strings were strings. */
-static bool are_json_strings(const imp_job *job, const imp_table *table, const imp_values *values)
+/* JSON has no dates, so they are sought in its strings. Not so in the export of a graph, whose strings were strings. */
+static bool are_json_strings(const imp_table *table, const imp_values *values)
 {
-    return table->json && !table->envelope && !table->converted && !job->as_loaded &&
-           values->kinds == BIT(WK_CELL_STRING);
+    return table->json && !table->envelope && !table->converted && values->kinds == BIT(WK_CELL_STRING);
 }
 
 imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_values *values)
@@ -266,7 +265,7 @@ imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_v
     const wk_spelling *stated = &table->dialect.spelling;
     const bool is_csv = table->format == WK_FORMAT_CSV && values->kinds < BIT(WK_CELL_STORED);
 
-    if ((!is_csv && !are_json_strings(job, table, values)) || values->has_word)
+    if ((!is_csv && !are_json_strings(table, values)) || values->has_word)
         return (imp_spelling){0};
     const bool are_dates = values->has_other_spelling && ~values->unfit_dates;
     if (are_dates && !stated->date_format)
