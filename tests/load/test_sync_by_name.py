@@ -169,7 +169,7 @@ class Types(ProgramTest):
             staged = [sluice.stage(self.graph.path, load.ticket, i, {"T": parts[i]}, mode="sync") for i in (0, 1)]
             load.commit(staged, mode="sync", keep="rank", emptied=emptied, allow="values-removed")
         self.assertEqual(self.members(), [{"rank": rank, "vec_source": "hash"} for rank in (2, 3)])
-        self.assertEqual(emptied, ["T.a"])
+        self.assertEqual(emptied, ["T.vec", "T.a"])  # the first load has supplied the vector
 
     def test_after_a_conflict(self) -> None:
         self.make("G", True)
