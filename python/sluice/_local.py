@@ -313,6 +313,7 @@ def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
         if hasattr(rows, "schema"):
             return Input(given.type, *frame(rows))
         # Closed before it is read, since Windows does not open a temporary file twice.
+        # A load knows this form of name, and does not remember it as a file's (ops/input/import/recall.c).
         descriptor, path = tempfile.mkstemp(prefix="dicts-", suffix=".jsonl", dir=_command.scratch_directory())
         files.callback(os.remove, path)
         names[os.path.basename(path)] = f"dicts of {given.type}"

@@ -18,6 +18,11 @@
 #define ST_EXACT_VECTORS           ST_LIST_OF(ST_FLOAT64) /* the column that rounds no vector */
 #define ST_UNINDEXED_WARNING_BYTES 640
 
+static inline bool st_is_float32_vectors(st_type type)
+{
+    return st_vector_length(type) > 0 || type == ST_LIST_OF(ST_FLOAT32);
+}
+
 /* The type of the column into which a statement would write a vector of this length (0: any): the property's own, or one that it
  * would add. ST_KINDS if there is none. */
 st_type st_column_for_vectors(const st_schema *schema, const st_type_def *type, const char *name, uint32_t dimensions);

@@ -288,6 +288,21 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
                 self.done(command, f"G{number}", f"type:P={file}", *flags)
                 self.expect(f"G{number}", [wide])
 
+    def test_float32_keeps_such_a_column_unless_another_file_has_doubles(self) -> None:
+        short, wide = [0.5, 1.5], [0.123456789012, 1.5]
+        properties = {"id": "int64", "v": "vector<2>?"}
+        schema = {"open": True, "nodes": {"P": {"key": "id", "properties": properties, "inferred": ["v"]}}}
+        vectors = pyarrow.array([short], pyarrow.list_(pyarrow.float32(), 2))
+        pyarrow.parquet.write_table(pyarrow.table({"id": [1], "v": vectors}), self.path("short.parquet"))
+        pyarrow.parquet.write_table(pyarrow.table({"id": [2], "v": [wide]}), self.path("wide.parquet"))
+        for command in "load", "import":
+            for number, names in enumerate([["short"], ["short", "wide"], ["wide", "short"]]):
+                graph = f"{command}{number}"
+                self.init(schema, graph)
+                self.done(command, graph, *(f"type:P={name}.parquet" for name in names))
+                self.expect(graph, [short, wide][:len(names)])
+                self.assertEqual("vector<2>" in self.done("schema", "show", graph).out, names == ["short"])
+
     def test_a_part_reads_words_for_null_as_a_load_does(self) -> None:
         self.save("Smith", "NULL")
         self.done("import", "G", "P.csv")

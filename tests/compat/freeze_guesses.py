@@ -28,6 +28,7 @@ FILES = {
     "Tool.csv": "id,version\n1,1.25\n",
     "tool-zero.csv": "id,version\n2,1.10\n",
     "tool-short.csv": "id,version\n3,1.1\n",
+    "later/i.csv": "id\n8\n",
     "zero.csv": "id,zip\n2,02134\n",
 }
 COMMANDS = {
@@ -43,6 +44,9 @@ COMMANDS = {
     "scan copy Release": 0,
     "load Z Zip=zero.csv": 4,
     "load T Tool=tool-short.csv": 4,
+    "load P Part=later/i.csv --mode sync": 4,
+    "import parts exported-parts": 0,
+    "load parts Part=later/i.csv --mode sync": 4,
 }
 
 
@@ -64,7 +68,13 @@ class Freezer(Session):  # type: ignore[misc]
         self.done("imports", "forget", "Z", "Zip")
         self.done("import", "T", "Tool.csv")
         self.done("load", "T", "Tool=tool-zero.csv")
-        for graph in "GRZT":
+        # The columns of the ninth file are in the pool.
+        parts = [self.write(f"{name}.csv", f"id,size\n{key},5\n") for key, name in enumerate("abcdefghi")]
+        schema = {"nodes": {"Part": {"key": "id", "properties": {"id": "int64", "size": "int64?"}}}}
+        self.init(schema, "P")
+        self.done("load", "P", *(f"Part={part}" for part in parts))
+        self.done("export", "P", "exported-parts")
+        for graph in "GRZTP":
             self.done("gc", graph, "--keep", "1")
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")

@@ -169,7 +169,14 @@ class Types(ProgramTest):
             staged = [sluice.stage(self.graph.path, load.ticket, i, {"T": parts[i]}, mode="sync") for i in (0, 1)]
             load.commit(staged, mode="sync", keep="rank", emptied=emptied, allow="values-removed")
         self.assertEqual(self.members(), [{"rank": rank, "vec_source": "hash"} for rank in (2, 3)])
-        self.assertEqual(emptied, ["T.vec", "T.a"])  # the first load has supplied the vector
+        self.assertEqual(emptied, ["T.a"])
+
+    def test_loads_of_dicts_displace_no_file(self) -> None:
+        self.make("G", True)
+        for key in range(10):
+            self.graph.load({"T": [{"id": key, "vec": [1.5]}]}, mode="upsert")
+        keys = self.write("keys.csv", "id\n" + "".join(f"{key}\n" for key in range(10)))
+        self.assertEqual(self.graph.load({"T": self.path(keys)}, mode="sync").updated, 0)
 
     def test_after_a_conflict(self) -> None:
         self.make("G", True)

@@ -25,10 +25,19 @@
 
 /* ---- what the graph has ---- */
 
+/* An empty vector column of a named type stays for such an input, as that of `embed` is, since it rounds nothing. */
+static bool gives_float32(const bind_input *input, const char *property)
+{
+    const uint32_t column = input->as_stored ? bind_find_field(input, property) : IMP_NONE;
+
+    return column != IMP_NONE && st_is_float32_vectors(input->table->columns[column].stored);
+}
+
 sluice_status bind_is_provisional(bind_state *binder, const bind_input *input, const st_type_def *type, int at,
                                   bool *ret_is, sluice_error *err)
 {
-    const bool also_vector = input->policy.retypes_vectors;
+    const bool also_vector =
+        st_vector_length(type->properties[at].type) > 0 && !gives_float32(input, type->properties[at].name);
     const uint64_t question = bind_question(BIND_IS_PROVISIONAL, type->table, 2 * (uint64_t)at + also_vector);
     const size_t known = pf_number_map_find(&binder->facts, question);
 

@@ -43,7 +43,7 @@ static bool is_inferred_string(const imp_job *job, const st_type_def *type, int 
 }
 
 /* The vector indexes of earlier releases added their property as a vector<N>, which nobody has asked to round. While such a column is
- * empty, an input that has it makes it a list. */
+ * empty, an input that has it makes it a list (choose_vectors). */
 static bool is_inferred_vector(const imp_job *job, const st_type_def *type, int at)
 {
     return at >= 0 && job->base->open && !job->exported && st_vector_length(type->properties[at].type) > 0 &&
@@ -206,6 +206,12 @@ static st_type choose_type(const imp_job *job, const imp_table *table, const imp
     return property->type;
 }
 
+/* For an empty vector column. It rounds nothing if the input has float32, as that of `embed` does. */
+static st_type choose_vectors(st_type given, st_type stored)
+{
+    return st_is_float32_vectors(given) ? stored : ST_EXACT_VECTORS;
+}
+
 /* In an open graph, a load reads {"$date": ...} as a date. Inference sees a map, and only a load with a link relies on it. */
 static sluice_status check_untagged(const imp_job *job, const imp_table *table, const imp_property *property,
                                     sluice_error *err)
@@ -241,7 +247,8 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
         to->properties[i] = at < (int)known ? at : -1;
         if (to->properties[i] >= 0) {
             const st_type before = type->properties[at].type;
-            const st_type wanted = st_vector_length(before) ? ST_EXACT_VECTORS : choose_type(in->job, table, property);
+            const st_type wanted = st_vector_length(before) ? choose_vectors(table->columns[i].stored, before)
+                                                            : choose_type(in->job, table, property);
             given[at] = true;
             PF_TRY(retype(in->job, schema, type, (uint32_t)at, wanted, err));
             if (type->properties[at].type != before)

@@ -44,7 +44,7 @@ static int compare_lines(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Its type is inside the note, so that release 0.6.0 skips the item. */
+/* The item has no member `type`. The note names the type instead. */
 static sluice_status add_columns(const imp_record *record, st_note note, lines *all, sluice_error *err)
 {
     const st_type_def *type = st_schema_find_table(record->schema, note.table);
