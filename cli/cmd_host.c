@@ -33,7 +33,7 @@ static const char promoted[] =
     "primary in term {term}{graphs? with " COPIED "}{skipped?; skipped {skipped}}{set_aside?; set aside {set_aside}}\n";
 
 static const char forecast[] =
-    "{graphs} {graphs=1?graph|graphs} to take over from term {previous_term}; "
+    "{estimated?about }{graphs} {graphs=1?graph|graphs} to take over from term {previous_term}; "
     "{last_heard?its owner was last heard at {last_heard}|no heartbeat says when its owner was last heard}\n"
     "{local?commits that were not yet copied are lost for: {local*{.}|, }\n}"
     "{failures*cannot take over {graph}: {message} ({code})\n}"

@@ -525,7 +525,7 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
         op_put_text(json, "release", SLUICE_VERSION);
     if (archive->writer.term) {
         put_changes(json, part == HOST_SAVE_CHANGES ? &archive->changes : &stored.changes);
-        if (part == HOST_SAVE_DELETED && archive->deleted > stored.deleted)
+        if ((part == HOST_SAVE_DELETED || part == HOST_SAVE_OWNER) && archive->deleted > stored.deleted)
             stored.deleted = archive->deleted;
         if (stored.deleted)
             put_u64(json, "deleted", stored.deleted);

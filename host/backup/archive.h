@@ -313,6 +313,8 @@ sluice_status host_revision_check(pf_volume *catalog, const host_record *record,
 sluice_status host_revision_check_removed(const host_transfer *transfer, const char *key, sluice_error *err);
 /* Before an owner deletes a record of this revision number, and after a promotion has applied all such deletions. */
 sluice_status host_revision_note_deleted(const host_transfer *transfer, uint64_t number, sluice_error *err);
+/* Gives the archive a number for "deleted" that is at least the one which it has lost with its host.json. */
+sluice_status host_revision_assume_deleted(host_transfer *transfer, sluice_error *err);
 /* Creates the file for that ahead, so that it needs no room on the disk. */
 sluice_status host_revision_prepare_deleted(const host_transfer *transfer, sluice_error *err);
 sluice_status host_fail_outdated(sluice_error *err);

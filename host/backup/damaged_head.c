@@ -8,6 +8,7 @@
  *                   A new directory takes the id in that text, so that the other hosts can still follow
  *   term            the highest of the records and of the directory
  *   time            the earliest of the records
+ *   deleted         the present time, from the new term on (revision.c)
  *   configuration   none. The damaged one is never used
  *
  * A restore writes nothing. A backup replaces host.json like a lost one, unless a record has a higher term than its

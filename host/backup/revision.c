@@ -7,6 +7,8 @@
  * record that exceeds it. An archive without an owner has no revisions; its standbys use the records' times.
  *
  * A deleted record leaves only its number, if that is the highest: in host.json, and before that in .revisions/deleted.json.
+ * Numbers follow the clock, so a host.json that replaces a lost or damaged one has the present time there. To a directory that
+ * has not noted that time, every missing record is then a deleted one.
  */
 #include "host/backup/archive.h"
 #include "platform/check.h"
@@ -110,6 +112,14 @@ sluice_status host_revision_note_deleted(const host_transfer *transfer, uint64_t
     host_transfer_unlock(transfer, DELETED);
     PF_TRY(status);
     return host_revision_files_sync(transfer->catalog, err); /* an earlier writer may have died before that */
+}
+
+sluice_status host_revision_assume_deleted(host_transfer *transfer, sluice_error *err)
+{
+    host_revision_note note;
+    PF_TRY(host_revision_file_read(transfer->catalog, DELETED, &note, err));
+    transfer->archive.deleted = larger(note.revision.number + 1, (uint64_t)pf_wall_us());
+    return SLUICE_OK;
 }
 
 /* Unless another directory has deleted a later revision, the archive has lost the record, or is older than the graph. */

@@ -236,6 +236,10 @@ sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sl
     PF_ALWAYS(archive->configuration && !pf_id_is_nil(&archive->directory));
     archive->writer = standing.owner;
     archive->nonce = pf_id_new();
+    if (archive->has_damaged_head || transfer->lost_head)
+        PF_TRY(host_revision_assume_deleted(transfer, err));
+    if (transfer->lost_head) /* a promotion notes it only after it has applied the deletions */
+        PF_TRY(host_revision_note_deleted(transfer, archive->deleted, err));
     PF_TRY(host_archive_save(archive, HOST_SAVE_OWNER, err));
     return PF_FAILPOINT(HOST_TERM_AFTER_SWAP, err);
 }

@@ -3,6 +3,7 @@
  *
  * The findings come from a running standby, which has tried each key, or else from reading each record, each copy's newest
  * state and the files that the directory lacks. A standby may lag, so the records that changed last are read in any case.
+ * Unless those are all records, the report says that it is an estimate.
  * They are only a forecast: the owner may still write, and no write is tried.
  */
 #include "coord/backup/survey.h"
@@ -32,6 +33,7 @@ typedef struct forecast {
     size_t count;
     uint64_t free_bytes;
     bool examined;
+    bool is_estimate; /* some findings rest on the standby's entries alone */
 } forecast;
 
 static int by_key(const void *one, const void *other)
@@ -168,6 +170,7 @@ static void put_findings(st_json *json, const forecast *all)
     }
     st_json_array_end(json);
     op_put_number(json, "graphs", graphs);
+    op_put_bool(json, "estimated", all->is_estimate);
     put_if_known(json, "needed_bytes", all->examined, bytes);
     put_if_known(json, "free_bytes", all->free_bytes != UINT64_MAX, all->free_bytes);
     put_if_known(json, "missing_bytes", all->examined, bytes > all->free_bytes ? bytes - all->free_bytes : 0);
@@ -185,12 +188,12 @@ static sluice_status put_owner(st_json *json, const host_archive *archive, sluic
     return SLUICE_OK;
 }
 
-static sluice_status examine_recent_keys(host_transfer *transfer, const forecast *all, sluice_error *err)
+static sluice_status examine_recent_keys(host_transfer *transfer, const forecast *all, size_t most, sluice_error *err)
 {
     const host_changes *changes = &transfer->archive.changes;
     pf_buffer keys = {0};
     sluice_status status = SLUICE_OK;
-    for (size_t i = changes->count; status == SLUICE_OK && i > 0 && changes->count - i < RECENT_KEYS; i--) {
+    for (size_t i = changes->count; status == SLUICE_OK && i > 0 && changes->count - i < most; i--) {
         char key[PF_ID_TEXT];
         pf_id_text(&changes->items[i - 1].key, key);
         if (find_key(all, key))
@@ -204,16 +207,18 @@ static sluice_status examine_recent_keys(host_transfer *transfer, const forecast
 
 static sluice_status gather_findings(host_transfer *transfer, forecast *all, bool examines, sluice_error *err)
 {
+    const size_t most = (size_t)pf_test_switch("SLUICE_TEST_EAGER_KEYS", RECENT_KEYS);
     host_standing standing;
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     all->free_bytes = pf_volume_free_bytes(transfer->catalog);
     for (size_t i = 0; i < all->count; i++)
         note_own_settings(transfer, (const char *)all->keys.data + i * PF_ID_TEXT, &all->findings[i]);
     all->examined = !ask_standby(transfer, all) || examines;
-    if (all->examined || all->count <= RECENT_KEYS)
-        PF_TRY(host_keys_each_of(transfer, &all->keys, examine_key, err));
+    all->is_estimate = !all->examined && all->count > most;
+    if (all->is_estimate)
+        PF_TRY(examine_recent_keys(transfer, all, most, err));
     else
-        PF_TRY(examine_recent_keys(transfer, all, err));
+        PF_TRY(host_keys_each_of(transfer, &all->keys, examine_key, err));
     /* The owner itself keeps its uncopied commits. */
     if ((standing.role == HOST_PRIMARY || standing.held) && host_standing_owns(&standing, &transfer->archive.owner))
         for (size_t i = 0; i < all->count; i++)

@@ -36,7 +36,7 @@ static sluice_status create_entry(host_transfer *transfer, const char *key, slui
 /* Not in parallel, because the keys compete for the same few blocks. */
 static sluice_status create_files(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
 {
-    if (transfer->archive.deleted)
+    if (transfer->archive.deleted || transfer->archive.has_damaged_head)
         PF_TRY(host_revision_prepare_deleted(transfer, err));
     for (size_t at = 0; at < keys->length; at += PF_ID_TEXT) {
         const char *key = (const char *)keys->data + at;

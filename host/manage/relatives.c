@@ -26,6 +26,7 @@ typedef struct withdrawal {
     const host_graph_config *before, *after; /* of the tenant */
     const char *own_id;                      /* of its entry */
     pf_id graph_id;
+    bool *ret_exists; /* if set, the relatives are only looked for */
 } withdrawal;
 
 /* Returns false if the relative has a limit of its own, which cannot be combined with the tenant's new one. */
@@ -101,7 +102,7 @@ done:
 }
 
 /* The record of a pending graph may grant what its entry has not fetched, so it is marked even if the entry loses nothing.
- * An entry that is named by its id only stands in for a lost record. */
+ * That includes an entry which only stands in for a lost record, since the record may be put back. */
 static sluice_status narrow_relative(const withdrawal *change, const char *id, bool is_pending, sluice_error *err)
 {
     host_managing *request = change->request;
@@ -115,7 +116,7 @@ static sluice_status narrow_relative(const withdrawal *change, const char *id, b
     }
     if (status != SLUICE_OK)
         goto done;
-    if (is_pending && strcmp(old.config.name, id) != 0)
+    if (is_pending)
         PF_GOTO(status, done, host_pending_set_revoked(request->host->catalog, id, true, err));
     PF_GOTO(status, done, encode_narrowed(change, &old, &entry, err));
     PF_GOTO(status, done, host_document_parse(id, &entry, &narrowed, err));
@@ -150,6 +151,10 @@ static sluice_status narrow_if_relative(const withdrawal *change, const char *id
     host_entry_read_graph_id(host->config.directory, id, &graph_id);
     if (!pf_id_is_nil(&change->graph_id) && !pf_id_equal(&graph_id, &change->graph_id))
         return SLUICE_OK;
+    if (change->ret_exists) {
+        *change->ret_exists = true;
+        return SLUICE_OK;
+    }
     sluice_status status = host_pending_read(host->catalog, id, &pending, err);
     if (status == SLUICE_OK && pending.marked)
         status = host_lock_out_takeover(host->catalog, id, &key_lock, &pending.marked, err);
@@ -169,17 +174,30 @@ static sluice_status visit_retired(void *change, const char *name, pf_kind kind,
     return kind == PF_KIND_FILE ? narrow_if_relative(change, name, err) : SLUICE_OK;
 }
 
+static sluice_status visit_relatives(host_managing *request, withdrawal change, sluice_error *err)
+{
+    change.request = request;
+    change.own_id = host_catalog_id(request->graph);
+    change.graph_id = request->graph->id;
+    host_entry_read_graph_id(request->host->config.directory, change.own_id, &change.graph_id);
+    PF_TRY(host_entries_each(request->host->catalog, visit_entry, &change, err));
+    return host_retired_each(request->host->catalog, visit_retired, &change, err);
+}
+
+sluice_status host_relatives_exist(host_managing *request, bool *ret_exist, sluice_error *err)
+{
+    *ret_exist = false;
+    return visit_relatives(request, (withdrawal){.ret_exists = ret_exist}, err);
+}
+
 sluice_status host_relatives_withdraw(host_managing *request, const host_graph_config *before,
                                       const host_graph_config *after, sluice_error *err)
 {
-    withdrawal change = {request, before, after, host_catalog_id(request->graph), request->graph->id};
     if (!request->relatives_lock || !request->withdraws)
         return SLUICE_OK;
     if (!request->ends_token && !host_settings_withdraw_access(before, after))
         return SLUICE_OK;
-    host_entry_read_graph_id(request->host->config.directory, change.own_id, &change.graph_id);
-    PF_TRY(host_entries_each(request->host->catalog, visit_entry, &change, err));
-    return host_retired_each(request->host->catalog, visit_retired, &change, err);
+    return visit_relatives(request, (withdrawal){.before = before, .after = after}, err);
 }
 
 void host_relatives_adopt(host_server *host, host_graph *graph)

@@ -358,6 +358,28 @@ void host_suspend_tokens(host_server *host, host_graph *graph, const char *name)
     host_access_revoke(host);
 }
 
+/* Only the record knows the secret of a token that the entry has not fetched. The mark would drop that token from this graph
+ * alone, and a later request could no longer find it in the relatives. */
+static sluice_status drop_tokens_of_pending(token_change *change, sluice_error *err)
+{
+    host_managing *request = change->request;
+    const host_tokens *tokens = &change->entry.config.tokens;
+    bool is_known = false, has_relatives = false;
+    for (uint32_t i = 0; i < tokens->count; i++)
+        is_known |= is_meant(&tokens->items[i], op_text(&request->call, "name"));
+    if (!is_known)
+        PF_TRY(host_relatives_exist(request, &has_relatives, err));
+    if (has_relatives) {
+        pf_fail(err, SLUICE_WRITER_BUSY, "the graph is not taken over yet, and this host knows no such token of it");
+        pf_details(err, "{\"taken_over\":false}");
+        pf_hint(err, "revoke the token on the graph's original and restored copies, and repeat this request once the "
+                     "graph is taken over, which `sluice host promote` retries");
+        return SLUICE_WRITER_BUSY;
+    }
+    PF_TRY(host_pending_set_revoked(request->host->catalog, host_catalog_id(request->graph), true, err));
+    return drop_tokens(change, err);
+}
+
 /* A takeover must neither run during the revocation, nor undo it later. */
 static sluice_status store_revocation(host_managing *request, sluice_error *err)
 {
@@ -370,9 +392,7 @@ static sluice_status store_revocation(host_managing *request, sluice_error *err)
                 host_lock_out_takeover(catalog, host_catalog_id(request->graph), &key_lock, &is_marked, err));
     if (request->is_local)
         PF_GOTO(status, done, host_withdraw_lock(catalog, &withdrawal_lock, err));
-    if (is_marked)
-        PF_GOTO(status, done, host_pending_set_revoked(catalog, host_catalog_id(request->graph), true, err));
-    status = change_tokens(request, drop_tokens, err);
+    status = change_tokens(request, is_marked ? drop_tokens_of_pending : drop_tokens, err);
 done:
     (void)pf_close(withdrawal_lock, NULL); /* only locked */
     (void)pf_close(key_lock, NULL);

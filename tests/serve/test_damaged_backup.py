@@ -211,6 +211,53 @@ class DamagedHead(MachinesTest):
             self.assertEqual(self.head()[name], before[name])
         b.run_host("verify")
 
+    def delete_tenant_after_image(self) -> tuple[Any, Any]:
+        """Returns the stopped primary, and its image from before the deletion of the tenant "gone"."""
+        a, image = (self.machine(lag_seconds=0.1, keep_removed="0s") for _ in range(2))
+        a.boot()
+        self.token = a.tenant("t", 1)
+        self.gone = a.tenant("gone", 1)
+        key = a.operator.show("gone")["entry"]
+        a.operator.backup()
+        a.await_rest()
+        a.image_to(image)
+        a.wake()
+        a.operator.remove("gone", keep="0s")
+        a.until("its record is deleted", lambda: not self.server.sizes(self.bucket, f"backup/records/{key}"))
+        a.end()
+        return a, image
+
+    def check_image_is_outdated(self, a: Any, image: Any) -> None:
+        a.run_host("backup")
+        image.boot()
+        image.await_role("fenced")
+        image.until("it withdraws the tenant", lambda: not image.accepts("gone", self.gone))
+        image.end()
+        self.server.delete(self.bucket, *self.server.sizes(self.bucket, "backup/records/"))
+        a.boot()  # which takes no lost record for a deletion
+        a.operator.grant("t", "new")
+        a.operator.revoke("t", "new")
+        self.assertEqual((a.status()["role"], a.ids("t", self.token)), ("primary", [1]))
+        a.end()
+
+    def test_its_replacement_outdates_an_image_with_a_deleted_tenant(self) -> None:
+        a, image = self.delete_tenant_after_image()
+        self.damage_head()
+        self.check_image_is_outdated(a, image)
+
+    def test_the_replacement_of_a_lost_one_does_so_too(self) -> None:
+        a, image = self.delete_tenant_after_image()
+        self.server.delete(self.bucket, "backup/host.json")
+        self.check_image_is_outdated(a, image)
+
+    def test_a_promoted_image_brings_no_deleted_tenant_back(self) -> None:
+        _, image = self.delete_tenant_after_image()
+        self.damage_head()
+        image.run_host("promote")
+        image.boot()
+        self.assertEqual((image.names(), image.ids("t", self.token)), (["t"], [1]))
+        image.end()
+
     def test_a_promotion_of_the_owner_keeps_its_uncopied_commits(self) -> None:
         a = self.machine(lag_seconds=0.1, acknowledge="local")
         a.boot()

@@ -6,14 +6,16 @@ import os
 import shutil
 import signal
 import subprocess
+import threading
 from pathlib import Path
 from typing import Any
 
 from machines import MachinesTest
 from managed import ManagedTest, sluice
 from serving import SCHEMA, insert
-from support.program import main
+from support.program import TIMEOUT, main
 from support.s3 import shared_server, without_aws
+from support.s3_proxy import FaultProxy, Request
 from support.seeds import noise
 
 CREATE = "CREATE (:P {id: 9})"
@@ -277,6 +279,30 @@ class InBucket(GuardTest):
         self.end()
         self.command("host", "release", address)
         self.command("query", address, CREATE)
+
+    def test_a_direct_write_that_precedes_a_slow_guard_is_kept(self) -> None:
+        store = shared_server()
+        address = f"s3://{store.make_bucket()}/G"
+        self.environment = {**without_aws(self.environment), **store.environment, "SLUICE_CACHE_DIR": self.path("c")}
+        self.command("init", address, "--schema", self.write("schema.json", SCHEMA))
+        proxy, released = FaultProxy(store), threading.Event()
+        self.addCleanup(proxy.close)
+        self.addCleanup(released.set)
+
+        def hold_writes(request: Request) -> None:
+            if request.method == "PUT":
+                released.wait(TIMEOUT)
+
+        self.configure({"path": address, "name": "g"})
+        self.serve(env={**proxy.environment, "SLUICE_CACHE_DIR": self.path("host-cache")})
+        proxy.rule = hold_writes
+        self.configure({"path": address, "name": "g", "read_only": True})
+        self.command("reload", "--socket", self.socket_path)
+        self.command("query", address, CREATE)
+        released.set()
+        self.until("the guard", lambda: self.say(self.start("recover", address)).code == 5, pause=0.05, step=1)
+        self.end()
+        self.assertEqual(self.command("count", address, "P").out.split()[-1], "1")
 
 
 class ThroughTheHost(GuardTest):

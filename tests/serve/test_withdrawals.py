@@ -405,6 +405,68 @@ class CopiedWithdrawals(MachinesTest):
         self.assertEqual([b.accepts("copy", each) for each in (token, late)], [True, False])
         self.assertNotIn("late", self.read_record(record)[1])
 
+    def lose_record_of_copy(self, b: Machine) -> tuple[str, str, bytes]:
+        """Lets b take over t and its copy. Returns their token, and the key and content of the copy's record."""
+        a = self.machine(lag_seconds=0.1)
+        a.boot()
+        token = a.tenant("t", 1)
+        a.run_host("restore", "--graph", "t", "--as", "copy")
+        a.ok("POST", "mutate", insert(2), graph="copy", token=token)
+        record = f"backup/records/{a.operator.show('copy')['entry']}.json"
+        a.end()
+        intact = self.server.get(self.bucket, record)
+        self.server.delete(self.bucket, record)
+        b.run_host("restore", "--take-over", code=8)
+        return token, record, intact
+
+    def test_a_continuous_copy_acknowledges_no_revocation_while_the_record_of_a_relative_is_lost(self) -> None:
+        b = self.machine(lag_seconds=0.1)
+        token, record, intact = self.lose_record_of_copy(b)
+        b.serve(env={"SLUICE_TEST_COPY_WAIT": "300"})
+        self.assertTrue(b.fails("IO", b.operator.revoke, "t", "app").committed)
+        self.server.put(self.bucket, record, intact)
+        b.run_host("promote")
+        self.assertEqual((b.accepts("t", token), b.accepts("copy", token)), (False, False))
+
+    def test_a_revocation_reaches_a_pending_copy_whose_lost_record_is_put_back(self) -> None:
+        b = self.machine()
+        token, record, intact = self.lose_record_of_copy(b)
+        b.boot()
+        b.operator.revoke("t", "app")
+        self.server.put(self.bucket, record, intact)
+        b.run_host("promote")
+        self.assertFalse(b.accepts("copy", token))
+        self.assertEqual(self.read_record(record), ("copied", {}))
+        self.assertEqual(b.ids("copy", b.operator.grant("copy", "new")["token"]), [1, 2])
+
+    def test_a_pending_tenant_with_relatives_refuses_to_revoke_a_token_that_it_has_not_fetched(self) -> None:
+        a, b = (self.machine(lag_seconds=0.1) for _ in range(2))
+        a.boot()
+        token = a.tenant("t", 1)
+        a.tenant("single", 1)
+        records = [f"backup/records/{a.operator.show(name)['entry']}.json" for name in ("t", "single")]
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["single", "t"])
+        b.end()
+        late = {name: a.operator.grant(name, "late")["token"] for name in ("t", "single")}
+        a.run_host("restore", "--graph", "t", "--as", "copy")
+        a.ok("POST", "mutate", insert(2), graph="copy", token=token)
+        a.end()
+        intact = {record: self.server.get(self.bucket, record) for record in records}
+        for record in records:
+            self.server.put(self.bucket, record, b"damaged")
+        b.run_host("promote", code=6)
+        b.write("c.json", {**json.loads(b.read("c.json")), "backup": {**ON_REQUEST, "destination": self.url("backup")}})
+        b.boot()
+        self.assertIn("restored copies", b.fails("WRITER_BUSY", b.operator.revoke, "t", "late").hint)
+        b.fails("NOT_FOUND", b.operator.revoke, "single", "late")
+        for record in records:
+            self.server.put(self.bucket, record, intact[record])
+        b.run_host("promote")
+        self.assertEqual((b.accepts("single", late["single"]), b.accepts("copy", late["t"])), (False, True))
+        b.operator.revoke("t", "late")
+        self.assertEqual([b.accepts(name, late["t"]) for name in ("t", "copy")], [False, False])
+
     def read_record(self, record: str) -> tuple[str, dict[str, str]]:
         """Returns its state, and the role of each token that has no expiry."""
         document = json.loads(self.server.get(self.bucket, record))
@@ -485,6 +547,12 @@ class CopiedWithdrawals(MachinesTest):
         self.assertEqual(self.read_record(f"backup/records/{key}.json"), ("copied", {}))
 
     def test_a_promotion_and_its_report_count_the_same_tenants(self) -> None:
+        self.check_counts_of_promotion("1 graph", {})
+
+    def test_a_report_that_has_not_read_every_record_is_an_estimate(self) -> None:
+        self.check_counts_of_promotion("about 3 graphs", {"SLUICE_TEST_EAGER_KEYS": "0"})
+
+    def check_counts_of_promotion(self, reported: str, environment: dict[str, str]) -> None:
         a, running, stopped = (self.machine(lag_seconds=0.1, keep_removed="0s") for _ in range(3))
         a.boot()
         for name in "t", "kept", "deleted":
@@ -502,20 +570,20 @@ class CopiedWithdrawals(MachinesTest):
         a.await_rest()
         a.kill()
         report = stopped.run_host("promote", "--dry-run").document
-        self.assertEqual((report["graphs"], report["failures"]), (1, []))
-        said = running.command("host", "promote", "--config", "c.json").out
-        self.assertRegex(said, "^1 graph to take over .*\nprimary in term 2 with 1 graph")
+        self.assertEqual((report["graphs"], report["estimated"], report["failures"]), (1, False, []))
+        said = running.command("host", "promote", "--config", "c.json", env=environment).out
+        self.assertRegex(said, f"^{reported} to take over .*\nprimary in term 2 with 1 graph")
 
     def test_without_a_continuous_copy_a_revocation_fails_until_a_pending_record_has_it(self) -> None:
         b, tokens, record = self.promote_without_copy(every_seconds=0)
         for tenant, name in ("copy", "only"), ("t", "shared"), ("copy", "own"):
-            for committed in (True, False):
-                error = b.fails("IO", b.operator.revoke, tenant, name)
+            for code, committed in ("IO", True), ("WRITER_BUSY" if tenant == "copy" else "IO", False):
+                error = b.fails(code, b.operator.revoke, tenant, name)
                 self.assertEqual((error.committed, "host promote" in error.hint), (committed, True), name)
             b.operator.grant("sound", name)
             b.operator.revoke("sound", name)
             b.run_host("promote", code=6)
-            b.fails("NOT_FOUND", b.operator.revoke, tenant, name)
+            b.fails("WRITER_BUSY" if tenant == "copy" else "NOT_FOUND", b.operator.revoke, tenant, name)
         self.assertNotIn(b"only", self.server.get(self.bucket, record))
         self.assertFalse(any(b.accepts("t", token) for token in tokens.values()))
 
