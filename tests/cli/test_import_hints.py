@@ -243,6 +243,13 @@ class ImportHints(ProgramTest):
         self.assertIn("t.csv:20002: this row has no values", self.refused(4, "load", "G", ":L=t.csv").err)
         self.assertIn("t.csv:20002: this row has no values", self.refused(4, "import", "H", "t.csv").err)
         self.done("load", "G", ":L=t.csv", "--allow", "header-doubtful")
+        self.done("import", "H", "t.csv", "--allow", "header-doubtful")
+        self.assertEqual(self.count_rows("H"), 40001)
+        self.done("import", "I", "t.csv", "--on-error", "skip")
+        self.assertEqual(self.count_rows("I"), 40000)
+
+    def count_rows(self, graph):
+        return len(self.done("scan", graph, "t", "--format", "jsonl").out.splitlines())
 
     def save_around(self, line, above, below=3000):
         """The rows above have the sum `above` times 12 in column n."""
@@ -271,7 +278,7 @@ class ImportHints(ProgramTest):
                     self.assertIn(said, self.refused(4, "load", "G", ":L=t.csv").err)
                     self.assertIn(said, self.refused(4, "query", "G", load_csv, "--import-dir", ".").err)
         self.done("import", "H", "t.csv", "--on-error", "skip")
-        self.assertEqual(len(self.done("scan", "H", "t", "--format", "jsonl").out.splitlines()), 6000)
+        self.assertEqual(self.count_rows("H"), 6000)
 
     def test_rows_that_only_resemble_odd_ones_are_data(self):
         self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK="8192")
@@ -279,7 +286,7 @@ class ImportHints(ProgramTest):
         for number, line in enumerate(["Ida Berg,,,", "Total,Paris,4,1.5", *placeholders]):
             self.save_around(line, 3000)
             self.done("import", f"G{number}", "t.csv")
-            self.assertEqual(len(self.done("scan", f"G{number}", "t", "--format", "jsonl").out.splitlines()), 6001)
+            self.assertEqual(self.count_rows(f"G{number}"), 6001)
 
     def test_an_empty_line_counts_at_the_start_of_a_chunk(self):
         self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK="8192")
@@ -291,6 +298,23 @@ class ImportHints(ProgramTest):
             self.assertIn("t.csv:912: this row repeats the header row, or begins another table", said)
         self.write("t.csv", "kind,size\n\n" + "pen,big\n\n" * 2 + "team,big\n\n" * 3000)
         self.done("load", "G", ":Spaced=t.csv")
+
+    def test_a_chunk_may_begin_anywhere_around_a_title(self):
+        self.done("init", "G", "--open")
+        rows = "name,city\n" + "ada,Oslo\n" * 20
+        self.write("titled.csv", f"{rows}\nOur goods,\nproduct,maker\npen,Bic\n")
+        self.write("spaced.csv", f"{rows}\nbo,Rome\n\nteam,Bern\ncy,Oslo\n")
+        for chunk in range(len(rows), len(rows) + 15, 2):
+            self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1", SLUICE_TEST_CHUNK=str(chunk))
+            said = self.refused(4, "load", "G", ":L=titled.csv", "--allow", "reading-doubtful").err
+            self.assertIn("titled.csv:24: this row repeats", said)
+            self.done("load", "G", f":L{chunk}=spaced.csv")
+
+    def test_only_odd_rows_are_skipped(self):
+        section = "".join(f"k{i},Oslo,12,0.5\n" for i in range(10)) + "Subtotal,Oslo,120,5\n"
+        self.write("t.csv", f"name,city,n,m\n{section * 300}Total,Paris,400,1.5\nz,Oslo,1,1\n")
+        self.done("import", "G", "t.csv", "--on-error", "skip")
+        self.assertEqual(self.count_rows("G"), 3002)
 
     def test_columns_that_share_a_note_have_one(self):
         self.write("t.csv", "id,x,y\n1,2026-01-31T10:00+02:00,2026-01-31T11:00+01:00\n")

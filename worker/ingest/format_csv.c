@@ -98,7 +98,7 @@ static wk_name trim_record(const wk_record *record)
     return (wk_name){text.text + mark, text.length - mark};
 }
 
-/* For a chunk that does not begin with it. The rows below it tell whether the file has an empty line after each. */
+/* For a chunk that does not begin with it. */
 static sluice_status fetch_header(csv_reader *r, const wk_input *input, sluice_error *err)
 {
     const wk_csv_start start = {.offset = input->mark, .line = 1, .piece = HEADER_PIECE, .fields = WK_COLUMNS_COMPARED};
@@ -109,27 +109,34 @@ static sluice_status fetch_header(csv_reader *r, const wk_input *input, sluice_e
     sluice_status status = wk_csv_next(csv, &record, err);
     if (status == SLUICE_OK && record)
         wk_header_watch_begin(&r->header, record);
-    for (int rows = 0; rows < 2 && status == SLUICE_OK && record; rows++) {
-        status = wk_csv_next(csv, &record, err);
-        if (record)
-            (void)wk_is_header_row(&r->header, record);
-    }
     wk_csv_close(csv);
     return status;
 }
 
-/* Tells the watches of a later chunk whether an empty line is above its first record. */
-static sluice_status find_previous_end(csv_reader *r, const wk_chunk_view *view, sluice_error *err)
+/* Tells the watches of a later chunk about the empty lines above it. The first record is the header row, or a part of a record. */
+static sluice_status recall_rows_above(csv_reader *r, const wk_chunk_view *view, sluice_error *err)
 {
-    const uint64_t first = view->place->first;
-    char above[3] = {0};
+    wk_csv_start start = {.offset = view->input->mark, .line = 1, .piece = HEADER_PIECE, .fields = WK_COLUMNS_COMPARED};
+    wk_source above = view->input->source;
+    wk_record *record = NULL;
+    wk_csv *csv = NULL;
 
-    if (first >= sizeof above)
-        PF_TRY(wk_source_read(&view->input->source, first - sizeof above, above, sizeof above, err));
-    const bool is_empty = above[1] == '\n' || (above[1] == '\r' && above[0] == '\n');
-    r->header.end = r->rows.end = first - is_empty;
-    r->header.is_after_gap = false;
-    return SLUICE_OK;
+    above.size = view->place->first;
+    if (above.size > start.offset + 2 * WK_GAP_REACH)
+        start.offset = above.size - 2 * WK_GAP_REACH;
+    sluice_status status = wk_csv_open(&view->input->lexer, &above, &start, &csv, err);
+    while (status == SLUICE_OK) {
+        status = wk_csv_next(csv, &record, err);
+        if (status != SLUICE_OK || !record)
+            break;
+        if (record->number > 0)
+            (void)wk_is_header_row(&r->header, record);
+        if (record->unclosed) /* the reading began inside quotes, so those empty lines were parts of values */
+            r->header.gap = 0;
+        r->rows.end = record->offset + record->length;
+    }
+    wk_csv_close(csv);
+    return status;
 }
 
 /* Would each line of the record be a row of the table if quotes were plain text? */
@@ -207,8 +214,8 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     sluice_status status = wk_text_open(view, view->columns->mapping.field_count, &r->csv, err);
     if (status == SLUICE_OK && r->doubts_header && view->place->first_record > 0)
         status = fetch_header(r, view->input, err);
-    if (status == SLUICE_OK && view->place->first_record > 0)
-        status = find_previous_end(r, view, err);
+    if (status == SLUICE_OK && (r->doubts_header || r->rows.kinds) && view->place->first_record > 0)
+        status = recall_rows_above(r, view, err);
     if (status == SLUICE_OK)
         *ret_reader = r;
     else

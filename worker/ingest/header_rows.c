@@ -89,6 +89,11 @@ static bool repeats_names(const wk_header_watch *watch, const wk_record *record)
     return count > 1 && count * 2 > watch->count && (found & watch->words);
 }
 
+static bool is_near(uint64_t gap, const wk_record *record)
+{
+    return gap > 0 && record->offset - gap <= WK_GAP_REACH;
+}
+
 /* Of a record after a gap: it has only words, and the first of them or most are usual names. */
 static bool begins_table(wk_header_watch *watch, const wk_record *record)
 {
@@ -104,9 +109,10 @@ static bool begins_table(wk_header_watch *watch, const wk_record *record)
     }
     if (filled < 2) /* perhaps the title of that table */
         return false;
-    const bool has_names = !watch->is_spaced && !has_number && (starts_usually || usual * 2 > filled);
-    watch->is_after_gap = false;
-    watch->is_spaced = true;
+    const bool has_names =
+        !is_near(watch->previous_gap, record) && !has_number && (starts_usually || usual * 2 > filled);
+    watch->previous_gap = watch->gap;
+    watch->gap = 0;
     return has_names;
 }
 
@@ -114,8 +120,11 @@ bool wk_is_header_row(wk_header_watch *watch, const wk_record *record)
 {
     if (watch->count < 2)
         return false;
-    watch->is_after_gap |= watch->end > 0 && record->offset > watch->end;
-    watch->is_spaced &= watch->is_after_gap;
+    if (watch->end > 0 && record->offset > watch->end)
+        watch->gap = record->offset;
+    const bool is_after_gap = is_near(watch->gap, record);
+    if (!is_after_gap)
+        watch->previous_gap = 0;
     watch->end = record->offset + record->length;
-    return (watch->is_after_gap && begins_table(watch, record)) || repeats_names(watch, record);
+    return (is_after_gap && begins_table(watch, record)) || repeats_names(watch, record);
 }

@@ -8,6 +8,8 @@
 #include "worker/ingest/record.h"
 
 #define WK_COLUMNS_COMPARED 64u /* one bit each */
+#define WK_GAP_REACH                                                                                                   \
+    UINT64_C(8192) /* bytes after which an empty line is forgotten, so that any reader can know of it */
 
 typedef struct wk_header_watch { /* zero: it recognizes nothing */
     uint32_t count;
@@ -15,8 +17,8 @@ typedef struct wk_header_watch { /* zero: it recognizes nothing */
     uint64_t words;                      /* those that have two letters in a row */
     bool begins[256], ends[256];         /* the bytes that a cell with such a name may have there */
     uint64_t end;                        /* of the previous record; 0: unknown */
-    bool is_after_gap;                   /* only titles have followed the last empty line */
-    bool is_spaced;                      /* the previous row was after a gap too, so gaps mean nothing */
+    uint64_t gap;                        /* the end of the last empty line, if only titles have followed it; or 0 */
+    uint64_t previous_gap;               /* that of the previous row. If it has one too, gaps mean nothing */
 } wk_header_watch;
 
 void wk_header_watch_begin(wk_header_watch *ret_watch, const wk_record *header);

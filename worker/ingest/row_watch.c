@@ -7,15 +7,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COLUMNS_SEEN 64u /* one bit each */
-#define PIECE_BYTES  8192u
-#define HEAD_ROWS    1024u
-#define AFFIX_BYTES  3u /* no word for a total is shorter */
-#define WORDY_ROWS   3u /* at most, above the values of a table */
-#define MISSES_MAX   4u /* rows that are only named like totals, after which such a name means nothing */
-#define TERMS_MIN    2u
-#define NAMELESS_MIN 3u /* terms and significant digits of a sum without a name */
-#define ROUNDING     1e-3
+#define COLUMNS_SEEN  64u /* one bit each */
+#define PIECE_BYTES   8192u
+#define FEW_BYTES     512u /* per read, for a few rows */
+#define HEAD_ROWS     1024u
+#define WINDOW_BYTES  (UINT64_C(1) << 20)
+#define AFFIX_BYTES   3u /* no word for a total is shorter */
+#define WORDY_ROWS    3u /* at most, above the values of a table */
+#define MISSES_MAX    4u /* rows that are only named like totals, after which such a name means nothing */
+#define TERMS_MIN     2u
+#define NAMELESS_MIN  3u /* terms and significant digits of a sum without a name */
+#define ROUNDING      1e-3
+#define ESTIMATED_MIN 100u /* terms from which a longer sum is estimated */
+#define LEEWAY        4.0  /* of that estimate */
 
 typedef enum total_sign { NO_TOTAL, ENDS_TOTAL, BEGINS_TOTAL, NAMELESS, TOTAL_SIGNS } total_sign;
 
@@ -35,7 +39,9 @@ typedef struct tally {
 } tally;
 
 typedef struct wk_history {
-    uint64_t end; /* of its last record */
+    uint64_t end;    /* of its last record */
+    uint64_t window; /* where that begins */
+    bool is_cut;     /* rows between the head and the window were passed over */
     uint64_t width;
     uint64_t rows, gaps; /* of the head */
     uint64_t with_figure, with_figures,
@@ -43,11 +49,8 @@ typedef struct wk_history {
     uint64_t with_word, with_hole; /* columns */
     bool has_lone_row;
     unsigned misses[TOTAL_SIGNS];
-    tally all[COLUMNS_SEEN], section[COLUMNS_SEEN]; /* the section begins after the last miss */
-    double squares[COLUMNS_SEEN][WK_NOTATIONS];     /* the sums of those of all terms */
-    unsigned odd_flag;                              /* of the first odd row; 0: there is none yet */
-    uint64_t odd_offset;
-    total_sign odd_total;
+    tally all[COLUMNS_SEEN], section[COLUMNS_SEEN]; /* the section begins after the last row with a sign of a total */
+    bool ends_inside;                               /* `end` may lie inside a record */
 } wk_history;
 
 /* ---- one record ---- */
@@ -168,19 +171,14 @@ static bool is_sum(const tally *t, const double amounts[WK_NOTATIONS], uint64_t 
     return false;
 }
 
-/* Below the head, a sum must outweigh its terms: its square is at least the sum of theirs, as is certain if they have one sign. */
-static bool may_be_sum(const wk_history *h, const shape *s)
+/* Of a history that is cut: is the amount at least the sum of the window, and not far more than that of as many windows as lie above? */
+static bool may_be_longer_sum(const wk_history *h, const tally *t, const double amounts[WK_NOTATIONS])
 {
-    if (h->rows < HEAD_ROWS)
-        return true;
-    for (uint64_t rest = s->figures & h->with_figure; rest; rest &= rest - 1) {
-        const wk_cell cell = cell_at(s->record, lowest(rest));
-        double amounts[WK_NOTATIONS];
-        wk_read_amounts(&cell, amounts);
-        for (int n = 0; n < WK_NOTATIONS; n++)
-            if (amounts[n] != 0 && amounts[n] * amounts[n] >= h->squares[lowest(rest)][n])
-                return true;
-    }
+    const double most = LEEWAY * (double)h->end / WINDOW_BYTES;
+
+    for (int n = 0; n < WK_NOTATIONS && h->is_cut && t->terms >= ESTIMATED_MIN; n++)
+        if (t->sums[n] != 0 && amounts[n] / t->sums[n] >= 1 && amounts[n] / t->sums[n] <= most)
+            return true;
     return false;
 }
 
@@ -194,6 +192,8 @@ static bool has_sums(const wk_history *h, const shape *s)
         const wk_cell cell = cell_at(s->record, i);
         double amounts[WK_NOTATIONS];
         wk_read_amounts(&cell, amounts);
+        if (s->total == ENDS_TOTAL && may_be_longer_sum(h, &h->all[i], amounts))
+            return true;
         if (is_sum(&h->all[i], amounts, terms_min) || is_sum(&h->section[i], amounts, terms_min)) {
             sums++;
             digits += wk_count_significant_digits(&cell);
@@ -214,9 +214,7 @@ static bool is_total(const wk_history *h, const shape *s)
 
     if (s->total == ENDS_TOTAL && is_unlike && !has_several(s->words))
         return true;
-    if (!may_be_sum(h, s))
-        return false;
-    return h->odd_flag ? s->total == ENDS_TOTAL || s->total == h->odd_total : has_sums(h, s);
+    return has_sums(h, s);
 }
 
 /* Beside a name, a letter or a word in brackets is rather a placeholder, as in Alabama,(D). */
@@ -257,19 +255,14 @@ static bool has_names(const shape *s, uint64_t typed, bool follows_gap)
     return stands_out || wk_is_usual_name(s->first.text, s->first.length);
 }
 
-static sluice_status open_at(const wk_row_watch *watch, uint64_t offset, wk_csv **ret_csv, sluice_error *err)
-{
-    const wk_csv_start start = {.offset = offset, .line = 1, .piece = PIECE_BYTES, .fields = COLUMNS_SEEN};
-
-    return wk_csv_open(&watch->input->lexer, &watch->input->source, &start, ret_csv, err);
-}
-
 /* Does one of the next rows have figures where this one has words? Otherwise the words are values, as in a sorted list of codes. */
 static sluice_status check_resumption(const wk_row_watch *watch, const shape *s, bool *ret_resumes, sluice_error *err)
 {
+    const wk_csv_start start = {
+        .offset = s->record->offset + s->record->length, .line = 1, .piece = FEW_BYTES, .fields = COLUMNS_SEEN};
     wk_record *record = NULL;
     wk_csv *csv = NULL;
-    sluice_status status = open_at(watch, s->record->offset + s->record->length, &csv, err);
+    sluice_status status = wk_csv_open(&watch->input->lexer, &watch->input->source, &start, &csv, err);
 
     *ret_resumes = false;
     for (uint32_t rows = 0; rows < WORDY_ROWS && status == SLUICE_OK && !*ret_resumes; rows++) {
@@ -314,9 +307,14 @@ static sluice_status judge(const wk_row_watch *watch, const shape *s, unsigned *
 
 /* ---- the history ---- */
 
+static bool is_in_head(const wk_history *h)
+{
+    return h->rows < HEAD_ROWS && h->end < WINDOW_BYTES;
+}
+
 static void add_row(wk_history *h, const shape *s)
 {
-    if (h->rows < HEAD_ROWS) {
+    if (is_in_head(h)) {
         h->gaps += s->follows_empty_line;
         if (++h->rows <= WORDY_ROWS && !s->figures &&
             !s->is_lone) /* perhaps units, which tell nothing about the columns */
@@ -338,36 +336,66 @@ static void add_row(wk_history *h, const shape *s)
         for (int n = 0; n < WK_NOTATIONS; n++) {
             h->all[i].sums[n] += amounts[n];
             h->section[i].sums[n] += amounts[n];
-            h->squares[i][n] += amounts[n] * amounts[n];
         }
     }
-    if (s->total) {
+    if (s->total)
         h->misses[s->total]++;
-        memset(h->section, 0, sizeof h->section);
-    }
+}
+
+static bool is_row(const wk_row_watch *watch, const shape *s)
+{
+    const wk_dialect *dialect = watch->input->dialect;
+    const uint64_t width = watch->history->width, count = s->record->count;
+
+    if (!s->figures && !s->words)
+        return false;
+    if (width == 0)
+        return count > 1 && (dialect->no_header || (dialect->header_first_only && s->figures));
+    return count == width || (count < width && dialect->short_rows);
+}
+
+static sluice_status find_flag(const wk_row_watch *watch, const shape *s, unsigned *ret_flag, sluice_error *err)
+{
+    *ret_flag = 0;
+    return is_row(watch, s) && is_suspect(watch->history, s) ? judge(watch, s, ret_flag, err) : SLUICE_OK;
+}
+
+/* If the window begins inside a value, its closing quote may seem to open one. */
+static bool has_misread_quote(const wk_record *record)
+{
+    for (uint32_t i = 0; i < record->kept; i++)
+        if (record->fields[i].flags & WK_FIELD_JUNK)
+            return true;
+    return record->unclosed;
 }
 
 static sluice_status take_record(const wk_row_watch *watch, const wk_record *record, sluice_error *err)
 {
-    const wk_dialect *dialect = watch->input->dialect;
     wk_history *h = watch->history;
-    const bool is_first = h->width == 0;
-    const shape s = find_shape(watch, record, is_first ? record->offset : h->end);
-    const bool may_be_row = dialect->no_header || (dialect->header_first_only && s.figures);
+    const shape s = find_shape(watch, record, h->width == 0 ? record->offset : h->end);
+    unsigned flag;
 
-    h->end = record->offset + record->length;
-    if (is_first)
-        h->width = record->count;
-    const bool fits = record->count == h->width || (record->count < h->width && dialect->short_rows);
-    if ((is_first && !may_be_row) || !fits || (!s.figures && !s.words))
+    if (h->is_cut && has_misread_quote(record)) {
+        h->end = record->open_quote + 1;
+        h->ends_inside = true;
         return SLUICE_OK;
-    if (is_suspect(h, &s))
-        PF_TRY(judge(watch, &s, &h->odd_flag, err));
-    if (h->odd_flag) {
-        h->odd_offset = record->offset;
-        h->odd_total = s.total;
-    } else {
-        add_row(h, &s);
+    }
+    if (!h->ends_inside && is_row(watch, &s)) {
+        PF_TRY(find_flag(watch, &s, &flag, err));
+        if (!flag)
+            add_row(h, &s);
+        if (s.total)
+            memset(h->section, 0, sizeof h->section);
+    }
+    if (h->width == 0)
+        h->width = record->count;
+    h->end = record->offset + record->length;
+    h->ends_inside = !is_in_head(h) && h->end < h->window;
+    if (h->ends_inside) {
+        h->end = h->window;
+        h->is_cut = true;
+        memset(h->all, 0, sizeof h->all);
+        memset(h->section, 0, sizeof h->section);
     }
     return SLUICE_OK;
 }
@@ -375,22 +403,27 @@ static sluice_status take_record(const wk_row_watch *watch, const wk_record *rec
 /* `is_accused`: the record is odd by the history so far. */
 static bool needs_history(const wk_history *h, const shape *s, bool is_accused)
 {
-    if (h->odd_flag || h->end > s->record->offset || !is_suspect(h, s))
-        return false;
-    return h->rows < HEAD_ROWS || is_accused || (s->total && may_be_sum(h, s));
+    return h->end < s->record->offset && is_suspect(h, s) && (is_in_head(h) || is_accused || s->total);
 }
 
+/* Until the history suffices, or goes on at another place. */
 static sluice_status read_history(const wk_row_watch *watch, const shape *s, bool is_accused, sluice_error *err)
 {
+    const wk_history *h = watch->history;
+    const wk_csv_start start = {.offset = h->end, .line = 1, .piece = PIECE_BYTES, .fields = COLUMNS_SEEN};
+    wk_source above = watch->input->source;
     wk_record *record = NULL;
     wk_csv *csv = NULL;
-    sluice_status status = open_at(watch, watch->history->end, &csv, err);
 
-    while (status == SLUICE_OK && needs_history(watch->history, s, is_accused)) {
+    above.size = s->record->offset;
+    sluice_status status = wk_csv_open(&watch->input->lexer, &above, &start, &csv, err);
+    while (status == SLUICE_OK && needs_history(h, s, is_accused)) {
         status = wk_csv_next(csv, &record, err);
         if (status != SLUICE_OK || !record)
             break;
         status = take_record(watch, record, err);
+        if (h->ends_inside)
+            break;
     }
     wk_csv_close(csv);
     return status;
@@ -401,14 +434,18 @@ static sluice_status find_verdict(const wk_row_watch *watch, const shape *s, boo
 {
     const wk_history *h = watch->history;
 
-    *ret_flag = 0;
-    if (needs_history(h, s, is_accused))
+    for (uint64_t previous_end = UINT64_MAX; h->end != previous_end && needs_history(h, s, is_accused);) {
+        previous_end = h->end;
         PF_TRY(read_history(watch, s, is_accused, err));
-    if (h->odd_flag && s->record->offset == h->odd_offset)
-        *ret_flag = h->odd_flag;
-    else if (h->end <= s->record->offset && is_suspect(h, s))
-        PF_TRY(judge(watch, s, ret_flag, err));
-    return SLUICE_OK;
+    }
+    return find_flag(watch, s, ret_flag, err);
+}
+
+static uint64_t find_window(const wk_record *record)
+{
+    const uint64_t block = record->offset / WINDOW_BYTES;
+
+    return block > 0 ? (block - 1) * WINDOW_BYTES : 0;
 }
 
 /* ---- the watch ---- */
@@ -427,6 +464,7 @@ void wk_row_watch_begin(wk_row_watch *ret_watch, const wk_input *input, unsigned
 void wk_row_watch_end(wk_row_watch *watch)
 {
     free(watch->history);
+    watch->history = NULL;
 }
 
 static bool has_figure(wk_row_watch *watch, const wk_record *record)
@@ -469,6 +507,7 @@ static sluice_status examine(wk_row_watch *watch, const wk_record *record, uint6
     if (!watch->history) {
         PF_TRY(PF_NEW(watch->history, 1, err));
         watch->history->end = watch->input->mark;
+        watch->history->window = find_window(record);
     }
     PF_TRY(find_verdict(watch, &s, false, ret_flag, err));
     if (*ret_flag)
@@ -482,6 +521,8 @@ sluice_status wk_watch_row(wk_row_watch *watch, const wk_record *record, unsigne
 
     watch->end = record->offset + record->length;
     *ret_flag = 0;
+    if (watch->history && watch->history->window != find_window(record))
+        wk_row_watch_end(watch);
     if (!watch->kinds || is_ordinary(watch, record))
         return SLUICE_OK;
     return examine(watch, record, previous_end, ret_flag, err);

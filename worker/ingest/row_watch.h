@@ -2,14 +2,15 @@
  * Recognizes units, notes, totals and the header rows of other tables between the rows of a CSV file, as where reports were
  * concatenated. A reader passes each record to the watch. docs/reference/table-shapes.md lists the signs.
  *
- * The usual record costs a few comparisons. A *suspect* is one whose own cells fit a sign. For it, the watch reads the file again from
- * its start, and gathers the *history* of the rows above, until that clears the suspect or reaches it. Only the *head*, which is the
- * first rows, tells which columns hold numbers or dates.
+ * The usual record costs a few comparisons. A *suspect* is one whose own cells fit a sign. For it, the watch reads rows above again,
+ * and gathers their *history*, until that clears the suspect or reaches it. Those rows are the *head*, which is the first rows and tells
+ * which columns hold numbers or dates, and the *window*, which begins with the mebibyte of the file before that of the suspect.
  *
  * Invariants:
- *   1. More history never makes a record a suspect. So the verdict depends only on the file, and not on how it is split into chunks.
- *   2. The history ends at the first odd row. Later totals need no sum.
- *   3. A reader reads only the head again, unless a suspect is odd by the head, or has a number large enough to be a sum.
+ *   1. More history never accuses a record that the head has cleared, except by a sum, for which the whole window is read. The window
+ *      depends only on the record's offset. So the verdict does not depend on how the file is split into chunks.
+ *   2. Odd rows are no part of the history, so each needs a sign of its own.
+ *   3. All suspects in one mebibyte share a history, so the rereading grows no faster than the file.
  */
 #ifndef WORKER_INGEST_ROW_WATCH_H
 #define WORKER_INGEST_ROW_WATCH_H
