@@ -5,6 +5,7 @@
  */
 #include "load_fixture.h"
 #include "tests/support/csv_reference.h"
+#include "worker/ingest/odd_rows.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -551,6 +552,8 @@ static void one_graph(uint64_t seed_of_graph, bool skip)
         assert_non_null(ear);
         co_load_options options = {
             .max_errors = UINT64_MAX, .skip_bad_rows = skip, .reject = hear_reject, .reject_context = ear};
+        /* A lone word among numbers would be refused as a note, and the model knows only the rules of the types. */
+        options.dialect.accepted_oddities = WK_ODD_FOOTER;
         sluice_status status = load_fixture_try(&f, f.graph, inputs, &options, &result, &err);
         fclose(ear);
         if (status == SLUICE_OK)
