@@ -105,9 +105,9 @@ void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tok
 /* In an editor, before it replaces the tenant's settings. */
 sluice_status host_relatives_withdraw(host_managing *request, const host_graph_config *before,
                                       const host_graph_config *after, sluice_error *err);
+/* Would such a withdrawal reach any other graph? */
+sluice_status host_relatives_exist(host_managing *request, bool *ret_exist, sluice_error *err);
 /* If the graph has hosted relatives, puts in force the entries that all of them have on disk. */
-sluice_status host_relatives_exist(host_managing *request, bool *ret_exist,
-                                   sluice_error *err); /* that it would reach */
 void host_relatives_adopt(host_server *host, host_graph *graph);
 
 /* ---- effective.c ---- */
