@@ -7,6 +7,7 @@
  */
 #include "adapters/load/load_mode.h"
 #include "store/arrow/bits.h"
+#include "store/arrow/list.h"
 #include "store/read/reader.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/labels.h"
@@ -21,6 +22,7 @@ typedef struct sample {
     uint64_t row; /* its wk_row_code */
     wk_pattern pattern;
     uint64_t hash;
+    pf_buffer labels; /* its cell of `_labels` or `_label`, which no pattern includes */
     bool is_stored;
 } sample;
 
@@ -92,6 +94,9 @@ static sluice_status add_sample(search *s, uint64_t code, sluice_error *err)
     for (uint32_t i = 0, column = s->type->edge ? 2 : 0; i < s->type->property_count; i++, column++)
         if (st_column_is_null(&s->columns[column], s->view.row) || is_new(s, i))
             st_bit_set(skipped, column);
+    const st_datum labels = st_properties_labels(&s->view);
+    if (labels.bytes)
+        PF_TRY(pf_buffer_append(&row->labels, labels.bytes, labels.length, err));
     PF_TRY(wk_pattern_take(&row->pattern, &s->view, skipped, err));
     return wk_pattern_hash(&row->pattern, &s->view, &row->hash, err);
 }
@@ -124,6 +129,34 @@ static bool is_mostly_stored(const search *s)
     return s->found > s->count / 2;
 }
 
+static bool is_same_text(st_datum a, st_datum b)
+{
+    return a.length == b.length && memcmp(a.bytes, b.bytes, a.length) == 0;
+}
+
+/* Does the stored row have the labels or the relationship type that the sample names? It may have gained other labels. */
+static bool has_labels_of(const search *s, const sample *row)
+{
+    const st_datum stored = st_properties_labels(&s->view);
+    st_datum wanted = {row->labels.data, row->labels.length};
+
+    if (wanted.length == 0)
+        return true;
+    if (!stored.bytes)
+        return false;
+    if (s->type->edge)
+        return is_same_text(wanted, stored);
+    const st_type list = st_hidden_find(ST_PROPERTY_LABELS)->type;
+    for (st_datum label; st_items_next(list, &wanted, &label);) {
+        bool found = false;
+        for (st_datum rest = stored, other; !found && st_items_next(list, &rest, &other);)
+            found = is_same_text(label, other);
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
 /* A node without any value equals none. */
 static sluice_status compare_stored(search *s, sample *first, const sample *end, uint64_t place, sluice_error *err)
 {
@@ -134,7 +167,7 @@ static sluice_status compare_stored(search *s, sample *first, const sample *end,
         if (row->is_stored || (!s->type->edge && row->pattern.names.length == 0))
             continue;
         PF_TRY(wk_pattern_hash(&row->pattern, &s->view, &hash, err));
-        row->is_stored = hash == row->hash;
+        row->is_stored = hash == row->hash && has_labels_of(s, row);
         s->found += row->is_stored;
     }
     st_reader_limit_unpacked(s->cursor.reader, (uint32_t)(place >> 32), &s->row_bytes);
@@ -210,8 +243,10 @@ static sluice_status seek_samples(search *s, sluice_error *err)
 
 static void close_search(search *s)
 {
-    for (uint32_t i = 0; i < s->count; i++)
+    for (uint32_t i = 0; i < s->count; i++) {
         wk_pattern_free(&s->samples[i].pattern);
+        pf_buffer_free(&s->samples[i].labels);
+    }
     st_properties_free(&s->view);
     st_fragment_close(s->fragment);
     free(s->columns);

@@ -471,6 +471,31 @@ void imp_report(imp_job *job)
 
 /* ---- options ---- */
 
+/* A constraint gives a label its key, so --key for an input :LABEL=FILE is a mistake, with or without the colon. */
+static sluice_status check_label_keys(imp_inference *in, sluice_error *err)
+{
+    IMP_EACH_CHOICE (choice, in->job, "key") {
+        const char *name = choice->item + (choice->item[0] == ':');
+        const char *label = imp_format(in->job, ":%.*s", (int)strcspn(name, "="), name);
+        bool is_label = false, is_type = false;
+        IMP_EACH (const imp_group, group, in->groups) {
+            is_label |= strcmp(group->type->name, label) == 0;
+            is_type |= imp_choice(in->job, "key", group->type->name) == choice->item + strcspn(choice->item, "=") + 1 &&
+                       group->type->name[0] != ':';
+        }
+        if (!is_label || is_type || choice->origin == IMP_REMEMBERED)
+            continue;
+        pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
+                        "--key %s: the input %s names a label, not a type", choice->item, label);
+        pf_hint(err,
+                "a label gets its key from a uniqueness constraint; to declare a type with this key, write %s without "
+                "the colon everywhere",
+                label);
+        return SLUICE_USAGE;
+    }
+    return SLUICE_OK;
+}
+
 /* An option that applies to nothing is a mistake. */
 static sluice_status check_choices(imp_inference *in, const char *field, const char *form, sluice_error *err)
 {
@@ -499,6 +524,7 @@ static sluice_status check_options(imp_inference *in, sluice_error *err)
     if (!found)
         return pf_fail_private(err, SLUICE_USAGE, "an option fits no input", "--label %s: no input has this column",
                                label);
+    PF_TRY(check_label_keys(in, err));
     PF_TRY(check_choices(in, "key", "TYPE=COLUMN", err));
     PF_TRY(check_choices(in, "edge-key", "EDGE_TYPE=COLUMNS", err));
     PF_TRY(imp_list_links(in, err));
