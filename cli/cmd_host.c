@@ -39,10 +39,14 @@ static const char forecast[] =
     "{failures*cannot take over {graph}: {message} ({code})\n}"
     "{needed_bytes?{needed_bytes:size} to fetch{missing_bytes?, for which the disk lacks {missing_bytes:size}}\n}";
 
+/* With the key "-", the warning is about the whole backup, and `name` is its place. */
 static void warn(const char *key, const char *name, const sluice_error *error)
 {
-    cli_note("warning: graph %s (%s): %s (%s)", name, key, error->text[0] ? error->text : error->message,
-             sluice_status_name(error->code));
+    const char *text = error->text[0] ? error->text : error->message;
+    if (strcmp(key, "-") == 0)
+        cli_note("warning: %s: %s (%s)", name, text, sluice_status_name(error->code));
+    else
+        cli_note("warning: graph %s (%s): %s (%s)", name, key, text, sluice_status_name(error->code));
 }
 
 static sluice_status render_copies(cli_run *run, const st_node *report, sluice_error *err)
@@ -163,12 +167,15 @@ static sluice_status inspect_backup(cli_run *run, host_backup_call *call, bool v
 {
     cli_json report;
     const sluice_status status = host_backup_inspect(call, verifies, begin_report(&report), err);
-    if (status != SLUICE_OK) {
+    const bool lists_the_others = !verifies && call->report.graphs > 0;
+    if (status != SLUICE_OK && !lists_the_others) {
         pf_buffer_free(&report.buffer);
         return status;
     }
     op_put_number(&report.json, "graphs", call->report.graphs);
-    return print_report(run, &report, verifies ? "verified {graphs} {graphs=1?graph|graphs}\n" : NULL, err);
+    PF_TRY(print_report(run, &report, verifies ? "verified {graphs} {graphs=1?graph|graphs}\n" : NULL, err));
+    PF_TRY(pf_output_flush(run->out, err));
+    return status;
 }
 
 static sluice_status run_list(cli_run *run, host_backup_call *call, sluice_error *err)

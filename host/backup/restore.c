@@ -385,6 +385,21 @@ static sluice_status remember_removed(const host_transfer *transfer, const host_
     return host_retired_adopt(transfer->catalog, record->key, &record->entry, err);
 }
 
+/* Only a complete restore lets the directory write to the backup. A takeover does so despite the graphs that fail. */
+static sluice_status check_all_restored(const host_transfer *transfer, sluice_error *err)
+{
+    const sluice_status status = host_transfer_check(transfer, "restored", err);
+    if (status != SLUICE_OK && transfer->catalog && is_from_destination(transfer) &&
+        pf_id_is_nil(&transfer->directory)) {
+        const sluice_error cause = *err;
+        pf_hint(err,
+                "%.330s. Or, if the old host is lost, go on without those graphs: stop this host, run `sluice host "
+                "restore --take-over`, start it, and `sluice tenant remove` each",
+                cause.hint);
+    }
+    return status;
+}
+
 /* The last complete backup has passed over a graph that was removed then, and has come back since. */
 static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
 {
@@ -408,7 +423,7 @@ static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys,
     }
     remember_backup(transfer);
     transfer->archive.time_us = complete_us;
-    PF_TRY(host_transfer_check(transfer, "restored", err));
+    PF_TRY(check_all_restored(transfer, err));
     if (!transfer->catalog || pf_id_is_nil(&transfer->archive.directory))
         return SLUICE_OK;
     return host_transfer_set_id(transfer, &transfer->archive.directory, err);

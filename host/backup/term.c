@@ -169,12 +169,12 @@ sluice_status host_term_check_directory(const host_transfer *transfer, sluice_er
     if (pf_id_is_nil(owner) || pf_id_equal(owner, &transfer->directory))
         return SLUICE_OK;
     pf_fail(err, SLUICE_ALREADY_EXISTS, "the destination holds the backup of another host's directory");
-    pf_hint(err,
-            transfer->restores ? "configure an empty \"directory\""
-            : transfer->archive.owner.term
-                ? "if that host is lost, stop this one and run `sluice host restore --take-over`; else start with "
-                  "--standby, or choose another destination"
-                : "if this host has lost its directory, run `sluice host restore`; else choose another destination");
+    pf_hint(err, transfer->restores ? "configure an empty \"directory\""
+                 : transfer->archive.owner.term
+                     ? "if that host is lost, stop this one and run `sluice host restore --take-over`; else start with "
+                       "--standby, or choose another destination"
+                     : "if this host has lost its directory, run `sluice host restore`. If that cannot restore every "
+                       "graph, stop the host and add --take-over. Else choose another destination");
     return SLUICE_ALREADY_EXISTS;
 }
 

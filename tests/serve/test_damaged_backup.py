@@ -49,7 +49,8 @@ class DamagedBackup(ManagedTest):
         head = Path(self.path("bk/host.json"))
         self.damage(head)
         self.assertIn("run `sluice host backup`", self.transfer("verify", code=6).error["hint"])
-        self.assertIn("host.json of the backup is damaged", self.transfer("restore", "--graph", "a", "--as", "b").err)
+        said = self.transfer("restore", "--graph", "a", "--as", "b").err
+        self.assertRegex(said, r"warning: \S*bk: host.json of the backup is damaged")
         self.assertEqual(self.ids("b", self.secret), [1])
         self.end()
 
@@ -94,6 +95,38 @@ class DamagedBackup(ManagedTest):
         del edited["checksum"]  # as in an earlier release
         record.write_text(json.dumps(edited, indent=1))
         self.assertEqual(self.transfer("restore").document["graphs"], 1)
+
+    def test_a_damaged_record_hides_no_other_from_the_list(self) -> None:
+        self.back_up_tenant()
+        self.tenant("intact", 2)
+        self.transfer("backup")
+        self.end()
+        self.damage(Path(self.path(f"bk/records/{self.key}.json")))
+        said = self.command("host", "list", "bk", code=6)
+        self.assertIn("intact", said.out)
+        self.assertIn("1 of 2 graphs were not listed", said.err)
+        listed = json.loads(self.transfer("list", code=6).out.splitlines()[0])
+        self.assertEqual([copy["graph"] for copy in listed["copies"]], ["intact"])
+
+    def test_hints_lead_past_a_tenant_that_cannot_be_restored(self) -> None:
+        self.back_up_tenant()
+        secret = self.tenant("b", 2)
+        self.command("optimize", "tenants/" + self.key)
+        self.transfer("backup")
+        self.end()
+        for file in self.copy.glob("tables/*/fragments/*.arrow"):
+            self.damage(file)
+        shutil.rmtree(self.path("tenants"))
+        self.assertRegex(self.transfer("restore", code=6).error["hint"], "--take-over`.*tenant remove` each$")
+        self.assertIn("add --take-over", self.transfer("backup", code=8).err)
+        self.assertIn("remove it", self.transfer("restore", "--take-over", code=6).error["hint"])
+        self.restart()
+        self.operator.remove("a")
+        self.assertEqual(self.ids("b", secret), [2])
+        self.operator.grant("b", "new")
+        self.assertEqual(self.transfer("backup").document["graphs"], 1)
+        self.operator.revoke("b", "new")
+        self.end()
 
     def test_a_changed_branch_name_in_a_cut_is_not_restored(self) -> None:
         self.back_up_tenant()
