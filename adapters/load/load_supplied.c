@@ -3,13 +3,14 @@
 #include "adapters/load/load_supplied.h"
 #include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
+#include "coord/read_set/rule_reads.h"
 #include "platform/number_map.h"
 #include "store/arrow/bits.h"
 #include "store/format/utf8.h"
 #include "store/state/lineage.h"
 #include <inttypes.h>
 
-#define KEY_HEAD         "columns-"
+#define KEY_HEAD         ST_NOTE_COLUMNS
 #define POOL_HEAD        KEY_HEAD "pool-"
 #define FILES_MAX        8u   /* with a note of their own, in one type */
 #define SHARED_FILES_MAX 256u /* in a shared type */
@@ -424,6 +425,11 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
         return SLUICE_OK;
     if (!earlier)
         return create_note(n, type, note, err);
+    if (n->write->delta.edit_count > 0 && !options->dry_run) {
+        /* The later of two concurrent loads plans again, or its text would replace the columns that the other has added. */
+        const uint64_t fact = pf_xxh64_of(note.key, strlen(note.key)) + note.table;
+        PF_TRY(co_exclude_fact(&n->write->reads, &n->write->delta.changes, fact, fact, err));
+    }
     const bool has_fewer = strlen(note.text) < strlen(earlier->text);
     return may_write || has_fewer ? st_notes_put(&n->write->delta, &note, err) : SLUICE_OK;
 }

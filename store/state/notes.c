@@ -179,14 +179,53 @@ static const char *text_in(const st_notes *notes, const st_note *like)
 
 enum { BASE, OURS, THEIRS, SIDES };
 
+/* In a list of columns, each has a tab and its name, and perhaps a tab, `_` and its id. */
+static size_t measure_column(const char *column)
+{
+    const size_t length = 1 + strcspn(column + 1, "\t");
+
+    return strncmp(column + length, "\t_", 2) == 0 ? length + 1 + strcspn(column + length + 1, "\t") : length;
+}
+
+static bool lists_column(const char *list, const char *column, size_t length)
+{
+    for (; *list; list += measure_column(list))
+        if (measure_column(list) == length && memcmp(list, column, length) == 0)
+            return true;
+    return false;
+}
+
+/* The merged rows have the values that the file gave on either side. */
+static sluice_status unite_columns(const char *ours, st_note note, st_delta *delta, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, pf_buffer_append_text(&text, ours, err));
+    for (const char *column = note.text; *column; column += measure_column(column))
+        if (!lists_column(ours, column, measure_column(column)))
+            PF_GOTO(status, done, pf_buffer_append(&text, column, measure_column(column), err));
+    PF_GOTO(status, done, pf_buffer_append(&text, "", 1, err));
+    note.text = (const char *)text.data;
+    if (strcmp(note.text, ours) != 0)
+        status = st_notes_put(delta, &note, err);
+done:
+    pf_buffer_free(&text);
+    return status;
+}
+
 static sluice_status merge_note(const st_notes sides[SIDES], st_note note, st_delta *delta, sluice_error *err)
 {
-    const char *base = text_in(&sides[BASE], &note);
+    const char *base = text_in(&sides[BASE], &note), *ours = text_in(&sides[OURS], &note);
 
     note.text = text_in(&sides[THEIRS], &note);
-    return strcmp(note.text, base) != 0 && strcmp(text_in(&sides[OURS], &note), base) == 0
-               ? st_notes_put(delta, &note, err)
-               : SLUICE_OK;
+    if (strcmp(note.text, base) == 0)
+        return SLUICE_OK;
+    if (strcmp(ours, base) == 0)
+        return st_notes_put(delta, &note, err);
+    if (strncmp(note.key, ST_NOTE_COLUMNS, strlen(ST_NOTE_COLUMNS)) == 0)
+        return unite_columns(ours, note, delta, err);
+    return SLUICE_OK;
 }
 
 sluice_status st_notes_merge(const st_view *base, const st_view *ours, const st_view *theirs, const st_schema *schema,

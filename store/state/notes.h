@@ -25,6 +25,7 @@
 #define ST_NOTES_FORMAT  "sluice-notes/1"
 #define ST_NOTE_DECIMALS "decimals" /* the key under which a load renews the guess of a number (store/schema/guess.h) */
 #define ST_NOTE_LINK     "link"     /* the key under which an import records the edges of a column */
+#define ST_NOTE_COLUMNS  "columns-" /* begins the keys under which a load lists the columns of a file */
 
 typedef struct st_note {
     uint64_t table, property; /* 0: the note is about the branch, or about the entire type */
@@ -50,7 +51,8 @@ st_guess st_notes_find_guess(const st_notes *notes, const st_type_def *type, con
 sluice_status st_notes_put(st_delta *delta, const st_note *note, sluice_error *err);
 bool st_delta_changes_notes(const st_delta *delta);
 
-/* Patches the notes of `ours` with what has changed from `base` to `theirs`. Where both have changed a note, ours stays.
+/* Patches the notes of `ours` with what has changed from `base` to `theirs`. Where both have changed a note, ours stays,
+ * but two lists of a file's columns are united.
  * `schema` is that of the result. With base == ours, the result has their notes. */
 sluice_status st_notes_merge(const st_view *base, const st_view *ours, const st_view *theirs, const st_schema *schema,
                              st_delta *delta, sluice_error *err);

@@ -222,6 +222,34 @@ class Syncs(Base):
         self.assertEqual(pipe("sync", "id,a", "1,y").code, 0)
         self.assertEqual(self.ask("MATCH (t:T) RETURN t.a, t.own"), ["y,mine"])
 
+    def test_a_merge_unites_what_a_file_has_supplied_on_both_branches(self) -> None:
+        self.imports(self.put("T.csv", "id,n", "1,a", "2,b"))
+        self.done("branch", "create", "G", "b")
+        self.sync(self.put("T.csv", "id,n,z", "1,a,k", "2,b,l"), "--evolve", "--branch", "b")
+        self.sync(self.put("T.csv", "id,n,p", "1,a,x", "2,b,y"), "--evolve")
+        self.done("merge", "G", "b")
+        self.assertIn("lacks T.z,", self.refusal("import", "T.csv", "--mode", "sync", "--evolve"))
+        self.put("T.csv", "id,n,z", "1,a,k", "2,b,l")
+        self.assertIn("lacks T.p,", self.refusal("import", "T.csv", "--mode", "sync"))
+        before = self.commits()
+        self.load("T=" + self.put("T.csv", "id,n,p,z", "1,a,x,k", "2,b,y,l"), "--mode", "sync")
+        self.assertEqual(self.commits(), before)
+
+    def test_concurrent_loads_both_add_to_what_a_file_has_supplied(self) -> None:
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "p": "string?", "z": "string?"}}}})
+        self.load("T=" + self.put("T-2026-03-01.csv", "id", "1"))
+        switches = {"SLUICE_FAILPOINT": "prepare.after_plan=stop@1", "SLUICE_CHECK_READS": "1"}
+        process = self.start("load", "G", "T=" + self.put("T-2026-03-02.csv", "id,p", "2,x"), env=switches)
+        self.addCleanup(process.kill)
+        stopped = self.stopped_process(process)
+        other = self.start("load", "G", "T=" + self.put("T-2026-03-03.csv", "id,z", "3,k"))
+        self.assertEqual(self.finish(other).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        refusal = self.refusal("load", "T=" + self.put("T.csv", "id", "1", "2", "3"), "--mode", "sync")
+        self.assertIn("T.p", refusal)
+        self.assertIn("T.z", refusal)
+
     def test_a_renamed_property_is_still_missed(self) -> None:
         self.imports(self.put("T.csv", "id,a,b", "1,x,y", "2,x,"))
         schema = json.loads(self.done("schema", "show", "G").out)
