@@ -107,6 +107,24 @@ sluice_status co_load_find_pooled(const st_type_def *type, const st_notes *notes
     return SLUICE_OK;
 }
 
+const char *co_load_find_renamed(const st_type_def *type, const st_notes *notes, const char *former)
+{
+    const size_t length = strlen(former);
+
+    for (size_t i = 0; i < notes->count; i++) {
+        if (!co_load_is_columns_note(&notes->items[i], type->table))
+            continue;
+        for (const char *tab = strchr(notes->items[i].text, '\t'); tab; tab = strchr(tab + 1, '\t')) {
+            if (strncmp(tab + 1, former, length) != 0 || strncmp(tab + 1 + length, "\t_", 2) != 0)
+                continue;
+            const wk_name present = find_name(type, tab + 2 + length);
+            if (present.length > 0)
+                return present.text;
+        }
+    }
+    return NULL;
+}
+
 /* ---- the properties that inputs give ---- */
 
 typedef struct noting {

@@ -44,6 +44,8 @@ sluice_status co_load_find_pooled(const st_type_def *type, const st_notes *notes
                                   load_name_list *names, sluice_error *err);
 sluice_status co_load_list_noted(const st_note *note, const st_type_def *type, pf_arena *arena, load_name_list *names,
                                  sluice_error *err);
+/* The present name of the property that some file last gave under a name that the type now lacks; NULL. */
+const char *co_load_find_renamed(const st_type_def *type, const st_notes *notes, const char *former);
 /* Writes a note, and sorts the names. They and the key may come from an export, so they are checked. */
 sluice_status co_load_put_supplied(const char *key, const st_type_def *type, load_name_list *names, st_delta *delta,
                                    sluice_error *err);

@@ -250,6 +250,18 @@ class Syncs(Base):
         self.assertIn("T.p", refusal)
         self.assertIn("T.z", refusal)
 
+    def test_a_column_under_the_former_name_of_its_property_is_refused(self) -> None:
+        self.imports(self.put("T.csv", "id,name,phone", "1,a,x", "2,b,"))
+        schema = json.loads(self.done("schema", "show", "G").out)
+        properties = schema["nodes"]["T"]["properties"]
+        properties["tel"] = {"type": properties.pop("phone"), "renamed_from": "phone"}
+        self.done("schema", "apply", "G", self.put("schema.json", schema))
+        for words in ("import", "T.csv"), ("load", "T=T.csv"):
+            for mode in "sync", "upsert":
+                self.assertIn("T.phone has been renamed to tel", self.refusal(*words, "--mode", mode, "--evolve"))
+        self.sync(self.put("T.csv", "id,name,tel", "1,a,y", "2,b,"), "--evolve")
+        self.assertEqual(self.ask("MATCH (t:T) RETURN t.id, t.tel"), ["1,y", "2,"])
+
     def test_a_renamed_property_is_still_missed(self) -> None:
         self.imports(self.put("T.csv", "id,a,b", "1,x,y", "2,x,"))
         schema = json.loads(self.done("schema", "show", "G").out)

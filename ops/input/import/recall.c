@@ -524,6 +524,13 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
 
     if (!recall || job->has_triples) /* RDF has no choices, and refuses those of tables */
         return SLUICE_OK;
+    for (uint32_t i = 0; i < job->table_count && applies_readings(job); i++) {
+        const imp_table *table = &job->tables[i];
+        const imp_reading *reading = table->number < recall->input_count ? imp_recalled_reading(job, table) : NULL;
+        const char *name = reading && reading->type ? reading->type->name : name_of(table);
+        if (table->given.supplied.origin != 0)
+            PF_TRY(imp_check_former_names(job, table, name, err));
+    }
     if (job->call->op != &op_import_def || job->entries || job->exported_text) /* their links come from link_inputs.c */
         return SLUICE_OK;
     for (size_t i = 0; i < recall->record.links.count; i++)

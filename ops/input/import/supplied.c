@@ -321,6 +321,50 @@ sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_l
     return SLUICE_OK;
 }
 
+/* Is it the type of this name, or one of this label alone? The notes of a shared type do not show their labels. */
+static bool is_own_type(const st_type_def *type, const char *name)
+{
+    const char *bare = imp_without_type_prefix(name), *label = bare + strspn(bare, "[:");
+    const wk_name wanted = {label, strcspn(label, "]")};
+
+    if (type->shared)
+        return false;
+    return imp_equals(wanted, type->name) ||
+           (type->labeled && type->labels.count == 1 && imp_equals(wanted, type->labels.names[0]));
+}
+
+static sluice_status check_former_name(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t column,
+                                       sluice_error *err)
+{
+    const wk_heading heading = imp_heading_of(table, column);
+    const char *former = imp_format(job, "%s", imp_valid_name(job, heading.name));
+
+    if (imp_has_word(&heading, "ID START_ID END_ID LABEL TYPE IGNORE") || st_type_find_property(type, former) >= 0)
+        return SLUICE_OK;
+    const char *present = co_load_find_renamed(type, &imp_recalled_record(job)->columns, former);
+    if (!present || imp_match_column(table, present) != IMP_NONE || imp_column_resembles(table, column, present) ||
+        imp_renamed_link(job, table, type, imp_format(job, "%.*s", (int)heading.name.length, heading.name.text)))
+        return SLUICE_OK;
+    const char *hint = imp_format(job,
+                                  "name the column %s in the file; if it is another property, first add %s with "
+                                  "`sluice schema apply`",
+                                  present, former);
+    return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, hint, err, "the property %s.%s has been renamed to %s", type->name,
+                    former, present);
+}
+
+sluice_status imp_check_former_names(imp_job *job, const imp_table *table, const char *name, sluice_error *err)
+{
+    const st_schema *schema = imp_recalled_record(job)->schema;
+
+    if (job->options.mode == CO_LOAD_DELETE || job->options.ignore_unknown || !(imp_evolves(job) || schema->open))
+        return SLUICE_OK;
+    for (uint32_t t = 0; t < schema->type_count; t++)
+        for (uint32_t i = 0; i < table->count && is_own_type(&schema->types[t], name); i++)
+            PF_TRY(check_former_name(job, table, &schema->types[t], i, err));
+    return SLUICE_OK;
+}
+
 static sluice_status add_noted(imp_job *job, const st_type_def *type, co_load_supplied *supplied, sluice_error *err)
 {
     const st_notes *notes = &imp_recalled_record(job)->columns;

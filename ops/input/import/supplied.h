@@ -22,6 +22,8 @@ sluice_status imp_observe_supplied(imp_job *job, const imp_table *part, bool is_
 
 /* Gives an input what its reading knows, and a sync the remembered arguments of --keep. */
 sluice_status imp_recall_supplied(imp_job *job, const imp_reading *reading, co_load_input *input, sluice_error *err);
+/* Refuses a column that would become a second property beside the one that it filled before a rename. */
+sluice_status imp_check_former_names(imp_job *job, const imp_table *table, const char *name, sluice_error *err);
 /* The edges of a link must go or stay with its column. So the inputs of a sync also get what the loader has noted of linked types. */
 sluice_status imp_recall_noted(imp_job *job, co_load_input *inputs, uint32_t count, sluice_error *err);
 /* The reading of the labelled file whose later version a sync has in this table; or NULL. */
