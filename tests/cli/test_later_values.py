@@ -181,6 +181,17 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
             self.done(*words[:-1], "upsert")
             self.expect(words[1], [13.5, 4.25])
 
+    def test_the_fractions_of_a_first_json_file_count_for_trailing_zeros(self) -> None:
+        self.write("P.jsonl", '{"id":1,"v":1.1}\n{"id":2,"v":2.50}\n')
+        self.done("import", "I", "P.jsonl")
+        self.open_graph("L")
+        self.done("load", "L", ":P=P.jsonl")
+        self.save("1.10", first=3)
+        for words in ["import", "I", "P.csv"], ["load", "I", "P=P.csv"], ["load", "L", ":P=P.csv"]:
+            self.assertIn("trailing zeros", self.refused(4, *words, "--mode", "upsert").err)
+            self.expect(words[1], [1.1, 2.5])
+        self.done("import", "I", "P.csv", "--type", "P.v=float64")
+
     def test_a_sync_may_return_to_the_format_of_the_first_file(self) -> None:
         nights = [("12.50", "3.10"), ("12.5", "3.1"), ("12.125", "3.1"), ("12.50", "3.20"), ("1.50", "3.10")]
         self.save(*nights[0])

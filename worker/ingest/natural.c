@@ -134,7 +134,7 @@ static unsigned integer_types(const char *text, size_t length)
            (value <= EXACT_MAX ? BIT(ST_FLOAT64) : 0);
 }
 
-/* `declared`: the file marks it as a number, so its spelling means nothing. */
+/* `declared`: the file marks it as a number, so its zeros mean nothing. Its decimals count, since a text may have others. */
 static wk_nature of_number(const char *text, size_t length, const number *n, bool declared)
 {
     wk_nature nature = {.typed = true};
@@ -143,7 +143,8 @@ static wk_nature of_number(const char *text, size_t length, const number *n, boo
 
     if (n->whole > 1 && text[n->sign] == '0') /* 007 is a code */
         return nature;
-    nature.decimals = !declared && n->digits > 0 && n->mantissa == length ? decimals_bit(n->fraction) : 0;
+    if ((!declared || n->point) && n->digits > 0 && n->mantissa == length)
+        nature.decimals = decimals_bit(n->fraction);
     if (!n->point && n->mantissa == length) {
         nature.natural = integer_types(text, length);
         return nature;
@@ -154,7 +155,7 @@ static wk_nature of_number(const char *text, size_t length, const number *n, boo
         return nature;
     nature.natural = BIT(ST_FLOAT64);
     nature.is_fraction = is_fraction(n);
-    bool padded = nature.decimals && n->fraction > 1 && text[length - 1] == '0';
+    bool padded = !declared && nature.decimals && n->fraction > 1 && text[length - 1] == '0';
     nature.changes = (padded ? BIT(WK_CHANGE_ZEROS) : 0) | (bare_exponent ? BIT(WK_CHANGE_EXPONENT) : 0) |
                      (loses_digits(text, length, n) ? BIT(WK_CHANGE_DIGITS) : 0);
     if (!nature.is_fraction && n->mantissa < length && wk_is_rounded_integer(&(wk_spelling){0}, text, length))
@@ -268,8 +269,8 @@ static bool of_common(const wk_spelling *spelling, const wk_cell *cell, wk_natur
         return false;
     const unsigned integers = plain.fraction ? 0 : plain.digits < 0 ? BIT(ST_INT64) : INTEGERS;
     const unsigned types = text | integers | BIT(ST_FLOAT64);
-    const uint32_t decimals = text && plain.digits ? decimals_bit(plain.fraction) : 0;
-    const bool padded = decimals && plain.fraction > 1 && cell->text[cell->length - 1] == '0';
+    const uint32_t decimals = (text || plain.fraction) && plain.digits ? decimals_bit(plain.fraction) : 0;
+    const bool padded = text && decimals && plain.fraction > 1 && cell->text[cell->length - 1] == '0';
     *ret_nature = (wk_nature){types, types, padded ? BIT(WK_CHANGE_ZEROS) : 0, .typed = true, .decimals = decimals};
     for (size_t i = 1; i <= plain.fraction && !ret_nature->is_fraction; i++)
         ret_nature->is_fraction = cell->text[cell->length - i] != '0';
