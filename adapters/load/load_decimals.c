@@ -140,7 +140,10 @@ static sluice_status judge_property(judging *j, const st_type_def *type, const c
     const st_guess guess = (st_guess)(st_make_guess(all.decimals) | (has_even_zeros ? ST_GUESS_ZEROS : 0));
     const st_guess known = st_notes_find_guess(&j->notes, type, property);
     const bool is_measured = st_guessed_decimals(known) >> ST_MANY_DECIMALS;
-    if (guess == known || is_measured || j->write->delta.edit_count == 0 || j->job->spec->options->dry_run)
+    /* A sync may respell the values without changing a row. */
+    const bool respells = j->job->spec->options->mode == CO_LOAD_SYNC && guess & ~known;
+    const bool may_write = (j->write->delta.edit_count > 0 || respells) && !j->job->spec->options->dry_run;
+    if (guess == known || is_measured || !may_write)
         return SLUICE_OK;
     PF_TRY(exclude_rivals(j->write, property->name, guess & ~known, err));
     (void)snprintf(text, sizeof text, "%u", guess & ~ST_GUESSED);

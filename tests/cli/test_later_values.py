@@ -192,6 +192,17 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
             self.expect(words[1], [1.1, 2.5])
         self.done("import", "I", "P.csv", "--type", "P.v=float64")
 
+    def test_a_sync_that_changes_no_row_records_its_spelling_once(self) -> None:
+        self.save("1.10", "1.25")
+        self.save("1.10", name="later.csv", first=3)
+        for words, name in zip(self.routes(), ["P", "P", ":P"]):
+            self.save("1.1", "1.25")
+            self.done(*words)
+            log = self.done("log", words[1]).out
+            self.done(*words)
+            self.assertEqual(self.done("log", words[1]).out, log)
+            self.assertIn("trailing zeros", self.refused(4, "load", words[1], f"{name}=later.csv").err)
+
     def test_a_sync_may_return_to_the_format_of_the_first_file(self) -> None:
         nights = [("12.50", "3.10"), ("12.5", "3.1"), ("12.125", "3.1"), ("12.50", "3.20"), ("1.50", "3.10")]
         self.save(*nights[0])
