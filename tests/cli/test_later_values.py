@@ -203,6 +203,23 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
             self.assertEqual(self.done("log", words[1]).out, log)
             self.assertIn("trailing zeros", self.refused(4, "load", words[1], f"{name}=later.csv").err)
 
+    def test_a_load_finds_the_columns_that_an_import_has_renamed(self) -> None:
+        header = "id,Price: USD,km/h,Q:1"
+        self.write("P.csv", f"{header}\n1,1.5,2,3\n")
+        self.done("import", "T", "P.csv")
+        self.done("import", "L", "P.csv", "--open")
+        self.done("query", "L", "CREATE (:P:Staff {id: 0, `Price_ USD`: 0.5, km_h: 1, Q_1: 1})")
+        for graph, name in ("T", "P"), ("L", ":P"):
+            for number, flags in enumerate([[], ["--evolve"], ["--ignore-unknown"]]):
+                self.write("P.csv", f"{header}\n1,{number}.5,{number},{number}\n")
+                self.done("load", graph, f"{name}=P.csv", "--mode", "sync", *flags)
+                for column, value in ("`Price_ USD`", number + 0.5), ("km_h", number), ("Q_1", number):
+                    self.expect(graph, [value], column)
+            self.write("P.csv", f"{header}\n2,2.50,2,3\n")
+            self.assertIn("trailing zeros", self.refused(4, "load", graph, f"{name}=P.csv").err)
+            self.write("P.csv", "id,km_h:itn\n2,2\n")
+            self.assertIn("unknown type", self.refused(4, "load", graph, f"{name}=P.csv").err)
+
     def test_a_sync_may_return_to_the_format_of_the_first_file(self) -> None:
         nights = [("12.50", "3.10"), ("12.5", "3.1"), ("12.125", "3.1"), ("12.50", "3.20"), ("1.50", "3.10")]
         self.save(*nights[0])

@@ -345,18 +345,22 @@ static size_t find_colon(const wk_name *name)
     return found ? (size_t)(found - name->text) : name->length;
 }
 
-/* Its colon is part of a name, as in "Unnamed: 0". */
-static bool is_foreign(const resolver *r, const wk_name *whole)
+static bool has_unknown_word(const wk_name *whole)
 {
     static const char *const words[] = {"ID", "START_ID", "END_ID", "LABEL", "TYPE", "IGNORE"};
     wk_heading heading = wk_heading_split(whole->text, whole->length);
     st_type type;
-    bool known = !heading.typed || !heading.name.length || wk_heading_type(&heading, &type) ||
-                 find_property(r->type, &heading.name) != UNFILLED;
+    bool known = !heading.typed || !heading.name.length || wk_heading_type(&heading, &type);
 
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         known |= text_is_caseless(&heading.word, words[i]);
     return !known;
+}
+
+/* Its colon is part of a name, as in "Unnamed: 0". */
+static bool is_foreign(const resolver *r, const wk_name *whole)
+{
+    return has_unknown_word(whole) && find_property(r->type, &(wk_name){whole->text, find_colon(whole)}) == UNFILLED;
 }
 
 /* Takes the only property or endpoint that has this name in another spelling, unless a column has its exact name. */
@@ -394,6 +398,8 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
     for (uint32_t i = 0; i < count && !r->fault->present; i++) {
         size_t colon = find_colon(&names[i]);
         wk_target *target = &r->mapping->targets[i];
+        if (has_unknown_word(&names[i]) && take_loosely(r, i, &names[i]))
+            continue;
         if (ignore_unknown && (names[i].length == 0 || is_foreign(r, &names[i])))
             skip_unknown(r, i);
         else if (names[i].length == 0)

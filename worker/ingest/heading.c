@@ -13,14 +13,27 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
+/* An import gives a property `_` for each of these, which no name of a schema may have. */
+static char as_stored(char c)
+{
+    if (c == '/' || c == '\\' || c == '=' || c == ':')
+        return '_';
+    return c;
+}
+
+static bool is_separator(char c)
+{
+    return c == ' ' || c == '-' || as_stored(c) == '_';
+}
+
 /* The position after the separators at `at`, if they stand between two words. Otherwise `at`. */
 static size_t skip_separators(wk_name name, size_t at)
 {
     size_t end = at;
 
-    while (end < name.length && memchr(" _-", name.text[end], 3))
+    while (end < name.length && is_separator(name.text[end]))
         end++;
-    if (at == 0 || end == name.length || memchr(" _-", name.text[at - 1], 3))
+    if (at == 0 || end == name.length || is_separator(name.text[at - 1]))
         return at;
     return is_digit(name.text[at - 1]) || is_digit(name.text[end]) ? at : end;
 }
@@ -32,7 +45,8 @@ bool wk_is_loosely(const wk_name *name, const char *word)
 
     if (a.length == 1 && b.length == 1)
         return a.text[0] == b.text[0];
-    while (i < a.length && k < b.length && st_ascii_is(a.text + i, 1, (char[]){b.text[k], '\0'})) {
+    while (i < a.length && k < b.length &&
+           st_ascii_is((char[]){as_stored(a.text[i])}, 1, (char[]){as_stored(b.text[k]), '\0'})) {
         i = skip_separators(a, i + 1);
         k = skip_separators(b, k + 1);
     }

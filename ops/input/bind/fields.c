@@ -492,6 +492,17 @@ static sluice_status check_second_pair(bind_state *binder, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Has an import made a property of the whole heading, as of "Price: USD"? */
+static sluice_status has_colon_in_name(bind_state *binder, const bind_field *field, bool *ret_has, sluice_error *err)
+{
+    *ret_has = false;
+    if (!field->parts.typed || !field->parts.name.length || wk_heading_type(&field->parts, &(st_type){0}) ||
+        imp_has_word(&field->parts, "ID START_ID END_ID LABEL TYPE IGNORE point"))
+        return SLUICE_OK;
+    const char *name = imp_valid_name(binder->job, (wk_name){field->heading, strlen(field->heading)});
+    return find_stored_type(binder, &(bind_field){.name = name}, ret_has, err);
+}
+
 sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
 {
     bind_input *input = binder->input;
@@ -504,7 +515,9 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
         bind_field *field = &input->fields.items[i];
         if (input->from_scan)
             PF_TRY(bind_find_scanned(input, field, field->heading, err));
-        if (field->scanned) /* a colon is part of its name */
+        bool is_one_name;
+        PF_TRY(has_colon_in_name(binder, field, &is_one_name, err));
+        if (field->scanned || is_one_name) /* a colon is part of its name */
             field->parts = (wk_heading){.name = {field->heading, strlen(field->heading)}};
         field->role = role_of(binder, i, field);
         if (field->role == BIND_PROPERTY)
