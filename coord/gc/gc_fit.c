@@ -138,7 +138,7 @@ void co_gc_report_add(co_gc_report *sum, const co_gc_report *more)
     sum->segments += more->segments;
 }
 
-static sluice_status cut_history(age_search *search, sluice_error *err)
+static sluice_status cut_history(age_search *search, const co_fit_writer *writer, sluice_error *err)
 {
     const uint64_t quota = search->fit->quota;
     uint64_t used = 0, history = 0;
@@ -148,9 +148,10 @@ static sluice_status cut_history(age_search *search, sluice_error *err)
     if (history == 0)
         return SLUICE_OK;
     PF_TRY(gc_charge(search->graph, search->fit, NULL, &used, err));
-    const uint64_t allowed = subtract(quota, subtract(used, history)) / 2;
+    const uint64_t later = subtract(*search->fit->written, writer->written);
+    const uint64_t allowed = subtract(quota, subtract(used, history)) / 2 + later;
     /* A trial also frees duplicates and orphaned files. They are no reason to expire anything. */
-    if (!co_is_near_quota(used, quota) || history <= allowed || chosen.report.bytes <= allowed)
+    if (!co_is_near_quota(subtract(used, later), quota) || history <= allowed || chosen.report.bytes <= allowed)
         return SLUICE_OK;
     search->needed = chosen.report.bytes - allowed;
     search->tolerance = allowed / TOLERANCE_PART;
@@ -158,8 +159,9 @@ static sluice_status cut_history(age_search *search, sluice_error *err)
     if (search->is_held)
         return SLUICE_OK;
     PF_TRY(run_trial(search, false, &chosen, err));
+    if (search->fitted->report.bytes == 0 || chosen.age_us < search->fitted->age_us)
+        search->fitted->age_us = chosen.age_us;
     co_gc_report_add(&search->fitted->report, &chosen.report);
-    search->fitted->age_us = chosen.age_us;
     return SLUICE_OK;
 }
 
@@ -206,18 +208,20 @@ static sluice_status select_branches(age_search *search, const co_fit_writer *wr
 
 static sluice_status expire_for_commits(age_search *search, sluice_error *err)
 {
-    const co_gc_fit *fit = search->fit;
+    co_gc_fit *fit = search->fit;
 
-    select_nothing(search);
-    for (uint32_t i = 0; i < fit->writer_count; i++) {
-        if (fit->writers[i].has_committed)
-            PF_TRY(select_branches(search, &fit->writers[i], err));
+    for (uint32_t i = fit->writer_count; i > 0 && !fit->is_postponed; i--) {
+        const co_fit_writer *writer = &fit->writers[i - 1];
+        if (!writer->has_committed)
+            continue;
+        select_nothing(search);
+        PF_TRY(select_branches(search, writer, err));
+        for (bool is_due = has_selection(search); is_due;) {
+            PF_TRY(cut_history(search, writer, err));
+            PF_TRY(await_release(search, &is_due, err));
+        }
+        fit->is_postponed = search->is_held;
     }
-    for (bool is_due = has_selection(search); is_due;) {
-        PF_TRY(cut_history(search, err));
-        PF_TRY(await_release(search, &is_due, err));
-    }
-    search->fit->is_postponed = search->is_held;
     return SLUICE_OK;
 }
 

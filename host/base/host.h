@@ -329,9 +329,10 @@ typedef struct host_overdrafts { /* as the last scheduled gc has found them (hos
         _Atomic uint64_t token, bytes;
     } limited[HOST_TOKENS_MAX];
     _Atomic bool is_immediate; /* they apply to a write's first attempt too */
-    /* The writers that have committed near the quota since: those without limits, and the keys of the others. */
-    _Atomic bool has_unlimited_commit;
-    _Atomic uint64_t limited_commits[HOST_TOKENS_MAX];
+    _Atomic uint64_t written;  /* the bytes that all successful writes have added. It never falls */
+    struct host_commit_note {  /* of a writer that has committed near the quota since */
+        _Atomic uint64_t key, written;
+    } notes[HOST_TOKENS_MAX];
 } host_overdrafts;
 
 typedef struct host_account { /* shared by a graph's runners; zero at first */

@@ -8,6 +8,8 @@
 #include "platform/volume/allowance.h"
 #include <stdatomic.h>
 
+#define UNLIMITED_KEY 2u /* in notes. The keys of limited tokens are odd */
+
 uint64_t host_overdraft_key(const host_token *token)
 {
     return token ? pf_xxh64_of(&token->digest, sizeof token->digest) | 1 : 0;
@@ -27,37 +29,46 @@ uint64_t host_overdraft_find(const co_host_task *task)
     return 0;
 }
 
-/* A full list drops the note, as a crash would. */
-static void add_note(host_overdrafts *all, uint64_t key)
+static uint64_t make_note_key(uint64_t limited_token)
 {
-    if (key == 0)
-        all->has_unlimited_commit = true;
-    for (uint32_t i = 0; key != 0 && i < HOST_TOKENS_MAX; i++) {
-        uint64_t found = 0;
-        if (atomic_compare_exchange_strong(&all->limited_commits[i], &found, key) || found == key)
-            return;
-    }
+    return limited_token != 0 ? limited_token : UNLIMITED_KEY;
 }
 
-static bool has_note(const host_overdrafts *all, uint64_t key)
+static struct host_commit_note *find_note(host_overdrafts *all, uint64_t key)
 {
-    for (uint32_t i = 0; key != 0 && i < HOST_TOKENS_MAX; i++) {
-        if (all->limited_commits[i] == key)
-            return true;
+    for (uint32_t i = 0; i < HOST_TOKENS_MAX; i++) {
+        if (all->notes[i].key == key)
+            return &all->notes[i];
     }
-    return key == 0 && all->has_unlimited_commit;
+    return NULL;
+}
+
+/* A full list drops the note, as a crash would. */
+static void add_note(host_overdrafts *all, uint64_t key, uint64_t written)
+{
+    for (uint32_t i = 0; i < HOST_TOKENS_MAX; i++) {
+        uint64_t found = 0;
+        if (atomic_compare_exchange_strong(&all->notes[i].key, &found, key) || found == key) {
+            all->notes[i].written = written;
+            return;
+        }
+    }
 }
 
 void host_overdraft_note_commit(const co_host_task *task, const op_call *call)
 {
     host_account *account = task->account;
-    if (!co_is_near_quota(__atomic_load_n(&account->used, __ATOMIC_RELAXED), task->quota) ||
-        has_note(&account->overdrafts, task->limited_token))
+    const uint64_t key = make_note_key(task->limited_token), written = account->overdrafts.written;
+
+    if (!co_is_near_quota(__atomic_load_n(&account->used, __ATOMIC_RELAXED), task->quota))
         return;
-    const uint64_t used = pf_allowance_measure(call->path); /* the count includes files that the write has removed */
-    __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
-    if (co_is_near_quota(used, task->quota))
-        add_note(&account->overdrafts, task->limited_token);
+    if (!find_note(&account->overdrafts, key)) {
+        const uint64_t used = pf_allowance_measure(call->path); /* the count includes removed files */
+        __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
+        if (!co_is_near_quota(used, task->quota))
+            return;
+    }
+    add_note(&account->overdrafts, key, written);
 }
 
 static bool may_write(const void *token, const char *branch)
@@ -80,19 +91,26 @@ static sluice_status list_writers(const host_tokens *tokens, co_gc_fit *fit, slu
 
 static void take_notes(host_overdrafts *all, co_gc_fit *fit)
 {
-    fit->writers[0].has_committed = atomic_exchange(&all->has_unlimited_commit, false);
     for (uint32_t i = 0; i < HOST_TOKENS_MAX; i++) {
-        const uint64_t key = atomic_exchange(&all->limited_commits[i], 0);
-        for (uint32_t at = 0; key != 0 && at < fit->writer_count; at++)
-            fit->writers[at].has_committed |= host_overdraft_key(fit->writers[at].limits) == key;
+        const uint64_t written = atomic_exchange(&all->notes[i].written, 0);
+        const uint64_t key = atomic_exchange(&all->notes[i].key, 0);
+        for (uint32_t at = 0; key != 0 && at < fit->writer_count; at++) {
+            co_fit_writer *writer = &fit->writers[at];
+            if (make_note_key(host_overdraft_key(writer->limits)) != key)
+                continue;
+            writer->has_committed = true;
+            if (writer->written < written)
+                writer->written = written;
+        }
     }
 }
 
 static void return_notes(const co_gc_fit *fit, host_overdrafts *all)
 {
     for (uint32_t i = 0; i < fit->writer_count; i++) {
-        if (fit->writers[i].has_committed)
-            add_note(all, host_overdraft_key(fit->writers[i].limits));
+        const uint64_t key = make_note_key(host_overdraft_key(fit->writers[i].limits));
+        if (fit->writers[i].has_committed && !find_note(all, key))
+            add_note(all, key, fit->writers[i].written);
     }
 }
 
@@ -119,8 +137,11 @@ static void publish(const co_gc_fit *fit, host_overdrafts *all)
 sluice_status host_overdraft_run_gc(co_host_task *task, op_call *call, sluice_error *err)
 {
     host_overdrafts *all = &task->account->overdrafts;
-    co_gc_fit fit = {
-        .folder = call->path, .quota = task->quota, .was_refused = task->hosting.after_refusal, .may_write = may_write};
+    co_gc_fit fit = {.folder = call->path,
+                     .quota = task->quota,
+                     .was_refused = task->hosting.after_refusal,
+                     .may_write = may_write,
+                     .written = &all->written};
 
     if (!op_given(call, "dry-run"))
         withdraw(all);

@@ -7,6 +7,7 @@
  *
  * A write that commits near the quota notes its token in the account. The next such gc takes the notes, and expires history
  * on the branches of those tokens alone. A note that is lost costs no write, since the next one has the same overdraft.
+ * The account counts the bytes that writes add, and a note has that count, so that it never pays for later growth.
  */
 #ifndef HOST_RUNNER_OVERDRAFT_H
 #define HOST_RUNNER_OVERDRAFT_H

@@ -25,7 +25,8 @@
 #define OPERATOR_HINT "ask the host's operator for a larger \"quota\""
 
 static const char *const staged[] = {"tables/", "attempts/", "derived/", NULL};
-static uint64_t admitted_at; /* the disk use when this process last admitted a job */
+static uint64_t admitted_at;             /* the disk use when this process last admitted a job */
+static uint64_t grown_from = UINT64_MAX; /* the least such use in the current job; UINT64_MAX if it writes nothing */
 
 static bool has_many_files(const char *path)
 {
@@ -133,6 +134,8 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
         return SLUICE_OK;
     uint64_t used = measure(account, quota, call);
     admitted_at = used;
+    if (used < grown_from)
+        grown_from = used;
     pf_allowance allowance = {.used = &account->used,
                               .limit = quota,
                               .quota = quota,
@@ -166,10 +169,19 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
     return SLUICE_QUOTA;
 }
 
-void host_quota_note_result(const co_host_task *task, const op_call *call)
+void host_quota_note_result(const co_host_task *task, const op_call *call, sluice_status status)
 {
     const bool has_committed = call->receipt.committed && !call->receipt.repeated;
-    if (task->quota > 0 && has_committed && !task->is_scheduled && may_add_data(call->op))
+    const uint64_t from = grown_from;
+
+    grown_from = UINT64_MAX;
+    if (task->quota == 0 || task->is_scheduled)
+        return;
+    /* A statement of a transaction, or a part of a load, writes files that a later job commits. */
+    const uint64_t used = __atomic_load_n(&task->account->used, __ATOMIC_RELAXED);
+    if ((has_committed || status == SLUICE_OK) && used > from)
+        task->account->overdrafts.written += used - from;
+    if (has_committed && may_add_data(call->op) && call->op != &op_optimize_def)
         host_overdraft_note_commit(task, call);
 }
 

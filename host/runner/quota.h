@@ -22,7 +22,7 @@
 sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err);
 /* Call it after any operation. Under "fit_quota", history expires only for the writes that it finds committed. */
-void host_quota_note_result(const co_host_task *task, const op_call *call);
+void host_quota_note_result(const co_host_task *task, const op_call *call, sluice_status status);
 /* Call it after a successful operation. A gc that has expired all history sets the ceiling of deletes again, so that a
  * tenant can delete what direct writers have added beyond the ceiling. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err);

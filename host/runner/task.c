@@ -203,7 +203,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         status = check_quota(task, call, false, &records, err);
     if (status == SLUICE_OK)
         status = call->op == &op_gc_def ? host_overdraft_run_gc(task, call, err) : op_run(call, err);
-    host_quota_note_result(task, call);
+    host_quota_note_result(task, call, status);
     if (status == SLUICE_OK)
         status = host_quota_review(task->account, call, err);
     pf_buffer_free(&records);

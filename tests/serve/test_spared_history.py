@@ -318,6 +318,31 @@ class SparedHistory(ManagedTest):
         self.assert_main_is_whole()
         self.end()
 
+    def test_a_commit_does_not_pay_for_later_growth(self) -> None:
+        self.begin(states=3)
+        nightly = self.open_limited("nightly", "nightly/*")
+        nightly.create_branch("nightly/1")
+        for _ in range(5):
+            self.load(nightly, 0, 2 * MIB, branch="nightly/1")
+        self.graph.merge("nightly/1", delete_source=True)  # near the quota
+        self.graph = self.open(self.operator.grant("t", "admin", role="admin")["token"])
+        self.graph.gc(keep_seconds=30 * 86400)
+        self.assertLess(self.graph.status()["disk_bytes"], QUOTA // 2)
+        nightly.create_branch("nightly/2")
+        self.load(nightly, 1001, 10 * MIB, "insert", branch="nightly/2")
+        self.assert_main_is_whole()
+        self.end()
+
+    def test_a_commit_pays_no_more_when_another_token_fills_the_graph(self) -> None:
+        self.begin(states=3)
+        nightly = self.open_limited("nightly", "nightly")
+        nightly.create_branch("nightly")
+        self.load(nightly, 1000, 19 * MIB // 2, "insert", branch="nightly")
+        self.graph.create_branch("work")  # near the quota, but main's history is within half of the room
+        self.load(nightly, 2000, 5 * MIB // 2, "insert", branch="nightly")
+        self.assert_main_is_whole()
+        self.end()
+
     def pass_the_quota(self) -> list[Any]:
         """Commits beyond it with a token for "nightly", before any history expires. Returns its earlier commits."""
         nightly = self.open_limited("nightly", "nightly")
