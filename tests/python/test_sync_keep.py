@@ -21,6 +21,12 @@ class Keep(Case):
         self.embed(graph)
         return graph
 
+    def record_columns(self, graph: sluice.Graph) -> None:
+        """Nothing is remembered of dicts, so the first sync of a file commits although no row differs."""
+        before, same = graph.to_arrow("D"), self.csv("id,body\n1,x\n2,xx\n")
+        self.assertIsNotNone(graph.load({"D": same}, mode="sync", keep="rank").commit)
+        self.assertEqual(graph.to_arrow("D"), before)
+
     def embed(self, graph: sluice.Graph) -> int:
         return graph.embed("D", "v", source="body", model="m", using=lambda texts: [[len(t), 0] for t in texts])
 
@@ -35,6 +41,7 @@ class Keep(Case):
     def test_only_changed_texts_are_embedded_again(self) -> None:
         for keyed in (True, False):
             graph = self.documents(f"G{keyed}", keyed)
+            self.record_columns(graph)
             for same in (
                 self.csv("id,body\n1,x\n2,xx\n"),
                 self.csv('{"id": 1, "body": "x"}\n{"id": 2, "body": "xx"}\n', "d.jsonl"),
@@ -109,7 +116,7 @@ class Keep(Case):
         self.assertEqual(self.refusal(self.sync, graph, rows, operation="x", keep="rank").code, "IDEMPOTENCY_CONFLICT")
 
     def test_on_a_host(self) -> None:
-        self.documents()
+        self.record_columns(self.documents())
         self.configure_api("G")
         self.serve()
         rows = self.csv(RECORDS, "d.jsonl")
