@@ -35,6 +35,7 @@ ALLOWED = {
         "co_copy_list_uncopied": "gets a handle that was just opened",
         "co_graph_list_uncopied": "gets handles that were just opened",
         "st_cut_check_untouched": "gets a handle that was just opened",
+        "st_graph_find_damage": "gets the view of a stored cut, which never changes",
         "co_follower_open": "each round refreshes it",
         "co_backup_with_cut": "is called by an operation",
         "co_combine_bring": "queues writes for an operation",
