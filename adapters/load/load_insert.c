@@ -146,7 +146,7 @@ static bool has_labels_of(const search *s, const sample *row)
         return false;
     if (s->type->edge)
         return is_same_text(wanted, stored);
-    const st_type list = st_hidden_find(ST_PROPERTY_LABELS)->type;
+    const st_type list = ST_LIST_OF(ST_STRING);
     for (st_datum label; st_items_next(list, &wanted, &label);) {
         bool found = false;
         for (st_datum rest = stored, other; !found && st_items_next(list, &rest, &other);)
