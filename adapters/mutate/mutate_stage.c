@@ -403,7 +403,7 @@ static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count,
         fits = size.is_small || size.is_wide;
     }
     if (fits && wide_bytes > 0 && !ad_fits_record(0, size.bytes)) /* a quota never refuses the append itself */
-        PF_TRY(pf_allowance_take(PF_CHARGE_LIMITED, size.bytes, err));
+        PF_TRY(pf_allowance_check(PF_CHARGE_LIMITED, size.bytes, err));
     /* A load that creates its branch arms, and a row record has no count of skipped rows. Other records take row blocks too. */
     job->write->delta.in_rows =
         fits && job->write->row_records && !job->write->request->creates && job->write->delta.commit.rejected == 0;

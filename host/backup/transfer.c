@@ -381,9 +381,10 @@ void host_transfer_index(const host_transfer *transfer, const host_record *recor
     const host_graph_config *config = listed ? listed : &entry.config;
     const uint64_t quota = config->stated & HOST_SET_QUOTA ? config->quota : transfer->config.defaults.quota;
     const uint64_t limit = pf_is_s3_url(path) ? 0 : quota - quota / 10;
-    uint64_t used = limit ? pf_folder_bytes(path) : 0;
+    pf_disk_count disk = {.used = limit ? pf_folder_bytes(path) : 0};
     if (limit)
-        pf_allowance_set(&(pf_allowance){&used, limit, limit, path, limited, NULL, false, false});
+        pf_allowance_set(
+            &(pf_allowance){.count = &disk, .limit = limit, .quota = limit, .folder = path, .limited = limited});
     pf_s3_use_profile(config->aws_profile);
     if (op_build_all_indexes(path, &cause) != SLUICE_OK) {
         pf_fail(&warning, cause.code, "index files are missing until `sluice index GRAPH` builds them: %.170s",

@@ -31,6 +31,7 @@
 #include "platform/process/tally.h"
 #include "platform/process/watch.h"
 #include "platform/test_switch.h"
+#include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"
@@ -336,8 +337,7 @@ typedef struct host_overdrafts { /* as the last scheduled gc has found them (hos
 } host_overdrafts;
 
 typedef struct host_account { /* shared by a graph's runners; zero at first */
-    uint64_t used;            /* measured, plus what they wrote since (platform/volume/allowance.h) */
-    uint64_t exempt;          /* the duplicates that the measurement omitted */
+    pf_disk_count disk;
     _Atomic uint64_t quota, ceiling;
     _Atomic int64_t valid_until_ns; /* of the measurement */
 

@@ -60,11 +60,11 @@ void host_overdraft_note_commit(const co_host_task *task, const op_call *call)
     host_account *account = task->account;
     const uint64_t key = make_note_key(task->limited_token), written = account->overdrafts.written;
 
-    if (!co_is_near_quota(__atomic_load_n(&account->used, __ATOMIC_RELAXED), task->quota))
+    if (!co_is_near_quota(account->disk.used, task->quota))
         return;
     if (!find_note(&account->overdrafts, key)) {
-        const uint64_t used = pf_allowance_measure(call->path); /* the count includes removed files */
-        __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
+        /* The count includes removed files. */
+        const uint64_t used = pf_disk_recount(&account->disk, call->path, task->quota);
         if (!co_is_near_quota(used, task->quota))
             return;
     }

@@ -42,25 +42,16 @@ static uint64_t choose_ceiling(uint64_t used, uint64_t quota)
     return 2 * (used > quota ? used : quota);
 }
 
-static uint64_t recount(host_account *account, uint64_t quota, const char *path)
-{
-    uint64_t exempt = 0;
-    const uint64_t used = pf_folder_charge(path, quota, &exempt);
-    __atomic_store_n(&account->exempt, exempt, __ATOMIC_RELAXED);
-    __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
-    return used;
-}
-
 /* A recent count is trusted unless it would refuse the write: by small writes, and by others where measuring would make
  * each slower than the last. */
 static uint64_t measure(host_account *account, uint64_t quota, const op_call *call)
 {
-    uint64_t used = __atomic_load_n(&account->used, __ATOMIC_RELAXED);
+    uint64_t used = account->disk.used;
     int64_t began = pf_monotonic_ns();
     if (account->quota == quota && used < quota && began < account->valid_until_ns && !pf_allowance_is_scheduled() &&
         (call->executor || has_many_files(call->path)))
         return used;
-    used = recount(account, quota, call->path);
+    used = pf_disk_recount(&account->disk, call->path, quota);
     account->valid_until_ns = began + VALID_NS + (pf_monotonic_ns() - began) * VALID_FACTOR;
     if (account->quota != quota) {
         account->ceiling = account->replace_ceiling = choose_ceiling(used, quota);
@@ -136,12 +127,11 @@ sluice_status host_quota_admit(const co_host_task *task, op_call *call, bool fre
     admitted_at = used;
     if (used < grown_from)
         grown_from = used;
-    pf_allowance allowance = {.used = &account->used,
+    pf_allowance allowance = {.count = &account->disk,
                               .limit = quota,
                               .quota = quota,
                               .folder = call->path,
                               .limited = staged,
-                              .exempt = &account->exempt,
                               .is_scheduled = pf_allowance_is_scheduled(),
                               .fits_quota = pf_allowance_fits_quota()};
     if (op == &op_mutate_def && used + SMALL_BYTES >= quota)
@@ -178,7 +168,7 @@ void host_quota_note_result(const co_host_task *task, const op_call *call, sluic
     if (task->quota == 0 || task->is_scheduled)
         return;
     /* A statement of a transaction, or a part of a load, writes files that a later job commits. */
-    const uint64_t used = __atomic_load_n(&task->account->used, __ATOMIC_RELAXED);
+    const uint64_t used = task->account->disk.used;
     if ((has_committed || status == SLUICE_OK) && used > from)
         task->account->overdrafts.written += used - from;
     if (has_committed && may_add_data(call->op) && call->op != &op_optimize_def)
@@ -200,7 +190,7 @@ sluice_status host_quota_review(host_account *account, const op_call *call, slui
 
 void host_quota_recount(const co_host_task *task, const op_call *call)
 {
-    (void)recount(task->account, task->quota, call->path);
+    (void)pf_disk_recount(&task->account->disk, call->path, task->quota);
 }
 
 static sluice_status count_load(void *count, const pf_id *attempt, int64_t expires_us, sluice_error *err)
@@ -251,7 +241,7 @@ static void hint_at_holders(const op_call *call, const op_space_holders *found, 
 
 void host_quota_explain(const co_host_task *task, const op_call *call, sluice_error *err)
 {
-    const uint64_t refused_at = __atomic_load_n(&task->account->used, __ATOMIC_RELAXED);
+    const uint64_t refused_at = task->account->disk.used;
     const uint64_t began_at = task->is_last_attempt ? admitted_at : UINT64_MAX; /* else other writes have added too */
     op_space_holders found;
     /* The sizes and counts cover all branches. If they cannot be read, the refusal is still the error to report. */

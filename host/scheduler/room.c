@@ -87,7 +87,7 @@ static void doubt_final_round(host_maintenance *own)
 
 static uint64_t read_disk_use(const host_graph *graph)
 {
-    return __atomic_load_n(&graph->shared->account.used, __ATOMIC_RELAXED);
+    return graph->shared->account.disk.used;
 }
 
 /* A write that fails late leaves its files to gc. While a final round's result holds, no write has succeeded, so such

@@ -3,11 +3,25 @@
  */
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
+#include <stdatomic.h>
 #include <string.h>
 
 static pf_allowance allowance;
 static uint64_t unnamed; /* reserved bytes */
 static _Atomic bool has_denied_reserve;
+
+uint64_t pf_disk_recount(pf_disk_count *count, const char *folder, uint64_t quota)
+{
+    const uint64_t added_before = count->added;
+    uint64_t exempt = 0;
+    const uint64_t measured = pf_folder_charge(folder, quota, &exempt);
+    uint64_t seen = count->used;
+
+    count->exempt = exempt;
+    while (!atomic_compare_exchange_weak(&count->used, &seen, measured + (count->added - added_before)))
+        continue;
+    return measured;
+}
 
 void pf_allowance_set(const pf_allowance *given)
 {
@@ -23,15 +37,15 @@ uint64_t pf_allowance_quota(void)
 
 uint64_t pf_allowance_left(void)
 {
-    if (!allowance.used)
+    if (!allowance.count)
         return UINT64_MAX;
-    const uint64_t used = __atomic_load_n(allowance.used, __ATOMIC_RELAXED);
+    const uint64_t used = allowance.count->used;
     return used < allowance.quota ? allowance.quota - used : 0;
 }
 
 static uint64_t subtract_exempt(uint64_t bytes)
 {
-    const uint64_t exempt = allowance.exempt ? __atomic_load_n(allowance.exempt, __ATOMIC_RELAXED) : 0;
+    const uint64_t exempt = allowance.count ? allowance.count->exempt : 0;
     return exempt < bytes ? bytes - exempt : 0;
 }
 
@@ -62,17 +76,13 @@ uint64_t pf_allowance_measure(const char *folder)
 
 static uint64_t measure_again(void)
 {
-    uint64_t exempt = 0;
-    const uint64_t used = pf_folder_charge(allowance.folder, allowance.quota, &exempt);
-    if (allowance.exempt)
-        __atomic_store_n(allowance.exempt, exempt, __ATOMIC_RELAXED);
-    return used;
+    return pf_disk_recount(allowance.count, allowance.folder, allowance.quota);
 }
 
 void pf_allowance_correct(void)
 {
-    if (allowance.used && __atomic_load_n(allowance.used, __ATOMIC_RELAXED) > allowance.limit / 2)
-        __atomic_store_n(allowance.used, measure_again(), __ATOMIC_RELAXED);
+    if (allowance.count && allowance.count->used > allowance.limit / 2)
+        (void)measure_again();
 }
 
 void pf_allowance_hold_to_quota(void)
@@ -82,7 +92,7 @@ void pf_allowance_hold_to_quota(void)
 
 pf_charge pf_allowance_charge(const char *path)
 {
-    if (!allowance.used)
+    if (!allowance.count)
         return PF_CHARGE_NONE;
     const bool is_transient = strstr(path, PF_TRANSIENT) || strstr(path, "/" PF_INPUT_COPY);
     for (const char *const *prefix = allowance.limited; *prefix; prefix++) {
@@ -95,7 +105,7 @@ pf_charge pf_allowance_charge(const char *path)
 bool pf_allowance_reserve(uint64_t bytes)
 {
     uint64_t total = __atomic_add_fetch(&unnamed, bytes, __ATOMIC_RELAXED);
-    if (!allowance.used || __atomic_load_n(allowance.used, __ATOMIC_RELAXED) + total <= allowance.limit)
+    if (!allowance.count || allowance.count->used + total <= allowance.limit)
         return true;
     pf_allowance_release(bytes);
     has_denied_reserve = true;
@@ -112,16 +122,8 @@ void pf_allowance_release(uint64_t bytes)
     (void)__atomic_sub_fetch(&unnamed, bytes, __ATOMIC_RELAXED);
 }
 
-sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err)
+static sluice_status refuse(uint64_t used, uint64_t bytes, sluice_error *err)
 {
-    if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit ||
-        (charge != PF_CHARGE_LIMITED && charge != PF_CHARGE_TRANSIENT))
-        return SLUICE_OK;
-    const uint64_t used = measure_again();
-    bool fits = used <= allowance.limit && (charge == PF_CHARGE_TRANSIENT || bytes <= allowance.limit - used);
-    __atomic_store_n(allowance.used, used + (fits ? bytes : 0), __ATOMIC_RELAXED);
-    if (fits)
-        return SLUICE_OK;
     if (allowance.limit == allowance.quota)
         (void)pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk and needs %llu more, but its quota is %llu",
                       (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.quota);
@@ -131,4 +133,28 @@ sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *
                       (unsigned long long)allowance.limit, (unsigned long long)allowance.quota);
     pf_hint(err, PF_QUOTA_HINT);
     return SLUICE_QUOTA;
+}
+
+sluice_status pf_allowance_check(pf_charge charge, uint64_t bytes, sluice_error *err)
+{
+    const bool may_refuse = charge == PF_CHARGE_LIMITED || charge == PF_CHARGE_TRANSIENT;
+    if (!allowance.count || !may_refuse || allowance.count->used + bytes <= allowance.limit)
+        return SLUICE_OK;
+    const uint64_t used = measure_again();
+    if (used <= allowance.limit && (charge == PF_CHARGE_TRANSIENT || bytes <= allowance.limit - used))
+        return SLUICE_OK;
+    return refuse(used, bytes, err);
+}
+
+sluice_status pf_allowance_count(pf_charge charge, uint64_t bytes, sluice_error *err)
+{
+    if (!allowance.count)
+        return SLUICE_OK;
+    allowance.count->added += bytes; /* first, so that a concurrent recount errs upwards */
+    if ((allowance.count->used += bytes) <= allowance.limit || charge != PF_CHARGE_LIMITED)
+        return SLUICE_OK;
+    const uint64_t used = measure_again();
+    if (used <= allowance.limit)
+        return SLUICE_OK;
+    return refuse(used > bytes ? used - bytes : 0, bytes, err);
 }

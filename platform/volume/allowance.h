@@ -1,10 +1,14 @@
 /*
  * Disk space that the processes of a graph may take together: counted as files grow, so that the write that would go
- * beyond it is refused and nothing of it is made.
+ * beyond it is refused.
  *
  * One per process. Every file that the process creates is counted, but only those in the named directories are refused:
  * logs, intents and what recovery writes never fail for a quota. What is removed is seen when the count reaches the
  * limit, because the disk is then measured again.
+ *
+ * Invariant: the count includes every write that has finished. So a write is counted after it is made, when a measurement can
+ * see it, and a measurement keeps what was counted while it ran. Concurrent writes may all pass the check before them. Those that
+ * then pass the limit fail, and their attempts are removed.
  */
 #ifndef PLATFORM_VOLUME_ALLOWANCE_H
 #define PLATFORM_VOLUME_ALLOWANCE_H
@@ -13,12 +17,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+typedef struct pf_disk_count { /* in memory that the processes share; zero at first */
+    _Atomic uint64_t used;     /* the last measurement, plus what was written since it began */
+    _Atomic uint64_t exempt;   /* the duplicates that it omitted */
+    _Atomic uint64_t added;    /* all that was ever written */
+} pf_disk_count;
+
+/* Measures the directory as a quota counts it, corrects the count, and returns the measurement. Any process may call it at any time. */
+uint64_t pf_disk_recount(pf_disk_count *count, const char *folder, uint64_t quota);
+
 typedef struct pf_allowance {
-    uint64_t *used;             /* in memory that the processes share */
+    pf_disk_count *count;
     uint64_t limit, quota;      /* the limit may exceed the quota, which messages name */
     const char *folder;         /* an absolute path: what is measured */
     const char *const *limited; /* prefixes of paths below a volume's root; ends with NULL */
-    uint64_t *exempt;           /* shared likewise: the duplicates that the last measurement omitted; may be NULL */
     bool is_scheduled;          /* the job is the host's own, so the fragments that it rewrites are duplicates */
     bool fits_quota;            /* history expires as the quota nears, so it must be freeable in small parts */
 } pf_allowance;
@@ -58,7 +70,9 @@ pf_charge pf_allowance_charge(const char *path);
 bool pf_allowance_reserve(uint64_t bytes);
 void pf_allowance_release(uint64_t bytes);
 bool pf_allowance_has_denied_reserve(void); /* since pf_allowance_set */
-/* QUOTA when so much more is not allowed. */
-sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err);
+/* Before a write: QUOTA when so much more is not allowed. */
+sluice_status pf_allowance_check(pf_charge charge, uint64_t bytes, sluice_error *err);
+/* After a write: counts its bytes. QUOTA if concurrent writes have taken its room. */
+sluice_status pf_allowance_count(pf_charge charge, uint64_t bytes, sluice_error *err);
 
 #endif

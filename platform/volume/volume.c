@@ -387,16 +387,30 @@ static sluice_status check_range(uint64_t offset, uint64_t length, sluice_error 
     return SLUICE_OK;
 }
 
-/* The file is about to reach `end`. */
-static sluice_status take_space(pf_file *file, uint64_t end, sluice_error *err)
+/* The uncounted bytes that the file has once it reaches `end`. */
+static uint64_t find_growth(const pf_file *file, uint64_t end)
 {
     const uint64_t block = 4096;
     if (file->charge == PF_CHARGE_NONE || end <= file->taken_to)
+        return 0;
+    return (end + block - 1) / block * block - file->taken_to;
+}
+
+static sluice_status check_space(const pf_file *file, uint64_t end, sluice_error *err)
+{
+    const uint64_t growth = find_growth(file, end);
+    if (growth == 0)
         return SLUICE_OK;
-    end = (end + block - 1) / block * block;
-    PF_TRY(pf_allowance_take(file->charge, end - file->taken_to, err));
-    file->taken_to = end;
-    return SLUICE_OK;
+    return pf_allowance_check(file->charge, growth, err);
+}
+
+static sluice_status count_space(pf_file *file, uint64_t end, sluice_error *err)
+{
+    const uint64_t growth = find_growth(file, end);
+    if (growth == 0)
+        return SLUICE_OK;
+    file->taken_to += growth;
+    return pf_allowance_count(file->charge, growth, err);
 }
 
 static sluice_status fail_short(const pf_file *file, sluice_error *err)
@@ -445,11 +459,12 @@ sluice_status pf_write(pf_file *file, uint64_t offset, const void *bytes, size_t
     PF_TRY(check_range(offset, length, err));
     PF_TRY(begin_file_change(file, &file->volume->counters.writes, err));
     PF_TRY(PF_FAILPOINT(VOLUME_WRITE, err));
-    PF_TRY(take_space(file, offset + length, err));
+    PF_TRY(check_space(file, offset + length, err));
     status = file->volume->ops->write(file, offset, bytes, length, &written, err);
     file->volume->counters.bytes_written += written;
     pf_tally_add(PF_TALLY_BYTES_WRITTEN, written);
-    return status;
+    PF_TRY(status);
+    return count_space(file, offset + length, err);
 }
 
 sluice_status pf_sync(pf_file *file, sluice_error *err)
@@ -500,11 +515,12 @@ sluice_status pf_zero_fill(pf_file *file, uint64_t size, sluice_error *err)
     PF_TRY(check_range(size, 0, err));
     PF_TRY(begin_file_change(file, &file->volume->counters.writes, err));
     PF_TRY(PF_FAILPOINT(VOLUME_WRITE, err));
-    PF_TRY(take_space(file, size, err));
+    PF_TRY(check_space(file, size, err));
     status = file->volume->ops->zero_fill(file, size, &written, err);
     file->volume->counters.bytes_written += written;
     pf_tally_add(PF_TALLY_BYTES_WRITTEN, written);
-    return status;
+    PF_TRY(status);
+    return count_space(file, size, err);
 }
 
 sluice_status pf_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error *err)

@@ -260,8 +260,8 @@ static void runs_are_merged_only_if_the_quota_has_room(void **state)
     for (int64_t key = 1; key <= FOLDS; key++)
         commit_long_ago(disk, key);
     static const char *const limited[] = {NULL};
-    uint64_t used = 0;
-    pf_allowance_set(&(pf_allowance){.used = &used, .limit = QUOTA, .quota = QUOTA, .limited = limited});
+    pf_disk_count disk_count = {0};
+    pf_allowance_set(&(pf_allowance){.count = &disk_count, .limit = QUOTA, .quota = QUOTA, .limited = limited});
     die_expect_next_write(disk, 100);
     pf_allowance_set(NULL);
     assert_int_equal(count_runs(disk), FOLDS);

@@ -89,9 +89,9 @@ static void columns_that_are_evicted_again_and_again_move_to_a_file(void **state
     table_dir dir = table_dir_make();
     st_fragment_info info = sample_write(dir.volume, TABLE, NAME, 0, 20000, 20000, true);
     st_fragment *fragment;
-    uint64_t used = 0;
+    pf_disk_count disk_count = {0};
     ASSERT_OK(st_fragment_open(dir.volume, TABLE, &info, &fragment, &err));
-    pf_allowance_set(&(pf_allowance){.used = &used, .limit = 1, .quota = 1}); /* no room for a file */
+    pf_allowance_set(&(pf_allowance){.count = &disk_count, .limit = 1, .quota = 1}); /* no room for a file */
     for (int round = 1; round <= 6; round++)
         assert_true(read_and_evict(fragment) > 500000);
     pf_allowance_set(NULL);

@@ -93,10 +93,10 @@ static void a_spill_buffer_keeps_its_bytes_within_the_allowance(void **state)
     (void)state;
     static uint8_t bytes[1 << 20];
     sluice_error err = {0};
-    uint64_t used = 0;
+    pf_disk_count disk_count = {0};
     for (size_t i = 0; i < sizeof bytes; i++)
         bytes[i] = (uint8_t)(i % 251);
-    pf_allowance_set(&(pf_allowance){.used = &used, .limit = sizeof bytes, .quota = sizeof bytes});
+    pf_allowance_set(&(pf_allowance){.count = &disk_count, .limit = sizeof bytes, .quota = sizeof bytes});
     for (size_t limit = 0; limit <= 2 * sizeof bytes; limit += sizeof bytes / 2) {
         pf_spill_buffer buffer = {.limit = limit}, other = {0};
         const uint8_t *read = NULL;
