@@ -11,6 +11,8 @@
 #include "query/graph/usage.h"
 #include "query/plan/mismatches.h"
 #include "query/run/memory_report.h"
+#include "query/run/overrun.h"
+#include "query/run/ties.h"
 #include "query/statement.h"
 #include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
@@ -45,6 +47,7 @@ static void release_plan(qy_plan *plan)
         return;
     qy_mismatches_free(plan->mismatches);
     pf_arena_free(&plan->arena);
+    PF_ARRAY_FREE(&plan->degrees);
     free(plan);
 }
 
@@ -226,6 +229,29 @@ static double measure_graph(const qy_ast *ast, qy_graph *graph)
     return has_labels || ast->access != QY_READS ? nodes : qy_graph_estimate_nodes(graph, NULL);
 }
 
+/* Gives the statement a new plan. `request` has the members that qy_make_plan reads, and its degrees pass to the plan. */
+static sluice_status replace_plan(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_plan request,
+                                  sluice_error *err)
+{
+    qy_plan *plan = malloc(sizeof *plan);
+    if (!plan) {
+        PF_ARRAY_FREE(&request.degrees);
+        return pf_fail_memory(err);
+    }
+    *plan = request;
+    plan->arena.limit = COMPILE_BYTES;
+    plan->owners = 1;
+    plan->schema = qy_graph_view(graph)->schema_identity;
+    plan->epoch = options->plan_epoch;
+    pf_ledger *outer = pf_ledger_enter(qy_graph_ledger(graph));
+    const sluice_status status = qy_make_plan(&statement->ast, graph, options, plan, err);
+    (void)pf_ledger_enter(outer);
+    release_plan(status == SLUICE_OK ? statement->plan : plan);
+    if (status == SLUICE_OK)
+        statement->plan = plan;
+    return status;
+}
+
 /* A plan is made again for another schema, when the graph has doubled or halved, or after it has overrun. Within an
  * epoch, no plan depends on the parameters or the duration of an earlier run. */
 static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, const qy_options *options,
@@ -233,26 +259,22 @@ static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, cons
 {
     const uint64_t epoch = options->plan_epoch;
     const pf_sha256 *schema = &qy_graph_view(graph)->schema_identity;
-    double nodes = measure_graph(&statement->ast, graph) + 16;
+    qy_plan request = {.nodes = measure_graph(&statement->ast, graph) + 16,
+                       .samples_degrees = options->replanning == QY_REPLAN_AT_ONCE};
     qy_plan *plan = statement->plan;
-    if (plan && memcmp(&plan->schema, schema, sizeof *schema) == 0 && nodes < 2 * plan->nodes &&
-        plan->nodes < 2 * nodes && (epoch ? plan->epoch == epoch && !plan->sampled : !plan->stale))
+    const bool fits_graph = plan && memcmp(&plan->schema, schema, sizeof *schema) == 0 &&
+                            request.nodes < 2 * plan->nodes && plan->nodes < 2 * request.nodes;
+    if (fits_graph && !request.samples_degrees &&
+        (epoch ? plan->epoch == epoch && !plan->sampled && !plan->samples_degrees : !plan->stale))
         return SLUICE_OK;
-    const bool sampled = plan && plan->stale && !epoch;
-    PF_TRY(PF_NEW(plan, 1, err));
-    *plan = (qy_plan){.arena.limit = COMPILE_BYTES,
-                      .owners = 1,
-                      .schema = *schema,
-                      .nodes = nodes,
-                      .epoch = epoch,
-                      .sampled = sampled};
-    pf_ledger *outer = pf_ledger_enter(qy_graph_ledger(graph));
-    sluice_status status = qy_make_plan(&statement->ast, graph, options, plan, err);
-    (void)pf_ledger_enter(outer);
-    release_plan(status == SLUICE_OK ? statement->plan : plan);
-    if (status == SLUICE_OK)
-        statement->plan = plan;
-    return status;
+    request.sampled = plan && plan->stale && !epoch;
+    if (fits_graph && request.sampled && (plan->samples_degrees || plan->has_overrun)) {
+        request.samples_degrees = true;
+        request.nodes = plan->nodes; /* at which the degrees were sampled */
+        request.degrees = plan->degrees;
+        memset(&plan->degrees, 0, sizeof plan->degrees);
+    }
+    return replace_plan(statement, graph, options, request, err);
 }
 
 static sluice_status bind_inputs(qy_run *run)
@@ -292,22 +314,51 @@ static sluice_status record_peaks(qy_run *run)
 
 static void free_run(qy_run *run);
 
+/* The bytes of the states, the frame and the row, which are one block. */
+static size_t measure_states(const qy_statement *statement)
+{
+    const qy_plan *plan = statement->plan;
+    return plan->op_count * sizeof(qy_state) +
+           (plan->slot_count + statement->description.column_count) * sizeof(qy_value);
+}
+
+/* Gives the run its statement's plan, and a zeroed block for its states. */
+static void adopt_plan(qy_run *run, void *block)
+{
+    qy_plan *plan = run->plan = run->statement->plan;
+    plan->owners++;
+    run->states = block;
+    run->frame = (qy_value *)(run->states + plan->op_count);
+    run->row = run->frame + plan->slot_count;
+    qy_limit_memory(run);
+}
+
+static void abandon_plan(qy_run *run)
+{
+    for (uint32_t i = 0; i < run->plan->op_count; i++)
+        qy_state_free(&run->states[i]);
+    if (run->has_started_again)
+        free(run->states);
+    pf_budget_release(&run->ledger->budgets[PF_FOR_VALUES], run->array_bytes);
+    run->array_bytes = 0;
+    qy_drop_held_rows(run);
+    qy_list_indexes_free(run);
+    run->list_indexes = NULL;
+    release_plan(run->plan);
+}
+
 static sluice_status start_run(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
                                sluice_error *err)
 {
     qy_plan *plan = statement->plan;
-    size_t values = plan->slot_count + statement->description.column_count;
-    qy_run *run = calloc(1, sizeof *run + plan->op_count * sizeof *run->states + values * sizeof *run->frame);
+    qy_run *run = calloc(1, sizeof *run + measure_states(statement));
     if (!run)
         return pf_fail_memory(err);
     run->cx = (qy_context){&run->arena, graph, err, options->now_ns / 1000, .random = options->seed};
     run->graph = graph;
     run->reads = qy_graph_reads(graph);
-    run->states = (qy_state *)(run + 1);
-    run->frame = (qy_value *)(run->states + plan->op_count);
-    run->row = run->frame + plan->slot_count;
+    run->statement = statement;
     run->ast = &statement->ast;
-    run->plan = plan;
     run->options = *options;
     run->printing.options = &run->options;
     run->pitfalls = (qy_pitfalls){.parameters = options->parameters,
@@ -316,8 +367,7 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
                                   .tests_ids = run->ast->tests_ids};
     if (graph->pitfalls) /* the results of a nested statement are not followed */
         graph->pitfalls->tests_ids = true;
-    plan->owners++;
-    qy_limit_memory(run);
+    adopt_plan(run, run + 1);
     sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);
     if (status == SLUICE_OK && !graph->repeats_commit)
         status = qy_refuse_mistakes(&plan->mismatches, run->ast, graph, run->frame, &run->arena, err);
@@ -345,7 +395,55 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     sluice_status status = refresh_plan(statement, graph, options, err);
     qy_graph_watch(graph, (st_watch){0});
     PF_TRY(status);
-    return start_run(statement, graph, options, ret_run, err);
+    PF_TRY(start_run(statement, graph, options, ret_run, err));
+    if (qy_may_sample_degrees(statement->plan, options))
+        (*ret_run)->overrun_at = 1 + qy_degree_steps() + (uint64_t)statement->plan->cost;
+    return SLUICE_OK;
+}
+
+/* A run that cannot start again leaves the new plan to the next one. */
+sluice_status qy_handle_overrun(qy_run *run)
+{
+    qy_statement *statement = run->statement;
+    const bool can_start_again = qy_can_start_again(run);
+    run->overrun_at = 0;
+    if (!can_start_again) {
+        run->plan->stale = run->plan->has_overrun = true;
+        return SLUICE_OK;
+    }
+    const qy_plan request = {.nodes = run->plan->nodes, .samples_degrees = true};
+    sluice_status status = replace_plan(statement, run->graph, &run->options, request, run->cx.err);
+    if (status == SLUICE_OK && !qy_plans_agree(run->plan, statement->plan, run->ast->subqueries.count)) {
+        run->has_better_plan = true;
+        status = pf_fail(run->cx.err, SLUICE_CANCELLED, "the statement starts again with another plan");
+    }
+    run->interrupted = status != SLUICE_OK;
+    return status;
+}
+
+/* What the abandoned operators have read stays in the read set. */
+static sluice_status start_again(qy_run *run)
+{
+    PF_ASSERT(!run->has_returned && !run->has_started_again);
+    pf_error_clear(run->cx.err);
+    void *block = calloc(1, measure_states(run->statement));
+    if (!block)
+        return pf_fail_memory(run->cx.err);
+    abandon_plan(run);
+    adopt_plan(run, block);
+    run->has_started_again = true;
+    run->has_better_plan = run->interrupted = run->deferring = false;
+    run->steps = run->next_check = 0;
+    run->cx.arena = &run->arena;
+    run->cx.random = run->options.seed;
+    if (run->ties)
+        qy_ties_start_again(run);
+    return bind_inputs(run);
+}
+
+qy_replanning qy_replanning_of(const qy_run *run)
+{
+    return run->has_started_again || run->options.replanning == QY_REPLAN_AT_ONCE ? QY_REPLAN_AT_ONCE : QY_REPLAN_NEVER;
 }
 
 static sluice_status next_row(qy_run *run, bool *found)
@@ -372,15 +470,33 @@ static sluice_status next_row(qy_run *run, bool *found)
     return SLUICE_OK;
 }
 
+/* Sets run->row, or fills run->held. */
+static sluice_status first_rows(qy_run *run, bool *found)
+{
+    bool is_full = !qy_holds_rows(run);
+    sluice_status status = next_row(run, found);
+    while (status == SLUICE_OK && *found && !is_full) {
+        PF_TRY(qy_hold_row(run, &is_full));
+        if (!is_full)
+            status = next_row(run, found);
+    }
+    if (run->has_better_plan) {
+        PF_TRY(start_again(run));
+        status = next_row(run, found);
+    }
+    run->has_returned = true;
+    return status;
+}
+
 sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
 {
-    bool found = qy_take_result(run);
+    bool found = run->next_held < run->held.count || qy_take_result(run);
     sluice_status status = SLUICE_OK;
     run->cx.err = err;
     if (!found) {
         qy_graph_watch(run->graph, (st_watch){qy_watch_run, run}); /* other runs may share the graph between calls */
         run->graph->pitfalls = &run->pitfalls;
-        status = next_row(run, &found);
+        status = run->has_returned ? next_row(run, &found) : first_rows(run, &found);
         run->graph->pitfalls = NULL;
     }
     qy_graph_watch(run->graph, (st_watch){qy_pace, &run->printing});
@@ -390,6 +506,8 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
             qy_blame_consumers(run->ledger, was_denied, err);
     }
     *row = status == SLUICE_OK && found ? run->row : NULL;
+    if (status == SLUICE_OK && run->next_held < run->held.count)
+        *row = run->held.items[run->next_held++];
     return status;
 }
 
@@ -437,15 +555,11 @@ static void free_run(qy_run *run)
 {
     run->plan->stale |= run->plan->has_guesses && ((double)run->steps > 4 * run->plan->cost + OVERRUN_STEPS ||
                                                    (run->ast->parameters.count && run->steps > LONG_STEPS));
-    for (uint32_t i = 0; i < run->plan->op_count; i++)
-        qy_state_free(&run->states[i]);
-    pf_budget_release(&run->ledger->budgets[PF_FOR_VALUES], run->array_bytes);
+    abandon_plan(run);
     if (run->peaks)
         pf_ledger_record(run->ledger, NULL);
-    qy_list_indexes_free(run);
     qy_context_free(&run->cx);
     pf_arena_free(&run->arena);
-    release_plan(run->plan);
     free(run);
 }
 

@@ -92,6 +92,9 @@ typedef struct qy_description {
 /* Lives as long as the statement. */
 const qy_description *qy_describe(const qy_statement *statement);
 
+/* Whether a run starts again with another plan (query/run/overrun.h). Only the first depends on more than the snapshot. */
+typedef enum qy_replanning { QY_REPLAN_IF_SLOW, QY_REPLAN_NEVER, QY_REPLAN_AT_ONCE } qy_replanning;
+
 typedef struct qy_options {
     qy_value parameters;   /* a map, or null; must outlive the run */
     uint64_t memory_bytes; /* RESOURCE_LIMIT beyond it; 0: no limit */
@@ -101,6 +104,7 @@ typedef struct qy_options {
     /* Not 0: only a plan from a run with the same number is reused. The order of rows follows the plan, so runs that
      * another process must repeat cannot use one from older statistics. */
     uint64_t plan_epoch;
+    qy_replanning replanning; /* such a repetition also needs qy_replanning_of the first run */
     /* Called every few thousand steps. Its error (TIMEOUT, CANCELLED) ends the run. May be NULL. */
     sluice_status (*check)(void *context, sluice_error *err);
     void *context;
@@ -147,6 +151,8 @@ typedef struct qy_warning_list {
 void qy_warnings(qy_run *run, qy_warning_list *ret_list);
 /* After the last row: the lines of the plan of ANALYZE, as a list that lives as long as the run; otherwise null. */
 sluice_status qy_analysis(qy_run *run, qy_value *ret_lines);
+/* After the last row: the option with which another run in a plan epoch gives the same order. */
+qy_replanning qy_replanning_of(const qy_run *run);
 /* At any time. NULL is allowed. */
 void qy_finish(qy_run *run);
 

@@ -89,7 +89,7 @@ sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf
                                    co_transaction **ret_transaction, sluice_error *err);
 /* A client without a handle rebuilds its transaction for each request, from the commit at which it began and its
  * statements. A mark is what repeats a statement beside its text and parameters, and what shows that it was repeated. */
-#define CO_MARK_BYTES 49
+#define CO_MARK_BYTES 50
 void co_query_mark(const co_transaction *transaction, const co_query_result *result, char ret_mark[CO_MARK_BYTES]);
 /* After co_transaction_begin_at failed with NOT_FOUND in `err` for a transaction whose first statement has this mark, or NULL:
  * WRITE_CONFLICT if its branch was created again or its state was collected. Otherwise the error stays. */

@@ -221,6 +221,7 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     if (run->point_warning)
         copies[count++] = (qy_warning){QY_WARN_OTHER, run->point_warning};
     run->outcome->is_row_local = summary->writes && qy_is_row_local(run->run);
+    run->outcome->replanning = qy_replanning_of(run->run);
     summary->head = qy_graph_view(run->graph)->head;
     summary->warnings = copies;
     summary->warning_count = count;

@@ -37,11 +37,12 @@ typedef struct ad_limits {
 typedef struct ad_outcome { /* of one run of a statement; zeroed at first */
     co_query_summary summary;
     pf_buffer rows;
-    uint64_t digest;   /* of held rows and the counts, in any format; of the rows' order only with ORDER BY */
-    uint64_t grouped;  /* with ties: the same, but without the order within a group (qy_ties_next_group) */
-    pf_arena arena;    /* warnings */
-    bool is_row_local; /* query/run/row_local.h */
-    uint64_t matches;  /* of such a statement, if it returns their number */
+    uint64_t digest;          /* of held rows and the counts, in any format; of the rows' order only with ORDER BY */
+    uint64_t grouped;         /* with ties: the same, but without the order within a group (qy_ties_next_group) */
+    pf_arena arena;           /* warnings */
+    bool is_row_local;        /* query/run/row_local.h */
+    uint64_t matches;         /* of such a statement, if it returns their number */
+    qy_replanning replanning; /* that repeats the run */
 } ad_outcome;
 
 typedef struct ad_statement { /* all that decides an outcome, beside the graph */

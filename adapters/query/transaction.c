@@ -273,9 +273,13 @@ static sluice_status check_branch(uint64_t then, uint64_t now, sluice_error *err
     return then == now ? SLUICE_OK : fail_lost("the branch was deleted and created again during the transaction", err);
 }
 
+#define MARK_DIGITS    48
+#define MARK_REPLANNED "r"
+
 static sluice_status check_mark(const char *mark, uint64_t incarnation, sluice_error *err)
 {
-    if (strlen(mark) != CO_MARK_BYTES - 1 || strspn(mark, "0123456789abcdef") != CO_MARK_BYTES - 1)
+    if (strspn(mark, "0123456789abcdef") != MARK_DIGITS ||
+        (mark[MARK_DIGITS] && strcmp(mark + MARK_DIGITS, MARK_REPLANNED) != 0))
         return pf_fail(err, SLUICE_USAGE, "a statement of the transaction has an invalid mark");
     return check_branch(strtoull(mark + 32, NULL, 16), incarnation, err);
 }
@@ -423,6 +427,8 @@ static sluice_status execute(co_transaction *transaction, co_query_result *resul
     if (writes && depends_on_rows(status) && st_graph_access(transaction->handle) == PF_WRITE)
         PF_TRY(rely_on_base(transaction, err));
     PF_TRY(status);
+    if (transaction->plan_epoch) /* for a run at the commit */
+        result->statement.options.replanning = result->outcome.replanning;
     return record(transaction, result, err);
 }
 
@@ -461,11 +467,13 @@ sluice_status ad_transaction_fail(co_transaction *transaction, sluice_status sta
     return status;
 }
 
-/* The clock, the digest of the outcome and the branch's incarnation, each as 16 hexadecimal digits. */
+/* The clock, the digest of the outcome and the branch's incarnation, each as 16 hexadecimal digits. A letter follows
+ * if the run has started again with another plan. */
 void co_query_mark(const co_transaction *transaction, const co_query_result *result, char ret_mark[CO_MARK_BYTES])
 {
-    (void)snprintf(ret_mark, CO_MARK_BYTES, "%016" PRIx64 "%016" PRIx64 "%016" PRIx64,
-                   (uint64_t)result->statement.options.now_ns, result->outcome.digest, transaction->incarnation);
+    (void)snprintf(ret_mark, CO_MARK_BYTES, "%016" PRIx64 "%016" PRIx64 "%016" PRIx64 "%s",
+                   (uint64_t)result->statement.options.now_ns, result->outcome.digest, transaction->incarnation,
+                   result->outcome.replanning == QY_REPLAN_AT_ONCE ? MARK_REPLANNED : "");
 }
 
 static sluice_status replay(co_transaction *transaction, co_query_result *result, const char *text, const char *mark,
@@ -476,6 +484,7 @@ static sluice_status replay(co_transaction *transaction, co_query_result *result
     PF_TRY(ad_statement_make(result->handle, text, strlen(text), options, &result->statement, err));
     result->statement.options.now_ns = (int64_t)strtoull(memcpy(digits, mark, 16), NULL, 16);
     const uint64_t digest = strtoull(memcpy(digits, mark + 16, 16), NULL, 16);
+    result->statement.options.replanning = mark[MARK_DIGITS] ? QY_REPLAN_AT_ONCE : QY_REPLAN_NEVER;
     result->fetched = true; /* by an earlier request */
     PF_TRY(add_request(transaction, text, strlen(text), options, err));
     if (commits && transaction->earlier.committed) { /* a repeated COMMIT needs no state, which gc may have expired */

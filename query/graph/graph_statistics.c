@@ -27,6 +27,7 @@ sluice_status qy_graph_open_stored(qy_graph *graph, qy_graph **ret_graph, sluice
 {
     PF_TRY(qy_graph_open(graph->snapshot, NULL, ret_graph, err));
     qy_graph_use_catalog(*ret_graph, graph->catalog);
+    qy_graph_begin(*ret_graph, graph->watch);
     return SLUICE_OK;
 }
 

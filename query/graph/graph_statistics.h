@@ -13,7 +13,7 @@
 bool qy_graph_has_many_types(const qy_graph *graph);
 /* An upper bound on the nodes with these labels, or on the relationships of these types. */
 uint64_t qy_graph_most_elements(qy_graph *graph, bool relationships, const qy_names *names);
-/* A read-only graph of the same snapshot. */
+/* A read-only graph of the same snapshot, with the same watch. */
 sluice_status qy_graph_open_stored(qy_graph *graph, qy_graph **ret_graph, sluice_error *err);
 /* Of a read-only graph. The rows come from 16 ranges in turn, so that a large table has few of its batches read.
  * The sample stays in the first range that is compressed in large batches or on an object store. */

@@ -5,6 +5,7 @@
  *   match_study.c    the access paths that its conditions offer, and their selectivities
  *   match_choice.c   the labels and types that its conditions allow
  *   match_sample.c   selectivities from sampled rows
+ *   match_degree.c   the degrees that its rows meet, from sampled relationships
  *   match_ordering.c scans that can stop early, in the order of an index
  *   match_order.c    the cheapest order of moves
  *   match_reach.c    trails of which only the ends matter
@@ -38,6 +39,7 @@ typedef struct condition {
     bool measured; /* its share comes from a key or a sample */
     slot_set needs;
     double share; /* of the rows, for which it is true */
+    double work;  /* of its subqueries, for one row */
 } condition;
 
 /* A condition of the form `subject = value` or `subject IN value`, where the subject is n, n.key or elementId(n). */
@@ -88,6 +90,7 @@ typedef struct edge {
     const qy_element *syntax; /* under a path selector, the pattern is one edge: its span */
     element self, *ends[2];
     double degree[2];         /* rows for each node at that end */
+    double *met[2];           /* the same by the edge that leads there, or 0; NULL without samples (match_degree.c) */
     const qy_op *provisional; /* once it is bound: its operator, if its trail must be rechecked (match_reach.c) */
 } edge;
 
@@ -108,6 +111,7 @@ struct matcher {
     PF_ARRAY(condition) conditions;
     const element *ordered; /* a scan for it can stop early; may be NULL */
     qy_ordering *ordering;
+    bool has_met_degrees;
 };
 
 typedef struct move {
@@ -235,6 +239,13 @@ sluice_status qy_match_narrow_names(matcher *m, element *x);
 /* Measures the shares of the conditions on this element alone, or notes in the plan that they are guesses. */
 sluice_status qy_match_sample(matcher *m, element *x);
 
+/* ---- match_degree.c ---- */
+
+/* Samples the degrees, or notes in the plan that they matter. After the elements have been studied. */
+sluice_status qy_match_study_degrees(matcher *m);
+/* The relationships of the edge that a row meets at this end, which is bound. */
+double qy_match_degree(const matcher *m, const slot_set *bound, const edge *e, int side);
+
 /* ---- match_ordering.c ---- */
 
 /* Sets m->ordered and m->ordering, once the elements have their names. */
@@ -266,7 +277,9 @@ sluice_status qy_match_route(matcher *m, const slot_set *bound, const edge *e);
 /* ---- match_order.c; an interruption shows at the next qy_plan_tick ---- */
 
 slot_set qy_match_after(const matcher *m, slot_set bound, const move *step);
-/* *searched starts as false. */
+/* Is the pattern small enough for its orders to be compared? */
+bool qy_match_is_searchable(const matcher *m);
+/* *searched starts as false. Once it is set, the move is chosen greedily. */
 move qy_match_next(const matcher *m, const slot_set *bound, bool *searched);
 /* Of all moves from `first` on, for p->rows input rows. */
 double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched, double *ret_rows);

@@ -2,7 +2,8 @@
  * The order in which a pattern is matched (match.h).
  *
  * A key matches one row, so nodes with a known key come first. Each possible next move is then tried, followed always by
- * the move that leaves the fewest rows, and the cheapest sequence wins. The unit of cost is one row through one operator.
+ * the move that leaves the fewest rows, and the cheapest sequence wins. With sampled degrees that search is repeated for
+ * each move; otherwise it chooses only the first. The unit of cost is one row through one operator.
  */
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
@@ -10,12 +11,12 @@
 #include <math.h>
 
 #define START_COST    2
-#define COLUMN_COST   0.05 /* of testing one value of a column */
-#define ENDPOINT_COST 4    /* of finding both nodes of a relationship */
-#define HASH_COST     4    /* of entering a row into a hash table */
-#define SUBQUERY_COST 8
-#define RARE_TYPE     16   /* nodes for each relationship */
-#define FEW_ROWS      1000 /* for which it pays to compare degrees */
+#define COLUMN_COST   0.05  /* of testing one value of a column */
+#define ENDPOINT_COST 4     /* of finding both nodes of a relationship */
+#define HASH_COST     4     /* of entering a row into a hash table */
+#define PROBE_COST    0.125 /* of passing over a relationship that leads to another node than the bound one */
+#define RARE_TYPE     16    /* nodes for each relationship */
+#define FEW_ROWS      1000  /* for which it pays to compare degrees */
 
 slot_set qy_match_after(const matcher *m, slot_set bound, const move *step)
 {
@@ -43,7 +44,8 @@ static move estimate(const matcher *m, const slot_set *bound, move step, double 
         QY_EACH (c, m->conditions)
             if (!c->planned && costly == !!(c->expr->flags & QY_HAS_SUBQUERY) && includes(&after, &c->needs) &&
                 !includes(bound, &c->needs)) {
-                step.work += costly * SUBQUERY_COST * fmin(rows, step.found);
+                if (step.kind != SEMI_JOIN || c != step.to->join.source)
+                    step.work += c->work * fmin(rows, step.found);
                 rows *= c->share;
             }
     step.kept = fmin(step.kind == EXPAND ? rows : fmax(rows, 1), step.found);
@@ -190,9 +192,14 @@ static move expansion(const matcher *m, const slot_set *bound, edge *e, int side
 {
     if (has_slot(m, bound, e->self.slot) || !has_slot(m, bound, e->ends[side]->slot) || is_shortest(e))
         return (move){0};
-    move step = {EXPAND, e->ends[!side], e, side, .work = e->degree[side], .found = e->degree[side]};
-    if (has_slot(m, bound, step.to->slot))
-        step.found = fmin(step.found / step.to->count, 0.9);
+    const double degree = qy_match_degree(m, bound, e, side);
+    move step = {EXPAND, e->ends[!side], e, side, .work = degree, .found = degree};
+    if (has_slot(m, bound, step.to->slot)) { /* a far node gets its share of the relationships by its own degree */
+        const double far_degree = qy_match_degree(m, bound, e, !side);
+        step.found = fmin(degree / step.to->count * (far_degree / e->degree[!side]), 0.9);
+        if (e->met[side])
+            step.work = 1 + PROBE_COST * fmin(degree, far_degree);
+    }
     return estimate(m, bound, step, step.found);
 }
 
@@ -304,7 +311,7 @@ static void try_first(const matcher *m, const slot_set *bound, move first, move 
     }
 }
 
-static bool is_searchable(const matcher *m)
+bool qy_match_is_searchable(const matcher *m)
 {
     return m->vertices.count > 1 && m->vertices.count + m->edges.count + m->conditions.count / 8 <= MAX_SEARCHED;
 }
@@ -313,7 +320,7 @@ move qy_match_next(const matcher *m, const slot_set *bound, bool *searched)
 {
     move best = key_seek(m, bound);
     double least = 0;
-    if (!best.kind && !*searched && is_searchable(m)) {
+    if (!best.kind && !*searched && qy_match_is_searchable(m)) {
         *searched = true;
         QY_EACH (e, m->edges)
             for (int side = 0; side < 2; side++)
@@ -335,7 +342,7 @@ static bool leaves_anchor(const matcher *m, const slot_set *bound, const move *s
 /* Can the rest of the pattern be planned twice, and is a choice cheap beside its rows? */
 static bool may_choose(const matcher *m, const slot_set *bound)
 {
-    if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !is_searchable(m))
+    if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !qy_match_is_searchable(m))
         return false;
     QY_EACH (v, m->vertices)
         if (v->join.inner && !has_slot(m, bound, v->slot)) /* its pattern can be planned only once */

@@ -9,8 +9,7 @@
 
 #include <math.h>
 
-#define JOINED_SHARE                                                                                                   \
-    0.25 /* of the nodes; an EXISTS with more matches is tested for each node, and stops at its first */
+#define SUBQUERY_COST 8 /* at least, for each row */
 
 void qy_match_needs(const matcher *m, slot_set *set, const qy_expr *e)
 {
@@ -102,6 +101,7 @@ static sluice_status study_condition(matcher *m, condition *c)
     const qy_expr *e = c->expr;
     qy_expr **args = e->args.items;
     c->share = e->kind != QY_X_BINARY ? 0.5 : e->variant == QY_EQUAL ? 0.1 : e->variant == QY_NOT_EQUAL ? 0.9 : 0.5;
+    c->work = e->flags & QY_HAS_SUBQUERY ? SUBQUERY_COST : 0;
     qy_match_needs(m, &c->needs, e);
     for (uint32_t slot = m->first_slot; (e->flags & QY_HAS_RANDOM) && bit_of(m, slot); slot++)
         if (m->p->ast->variables.items[slot].kinds != QY_IS(QY_PATH))
@@ -204,6 +204,21 @@ static sluice_status add_terms(matcher *m, element *x, const condition *c)
 
 /* ---- semi-joins and paths ---- */
 
+/* Of an EXISTS that is tested for one node. It stops at its first match, but the matches are not spread evenly. */
+static double estimate_test(const matcher *inner)
+{
+    const double input = inner->p->rows;
+    slot_set node = {0};
+    bool searched = false;
+    double matches = 0;
+    add_slot(inner, &node, inner->joined->slot);
+    inner->p->rows = 1;
+    const move first = qy_match_next(inner, &node, &searched);
+    const double cost = qy_match_cost(inner, node, first, searched, &matches);
+    inner->p->rows = input;
+    return cost / sqrt(fmax(matches, 1));
+}
+
 static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
 {
     qy_clause *const *clause = qy_match_joinable(m->p->ast, c->expr);
@@ -220,7 +235,8 @@ static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
     join.cost = qy_match_cost(join.inner, none, first, searched, &join.rows) / fmax(m->p->rows, 1);
     join.rows = fmax(join.rows / fmax(m->p->rows, 1), 1);
     c->share = fmin(c->share, join.rows / v->count);
-    if (c->share < JOINED_SHARE && (!v->join.inner || join.cost < v->join.cost))
+    c->work = fmax(c->work, estimate_test(join.inner));
+    if (!v->join.inner || join.cost < v->join.cost)
         v->join = join;
     return SLUICE_OK;
 }
@@ -376,5 +392,5 @@ sluice_status qy_match_study(matcher *m)
         for (int side = 0; side < 2; side++)
             e->degree[side] = estimate_degree(m, e, side);
     }
-    return SLUICE_OK;
+    return qy_match_study_degrees(m);
 }

@@ -17,6 +17,7 @@
 #define LIST_ITEMS    10
 #define FILE_RECORDS  10000
 #define COSTLY        1000 /* steps, beside which a sample is cheap */
+#define DEGREE_STEPS  200000
 
 static sluice_status plan_query(qy_planner *p, const qy_query *query);
 
@@ -458,20 +459,41 @@ static sluice_status prepare_samples(qy_planner *p)
     return SLUICE_OK;
 }
 
+uint64_t qy_degree_steps(void)
+{
+    return (uint64_t)pf_test_switch("SLUICE_TEST_DEGREE_STEPS", DEGREE_STEPS);
+}
+
+/* A run with a limit on its steps is meant to be small. */
+bool qy_may_sample_degrees(const qy_plan *plan, const qy_options *options)
+{
+    return plan->depends_on_degrees && !plan->samples_degrees && !options->max_steps && !pf_test_without("met_degrees");
+}
+
+/* Replaces the plan by one with the statistics that `request` asks for. */
+static sluice_status plan_with(qy_planner p, const qy_plan *request)
+{
+    pf_arena_free(&p.plan->arena);
+    *p.plan = *request;
+    if (request->sampled || request->samples_degrees)
+        PF_TRY(prepare_samples(&p));
+    return plan_statement(p);
+}
+
 sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
                            sluice_error *err)
 {
-    qy_planner p = {ast, plan, graph, options, .arena = &plan->arena, .err = err, .rows = 1};
-    const qy_plan empty = *plan;
+    const qy_planner p = {ast, plan, graph, options, .arena = &plan->arena, .err = err, .rows = 1};
+    qy_plan request = *plan;
     if (pf_test_without("samples"))
         return plan_statement(p);
-    if (!plan->sampled) {
-        PF_TRY(plan_statement(p));
-        if (!plan->has_guesses || plan->cost < COSTLY)
-            return SLUICE_OK;
-        pf_arena_free(&plan->arena);
-        *plan = empty;
+    PF_TRY(plan_with(p, &request));
+    if (request.samples_degrees)
+        return SLUICE_OK;
+    if (!request.sampled && plan->has_guesses && plan->cost >= COSTLY) {
+        request.sampled = true;
+        PF_TRY(plan_with(p, &request));
     }
-    PF_TRY(prepare_samples(&p));
-    return plan_statement(p);
+    request.samples_degrees = qy_may_sample_degrees(plan, options) && plan->cost >= qy_degree_steps();
+    return request.samples_degrees ? plan_with(p, &request) : SLUICE_OK;
 }

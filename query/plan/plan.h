@@ -109,6 +109,12 @@ struct qy_op {
     const qy_op *provisional; /* of a RecheckTrail: the operator whose trail it checks */
 };
 
+typedef struct qy_met_degree {      /* query/plan/match_degree.c */
+    uint32_t arrival, relationship; /* their slots */
+    int side;
+    double degree;
+} qy_met_degree;
+
 typedef struct qy_plan {
     pf_arena arena;
     qy_op *root;
@@ -116,13 +122,19 @@ typedef struct qy_plan {
     bool *joined;       /* by the same index: a semi-join replaces it */
     uint32_t op_count, slot_count;
     uint32_t owners;
-    pf_sha256 schema;                 /* it was made for this schema, */
-    double nodes;                     /* and about so many nodes */
-    uint64_t epoch;                   /* qy_options.plan_epoch */
-    double cost;                      /* an estimate, in steps */
-    bool has_guesses;                 /* a sample or the parameters can improve its estimates */
-    bool sampled;                     /* they did */
-    bool stale;                       /* a run has taken so long that the next one samples again */
+    pf_sha256 schema;                /* it was made for this schema, */
+    double nodes;                    /* and about so many nodes */
+    uint64_t epoch;                  /* qy_options.plan_epoch */
+    double cost;                     /* an estimate, in steps */
+    bool has_guesses;                /* a sample or the parameters can improve its estimates */
+    bool sampled;                    /* they did */
+    bool stale;                      /* a run has taken so long that the next one samples again */
+    bool depends_on_degrees;         /* hubs could make another order of a pattern much better */
+    bool has_closed_pattern;         /* a cycle, or one with several starts: it may reject nearly all that it lists */
+    bool has_overrun;                /* so the next plan samples those */
+    bool samples_degrees;            /* instead of using averages */
+    PF_ARRAY(qy_met_degree) degrees; /* not in the arena, since a plan for the same graph inherits them */
+    size_t degrees_used;
     struct qy_mismatches *mismatches; /* from its first warnings on */
 } qy_plan;
 
@@ -146,9 +158,14 @@ typedef struct qy_planner {
     sluice_status stopped; /* the first failure of qy_plan_tick */
 } qy_planner;
 
-/* Fills a zeroed plan, from samples if it is costly or plan->sampled is set. After an error too, the caller frees its arena. */
+/* Fills a zeroed plan, from samples if it is costly or if plan->sampled or plan->samples_degrees is set. After an error too,
+ * the caller frees its arena and its degrees. */
 sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
                            sluice_error *err);
+/* The steps beside which a sample of degrees is cheap. */
+uint64_t qy_degree_steps(void);
+/* Could such a sample improve the plan? */
+bool qy_may_sample_degrees(const qy_plan *plan, const qy_options *options);
 /* One line of text for each operator, as a list that lives as long as the run (explain.c). */
 sluice_status qy_explain(qy_run *run, qy_value *ret_lines);
 

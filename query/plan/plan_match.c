@@ -412,6 +412,7 @@ static sluice_status add_moves(matcher *m, slot_set bound, const move *first, si
             PF_TRY(add_paths(m, &bound));
             PF_TRY(add_conditions(m, &bound));
         }
+        searched &= !m->has_met_degrees; /* such estimates are worth a search at each move */
         const move step = i < count ? first[i] : qy_match_next(m, &bound, &searched);
         PF_TRY(qy_plan_tick(m->p));
         if (step.kind && count == 0 && !m->joined)

@@ -6,6 +6,7 @@
 #include "platform/reason.h"
 #include "query/graph/graph_bulk.h"
 #include "query/run/op_algorithm.h"
+#include "query/run/overrun.h"
 
 #include <inttypes.h>
 
@@ -103,6 +104,8 @@ sluice_status qy_check_limits(qy_run *run)
         return fail_memory(run);
     const sluice_status status = options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
     run->interrupted = status != SLUICE_OK;
+    if (status == SLUICE_OK && run->overrun_at && run->steps > run->overrun_at)
+        return qy_handle_overrun(run);
     return status;
 }
 
@@ -113,7 +116,10 @@ sluice_status qy_watch_run(void *context, uint64_t rows, sluice_error *err)
     run->cx.err = err;
     const uint32_t pinned = run->ledger->pinned;
     run->ledger->pinned = UINT32_MAX; /* the caller may be reading or building any cache */
+    const uint64_t overrun_at = run->overrun_at;
+    run->overrun_at = 0; /* so nothing may be planned now, and such work does not count against the plan */
     sluice_status status = qy_tick(run, rows);
+    run->overrun_at = overrun_at ? overrun_at + rows : 0;
     run->ledger->pinned = pinned;
     run->cx.err = own;
     return status;

@@ -76,6 +76,15 @@ struct qy_run {
     qy_value *row;
     qy_value explanation; /* the lines not yet returned */
     struct qy_ties *ties; /* query/run/ties.h; NULL outside transactions */
+
+    /* Overruns (query/run/overrun.h). */
+    qy_statement *statement;
+    uint64_t overrun_at;  /* in steps; 0: never */
+    bool has_better_plan; /* in its statement, with which it is about to start again */
+    bool has_returned, has_started_again;
+    PF_ARRAY(const qy_value *) held; /* rows, of which the last may be `row` */
+    size_t next_held;
+    pf_arena held_arena;
 };
 
 /*

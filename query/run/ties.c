@@ -125,6 +125,14 @@ void qy_ties_use(qy_ties *ties, qy_run *run)
     run->ties = ties;
 }
 
+void qy_ties_start_again(qy_run *run)
+{
+    qy_ties *ties = run->ties;
+    if (--ties->runs == 0)
+        ties->entries.count = 0;
+    qy_ties_use(ties, run);
+}
+
 bool qy_ties_are_recorded(const qy_ties *ties)
 {
     return ties && ties->runs == 1 && ties->entries.count < ENTRIES_MAX;

@@ -24,6 +24,8 @@ void qy_ties_free(qy_ties *ties);          /* NULL allowed */
 size_t qy_ties_bytes(const qy_ties *ties); /* NULL allowed */
 /* Before the run's first row. The first run that uses `ties` fills it, and later runs of that statement follow it. */
 void qy_ties_use(qy_ties *ties, qy_run *run);
+/* The run starts again, before its first row. */
+void qy_ties_start_again(qy_run *run);
 /* Call it once for each row that the run returns. Rows get the same number only if no ORDER BY decides their order: if it
  * picks a single row or orders a list, or if they are the matches of one sorted row. */
 uint64_t qy_ties_next_group(qy_run *run);

@@ -382,8 +382,7 @@ static sluice_status vectorize_chain(builder *b, qy_op **chain, bool drained, do
         PF_TRY(qy_spend(b->graph, 1, b->err));
         if (at->drained)
             PF_TRY(start_pipeline(b, &at, runs));
-        /* One writes between the rows of its chain, and the other's chains start at a small degree. */
-        if ((*at->link)->type != &qy_op_merge && (*at->link)->type != &qy_op_choose)
+        if ((*at->link)->type != &qy_op_merge) /* that one writes between the rows of its chain */
             QY_EACH (inner, (*at->link)->inner)
                 PF_TRY(vectorize_chain(b, inner, at->drained, runs));
     }

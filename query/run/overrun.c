@@ -1,0 +1,86 @@
+/* See query/run/overrun.h. */
+#include "query/run/overrun.h"
+
+#define HELD_BYTES ((size_t)64 << 10)
+#define HELD_COST  256 /* of a value that is worth copying */
+
+/* A branch that reads before it writes has an Eager operator in between, which first reads its whole input. */
+static bool may_have_written(const qy_run *run)
+{
+    const qy_op *first = NULL; /* of a clause that writes */
+    for (const qy_op *op = run->plan->root; op; op = op->input) {
+        if (op->type == &qy_op_union)
+            return true;
+        if (op->clause->writes)
+            first = op;
+    }
+    return !first || first->type != &qy_op_eager || run->states[first->id].returned > 0;
+}
+
+bool qy_can_start_again(const qy_run *run)
+{
+    if (run->has_returned || run->ast->loads || run->options.replanning != QY_REPLAN_IF_SLOW)
+        return false;
+    return !run->ast->query->writes || !may_have_written(run);
+}
+
+static bool chains_agree(const qy_op *a, const qy_op *b)
+{
+    for (; a && b; a = a->covered ? a->covered : a->input, b = b->covered ? b->covered : b->input) {
+        if (a->type != b->type || a->slot != b->slot || a->relationship != b->relationship ||
+            a->inner.count != b->inner.count)
+            return false;
+        for (size_t i = 0; i < a->inner.count; i++)
+            if (!chains_agree(a->inner.items[i], b->inner.items[i]))
+                return false;
+    }
+    return a == b;
+}
+
+bool qy_plans_agree(const qy_plan *a, const qy_plan *b, size_t subquery_count)
+{
+    for (size_t i = 0; i < subquery_count; i++)
+        if (!chains_agree(a->subqueries[i], b->subqueries[i]))
+            return false;
+    return chains_agree(a->root, b->root);
+}
+
+/* ---- held rows ---- */
+
+bool qy_holds_rows(const qy_run *run)
+{
+    /* The record of ties follows the rows as they are computed. */
+    if (!run->overrun_at || !run->plan->has_closed_pattern || run->ties || run->ast->explain || run->ast->query->writes)
+        return false;
+    const qy_op *op = run->plan->root;
+    while (op->type == &qy_op_project && op->input)
+        op = op->input;
+    return !op->type->finish && qy_can_start_again(run);
+}
+
+sluice_status qy_hold_row(qy_run *run, bool *ret_is_full)
+{
+    const size_t count = run->ast->query->columns.count;
+    pf_arena *arena = &run->held_arena;
+    qy_value *row = run->row;
+    arena->budget = &run->ledger->budgets[PF_FOR_VALUES];
+    *ret_is_full = !run->overrun_at || arena->bytes > HELD_BYTES;
+    for (size_t i = 0; i < count; i++)
+        *ret_is_full |= row[i].depth > 1 || qy_cost(row[i]) > HELD_COST;
+    if (!*ret_is_full) {
+        PF_TRY(PF_ARENA_NEW(arena, row, count, run->cx.err));
+        for (size_t i = 0; i < count; i++)
+            PF_TRY(qy_copy(run->graph, arena, run->row[i], &row[i], run->cx.err));
+    }
+    PF_TRY(PF_ARENA_RESERVE(arena, &run->held, 1, run->cx.err));
+    run->held.items[run->held.count++] = row;
+    return SLUICE_OK;
+}
+
+void qy_drop_held_rows(qy_run *run)
+{
+    if (!run->held_arena.block)
+        return;
+    pf_arena_free(&run->held_arena);
+    memset(&run->held, 0, sizeof run->held);
+}

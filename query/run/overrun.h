@@ -1,0 +1,34 @@
+/*
+ * Runs that take much longer than their plan's estimate.
+ *
+ * The first plan of a statement assumes the average degree at each node, which costs nothing and is right for most. A run
+ * *overruns* once it has taken so many steps beyond the estimate that a sample of degrees is cheap beside them. The
+ * statement is then planned again with samples (query/plan/match_degree.c). If that plan differs, and the run has neither
+ * returned a row nor written anything, the run starts again with it. This happens at most once.
+ *
+ * The number of steps depends on caches, so a run that another process must repeat records whether it has started again
+ * (qy_replanning).
+ *
+ * A pattern that is matched in the wrong order may still find its first rows quickly. So those are held back until the run
+ * overruns, ends or has found many.
+ */
+#ifndef QUERY_RUN_OVERRUN_H
+#define QUERY_RUN_OVERRUN_H
+
+#include "query/run/run.h"
+
+/* From any operator's tick, once run->steps has passed run->overrun_at. If it sets run->has_better_plan, it fails, so that the
+ * operators unwind (query.c). */
+sluice_status qy_handle_overrun(qy_run *run);
+
+bool qy_can_start_again(const qy_run *run);
+/* Do they run the same operators in the same order? */
+bool qy_plans_agree(const qy_plan *a, const qy_plan *b, size_t subquery_count);
+
+/* Should the run hold back its first rows? */
+bool qy_holds_rows(const qy_run *run);
+/* Appends run->row to run->held. Sets *ret_is_full if no further row may be computed until those have been returned. */
+sluice_status qy_hold_row(qy_run *run, bool *ret_is_full);
+void qy_drop_held_rows(qy_run *run);
+
+#endif
