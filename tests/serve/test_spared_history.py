@@ -271,6 +271,29 @@ class SparedHistory(ManagedTest):
         self.assertEqual(self.graph.count("P", branch="work"), 100)
         self.end()
 
+    def test_a_kill_after_the_name_of_a_deleted_branch_is_stored(self) -> None:
+        self.begin(states=1)
+        self.graph.create_branch("nightly/0")
+        commit = self.load(self.graph, 0, MIB, branch="nightly/0").commit
+        self.end()
+        self.restart("branch.before_remove=stop")
+        deletion = self.connect().submit("t", "branch_delete", {"name": "nightly/0"})
+        self.addCleanup(deletion.close)
+        self.stopped()
+        self.server.kill()  # its runners die with it
+        self.finish(self.server)
+        self.assertEqual([path.read_bytes() for path in Path(self.path("")).rglob("branches/*/name")], [b"nightly/0"])
+        self.restart()
+        self.graph, nightly = self.open(self.token), self.open_limited("nightly", "nightly/*")
+        self.assertEqual(self.graph.count("P", branch="nightly/0"), 100)
+        nightly.delete_branch("nightly/0")
+        nightly.create_branch("nightly/1")
+        for _ in range(7):
+            self.load(nightly, 0, 2 * MIB, branch="nightly/1")
+        self.assert_main_is_whole()
+        self.fails("NOT_FOUND", self.graph.create_branch, "nightly/0", commit)
+        self.end()
+
     def test_a_limited_token_spends_its_own_history_and_deleted_branches(self) -> None:
         self.begin()
         self.graph.create_branch("work")
