@@ -223,10 +223,9 @@ static sluice_status unless_unreadable(sluice_status status, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status verify_file(void *context, const st_index *index, const st_fragment_info *fragment,
-                                 const char *path, sluice_error *err)
+static sluice_status check_file(verifying *state, const st_index *index, const st_fragment_info *fragment,
+                                const char *path, st_index_depth depth, sluice_error *err)
 {
-    verifying *state = context;
     const st_index_entry *file = st_index_listed(&state->listing, path);
     const char *problem = NULL;
 
@@ -235,7 +234,7 @@ static sluice_status verify_file(void *context, const st_index *index, const st_
     state->seen[file - state->listing.items] = true;
     state->checked++;
     PF_TRY(op_check_cancelled(state->call, err));
-    PF_TRY(unless_unreadable(st_index_check(index, fragment, state->depth, &problem, err), err));
+    PF_TRY(unless_unreadable(st_index_check(index, fragment, depth, &problem, err), err));
     if (problem && state->branch) {
         char word[PF_WORD_BYTES];
         op_index_repairs *repairs = state->repairs;
@@ -249,6 +248,21 @@ static sluice_status verify_file(void *context, const st_index *index, const st_
         state->branch = NULL;
     }
     return problem ? state->each(state->context, path, index->type->name, problem, err) : SLUICE_OK;
+}
+
+/* Checks the file that readers use. One of the earlier layout cannot be built again, so only its checksums are. */
+static sluice_status verify_file(void *context, const st_index *index, const st_fragment_info *fragment,
+                                 const char *path, sluice_error *err)
+{
+    verifying *state = context;
+    char earlier_path[ST_INDEX_PATH];
+    st_index earlier;
+
+    if (st_index_listed(&state->listing, path) || !st_index_earlier(index, &earlier))
+        return check_file(state, index, fragment, path, state->depth, err);
+    st_index_path(&earlier, fragment->name, earlier_path);
+    const st_index_depth depth = state->depth == ST_INDEX_CONTENT ? ST_INDEX_CHECKSUMS : state->depth;
+    return check_file(state, &earlier, fragment, earlier_path, depth, err);
 }
 
 static sluice_status verify_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)

@@ -27,14 +27,21 @@ static bool is_older(const st_fragment_info *fragment, int64_t time_us)
     return strcmp(fragment->name, prefix) < 0;
 }
 
-/* The file takes the place of earlier ones, so it costs a tenant no room (platform/volume/duplicates.h). */
-static bool replaces_files(const planning *all, const st_index *index, const st_fragment_info *fragment)
+static bool has_files(const planning *all, const st_index *index)
 {
     char directory[ST_INDEX_PATH];
     st_index_path(index, NULL, directory);
     const size_t at = st_index_seek(&all->listing, directory);
-    return pf_has_duplicate_mark(fragment->name) && at < all->listing.count &&
-           strncmp(all->listing.items[at].path, directory, strlen(directory)) == 0;
+    return at < all->listing.count && strncmp(all->listing.items[at].path, directory, strlen(directory)) == 0;
+}
+
+/* The file takes the place of earlier ones, so it costs a tenant no room (platform/volume/duplicates.h). */
+static bool replaces_files(const planning *all, const st_index *index, const st_fragment_info *fragment)
+{
+    st_index earlier;
+    if (!pf_has_duplicate_mark(fragment->name))
+        return false;
+    return has_files(all, index) || (st_index_earlier(index, &earlier) && has_files(all, &earlier));
 }
 
 static sluice_status consider(void *context, const st_index *index, const st_fragment_info *fragment, const char *path,

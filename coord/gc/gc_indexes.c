@@ -1,6 +1,7 @@
 /*
  * Collecting index files (store/index/files.h). A file goes if its fragment is gone, if the head of no branch has its
- * definition, or if it is the temporary file of a dead builder. Removing too much only costs a rebuild.
+ * definition, if a file of the current layout has replaced it, or if it is the temporary file of a dead builder. Removing
+ * too much only costs a rebuild.
  *
  * An index file holds values of its fragment's rows, so none may outlive its fragment. A builder pins its fragment until
  * the file has its name, and the files are listed after the fragments have been removed: so the listing has every file
@@ -20,13 +21,21 @@ typedef struct collection {
     bool *declared; /* per file */
 } collection;
 
-static void mark_definition(const collection *all, const st_index *index)
+static bool has_file(const collection *all, const st_index *index, const char *fragment)
+{
+    char path[ST_INDEX_PATH];
+    st_index_path(index, fragment, path);
+    return st_index_listed(&all->files, path) != NULL;
+}
+
+/* Marks the files of an index, except for the fragments that have a file of `successor`, which may be NULL. */
+static void mark_files(const collection *all, const st_index *index, const st_index *successor)
 {
     char folder[ST_INDEX_PATH];
     st_index_path(index, NULL, folder);
     for (size_t i = st_index_seek(&all->files, folder);
          i < all->files.count && strncmp(all->files.items[i].path, folder, strlen(folder)) == 0; i++)
-        all->declared[i] = true;
+        all->declared[i] = !successor || !has_file(all, successor, all->files.items[i].path + strlen(folder));
 }
 
 static sluice_status mark_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
@@ -49,7 +58,10 @@ static sluice_status mark_branch(void *context, const char *name, uint64_t incar
             all->declared[topology - all->files.items] = true;
         for (uint32_t i = 0; i < type->index_count; i++) {
             const st_index index = st_index_of(graph, type, &type->indexes[i]);
-            mark_definition(all, &index);
+            st_index earlier;
+            mark_files(all, &index, NULL);
+            if (st_index_earlier(&index, &earlier))
+                mark_files(all, &earlier, &index);
         }
     }
     st_view_free(head);

@@ -16,12 +16,9 @@
 #define MARKS_MAX 30 /* that are reordered, as in Unicode's stream-safe format; bounds the time */
 #define FOLDING   (UTF8PROC_STABLE | UTF8PROC_COMPAT | UTF8PROC_COMPOSE | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE)
 
-#define UNSTEMMED "-unstemmed" /* ends a name that no schema has */
-
 typedef enum tokenizer { PROSE, LETTERS, CODE, WHITESPACE, KEYWORD, TOKENIZERS } tokenizer;
 
 struct st_analyzer {
-    const char *name;
     struct sb_stemmer *stemmer; /* may be NULL */
     tokenizer tokenizer;
     bool english, turkish, folding;
@@ -65,23 +62,40 @@ sluice_status st_analyzer_load(sluice_error *err)
     return SLUICE_IO;
 }
 
+static bool has_base(const char *language, const char *base)
+{
+    const size_t length = strcspn(language, "-");
+    return strncmp(language, base, length) == 0 && base[length] == '\0';
+}
+
+/* TOKENIZERS if the name is not that of a tokenizer. */
+static tokenizer find_tokenizer(const char *language)
+{
+    static const char *const names[TOKENIZERS] = {"none", "simple", "code", "whitespace", "keyword"};
+    tokenizer found = PROSE;
+    while (found < TOKENIZERS && !has_base(language, names[found]))
+        found++;
+    return found;
+}
+
+bool st_analyzer_has_stemmer(const char *language)
+{
+    return find_tokenizer(language) == TOKENIZERS && !has_base(language, "standard");
+}
+
 sluice_status st_analyzer_open(const char *language, st_analyzer **ret_analyzer, sluice_error *err)
 {
-    static const char *const tokenizers[TOKENIZERS] = {"none", "simple", "code", "whitespace", "keyword"};
     st_analyzer *analyzer = NULL;
     char base[32];
     PF_TRY(st_analyzer_load(err));
     PF_TRY(PF_NEW(analyzer, 1, err));
     (void)snprintf(base, sizeof base, "%.*s", (int)strcspn(language, "-"), language);
-    analyzer->name = language;
     analyzer->english = strcmp(base, "english") == 0 || strcmp(base, "porter") == 0;
     analyzer->turkish = strcmp(base, "turkish") == 0;
     analyzer->folding = strstr(language, ST_FOLDING) != NULL;
-    bool stems = strcmp(base, "standard") != 0 && !strstr(language, UNSTEMMED);
-    for (tokenizer i = PROSE; i < TOKENIZERS; i++)
-        if (strcmp(base, tokenizers[i]) == 0)
-            analyzer->tokenizer = i, stems = false;
-    if (stems && !(analyzer->stemmer = lib.sb_stemmer_new(base, "UTF_8"))) {
+    if (find_tokenizer(language) < TOKENIZERS)
+        analyzer->tokenizer = find_tokenizer(language);
+    if (st_analyzer_has_stemmer(language) && !(analyzer->stemmer = lib.sb_stemmer_new(base, "UTF_8"))) {
         free(analyzer);
         pf_fail(err, SLUICE_IO, "libstemmer has no stemmer for %s", language);
         pf_hint(err, "install Snowball 2.2 or later");
@@ -371,15 +385,6 @@ sluice_status st_analyzer_fold(st_analyzer *analyzer, st_datum text, st_datum *r
     PF_TRY(st_unicode_encode(analyzer->points.items, analyzer->points.count, &analyzer->folded, err));
     *ret_text = (st_datum){analyzer->folded.data, analyzer->folded.length};
     return SLUICE_OK;
-}
-
-const char *st_analyzer_without_stemmer(const st_analyzer *analyzer)
-{
-    if (!analyzer->stemmer)
-        return analyzer->name;
-    if (analyzer->folding)
-        return st_analyzer_find("standard" ST_FOLDING);
-    return analyzer->turkish ? "turkish" UNSTEMMED : st_analyzer_find("none");
 }
 
 bool st_analyzer_keeps_initial(const st_analyzer *analyzer)

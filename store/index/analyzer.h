@@ -20,7 +20,8 @@ typedef struct st_analyzer st_analyzer;
 sluice_status st_analyzer_load(sluice_error *err);
 /* `language` is that of a definition, and static. */
 sluice_status st_analyzer_open(const char *language, st_analyzer **ret_analyzer, sluice_error *err);
-void st_analyzer_close(st_analyzer *analyzer); /* NULL allowed */
+void st_analyzer_close(st_analyzer *analyzer);      /* NULL allowed */
+bool st_analyzer_has_stemmer(const char *language); /* otherwise its terms are the words */
 /* Differs between versions of the libraries that may give other terms; 0 if they cannot be loaded. */
 uint64_t st_analyzer_fingerprint(const char *language);
 
@@ -41,8 +42,6 @@ bool st_analyzer_is_stop_word(const st_analyzer *analyzer, st_datum word);
 
 /* Normalizes like a word, but does not split. The result is valid until the next call. */
 sluice_status st_analyzer_fold(st_analyzer *analyzer, st_datum text, st_datum *ret_text, sluice_error *err);
-/* The static name of the analyzer whose terms are this one's words. */
-const char *st_analyzer_without_stemmer(const st_analyzer *analyzer);
 bool st_analyzer_keeps_initial(const st_analyzer *analyzer); /* a stem surely has its word's first byte */
 bool st_analyzer_is_half_pair(const st_analyzer *analyzer,
                               st_datum word);               /* one character of a script without spaces */

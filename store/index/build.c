@@ -55,10 +55,10 @@ static uint64_t hash_initial(const st_property *property)
     return st_initial_is_null(property) ? 0 : pf_xxh64_of(words, sizeof words);
 }
 
-st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_def *def)
+static pf_xxh128 digest_of(const st_type_def *type, const st_index_def *def, uint32_t layout)
 {
     const st_index_methods *methods = ix_kinds[def->kind];
-    uint64_t words[5 + 3 * ST_INDEX_PROPERTIES_MAX] = {hash_text(st_index_kind_name(def->kind)), methods->layout,
+    uint64_t words[5 + 3 * ST_INDEX_PROPERTIES_MAX] = {hash_text(st_index_kind_name(def->kind)), layout,
                                                        methods->fingerprint ? methods->fingerprint(def) : 0,
                                                        hash_text(def->option), type->table};
     size_t count = 5;
@@ -73,7 +73,27 @@ st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_de
         words[count++] = type->properties[extras].id;
         words[count++] = hash_text(type->properties[def->properties[0]].name);
     }
-    return (st_index){.graph = graph, .type = type, .def = def, .digest = pf_xxh128_of(words, count * sizeof *words)};
+    return pf_xxh128_of(words, count * sizeof *words);
+}
+
+static bool has_next_layout(const st_index_def *def)
+{
+    return ix_kinds[def->kind]->has_next_layout && ix_kinds[def->kind]->has_next_layout(def);
+}
+
+st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_def *def)
+{
+    const uint32_t layout = ix_kinds[def->kind]->layout + has_next_layout(def);
+    return (st_index){.graph = graph, .type = type, .def = def, .digest = digest_of(type, def, layout)};
+}
+
+bool st_index_earlier(const st_index *index, st_index *ret_earlier)
+{
+    if (!has_next_layout(index->def))
+        return false;
+    *ret_earlier = *index;
+    ret_earlier->digest = digest_of(index->type, index->def, ix_kinds[index->def->kind]->layout);
+    return true;
 }
 
 /* No indexed value has changed since that lender was written, so its file has the bytes that this fragment's would.

@@ -229,7 +229,9 @@ static bool is_missed_often(cache *all, pf_xxh128 key)
            all->built <= all->built_max / 2 && pf_budget_has_room(all->budget, 0);
 }
 
-static sluice_status open_file(const st_index *index, const st_fragment_info *fragment, bool builds,
+typedef enum building { NEVER, IF_MISSED_OFTEN, IF_MISSING } building;
+
+static sluice_status open_file(const st_index *index, const st_fragment_info *fragment, building builds,
                                st_index_file **ret_file, sluice_error *err)
 {
     cache *all = st_graph_keep(index->graph, ST_KEPT_INDEXES, sizeof(cache), release);
@@ -245,9 +247,9 @@ static sluice_status open_file(const st_index *index, const st_fragment_info *fr
         return SLUICE_OK;
     }
     *ret_file = open_stored(all, index, fragment, kept ? kept->file : NULL);
-    if (!*ret_file && builds)
+    if (!*ret_file && builds == IF_MISSING)
         PF_TRY(build(index, fragment, kept != NULL, ret_file, err));
-    else if (!*ret_file && index->def->name[0] && is_missed_often(all, key))
+    else if (!*ret_file && builds == IF_MISSED_OFTEN && index->def->name[0] && is_missed_often(all, key))
         (void)build(index, fragment, kept != NULL, ret_file, NULL); /* else it is still missing */
     return *ret_file ? keep(all, key, ret_file, err) : SLUICE_OK;
 }
@@ -258,12 +260,23 @@ sluice_status st_index_open(const st_index *index, const st_fragment_info *fragm
     *ret_file = NULL;
     const bool may_exist = st_index_wants_file(index, fragment) ||
                            (index->def->kind == ST_INDEX_SORTED && !fragment->attached && fragment->rows >= SMALL_ROWS);
-    return may_exist ? open_file(index, fragment, false, ret_file, err) : SLUICE_OK;
+    return may_exist ? open_file(index, fragment, IF_MISSED_OFTEN, ret_file, err) : SLUICE_OK;
 }
 
 sluice_status st_index_open_or_build(const st_index *index, const st_fragment_info *fragment, st_index_file **ret_file,
                                      sluice_error *err)
 {
     *ret_file = NULL;
-    return open_file(index, fragment, true, ret_file, err);
+    return open_file(index, fragment, IF_MISSING, ret_file, err);
+}
+
+sluice_status st_index_open_any_layout(const st_index *index, const st_fragment_info *fragment,
+                                       st_index_file **ret_file, sluice_error *err)
+{
+    st_index earlier;
+    *ret_file = NULL;
+    PF_TRY(open_file(index, fragment, NEVER, ret_file, err));
+    if (!*ret_file && st_index_earlier(index, &earlier))
+        PF_TRY(open_file(&earlier, fragment, NEVER, ret_file, err));
+    return *ret_file ? SLUICE_OK : open_file(index, fragment, IF_MISSING, ret_file, err);
 }

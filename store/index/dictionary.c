@@ -31,7 +31,7 @@ sluice_status st_dictionary_add(st_dictionary_writer *writer, const void *term, 
     const uint8_t *text = term;
     size_t shared = 0;
 
-    PF_ASSERT(length <= ST_TERM_MAX && rows > 0 && bytes >= rows);
+    PF_ASSERT(length <= ST_TERM_MAX && rows > 0);
     while (shared < length && shared < writer->last_length && text[shared] == writer->last[shared])
         shared++;
     PF_ASSERT(writer->terms == 0 ||
@@ -50,7 +50,8 @@ sluice_status st_dictionary_add(st_dictionary_writer *writer, const void *term, 
     for (size_t i = shared; i < length; i++)
         *to++ = writer->last[i] = text[i];
     writer->entries.length = (size_t)(to - writer->entries.data);
-    memcpy(writer->postings.data + writer->postings.length, postings, bytes);
+    if (bytes > 0)
+        memcpy(writer->postings.data + writer->postings.length, postings, bytes);
     writer->postings.length += bytes;
     writer->last_length = length;
     writer->terms++;
@@ -155,6 +156,14 @@ sluice_status st_term_next(st_term *term, sluice_error *err)
     return read_entry(term, err);
 }
 
+sluice_status st_dictionary_end(const st_dictionary *dictionary, uint64_t *ret_offset, sluice_error *err)
+{
+    st_term end = {.dictionary = dictionary};
+    PF_TRY(enter_group(&end, count_groups(dictionary), err));
+    *ret_offset = end.postings;
+    return SLUICE_OK;
+}
+
 static uint32_t *last_group(const st_dictionary *dictionary)
 {
     const st_index_file *file = dictionary->part->file;
@@ -217,6 +226,27 @@ sluice_status st_dictionary_seek(const st_dictionary *dictionary, const void *te
     if (ret_equal)
         *ret_equal = order == 0;
     return SLUICE_OK;
+}
+
+/* By byte, since the text is short, and wider loads would wait for the bytes that read_entry has just stored. */
+static bool is_before(const st_term *term, const uint8_t *text, size_t length)
+{
+    size_t at = 0;
+    while (at < length && at < term->length && term->text[at] == text[at])
+        at++;
+    return at < length && (at == term->length || term->text[at] < text[at]);
+}
+
+sluice_status st_term_skip(st_term *term, const void *text, size_t length, sluice_error *err)
+{
+    const uint32_t start = term->number;
+    while (term->number - start < 2 * GROUP_TERMS) { /* which cost as much as a seek */
+        PF_TRY(st_term_next(term, err));
+        if (term->rows == 0 || !is_before(term, text, length))
+            return SLUICE_OK;
+    }
+    PF_TRY(st_dictionary_seek(term->dictionary, text, length, term, NULL, err));
+    return term->number > start ? SLUICE_OK : st_index_fail(term->dictionary->part, err);
 }
 
 static sluice_status count_before(const st_dictionary *dictionary, uint32_t group, uint64_t *ret_postings,

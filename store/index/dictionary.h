@@ -48,7 +48,7 @@ typedef struct st_dictionary_writer { /* a zeroed one is empty */
     uint8_t last[ST_TERM_MAX];
 } st_dictionary_writer;
 
-/* Adds a term that is greater than all before it (by memcmp, then length), with the encoded postings of `rows` rows. */
+/* Adds a term that is greater than all before it (by memcmp, then length), which `rows` rows have. */
 sluice_status st_dictionary_add(st_dictionary_writer *writer, const void *term, size_t length, uint32_t rows,
                                 const void *postings, size_t bytes, sluice_error *err);
 /* Appends the dictionary to a part, and empties the writer. */
@@ -65,6 +65,8 @@ typedef struct st_dictionary { /* borrows the part; needs no closing */
 /* The dictionary that begins at `offset` of a part. */
 sluice_status st_dictionary_open(const st_index_part *part, uint64_t offset, st_dictionary *ret_dictionary,
                                  sluice_error *err);
+/* The offset in the part of what follows it. */
+sluice_status st_dictionary_end(const st_dictionary *dictionary, uint64_t *ret_offset, sluice_error *err);
 
 typedef struct st_term { /* a cursor; borrows the dictionary */
     const st_dictionary *dictionary;
@@ -86,6 +88,8 @@ sluice_status st_dictionary_postings(const st_dictionary *dictionary, uint64_t *
 sluice_status st_dictionary_seek_posting(const st_dictionary *dictionary, uint64_t posting, st_term *ret_term,
                                          sluice_error *err);
 sluice_status st_term_next(st_term *term, sluice_error *err); /* not at the end */
+/* Like st_dictionary_seek, but only forward, and quicker for a near term. Moves by at least one; not at the end. */
+sluice_status st_term_skip(st_term *term, const void *text, size_t length, sluice_error *err);
 
 typedef struct st_postings {
     const uint8_t *at, *end;

@@ -24,6 +24,8 @@
 typedef struct st_index_methods {
     uint32_t layout;   /* version of the bytes of a part */
     bool reproducible; /* every processor builds the same bytes, so verify compares a file with its fragment */
+    /* Does the definition have the next version, whose parts have more at their end? May be NULL. */
+    bool (*has_next_layout)(const st_index_def *def);
     /* Hashes whatever else the bytes depend on. Called for every query, so it must be quick. May be NULL. */
     uint64_t (*fingerprint)(const st_index_def *def);
     /* Makes an empty builder. `type` and `def` outlive it. */
@@ -53,6 +55,9 @@ st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_de
 /* The index as it applies to one fragment; every function that takes a fragment needs this form. A thin fragment that
  * borrows all indexed properties shares the file of the newest lender among theirs. */
 st_index st_index_for(const st_index *index, const st_borrows *borrows);
+/* The index with the files of the layout before `has_next_layout`; false if it has only one. Releases up to 0.6.0 stored
+ * those. Each serves until its fragment has the current file, and none is built again. */
+bool st_index_earlier(const st_index *index, st_index *ret_earlier);
 
 typedef struct st_index_file st_index_file;
 typedef struct st_index_part {
@@ -72,6 +77,9 @@ sluice_status st_index_open(const st_index *index, const st_fragment_info *fragm
  * bound. */
 sluice_status st_index_open_or_build(const st_index *index, const st_fragment_info *fragment, st_index_file **ret_file,
                                      sluice_error *err);
+/* The same, but also accepts a file of the earlier layout. */
+sluice_status st_index_open_any_layout(const st_index *index, const st_fragment_info *fragment,
+                                       st_index_file **ret_file, sluice_error *err);
 void st_index_close(st_index_file *file); /* before the graph is closed; NULL allowed */
 /* In order; together they cover all rows of the fragment. Valid, like their bytes, until the file is closed. */
 const st_index_part *st_index_parts(const st_index_file *file, uint32_t *ret_count);

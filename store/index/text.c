@@ -1,15 +1,14 @@
 /*
  * Building and opening the parts of a text index (see store/index/text.h).
  *
- * The builder lists each row's terms as they come, and inverts that list when the part ends. It stems each distinct word
- * once per part.
+ * The builder lists each row's words as they come. When the part ends, it inverts that list, replaces the words by their
+ * stems, and inverts it again. It stems each distinct word once per part.
  */
 #include "store/index/text.h"
 #include "platform/array.h"
-#include "store/index/analyzer.h"
 
 #define HEADER_BYTES 16u
-#define NAME_HEADER  5u /* a name in the pool: u32 number of its term, u8 length, bytes */
+#define NAME_HEADER  5u /* a name in the pool: u32 its number in its vocabulary, u8 length, bytes */
 
 typedef struct name_table { /* open addressing, at most half full */
     struct name_slot {
@@ -24,6 +23,12 @@ typedef struct term_state {
     uint32_t at; /* while adding: its occurrence in last_row; then a size or an offset of its postings */
 } term_state;
 
+typedef struct vocabulary {
+    name_table names;
+    PF_ARRAY(term_state) terms;
+    uint8_t *postings; /* once inverted; each term's end at its `at` */
+} vocabulary;
+
 typedef struct occurrence {
     uint32_t term, frequency;
 } occurrence;
@@ -37,8 +42,9 @@ typedef struct text_builder {
     uint32_t columns;
     uint32_t length; /* of the row being added */
     pf_buffer pool;
-    name_table words, stems;
-    PF_ARRAY(term_state) terms;
+    bool has_stemmer;
+    vocabulary words, stems;
+    PF_ARRAY(uint32_t) stem_of; /* per word */
     PF_ARRAY(occurrence) occurrences;
     PF_ARRAY(text_row) rows;
 } text_builder;
@@ -62,18 +68,19 @@ static sluice_status grow(name_table *table, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Finds a name's offset in the pool. One that is new gets the number of the next term. */
-static sluice_status intern(text_builder *builder, name_table *table, st_datum text, uint32_t *ret_name,
+/* Finds a term's number, and adds it if it is new. */
+static sluice_status intern(text_builder *builder, vocabulary *all, st_datum text, uint32_t *ret_term,
                             sluice_error *err)
 {
     const uint32_t hash = (uint32_t)pf_xxh64_of(text.bytes, text.length);
+    name_table *table = &all->names;
     struct name_slot *slot;
     if (2 * table->count >= table->capacity)
         PF_TRY(grow(table, err));
     for (size_t at = hash; (slot = &table->slots[at & (table->capacity - 1)])->name; at++) {
         const uint8_t *name = builder->pool.data + slot->name - 1;
         if (slot->hash == hash && name[4] == text.length && memcmp(name + NAME_HEADER, text.bytes, text.length) == 0) {
-            *ret_name = slot->name - 1;
+            *ret_term = pf_get_u32(name);
             return SLUICE_OK;
         }
     }
@@ -81,27 +88,40 @@ static sluice_status intern(text_builder *builder, name_table *table, st_datum t
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a row has too many distinct words for a text index");
     PF_TRY(pf_buffer_reserve(&builder->pool, NAME_HEADER + text.length, err));
     uint8_t *name = builder->pool.data + builder->pool.length;
-    pf_put_u32(name, (uint32_t)builder->terms.count);
+    *ret_term = (uint32_t)all->terms.count;
+    pf_put_u32(name, *ret_term);
     name[4] = (uint8_t)text.length;
     memcpy(name + NAME_HEADER, text.bytes, text.length);
-    *ret_name = (uint32_t)builder->pool.length;
-    *slot = (struct name_slot){hash, *ret_name + 1};
+    PF_TRY(PF_ARRAY_PUSH(&all->terms, err, (term_state){.name = (uint32_t)builder->pool.length}));
+    *slot = (struct name_slot){hash, (uint32_t)builder->pool.length + 1};
     builder->pool.length += NAME_HEADER + text.length;
     table->count++;
     return SLUICE_OK;
 }
 
-static sluice_status find_term(text_builder *builder, st_datum word, uint32_t *ret_term, sluice_error *err)
+static sluice_status find_word(text_builder *builder, st_datum word, uint32_t *ret_word, sluice_error *err)
 {
-    uint32_t name = 0, stem = 0;
-    PF_TRY(intern(builder, &builder->words, word, &name, err));
-    if ((*ret_term = pf_get_u32(builder->pool.data + name)) < builder->terms.count)
+    uint32_t stem = 0;
+    PF_TRY(intern(builder, &builder->words, word, ret_word, err));
+    if (*ret_word < builder->stem_of.count)
         return SLUICE_OK;
     PF_TRY(st_analyzer_stem(builder->analyzer, word, &word, err));
     PF_TRY(intern(builder, &builder->stems, word, &stem, err));
-    pf_put_u32(builder->pool.data + name, *ret_term = pf_get_u32(builder->pool.data + stem));
-    return *ret_term < builder->terms.count ? SLUICE_OK
-                                            : PF_ARRAY_PUSH(&builder->terms, err, (term_state){.name = stem});
+    return PF_ARRAY_PUSH(&builder->stem_of, err, stem);
+}
+
+/* Adds an occurrence to the last row of the list, which has room for it, or raises the frequency of the one it has. */
+static void add_occurrence(text_builder *builder, vocabulary *all, uint32_t row, occurrence added)
+{
+    term_state *term = &all->terms.items[added.term];
+    if (term->rows > 0 && term->last_row == row) {
+        builder->occurrences.items[term->at].frequency += added.frequency;
+        return;
+    }
+    term->rows++;
+    term->last_row = row;
+    term->at = (uint32_t)builder->occurrences.count;
+    builder->occurrences.items[builder->occurrences.count++] = added;
 }
 
 static sluice_status add_word(void *context, st_datum word, sluice_error *err)
@@ -110,25 +130,21 @@ static sluice_status add_word(void *context, st_datum word, sluice_error *err)
     uint32_t number = 0;
     if (word.length == 0)
         return SLUICE_OK;
-    PF_TRY(find_term(builder, word, &number, err));
-    term_state *term = &builder->terms.items[number];
+    PF_TRY(find_word(builder, word, &number, err));
+    PF_TRY(PF_ARRAY_RESERVE(&builder->occurrences, 1, err));
+    add_occurrence(builder, &builder->words, (uint32_t)builder->rows.count, (occurrence){number, 1});
     builder->length++;
-    if (term->rows > 0 && term->last_row == builder->rows.count) {
-        builder->occurrences.items[term->at].frequency++;
-        return SLUICE_OK;
-    }
-    term->rows++;
-    term->last_row = (uint32_t)builder->rows.count;
-    term->at = (uint32_t)builder->occurrences.count;
-    return PF_ARRAY_PUSH(&builder->occurrences, err, (occurrence){number, 1});
+    return SLUICE_OK;
 }
 
-/* With what finishing adds: the postings, in up to three copies, and the order and entries of the terms. */
+/* With what finishing adds: the postings, in up to three copies, and the order and entries of the terms. It decides
+ * where parts end, so it belongs to the layout. */
 static size_t memory_of(const text_builder *builder)
 {
-    return 2 * builder->pool.length + (builder->words.capacity + builder->stems.capacity) * sizeof(struct name_slot) +
-           builder->terms.count * (sizeof(term_state) + 16) + builder->occurrences.count * (sizeof(occurrence) + 6) +
-           builder->rows.count * (sizeof(text_row) + 4);
+    const size_t slots = builder->words.names.capacity + builder->stems.names.capacity;
+    const size_t terms = builder->words.terms.count + (builder->has_stemmer ? builder->stems.terms.count : 0);
+    return 2 * builder->pool.length + slots * sizeof(struct name_slot) + terms * (sizeof(term_state) + 16) +
+           builder->occurrences.count * (sizeof(occurrence) + 6) + builder->rows.count * (sizeof(text_row) + 4);
 }
 
 static sluice_status add_rows(void *state, const st_column *columns, uint64_t *row, uint64_t end, size_t memory,
@@ -166,21 +182,99 @@ static sluice_status put_lengths(const text_builder *builder, pf_buffer *part, s
     return SLUICE_OK;
 }
 
-/* Advances each term's `at` by the size of its postings, and writes them there unless `postings` is NULL. */
-static void invert(text_builder *builder, uint8_t *postings)
+/* Advances each term's `at` by the size of its postings, and writes them there once they have room. */
+static void put_postings(const text_builder *builder, vocabulary *all, bool with_frequencies)
 {
     uint8_t discarded[ST_POSTING_MAX] = {0};
-    for (size_t i = 0; i < builder->terms.count; i++)
-        builder->terms.items[i].last_row = 0;
+    for (size_t i = 0; i < all->terms.count; i++)
+        all->terms.items[i].last_row = 0;
     for (uint32_t row = 0, next = 0; row < builder->rows.count; row++) {
         for (; next < builder->rows.items[row].end; next++) {
             const occurrence found = builder->occurrences.items[next];
-            term_state *term = &builder->terms.items[found.term];
-            uint8_t *to = postings ? postings + term->at : discarded;
-            term->at += (uint32_t)(st_posting_put(to, row - term->last_row, found.frequency) - to);
+            term_state *term = &all->terms.items[found.term];
+            uint8_t *to = all->postings ? all->postings + term->at : discarded;
+            term->at +=
+                (uint32_t)(st_posting_put(to, row - term->last_row, with_frequencies ? found.frequency : 1) - to);
             term->last_row = row;
         }
     }
+}
+
+/* Makes the postings of the vocabulary that the occurrences are of. */
+static sluice_status invert(const text_builder *builder, vocabulary *all, bool with_frequencies, sluice_error *err)
+{
+    term_state *terms = all->terms.items;
+    uint32_t bytes = 0;
+    for (size_t i = 0; i < all->terms.count; i++)
+        terms[i].at = 0;
+    put_postings(builder, all, with_frequencies);
+    for (size_t i = 0; i < all->terms.count; i++) {
+        const uint32_t size = terms[i].at;
+        terms[i].at = bytes;
+        bytes += size;
+    }
+    PF_TRY(PF_NEW(all->postings, bytes, err));
+    put_postings(builder, all, with_frequencies);
+    return SLUICE_OK;
+}
+
+/* In place, since the list can only shrink. */
+static void stem_occurrences(text_builder *builder)
+{
+    builder->occurrences.count = 0;
+    for (uint32_t row = 0, next = 0; row < builder->rows.count; row++) {
+        for (; next < builder->rows.items[row].end; next++) {
+            const occurrence word = builder->occurrences.items[next];
+            add_occurrence(builder, &builder->stems, row,
+                           (occurrence){builder->stem_of.items[word.term], word.frequency});
+        }
+        builder->rows.items[row].end = (uint32_t)builder->occurrences.count;
+    }
+}
+
+static st_postings postings_of(const text_builder *builder, const vocabulary *all, uint32_t number)
+{
+    const term_state *term = &all->terms.items[number];
+    return (st_postings){all->postings + (number > 0 ? term[-1].at : 0), all->postings + term->at, .left = term->rows,
+                         .rows = (uint32_t)builder->rows.count};
+}
+
+static bool lists_other_rows(uint32_t word_rows, uint32_t stem_rows)
+{
+    return word_rows > stem_rows / 2;
+}
+
+/* Replaces `postings`, some of a stem's rows, by the stem's other rows, which `room` then holds. If either list is
+ * malformed, the result has fewer rows than the difference of their counts, or more. */
+static sluice_status complement(st_postings stem, st_postings *postings, pf_buffer *room, sluice_error *err)
+{
+    uint32_t count = 0, last = 0;
+    PF_TRY(pf_buffer_reserve(room, (size_t)(stem.end - stem.at) + ST_POSTING_MAX, err)); /* joined gaps are no longer */
+    uint8_t *to = room->data;
+    bool has_next = st_postings_next(postings);
+    while (st_postings_next(&stem)) {
+        if (has_next && postings->row == stem.row) {
+            has_next = st_postings_next(postings);
+            continue;
+        }
+        to = st_posting_put(to, stem.row - last, 1);
+        last = stem.row;
+        count++;
+    }
+    *postings = (st_postings){room->data, to, .left = count, .rows = stem.rows};
+    return SLUICE_OK;
+}
+
+/* Replaces a word's postings by those that are stored for it. */
+static sluice_status shorten_postings(const text_builder *builder, uint32_t word, st_postings *postings,
+                                      pf_buffer *room, sluice_error *err)
+{
+    const st_postings stem = postings_of(builder, &builder->stems, builder->stem_of.items[word]);
+    if (postings->left == stem.left)
+        postings->end = postings->at;
+    else if (lists_other_rows(postings->left, stem.left))
+        return complement(stem, postings, room, err);
+    return SLUICE_OK;
 }
 
 static int compare_names(const void *left, const void *right)
@@ -190,63 +284,75 @@ static int compare_names(const void *left, const void *right)
     return order ? order : a[4] - b[4];
 }
 
-static sluice_status put_dictionary(text_builder *builder, pf_buffer *part, sluice_error *err)
+static sluice_status put_dictionary(const text_builder *builder, const vocabulary *all, pf_buffer *part,
+                                    sluice_error *err)
 {
-    term_state *terms = builder->terms.items;
-    const size_t count = builder->terms.count;
+    const size_t count = all->terms.count;
     st_dictionary_writer writer = {0};
     const uint8_t **order = NULL;
-    uint8_t *postings = NULL;
-    uint32_t bytes = 0;
+    pf_buffer room = {0};
     sluice_status status;
     PF_TRY(PF_NEW(order, count, err));
-    for (size_t i = 0; i < count; i++) {
-        order[i] = builder->pool.data + terms[i].name;
-        terms[i].at = 0;
-    }
-    invert(builder, NULL);
-    for (size_t i = 0; i < count; i++) {
-        const uint32_t size = terms[i].at;
-        terms[i].at = bytes;
-        bytes += size;
-    }
-    PF_GOTO(status, done, PF_NEW(postings, bytes, err));
-    invert(builder, postings);
+    for (size_t i = 0; i < count; i++)
+        order[i] = builder->pool.data + all->terms.items[i].name;
     pf_items_sort((void *)order, count, sizeof *order, compare_names);
     for (size_t i = 0; i < count; i++) {
-        const uint32_t number = pf_get_u32(order[i]), first = number > 0 ? terms[number - 1].at : 0;
+        const uint32_t number = pf_get_u32(order[i]);
+        st_postings postings = postings_of(builder, all, number);
+        if (builder->has_stemmer && all == &builder->words)
+            PF_GOTO(status, done, shorten_postings(builder, number, &postings, &room, err));
         PF_GOTO(status, done,
-                st_dictionary_add(&writer, order[i] + NAME_HEADER, order[i][4], terms[number].rows, postings + first,
-                                  terms[number].at - first, err));
+                st_dictionary_add(&writer, order[i] + NAME_HEADER, order[i][4], all->terms.items[number].rows,
+                                  postings.at, (size_t)(postings.end - postings.at), err));
     }
     status = st_dictionary_finish(&writer, part, err);
 done:
     st_dictionary_writer_free(&writer);
-    free(postings);
+    pf_buffer_free(&room);
     free((void *)order);
     return status;
+}
+
+static void free_vocabulary(vocabulary *all)
+{
+    free(all->names.slots);
+    free(all->terms.items);
+    free(all->postings);
 }
 
 static void clear(text_builder *builder)
 {
     pf_buffer_free(&builder->pool);
-    free(builder->words.slots);
-    free(builder->stems.slots);
-    free(builder->terms.items);
+    free_vocabulary(&builder->words);
+    free_vocabulary(&builder->stems);
+    free(builder->stem_of.items);
     free(builder->occurrences.items);
     free(builder->rows.items);
-    *builder = (text_builder){.analyzer = builder->analyzer, .columns = builder->columns};
+    *builder =
+        (text_builder){.analyzer = builder->analyzer, .columns = builder->columns, .has_stemmer = builder->has_stemmer};
 }
 
 static sluice_status finish_part(void *state, pf_buffer *part, sluice_error *err)
 {
-    PF_TRY(put_lengths(state, part, err));
-    PF_TRY(put_dictionary(state, part, err));
-    clear(state);
+    text_builder *builder = state;
+    PF_TRY(put_lengths(builder, part, err));
+    PF_TRY(invert(builder, &builder->words, !builder->has_stemmer, err));
+    if (builder->has_stemmer) {
+        stem_occurrences(builder);
+        PF_TRY(invert(builder, &builder->stems, true, err));
+        PF_TRY(put_dictionary(builder, &builder->stems, part, err));
+    }
+    PF_TRY(put_dictionary(builder, &builder->words, part, err));
+    clear(builder);
     return SLUICE_OK;
 }
 
 /* ---- the kind ---- */
+
+static bool has_words(const st_index_def *def)
+{
+    return st_analyzer_has_stemmer(def->option);
+}
 
 static void end_builder(void *state)
 {
@@ -263,6 +369,7 @@ static sluice_status begin_builder(const st_type_def *type, const st_index_def *
     (void)type;
     PF_TRY(PF_NEW(builder, 1, err));
     builder->columns = def->count;
+    builder->has_stemmer = has_words(def);
     sluice_status status = st_analyzer_open(def->option, &builder->analyzer, err);
     if (status == SLUICE_OK)
         *ret_builder = builder;
@@ -278,11 +385,14 @@ static uint64_t fingerprint(const st_index_def *def)
 
 const st_index_methods st_text_methods = {.layout = 1,
                                           .reproducible = true,
+                                          .has_next_layout = has_words,
                                           .fingerprint = fingerprint,
                                           .begin = begin_builder,
                                           .add = add_rows,
                                           .finish = finish_part,
                                           .end = end_builder};
+
+/* ---- reading ---- */
 
 sluice_status st_text_part_open(const st_index_part *part, st_text_part *ret_text, sluice_error *err)
 {
@@ -294,4 +404,33 @@ sluice_status st_text_part_open(const st_index_part *part, st_text_part *ret_tex
         return st_index_fail(part, err);
     PF_TRY(st_index_read(part, HEADER_BYTES, (uint64_t)part->rows * width, &ret_text->lengths, err));
     return st_dictionary_open(part, HEADER_BYTES + (uint64_t)part->rows * width, &ret_text->dictionary, err);
+}
+
+sluice_status st_text_open_words(const st_text_part *text, st_dictionary *ret_words, sluice_error *err)
+{
+    uint64_t offset = 0;
+    PF_TRY(st_dictionary_end(&text->dictionary, &offset, err));
+    return st_dictionary_open(text->dictionary.part, offset, ret_words, err);
+}
+
+sluice_status st_text_word_postings(const st_text_part *text, st_analyzer *analyzer, const st_term *word,
+                                    pf_buffer *room, st_postings *ret_postings, sluice_error *err)
+{
+    st_datum name;
+    st_term stem;
+    st_postings all;
+    bool exists = false;
+    PF_TRY(st_analyzer_stem(analyzer, (st_datum){word->text, word->length}, &name, err));
+    PF_TRY(st_dictionary_seek(&text->dictionary, name.bytes, name.length, &stem, &exists, err));
+    if (!exists || stem.rows < word->rows)
+        return st_index_fail(text->dictionary.part, err);
+    if (stem.rows == word->rows)
+        return st_term_postings(&stem, ret_postings, err);
+    PF_TRY(st_term_postings(word, ret_postings, err));
+    if (!lists_other_rows(word->rows, stem.rows))
+        return SLUICE_OK;
+    ret_postings->left = stem.rows - word->rows;
+    PF_TRY(st_term_postings(&stem, &all, err));
+    PF_TRY(complement(all, ret_postings, room, err));
+    return ret_postings->left == word->rows ? SLUICE_OK : st_index_fail(text->dictionary.part, err);
 }

@@ -43,50 +43,24 @@ static bool fits_wildcard(const uint8_t *pattern, st_datum word)
     return !*pattern;
 }
 
-static st_datum rest_of(st_datum word, uint32_t *ret_first)
-{
-    const size_t bytes = word.length ? st_utf8_get(word.bytes, word.length, ret_first) : 0;
-    return (st_datum){(const uint8_t *)word.bytes + bytes, word.length - bytes};
-}
-
 static bool is_same(st_datum a, st_datum b)
 {
     return a.length == b.length && memcmp(a.bytes, b.bytes, a.length) == 0;
 }
 
-/* An edit inserts, deletes or replaces a character, or swaps two adjacent ones. The recursion is `edits` deep. */
-static bool is_within(st_datum a, st_datum b, uint32_t edits)
-{
-    uint32_t a0 = 0, b0 = 0, a1 = UINT32_MAX, b1 = UINT32_MAX;
-    if (edits == 0)
-        return is_same(a, b);
-    while (a.length > 0 && b.length > 0) {
-        const st_datum a_rest = rest_of(a, &a0), b_rest = rest_of(b, &b0);
-        if (a0 != b0)
-            return is_within(a_rest, b_rest, edits - 1) || is_within(a, b_rest, edits - 1) ||
-                   is_within(a_rest, b, edits - 1) ||
-                   (is_within(rest_of(a_rest, &a1), rest_of(b_rest, &b1), edits - 1) && a0 == b1 && a1 == b0);
-        a = a_rest, b = b_rest;
-    }
-    return st_utf8_code_points(a.bytes, a.length) + st_utf8_code_points(b.bytes, b.length) <= edits;
-}
-
 sluice_status st_term_fit(st_text_query *query, const st_query_term *term, st_datum word, uint32_t *ret_fit,
-                          sluice_error *err)
+                          st_word_bound *ret_bound, sluice_error *err)
 {
-    PF_ASSERT(word.length > 0 && term->edits <= ST_EDITS_MAX);
+    PF_ASSERT(word.length > 0 && term->kind != ST_TERM_STEM);
+    ret_bound->length = 0;
     switch (term->kind) {
     case ST_TERM_STEM:
-        PF_TRY(st_analyzer_stem(query->analyzer, word, &word, err));
-        *ret_fit = st_compare_words(word, term->text) == 0;
-        break;
     case ST_TERM_CHARACTER:
     case ST_TERM_WILDCARD:
         *ret_fit = fits_wildcard(term->text.bytes, word);
         break;
     case ST_TERM_FUZZY:
-        for (*ret_fit = 0; *ret_fit <= term->edits && is_within(term->text, word, term->edits - *ret_fit);)
-            ++*ret_fit;
+        *ret_fit = st_fuzzy_fit(term, word, ret_bound);
         break;
     case ST_TERM_RANGE:
         *ret_fit = st_compare_words(term->text, word) < term->with_lower &&
@@ -123,11 +97,12 @@ sluice_status st_query_add_row_word(void *context, st_datum word, sluice_error *
 static sluice_status fit_row_word(st_text_query *query, uint32_t term, const st_row_word *word, uint32_t *ret_fit,
                                   sluice_error *err)
 {
+    st_word_bound bound;
     *ret_fit = word->term == term;
     if (query->terms.items[term].kind == ST_TERM_STEM || word->length == 0)
         return SLUICE_OK;
     return st_term_fit(query, &query->terms.items[term], (st_datum){query->row_text.data + word->text, word->length},
-                       ret_fit, err);
+                       ret_fit, &bound, err);
 }
 
 sluice_status st_query_count_row(st_text_query *query, uint32_t *ret_words, sluice_error *err)

@@ -26,6 +26,17 @@ static bool is_same_term(const st_query_term *a, const st_query_term *b)
            st_compare_words(a->text, b->text) == 0;
 }
 
+static sluice_status decode_points(st_text_query *query, st_query_term *term, sluice_error *err)
+{
+    const uint8_t *bytes = term->text.bytes;
+    uint32_t *points = NULL;
+    PF_TRY(PF_ARENA_NEW(&query->arena, points, term->text.length, err));
+    for (size_t at = 0; at < term->text.length;)
+        at += st_utf8_get(bytes + at, term->text.length - at, &points[term->characters++]);
+    term->points = points;
+    return SLUICE_OK;
+}
+
 sluice_status st_query_add_term(st_text_query *query, st_query_term term, sluice_error *err)
 {
     st_clause *leaf = &query->clauses.items[query->clauses.count - 1];
@@ -37,6 +48,8 @@ sluice_status st_query_add_term(st_text_query *query, st_query_term term, sluice
         /* The exact limit applies once the stop words are dropped. */
         PF_TRY(check_count(query->terms.count / 2, ST_SEARCH_TERMS_MAX, "distinct words", err));
         PF_TRY(check_count(query->patterns += term.kind >= ST_TERM_FUZZY, PATTERNS_MAX, "patterns", err));
+        if (term.kind == ST_TERM_FUZZY)
+            PF_TRY(decode_points(query, &term, err));
         term.text.bytes = pf_arena_copy(&query->arena, term.text.length ? term.text.bytes : "", term.text.length);
         term.upper.bytes = pf_arena_copy(&query->arena, term.upper.length ? term.upper.bytes : "", term.upper.length);
         PF_TRY(query->arena.failed ? pf_fail_memory(err) : PF_ARRAY_PUSH(&query->terms, err, term));
@@ -227,9 +240,7 @@ static void weigh_clause(st_text_query *query, st_clause *clause, bool lucene)
         term->needed = true;
         term->required |= clause->required;
         term->boost += clause->scores && !word->minor ? clause->boost : 0;
-        query->needs_words |=
-            term->kind >= ST_TERM_FUZZY && !(term->kind == ST_TERM_WILDCARD && term->text.length == 1 &&
-                                             *(const char *)term->text.bytes == ST_ANY_TEXT);
+        query->needs_words |= st_term_needs_words(term);
     }
 }
 

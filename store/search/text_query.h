@@ -3,6 +3,7 @@
  *
  *   text_query.c   building it; the plain syntax, which has only words and phrases
  *   text_lucene.c  Lucene's classic syntax
+ *   text_fuzzy.c   the edits between a word and a fuzzy term
  *   text_match.c   whether a word has a term, and whether a row matches
  *
  * A leaf is a phrase of one or more terms. A group matches if all its required clauses do and no prohibited one does;
@@ -34,6 +35,8 @@ typedef struct st_query_term {
     st_datum text, upper; /* a range's bounds; an empty one is open */
     bool with_lower, with_upper;
     uint32_t edits;
+    uint32_t characters;    /* of a fuzzy term */
+    const uint32_t *points; /* their code points */
     st_pattern *regex;
     bool needed, required; /* by some clause; in every matching row */
     double boost;          /* the sum over its uses that can score */
@@ -117,9 +120,23 @@ static inline void st_term_count(const st_query_term *term, uint32_t fit, uint32
 {
     *frequency = term->kind < ST_TERM_FUZZY ? *frequency + occurrences : fit > *frequency ? fit : *frequency;
 }
-/* The fit is 0 if the word does not have the term, and otherwise 1 plus the edits that a fuzzy term has to spare. */
+/* Can the stems of an index not tell which rows have the term? */
+static inline bool st_term_needs_words(const st_query_term *term)
+{
+    const bool is_any_word =
+        term->kind == ST_TERM_WILDCARD && term->text.length == 1 && *(const char *)term->text.bytes == ST_ANY_TEXT;
+    return term->kind >= ST_TERM_FUZZY && !is_any_word;
+}
+
+typedef struct st_word_bound {
+    size_t length; /* 0: none is known */
+    uint8_t text[ST_WORD_MAX + 4];
+} st_word_bound;
+/* The fit of a fuzzy term, as below. No greater word that sorts before *ret_bound fits. */
+uint32_t st_fuzzy_fit(const st_query_term *term, st_datum word, st_word_bound *ret_bound);
+/* Not for a stem. The fit is 0 if the word does not have the term, and otherwise 1 plus the edits that a fuzzy term has to spare. */
 sluice_status st_term_fit(st_text_query *query, const st_query_term *term, st_datum word, uint32_t *ret_fit,
-                          sluice_error *err);
+                          st_word_bound *ret_bound, sluice_error *err);
 st_word_fn st_query_add_row_word;
 /* Sets the terms' frequencies from the row's words. */
 sluice_status st_query_count_row(st_text_query *query, uint32_t *ret_words, sluice_error *err);

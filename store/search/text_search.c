@@ -6,8 +6,8 @@
  * not depend on where fragments and parts end. Unless the query is flat, that sum is only an upper bound: a row that
  * would enter the ranking is matched against the clauses, by its stored text if phrases or properties decide.
  *
- * Patterns apply to whole words. With a stemmer, a query that has one reads an index without stems, which has the same
- * lengths, and is built in memory unless the type declares it.
+ * Patterns apply to words and not to stems. Each walks a part's sorted words, skips those that cannot fit, and merges the
+ * postings of the others.
  */
 #include "store/arrow/list.h"
 #include "store/format/utf8.h"
@@ -35,11 +35,12 @@ typedef struct text_search {
     st_ranking *ranking;
     st_text_query query;
     PF_ARRAY(query_term) terms; /* the needed ones */
-    bool unstemmed;             /* the index lacks the analyzer's stemmer */
+    bool has_stemmer;
     uint32_t required;
     uint64_t documents, words;
     double per_word;
-    PF_ARRAY(uint32_t) frequencies; /* by row, while postings are merged */
+    PF_ARRAY(uint32_t) frequencies; /* by row, while postings are merged; empty until a word fits */
+    pf_buffer room;                 /* for the postings of a word */
     uint32_t fragment;
     const uint64_t *allowed;
     /* The window; all zero between two of them. */
@@ -50,45 +51,77 @@ typedef struct text_search {
 
 /* ---- postings ---- */
 
-/* What all words with the term start with. */
-static st_datum prefix_of(const text_search *search, const st_query_term *term)
+/* No word before this has the term. */
+static st_datum start_of(const st_query_term *term)
 {
-    size_t length = term->kind == ST_TERM_STEM && st_analyzer_keeps_initial(search->query.analyzer);
+    size_t length = term->kind == ST_TERM_RANGE ? term->text.length : 0;
     if (term->kind == ST_TERM_WILDCARD || term->kind == ST_TERM_CHARACTER)
         length = strcspn(term->text.bytes, (const char[]){ST_ANY_TEXT, ST_ANY_CHARACTER, 0});
     return (st_datum){term->text.bytes, length};
 }
 
-static sluice_status add_frequencies(text_search *search, const st_query_term *term, const st_term *word,
-                                     sluice_error *err)
+/* Does neither this word have the term, nor any later one? */
+static bool is_past(const st_query_term *term, st_datum start, const st_term *word)
 {
+    if (word->rows == 0)
+        return true;
+    if (term->kind == ST_TERM_RANGE)
+        return term->upper.length > 0 && st_compare_words((st_datum){word->text, word->length}, term->upper) > 0;
+    return start.length > 0 && (word->length < start.length || memcmp(word->text, start.bytes, start.length) != 0);
+}
+
+static sluice_status add_frequencies(text_search *search, const st_text_part *text, const st_query_term *term,
+                                     const st_term *word, uint32_t fit, sluice_error *err)
+{
+    const uint32_t rows = text->dictionary.part->rows;
     st_postings postings;
-    uint32_t fit = 0;
-    if (word->length == 0 || word->length > ST_WORD_MAX || !st_utf8_is_valid(word->text, word->length))
-        return st_index_fail(word->dictionary->part, err);
-    PF_TRY(st_term_fit(&search->query, term, (st_datum){word->text, word->length}, &fit, err));
-    if (fit == 0)
-        return SLUICE_OK;
-    PF_TRY(st_term_postings(word, &postings, err));
+    if (search->frequencies.count == 0) {
+        PF_TRY(PF_ARRAY_RESERVE(&search->frequencies, rows, err));
+        memset(search->frequencies.items, 0, rows * sizeof(uint32_t));
+        search->frequencies.count = rows;
+    }
+    if (word->dictionary == &text->dictionary)
+        PF_TRY(st_term_postings(word, &postings, err));
+    else
+        PF_TRY(st_text_word_postings(text, search->query.analyzer, word, &search->room, &postings, err));
     while (st_postings_next(&postings))
         st_term_count(term, fit, postings.frequency, &search->frequencies.items[postings.row]);
     return st_postings_end(word, &postings, err);
 }
 
+/* Adds up the frequencies of the words that have the term. */
+static sluice_status walk_words(text_search *search, const st_text_part *text, const st_dictionary *words,
+                                const st_query_term *term, sluice_error *err)
+{
+    const st_datum start = start_of(term);
+    st_word_bound bound;
+    st_term word;
+    if (start.length == 0)
+        (void)st_index_want(words->part, words->groups, words->postings - words->groups);
+    PF_TRY(st_dictionary_seek(words, start.bytes, start.length, &word, NULL, err));
+    while (!is_past(term, start, &word)) {
+        uint32_t fit = 0;
+        if (word.length == 0 || word.length > ST_WORD_MAX || !st_utf8_is_valid(word.text, word.length))
+            return st_index_fail(words->part, err);
+        PF_TRY(st_term_fit(&search->query, term, (st_datum){word.text, word.length}, &fit, &bound, err));
+        if (fit > 0)
+            PF_TRY(add_frequencies(search, text, term, &word, fit, err));
+        PF_TRY(st_term_skip(&word, bound.text, bound.length, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status merge_postings(text_search *search, const st_text_part *text, query_term *term, sluice_error *err)
 {
-    const uint32_t rows = text->dictionary.part->rows;
-    const st_datum prefix = prefix_of(search, term->of);
+    const bool reads_words = search->has_stemmer && st_term_needs_words(term->of);
     pf_buffer *merged = &term->merged;
     uint32_t count = 0;
-    st_term word;
-    PF_TRY(PF_ARRAY_RESERVE(&search->frequencies, (size_t)rows + 1, err));
-    memset(search->frequencies.items, 0, rows * sizeof(uint32_t));
-    PF_TRY(st_dictionary_seek(&text->dictionary, prefix.bytes, prefix.length, &word, NULL, err));
-    while (word.rows > 0 && word.length >= prefix.length && memcmp(word.text, prefix.bytes, prefix.length) == 0) {
-        PF_TRY(add_frequencies(search, term->of, &word, err));
-        PF_TRY(st_term_next(&word, err));
-    }
+    st_dictionary words;
+    search->frequencies.count = 0;
+    if (reads_words)
+        PF_TRY(st_text_open_words(text, &words, err));
+    PF_TRY(walk_words(search, text, reads_words ? &words : &text->dictionary, term->of, err));
+    const uint32_t rows = (uint32_t)search->frequencies.count;
     merged->length = 0;
     for (uint32_t row = 0, last = 0; row < rows; row++) {
         if (search->frequencies.items[row] == 0)
@@ -112,7 +145,7 @@ static sluice_status find_postings(text_search *search, const st_text_part *text
     st_term found;
     bool equal = false;
     term->postings = (st_postings){0};
-    if (term->of->kind != ST_TERM_STEM || search->unstemmed)
+    if (term->of->kind != ST_TERM_STEM)
         return merge_postings(search, text, term, err);
     PF_TRY(st_dictionary_seek(&text->dictionary, term->of->text.bytes, term->of->text.length, &found, &equal, err));
     term->postings.left = equal ? found.rows : 0;
@@ -368,7 +401,10 @@ static sluice_status each_part(text_search *search, part_fn *each, sluice_error 
     uint32_t count = 0;
     const st_edit_add *add = &search->searcher->list->fragments[search->fragment];
     const st_index index = st_index_for(&search->searcher->index, &add->borrows);
-    PF_TRY(st_index_open_or_build(&index, &add->fragment, &file, err));
+    if (search->query.needs_words)
+        PF_TRY(st_index_open_or_build(&index, &add->fragment, &file, err));
+    else
+        PF_TRY(st_index_open_any_layout(&index, &add->fragment, &file, err));
     want_dictionaries(file);
     const st_index_part *parts = st_index_parts(file, &count);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
@@ -434,8 +470,8 @@ static sluice_status prepare(text_search *search, st_rule *rule, sluice_error *e
     PF_TRY(st_query_parse(query, search->request, err));
     if (search->request->skipped)
         warn_of_query(query, rule, search->request->skipped);
-    rule->option = query->needs_words ? st_analyzer_without_stemmer(query->analyzer) : option;
-    search->unstemmed = rule->option != option;
+    rule->option = option;
+    search->has_stemmer = st_analyzer_has_stemmer(option);
     for (size_t i = 0; i < query->terms.count; i++) {
         search->required += query->terms.items[i].required;
         if (query->terms.items[i].needed)
@@ -480,6 +516,7 @@ sluice_status st_rank_text(const st_search_run *run, st_half *half, sluice_error
         pf_buffer_free(&search->terms.items[i].merged);
     free(search->terms.items);
     free(search->frequencies.items);
+    pf_buffer_free(&search->room);
     free(search);
     return status;
 }
