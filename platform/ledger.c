@@ -33,6 +33,7 @@ static const struct rule {
     [PF_FOR_LOOKUPS] = {.name = "lookups", .shift = 2, .lasts = true},
     [PF_FOR_COLUMNS] = {.name = "decompressed_columns", .shift = 2},
     [PF_FOR_LISTS] = {.name = "list_indexes", .shift = 3},
+    [PF_FOR_REPEATS] = {.name = "seen_rows", .shift = 3},
     [PF_FOR_VECTORS] = {.name = "vectors", .shift = 2},
     [PF_FOR_MEMOS] = {.name = "memos", .shift = 2, .lasts = true},
     [PF_FOR_SUBQUERIES] = {.name = "subquery_joins", .shift = 3, .spills = true, .pooled = true},

@@ -38,6 +38,7 @@ typedef enum pf_consumer {
     PF_FOR_LOOKUPS,
     PF_FOR_COLUMNS,
     PF_FOR_LISTS,
+    PF_FOR_REPEATS,
     PF_FOR_VECTORS,
     PF_FOR_MEMOS,
     PF_FOR_SUBQUERIES,

@@ -142,6 +142,8 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
                           i < first ? op->comparisons.items[i] : op->filters.items[i - first]));
     for (size_t i = 0; op->relationship && i < op->enforced.count; i++)
         PF_TRY(print_expr(x, i ? " and " : " at each step ", op->enforced.items[i]));
+    if (x->ast->profile && x->states[op->id].profile.repeated)
+        PRINT(x, " skipping %" PRIu64 " repeated rows", x->states[op->id].profile.repeated);
     if (op->method)
         PRINT(x, " [%s]", op->method);
     PRINT(x, "  (~%.0f rows", op->rows < 1 ? 1 : op->rows);

@@ -10,6 +10,7 @@
  *   match_order.c    the cheapest order of moves
  *   match_reach.c    trails of which only the ends matter
  *   match_route.c    the steps of groups and path selectors
+ *   match_windows.c  conditions on neighboring parts of a trail
  *   plan_match.c     moves to operators
  *
  * A *move* binds more of the pattern: it *anchors* a node or a relationship by a seek, a scan or a semi-join, or expands
@@ -186,6 +187,13 @@ static inline bool is_shortest(const edge *e)
     return e->pattern->selector != QY_EVERY_PATH;
 }
 
+/* Must its relationships differ from the other's? */
+static inline bool must_differ(const edge *e, const edge *other)
+{
+    return !is_shortest(e) && other != e && other->clause == e->clause &&
+           may_share_type(&e->self.names, &other->self.names);
+}
+
 /* Is its shape beyond a plain breadth-first search? */
 static inline bool needs_route(const edge *e)
 {
@@ -273,6 +281,11 @@ sluice_status qy_match_fits_route(matcher *m, const slot_set *bound, const qy_pa
                                   bool *ret_fits);
 /* Gives the last operator its route. */
 sluice_status qy_match_route(matcher *m, const slot_set *bound, const edge *e);
+
+/* ---- match_windows.c ---- */
+
+/* Gives the last operator, which lists trails, its windows. */
+sluice_status qy_match_add_windows(matcher *m, const slot_set *bound);
 
 /* ---- match_order.c; an interruption shows at the next qy_plan_tick ---- */
 

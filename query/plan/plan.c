@@ -7,6 +7,7 @@
 #include "query/plan/plan.h"
 
 #include "platform/test_switch.h"
+#include "query/plan/repeated_rows.h"
 #include "query/plan/repeats.h"
 #include "query/run/op_algorithm.h"
 #include "query/run/procedure_algo.h"
@@ -300,7 +301,8 @@ static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clau
         if (!clause->optional)
             return qy_plan_match(p, each, end);
         PF_TRY(qy_plan_match(&inner, each, end));
-        return add_outer(p, &qy_op_optional, &inner);
+        PF_TRY(add_outer(p, &qy_op_optional, &inner));
+        return qy_plan_optional_repeats(p, *each, end);
     case QY_C_MERGE:
         PF_TRY(qy_plan_match(&inner, each, end));
         if (clause->on_match.count && !(inner.last->keys.count && inner.last->strict)) { /* a seek finds all at once */

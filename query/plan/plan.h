@@ -54,6 +54,8 @@ struct qy_op {
     double rows;      /* an estimate */
     qy_exprs filters; /* each row that it returns satisfies all of them */
 
+    const struct qy_repeat_test *repeats; /* of its input rows, or NULL (repeated_rows.h) */
+
     uint32_t slot;   /* of the node or value that it finds */
     qy_exprs values; /* to seek or unwind */
     qy_items items;  /* to project */
@@ -101,6 +103,7 @@ struct qy_op {
     bool reversed;                         /* it goes from right to left in the pattern */
     bool into;                             /* `slot` is bound already */
     qy_exprs each_relationship, each_node; /* quantifiers whose conditions prune a path */
+    PF_ARRAY(struct qy_window) windows;    /* conditions on neighboring parts, which prune a listing of trails */
     bool binds_path;                       /* something reads the path or its relationships */
     PF_ARRAY(struct qy_section) route;     /* of a group or a path selector (query/run/route.h) */
     bool takes_any_trail;                  /* to each end node along its route, not only a shortest one */

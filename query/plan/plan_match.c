@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
+#include "query/plan/repeated_rows.h"
 #include "query/run/route.h"
 
 #include <math.h>
@@ -11,12 +12,6 @@
 static sluice_status add_moves(matcher *m, slot_set bound, const move *first, size_t count);
 
 /* ---- relationships ---- */
-
-static bool must_differ(const edge *e, const edge *other)
-{
-    return !is_shortest(e) && other != e && other->clause == e->clause &&
-           may_share_type(&e->self.names, &other->self.names);
-}
 
 static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, int side, later_sharers *ret_sharers)
 {
@@ -55,6 +50,7 @@ static sluice_status add_inner_copy(matcher *m, const qy_op *original)
     *inner = *original;
     inner->id = id;
     inner->input = NULL;
+    inner->repeats = NULL;
     m->p->last = outer;
     return QY_PUSH(m, &outer->inner, inner);
 }
@@ -105,6 +101,8 @@ static sluice_status choose_search(matcher *m, const slot_set *bound, const edge
         op->type = &qy_op_trails;
         op->binds_path = !alone || e->syntax->body || m->p->ast->variables.items[e->self.slot].last_read;
     }
+    if (op->type == &qy_op_trails || op->type == &qy_op_shortest_trails)
+        PF_TRY(qy_match_add_windows(m, bound));
     return e->syntax->body ? qy_match_route(m, bound, e) : SLUICE_OK;
 }
 
@@ -299,8 +297,11 @@ static sluice_status add_choice(matcher *m, const slot_set *bound, const qy_op_t
     qy_planner *p = m->p;
     const size_t bytes = m->conditions.count * sizeof(condition);
     const void *conditions = bytes ? pf_arena_copy(m->arena, m->conditions.items, bytes) : "";
+    const qy_repeat_test *repeats;
+    PF_TRY(qy_plan_move_repeats(m, bound, &repeats));
     PF_TRY(conditions ? qy_add_op(p, type) : pf_fail_memory(m->err));
     qy_op *op = p->last;
+    op->repeats = repeats;
     for (int i = 0; i < 2; i++) {
         if (bytes)
             memcpy(m->conditions.items, conditions, bytes);
@@ -390,9 +391,12 @@ static sluice_status add_move(matcher *m, slot_set *bound, const move *step)
     p->plan->cost +=
         rows * (1 + step->work) + (step->kind != EXPAND && step->path.by == QY_BY_SCAN ? step->to->count : 0);
     p->rows = fmin(rows * step->kept, QY_MAX_ESTIMATE);
+    const qy_repeat_test *repeats;
+    PF_TRY(qy_plan_move_repeats(m, bound, &repeats));
     PF_TRY(step->kind == EXPAND      ? add_expansion(m, bound, step)
            : step->kind == SEMI_JOIN ? add_semi_join(m, step->to, rows)
                                      : add_anchor(m, bound, step));
+    p->last->repeats = repeats;
     QY_EACH (v, m->vertices)
         if (has_slot(m, &after, v->slot) && !has_slot(m, bound, v->slot)) {
             v->bound_by = p->last->id + 1;

@@ -61,6 +61,7 @@ typedef struct path_state {
     uint64_t least, most;     /* lengths to return */
     bool arrived;             /* the last node of the trail is new */
     bool truncated;           /* a greater length may find more */
+    size_t failed_length;     /* at which a window of the trail has deferred an error; 0: none has */
     qy_end_distances distances;
 } path_state;
 
@@ -460,6 +461,19 @@ static sluice_status is_near_end(qy_run *run, const qy_op *op, qy_state *s, qy_r
     return SLUICE_OK;
 }
 
+/* After an error no window prunes, since all() and none() would end with that error. */
+static sluice_status test_windows(qy_run *run, const qy_op *op, qy_state *s, bool *passes)
+{
+    path_state *x = s->own;
+    const size_t length = x->path.count / 2;
+    bool failed = false;
+    if (x->failed_length && x->failed_length < length)
+        return SLUICE_OK;
+    PF_TRY(qy_test_windows(run, op, s, &x->path, &failed, passes));
+    x->failed_length = failed ? length : 0;
+    return SLUICE_OK;
+}
+
 static sluice_status trails_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     path_state *x = s->own;
@@ -479,6 +493,8 @@ static sluice_status trails_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
                 PF_TRY(is_near_end(run, op, s, hop.node, &x->arrived));
             if (x->arrived)
                 PF_TRY(extend_path(run, x, hop.relationship, hop.node));
+            if (x->arrived && op->windows.count)
+                PF_TRY(test_windows(run, op, s, &x->arrived));
         }
     }
     return SLUICE_OK;

@@ -5,6 +5,7 @@
 #include "query/run/run.h"
 
 #include "query/graph/graph_impl.h"
+#include "query/plan/repeated_rows.h"
 #include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
 #include "query/run/procedures.h"
@@ -213,7 +214,9 @@ const qy_op_type qy_op_apply = {"Apply", .row = qy_start_inner, .step = union_st
 
 static sluice_status optional_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    PF_TRY(qy_pull(run, op->inner.items[0], found));
+    *found = s->repeat == QY_NEEDS_ALL_ROWS || (s->repeat == QY_NEEDS_FIRST_ROW && s->count == 0);
+    if (*found)
+        PF_TRY(qy_pull(run, op->inner.items[0], found));
     if (s->count++ == 0 && !*found) {
         for (uint32_t slot = op->clause->first_slot; slot < op->clause->pattern_end; slot++)
             run->frame[slot] = qy_null();

@@ -49,6 +49,24 @@ sluice_status qy_test_leg(qy_run *run, const qy_op *op, qy_state *s, const qy_se
     return qy_test_with(run, op, s, &leg->tests, section->slots.items + 2 * first, path, near + 3, passes);
 }
 
+sluice_status qy_test_windows(qy_run *run, const qy_op *op, qy_state *s, const qy_values *path, bool *failed,
+                              bool *passes)
+{
+    const bool was_unchecked = s->unchecked;
+    s->unchecked = false;
+    QY_EACH (window, op->windows) {
+        if (!*passes || path->count / 2 < window->least)
+            continue;
+        PF_ASSERT(window->back < path->count && window->width <= window->back + 1);
+        const qy_value *first = &path->items[path->count - 1 - window->back];
+        PF_TRY(qy_list(&run->cx, first, window->width, &run->frame[window->slot]));
+        PF_TRY(test(run, s, window->test, window->wanted, passes));
+    }
+    *failed = s->unchecked;
+    s->unchecked |= was_unchecked;
+    return SLUICE_OK;
+}
+
 static sluice_status bind_list(qy_run *run, uint32_t slot, const qy_value *first, size_t stride, size_t count,
                                qy_value *room)
 {

@@ -27,6 +27,15 @@ typedef struct qy_section {
     bool counted;       /* its greatest length does not follow from that of the route */
 } qy_section;
 
+/* A condition on consecutive nodes and relationships of a trail (query/plan/match_windows.c). Each step tests one window. */
+typedef struct qy_window {
+    qy_expr *test; /* it reads them from a list in `slot`, in the order of travel */
+    uint32_t slot;
+    bool wanted;          /* the value that the test must have */
+    uint32_t least;       /* length of a trail that has a window */
+    uint32_t back, width; /* the window starts so many values before the last node, and has so many */
+} qy_window;
+
 typedef struct qy_binder { /* binds the variables of a route to a trail, which it is given in the order of travel */
     qy_value *path;        /* in the order of the pattern */
     size_t length;
@@ -49,6 +58,9 @@ sluice_status qy_test_with(qy_run *run, const qy_op *op, qy_state *s, const qy_e
 /* `path` holds the legs from `first` to `last` of one repetition. Tests the last. */
 sluice_status qy_test_leg(qy_run *run, const qy_op *op, qy_state *s, const qy_section *section, size_t first,
                           size_t last, const qy_value *path, bool *passes);
+/* Tests the windows that the last step of the path has completed. Sets *failed if one has deferred an error. */
+sluice_status qy_test_windows(qy_run *run, const qy_op *op, qy_state *s, const qy_values *path, bool *failed,
+                              bool *passes);
 /* Binds a relationship pattern or a group to a path in the order of the pattern. Its lists are built in `room`. */
 sluice_status qy_bind_section(qy_run *run, const qy_element *syntax, const qy_value *path, size_t length,
                               qy_value *room);

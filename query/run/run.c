@@ -7,6 +7,7 @@
 #include "query/graph/graph_bulk.h"
 #include "query/run/op_algorithm.h"
 #include "query/run/overrun.h"
+#include "query/run/seen_rows.h"
 
 #include <inttypes.h>
 
@@ -44,6 +45,7 @@ void qy_state_free(qy_state *s)
     if (s->own && s->type->own_free)
         s->type->own_free(s->own);
     free(s->own);
+    qy_free_seen_rows(s);
     for (size_t i = 0; i < sizeof arenas / sizeof *arenas; i++)
         if (arenas[i]->block)
             pf_arena_free(arenas[i]);
@@ -220,6 +222,7 @@ sluice_status qy_start_op(qy_run *run, qy_op *op)
     qy_state *s = &run->states[op->id];
     s->phase = READING;
     s->type = op->type;
+    qy_forget_rows(s);
     if (op->type->keeps_for) {
         PF_ASSERT(!s->kept.block || s->kept.budget == &run->ledger->budgets[op->type->keeps_for]);
         s->kept.budget = &run->ledger->budgets[op->type->keeps_for];
@@ -250,6 +253,10 @@ static sluice_status read_input(qy_run *run, qy_op *op, qy_state *s, bool *found
         PF_TRY(op->only_deletes ? qy_graph_end_detaching(run->graph, run->cx.err) : SLUICE_OK);
         s->phase = type->finish ? STEPPING : DONE;
         return type->finish ? type->finish(run, op, s) : SLUICE_OK;
+    }
+    if (op->repeats && (s->repeat = qy_test_input(run, op)) == QY_NEEDS_NO_ROW) {
+        *found = false;
+        return SLUICE_OK;
     }
     if (type->row)
         PF_TRY(type->row(run, op, s, found));

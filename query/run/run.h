@@ -31,7 +31,7 @@ typedef struct qy_state {
     uint64_t returned;  /* rows that passed its filters */
     void *own; /* the state that its type defines: zeroed before its first start, and kept until the run ends */
     struct {
-        uint64_t read, returned;
+        uint64_t read, returned, repeated;
     } profile; /* over all of its starts */
     uint64_t skip, limit;
     qy_value value;
@@ -44,6 +44,11 @@ typedef struct qy_state {
     qy_expr *failed; /* the condition whose error the current row carries, or NULL */
     bool unchecked;  /* after an error, its rows are yet to be tested against `enforced` and `comparisons` */
     qy_op *chosen;   /* the inner chain that has matched a part of its pattern, or NULL */
+
+    /* For op->repeats (seen_rows.h). */
+    struct qy_seen_rows *seen; /* NULL before the first test */
+    int64_t next_test;         /* the step of the run from which a test is due */
+    uint8_t repeat;            /* the qy_repeat of the current input row */
 } qy_state;
 
 /* Counts the steps of planning and of printing rows, to which only qy_options.check applies. */

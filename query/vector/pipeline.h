@@ -84,6 +84,7 @@ typedef struct qy_stage_state {
     struct { /* of an expansion */
         const qy_batch *input;
         size_t row, hop; /* indexes into its rows, and into `hops` */
+        size_t tested;   /* so many of those rows have had their test for repeats */
         qy_expansion cursor;
         bool matched;    /* that row has had a match */
         bool has_passed; /* a row has passed the filters since the last placeholder */

@@ -7,6 +7,7 @@
 #include "query/vector/pipeline.h"
 
 #include "query/graph/graph_vectors.h"
+#include "query/run/seen_rows.h"
 
 #define SPREAD UINT64_C(0x9E3779B97F4A7C15)
 
@@ -210,12 +211,47 @@ static void prefetch_rows(const lister *x, qy_rows rows, size_t first)
     qy_graph_prefetch(x->flow->run->graph, &x->op->step, nodes, QY_PREFETCH_NODES);
 }
 
+/* Tests an input row of the stage for repeats (seen_rows.h). */
+static qy_repeat test_row(const qy_flow *flow, const qy_stage_state *stage, size_t row)
+{
+    const qy_op *op = stage->plan->op;
+    const qy_columns live = stage > flow->stages ? stage->plan[-1].live : 0;
+    qy_value values[QY_MAX_TESTED];
+    for (size_t i = 0; i < op->repeats->slots.count; i++) {
+        const uint32_t slot = op->repeats->slots.items[i];
+        const qy_columns column = qy_column_of(flow->plan, slot);
+        values[i] = column & ~live ? qy_null() : *qy_at(qy_slot_vector(flow, stage->at.input, slot), row);
+        if (column && !qy_is_compared_by_value(values[i]))
+            return QY_NEEDS_ALL_ROWS;
+    }
+    return qy_test_row(flow->run, op, flow->plan->stages[0].op->input, values);
+}
+
+/* Before the hops of a row are listed. If it repeats another, skips it or lists all that it needs. */
+static sluice_status shorten_repeated_row(const lister *x, qy_stage_state *stage, size_t row, bool *ret_skipped)
+{
+    const qy_repeat repeat = test_row(x->flow, stage, row);
+    *ret_skipped = repeat == QY_NEEDS_NO_ROW;
+    stage->at.row += *ret_skipped;
+    if (repeat == QY_NEEDS_ALL_ROWS || *ret_skipped)
+        return SLUICE_OK;
+    stage->at.hop = stage->hops.count = 0;
+    PF_ASSERT(x->op != stage->plan->op && !x->op->used.count);
+    while (repeat == QY_NEEDS_FIRST_ROW && !stage->hops.count && !stage->at.cursor.done)
+        PF_TRY(list_row(x, row, &stage->at.cursor, 1, &stage->hops));
+    stage->at.matched = stage->hops.count > 0;
+    stage->hops.count = stage->at.matched;
+    stage->at.cursor.done = true;
+    return SLUICE_OK;
+}
+
 /* Goes on until the vector is full or the input batch is used up. */
 static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed out)
 {
     const qy_rows rows = stage->at.input->rows;
     const size_t width = x->flow->width;
     const bool optional = x->op != stage->plan->op;
+    const bool may_repeat = stage->plan->op->repeats;
     qy_hops *hops = &stage->hops;
     qy_vector used[QY_MAX_STAGES];
     size_t unmatched = 0;
@@ -223,6 +259,14 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
         used[i] = qy_slot_vector(x->flow, stage->at.input, x->op->used.items[i]->slot);
     while (stage->at.row < rows.count && out.count < width) {
         const uint16_t row = rows.at[stage->at.row];
+        if (may_repeat && stage->at.tested == stage->at.row) {
+            bool skipped = false;
+            stage->at.tested++;
+            if (qy_is_test_due(x->flow->run, stage->plan->op))
+                PF_TRY(shorten_repeated_row(x, stage, row, &skipped));
+            if (skipped)
+                continue;
+        }
         size_t hop = stage->at.hop;
         if (hop == hops->count && !stage->at.cursor.done) {
             prefetch_rows(x, rows, stage->at.row);
@@ -257,7 +301,7 @@ sluice_status qy_stage_expand(qy_flow *flow, qy_stage_state *stage)
     lister x;
     if (!stage->at.input || stage->at.row == stage->at.input->rows.count) {
         PF_TRY(qy_stage_input(flow, stage, &stage->at.input));
-        stage->at.row = 0;
+        stage->at.row = stage->at.tested = 0;
     }
     stage->ended = stage->at.input->rows.count == 0;
     if (stage->ended)

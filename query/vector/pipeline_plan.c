@@ -10,6 +10,7 @@
 
 #include "platform/test_switch.h"
 #include "query/graph/graph_vectors.h"
+#include "query/plan/repeated_rows.h"
 #include "query/run/op_algorithm.h"
 
 #define LEAST_ROWS 48 /* estimated for each input row; with fewer, setting up costs more than it saves */
@@ -112,10 +113,11 @@ static sluice_status add_arguments(builder *b, qy_stage *stage)
     return SLUICE_OK;
 }
 
+/* A stage filters a whole batch, so it cannot stop at the first match of a row. */
 static bool is_filtered_optional(const qy_op *op)
 {
     const qy_op *chain = op->type == &qy_op_optional && !op->filters.count ? op->inner.items[0] : NULL;
-    return chain && is_expansion(chain) && !chain->input && chain->filters.count &&
+    return chain && is_expansion(chain) && !chain->input && chain->filters.count && !qy_may_need_first_row(op) &&
            !pf_test_without("optional_filters");
 }
 
@@ -384,7 +386,7 @@ static sluice_status vectorize_chain(builder *b, qy_op **chain, bool drained, do
             PF_TRY(start_pipeline(b, &at, runs));
         if ((*at->link)->type != &qy_op_merge) /* that one writes between the rows of its chain */
             QY_EACH (inner, (*at->link)->inner)
-                PF_TRY(vectorize_chain(b, inner, at->drained, runs));
+                PF_TRY(vectorize_chain(b, inner, at->drained && !qy_may_need_first_row(*at->link), runs));
     }
     return SLUICE_OK;
 }

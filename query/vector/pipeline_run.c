@@ -7,6 +7,7 @@
 #include "query/graph/graph_vectors.h"
 #include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
+#include "query/run/seen_rows.h"
 
 #define COMPUTED_BYTES ((size_t)2 << 20) /* of the values that the vectors of one batch point to */
 
@@ -256,6 +257,8 @@ static sluice_status pipeline_start(qy_run *run, qy_op *op, qy_state *s)
         PF_TRY(open_flow(run, op->pipeline, flow));
     for (size_t i = 0; run->ast->access != QY_READS && i < flow->plan->stage_count; i++)
         qy_stage_forget(flow, &flow->stages[i]);
+    for (size_t i = 0; i < flow->plan->stage_count; i++)
+        qy_forget_rows(&run->states[flow->plan->stages[i].op->id]);
     return flow->plan->stages[0].kind == QY_STAGE_SOURCE ? qy_start_op(run, flow->plan->stages[0].op) : SLUICE_OK;
 }
 
@@ -263,7 +266,8 @@ static sluice_status pipeline_row(qy_run *run, qy_op *op, qy_state *s, bool *kee
 {
     qy_flow *flow = s->own;
     const qy_stage *first = op->pipeline->stages;
-    (void)keep;
+    if (!first->expand && first->op->repeats) /* an expansion tests its own rows */
+        *keep = qy_test_input(run, first->op) == QY_NEEDS_ALL_ROWS;
     flow->scope = ++run->scopes;
     flow->first_taken = false;
     flow->leaving.count = 0;
