@@ -22,7 +22,7 @@
 #define CACHE_WAYS    4
 #define CACHED_BYTES  ((size_t)256 << 10) /* a statement that needs more memory is not kept */
 #define COMPILE_BYTES ((size_t)512 << 20)
-#define OVERRUN_STEPS 10000  /* beyond four times the estimate */
+#define OVERRUN_STEPS 10000  /* beyond QY_OVERRUN_FACTOR times the estimate */
 #define LONG_STEPS    500000 /* beside which planning for each set of parameters costs little */
 
 struct qy_statement {
@@ -252,6 +252,15 @@ static sluice_status replace_plan(qy_statement *statement, qy_graph *graph, cons
     return status;
 }
 
+/* Asks for a plan that samples degrees, but not those that the earlier one has. They last until the graph doubles or halves. */
+static void inherit_degrees(qy_plan *request, qy_plan *earlier)
+{
+    request->samples_degrees = true;
+    request->nodes = earlier->nodes;
+    request->degrees = earlier->degrees;
+    memset(&earlier->degrees, 0, sizeof earlier->degrees);
+}
+
 /* A plan is made again for another schema, when the graph has doubled or halved, or after it has overrun. Within an
  * epoch, no plan depends on the parameters or the duration of an earlier run. */
 static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, const qy_options *options,
@@ -268,12 +277,8 @@ static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, cons
         (epoch ? plan->epoch == epoch && !plan->sampled && !plan->samples_degrees : !plan->stale))
         return SLUICE_OK;
     request.sampled = plan && plan->stale && !epoch;
-    if (fits_graph && request.sampled && (plan->samples_degrees || plan->has_overrun)) {
-        request.samples_degrees = true;
-        request.nodes = plan->nodes; /* at which the degrees were sampled */
-        request.degrees = plan->degrees;
-        memset(&plan->degrees, 0, sizeof plan->degrees);
-    }
+    if (fits_graph && request.sampled && (plan->samples_degrees || plan->has_overrun))
+        inherit_degrees(&request, plan);
     return replace_plan(statement, graph, options, request, err);
 }
 
@@ -396,8 +401,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     qy_graph_watch(graph, (st_watch){0});
     PF_TRY(status);
     PF_TRY(start_run(statement, graph, options, ret_run, err));
-    if (qy_may_sample_degrees(statement->plan, options))
-        (*ret_run)->overrun_at = 1 + qy_degree_steps() + (uint64_t)statement->plan->cost;
+    qy_expect_overrun(*ret_run);
     return SLUICE_OK;
 }
 
@@ -411,9 +415,10 @@ sluice_status qy_handle_overrun(qy_run *run)
         run->plan->stale = run->plan->has_overrun = true;
         return SLUICE_OK;
     }
-    const qy_plan request = {.nodes = run->plan->nodes, .samples_degrees = true};
+    qy_plan request = {.has_run = true};
+    inherit_degrees(&request, run->plan);
     sluice_status status = replace_plan(statement, run->graph, &run->options, request, run->cx.err);
-    if (status == SLUICE_OK && !qy_plans_agree(run->plan, statement->plan, run->ast->subqueries.count)) {
+    if (status == SLUICE_OK && qy_is_worth_starting_again(run, statement->plan)) {
         run->has_better_plan = true;
         status = pf_fail(run->cx.err, SLUICE_CANCELLED, "the statement starts again with another plan");
     }
@@ -553,8 +558,9 @@ void qy_warnings(qy_run *run, qy_warning_list *ret_list)
 
 static void free_run(qy_run *run)
 {
-    run->plan->stale |= run->plan->has_guesses && ((double)run->steps > 4 * run->plan->cost + OVERRUN_STEPS ||
-                                                   (run->ast->parameters.count && run->steps > LONG_STEPS));
+    run->plan->stale |=
+        run->plan->has_guesses && ((double)run->steps > QY_OVERRUN_FACTOR * run->plan->cost + OVERRUN_STEPS ||
+                                   (run->ast->parameters.count && run->steps > LONG_STEPS));
     abandon_plan(run);
     if (run->peaks)
         pf_ledger_record(run->ledger, NULL);

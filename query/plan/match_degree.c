@@ -1,53 +1,73 @@
 /*
  * The degrees that the rows of a pattern meet (match.h).
  *
- * Rows do not arrive at the average node. Those that follow a relationship reach a hub as often as it has relationships
- * of that type. So the *met degree* is an average over the nodes at one end of sampled relationships.
+ * Rows do not arrive at the average node. The *met degree* is an average over the nodes that they are likely to reach:
+ *
+ *   - Rows that follow a relationship reach a hub as often as it has relationships of that type. So their nodes are those
+ *     at one end of sampled relationships.
+ *   - The nodes of a selective lookup by a constant are looked up.
+ *   - Of other nodes nothing is known. A statement about few of them often concerns hubs, whereas many are average.
+ *
+ * A node of an earlier clause is judged by its *origin*, the pattern that has bound it.
  *
  * A sample costs more than a short statement, so most plans use plain averages (query/run/overrun.h). Like the samples of
- * conditions, it is read through a second graph and depends only on the snapshot.
+ * conditions, it is read through a second graph, and depends only on the snapshot and the parameters.
  */
 #include "query/graph/graph_statistics.h"
 #include "query/plan/match.h"
 
 #include <math.h>
 
-#define MAX_DEGREES 1024   /* of one plan; its further patterns use averages, which bounds the time of planning */
-#define HUB_DEGREE  100000 /* no list is counted further */
+#define MAX_DEGREES  1024   /* of one plan; its further patterns use averages, which bounds the time of planning */
+#define HUB_DEGREE   100000 /* no list is counted further */
+#define MOST_SCANNED 500000 /* nodes, for a lookup without an index */
+
+typedef struct qy_origin {
+    const element *node; /* NULL: no pattern has bound it */
+    struct {
+        const edge *items;
+        size_t count;
+    } edges;         /* of that pattern */
+    bool is_sought;  /* by a selective lookup */
+    qy_refs found;   /* by that lookup, if it is constant; at most QY_SAMPLE_ROWS */
+    double distinct; /* a guess at the number of such nodes in a run */
+} origin;
 
 typedef struct end_nodes { /* at one end of the sampled relationships, with repeats, sorted */
     qy_ref items[2 * QY_SAMPLE_ROWS];
     size_t count;
 } end_nodes;
 
-static bool is_single_hop(const edge *e)
-{
-    return !e->syntax->variable_length && !is_shortest(e);
-}
+typedef struct sampler {
+    matcher *m;
+    qy_graph *graph;
+    const edge *sampled; /* whose nodes are in `ends`; may be NULL */
+    end_nodes ends[2];
+} sampler;
 
-/* Has an earlier clause bound the node, or does a lookup find only few? Then it is not a random node, and may be a hub. */
-static bool is_singled_out(const matcher *m, const element *v)
-{
-    QY_EACH (l, v->lookups)
-        if (l->rows <= sqrt(v->count))
-            return true;
-    return !bit_of(m, v->slot);
-}
-
+/* Under its own index, an edge has the degree that applies however the node was reached. */
 double qy_match_degree(const matcher *m, const slot_set *bound, const edge *e, int side)
 {
     if (!e->met[side])
         return e->degree[side];
-    double degree = 0;
-    if (is_singled_out(m, e->ends[side]))
-        degree = e->met[side][e - m->edges.items];
+    double degree = e->met[side][e - m->edges.items];
     QY_EACH (arrival, m->edges)
         if (has_slot(m, bound, arrival->self.slot))
             degree = fmax(degree, e->met[side][arrival - m->edges.items]);
     return degree > 0 ? degree : e->degree[side];
 }
 
-/* ---- sampling ---- */
+static bool is_single_hop(const edge *e)
+{
+    return !e->syntax->variable_length && !is_shortest(e);
+}
+
+static bool leads_to(const edge *e, uint32_t slot)
+{
+    return is_single_hop(e) && (e->ends[0]->slot == slot || e->ends[1]->slot == slot);
+}
+
+/* ---- samples ---- */
 
 static int compare_nodes(const void *left, const void *right)
 {
@@ -80,71 +100,127 @@ static sluice_status sample_ends(qy_graph *graph, const edge *e, end_nodes ret_e
     return SLUICE_OK;
 }
 
-/* Sets *ret_degree to 0 if there are no nodes. */
-static sluice_status average_degree(qy_graph *graph, const end_nodes *nodes, const edge *e, int side,
-                                    double *ret_degree, sluice_error *err)
+/* Of the edge at this side. Sets *ret_degree to 0 if there are no nodes. */
+static sluice_status average_degree(sampler *s, const qy_ref *nodes, size_t count, const edge *e, int side,
+                                    double *ret_degree)
 {
     const qy_step step = {e->self.names, e->ends[!side]->names, .direction = direction_from(e->syntax, side)};
     uint64_t degree = 0, total = 0;
-    for (size_t i = 0; i < nodes->count; i++) {
-        if (i == 0 || compare_nodes(&nodes->items[i - 1], &nodes->items[i]) != 0) {
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || compare_nodes(&nodes[i - 1], &nodes[i]) != 0) {
             degree = 0;
-            PF_TRY(qy_graph_add_degree(graph, nodes->items[i], &step, HUB_DEGREE, &degree, err));
+            PF_TRY(qy_graph_add_degree(s->graph, nodes[i], &step, HUB_DEGREE, &degree, s->m->err));
         }
         total += degree;
     }
-    *ret_degree = nodes->count ? fmax((double)total, 0.5) / (double)nodes->count : 0;
-    return qy_spend(graph, nodes->count, err);
+    *ret_degree = count ? fmax((double)total, 0.5) / (double)count : 0;
+    return qy_spend(s->graph, count, s->m->err);
 }
 
-typedef struct sampler {
-    matcher *m;
-    qy_graph *graph;     /* NULL until a degree is missing from the plan */
-    const edge *sampled; /* whose nodes are in `ends` */
-    end_nodes *ends;
-} sampler;
-
-/* Of the edge at this side, for the rows that `arrival` leads there. */
-static sluice_status find_degree(sampler *s, const edge *arrival, const edge *e, int side, double *ret_degree)
+/* Of the edge at this side, for the rows that `arrival` leads there. That may be the edge itself. */
+static sluice_status degree_after(sampler *s, const edge *arrival, const edge *e, int side, double *ret_degree)
 {
-    matcher *m = s->m;
+    qy_plan *plan = s->m->p->plan;
     qy_met_degree met = {arrival->self.slot, e->self.slot, .side = side};
-    QY_EACH (known, m->p->plan->degrees)
+    plan->degrees_used++;
+    QY_EACH (known, plan->degrees)
         if (known->arrival == met.arrival && known->relationship == met.relationship && known->side == side) {
             *ret_degree = known->degree;
             return SLUICE_OK;
         }
-    if (!s->graph) {
-        PF_TRY(PF_NEW(s->ends, 2, m->err));
-        PF_TRY(qy_graph_open_stored(m->p->graph, &s->graph, m->err));
-    }
     if (s->sampled != arrival)
-        PF_TRY(sample_ends(s->graph, arrival, s->ends, m->err));
+        PF_TRY(sample_ends(s->graph, arrival, s->ends, s->m->err));
     s->sampled = arrival;
-    const int end = arrival == e ? side : arrival->ends[1] == e->ends[side];
-    PF_TRY(average_degree(s->graph, &s->ends[end], e, side, &met.degree, m->err));
+    const end_nodes *nodes = &s->ends[arrival == e ? side : arrival->ends[1]->slot == e->ends[side]->slot];
+    PF_TRY(average_degree(s, nodes->items, nodes->count, e, side, &met.degree));
     *ret_degree = met.degree;
-    return PF_ARRAY_PUSH(&m->p->plan->degrees, m->err, met);
+    return PF_ARRAY_PUSH(&plan->degrees, s->m->err, met);
 }
 
-static bool has_end(const edge *e, const element *v)
+/* ---- origins ---- */
+
+/* Looks its nodes up if that is cheap, and corrects the estimate of their number. */
+static sluice_status try_lookup(sampler *s, const element *v, lookup *l, origin *o)
 {
-    return e->ends[0] == v || e->ends[1] == v;
+    matcher *m = s->m;
+    const qy_value value = qy_plan_constant(m->p, l->value);
+    qy_refs found = {0};
+    if (l->subject->kind != QY_X_PROPERTY || l->in_list || !qy_has_kind(value, QY_IS(QY_STRING) | QY_IS(QY_INTEGER)) ||
+        (l->path.by == QY_BY_SCAN && v->count > MOST_SCANNED))
+        return SLUICE_OK;
+    m->p->plan->has_guesses = true; /* another parameter may find other degrees */
+    sluice_status status =
+        qy_graph_find(s->graph, &v->names, &(qy_names){&l->subject->name, 1}, &value, &found, m->err);
+    for (size_t i = 0; status == SLUICE_OK && i < found.count && i < QY_SAMPLE_ROWS; i++)
+        status = QY_PUSH(m, &o->found, found.items[i]);
+    if (found.count > 0) {
+        l->rows = (double)found.count;
+        l->source->share = l->rows / v->count;
+    }
+    PF_ARRAY_FREE(&found);
+    return status;
 }
+
+static sluice_status record_origin(sampler *s, const element *v)
+{
+    const matcher *m = s->m;
+    origin *o = &m->p->plan->origins[v->slot];
+    *o = (origin){v, {m->edges.items, m->edges.count}, .distinct = v->terms.count ? sqrt(v->count) : v->count};
+    QY_EACH (l, v->lookups) {
+        if (l->rows > l->values * sqrt(v->count) || o->found.count > 0)
+            continue;
+        o->is_sought = true;
+        o->distinct = l->values * (qy_expr_reads(l->value, 0, UINT32_MAX) ? m->p->rows : 1);
+        PF_TRY(try_lookup(s, v, l, o));
+    }
+    return SLUICE_OK;
+}
+
+/* The degree that applies however this pattern reaches the node. It stays 0 if that is the average. */
+static sluice_status degree_by_origin(sampler *s, const edge *e, int side, double *ret_degree)
+{
+    const uint32_t slot = e->ends[side]->slot;
+    const origin *o = &s->m->p->plan->origins[slot];
+    double degree = 0;
+    if (o->found.count > 0)
+        return average_degree(s, o->found.items, o->found.count, e, side, ret_degree);
+    if (!o->is_sought && bit_of(s->m, slot))
+        return SLUICE_OK;
+    QY_EACH (arrival, o->edges)
+        if (!o->is_sought && leads_to(arrival, slot)) {
+            PF_TRY(degree_after(s, arrival, e, side, &degree));
+            *ret_degree = fmax(*ret_degree, degree);
+        }
+    if (*ret_degree > 0)
+        return SLUICE_OK;
+    PF_TRY(degree_after(s, e, e, side, &degree));
+    const double distinct = fmax(o->node ? o->distinct : s->m->p->rows, 1);
+    *ret_degree = e->degree[side] + fmax(degree - e->degree[side], 0) / sqrt(distinct);
+    return SLUICE_OK;
+}
+
+/* ---- a pattern ---- */
 
 static sluice_status find_degrees(sampler *s)
 {
     matcher *m = s->m;
+    qy_plan *plan = m->p->plan;
+    if (!plan->origins)
+        PF_TRY(PF_ARENA_NEW(m->arena, plan->origins, m->p->ast->variables.count, m->err));
+    QY_EACH (v, m->vertices)
+        if (bit_of(m, v->slot))
+            PF_TRY(record_origin(s, v));
     QY_EACH (e, m->edges)
-        for (int side = 0; side < 2 && is_single_hop(e); side++)
+        for (int side = 0; side < 2 && is_single_hop(e); side++) {
             PF_TRY(PF_ARENA_NEW(m->arena, e->met[side], m->edges.count, m->err));
+            PF_TRY(degree_by_origin(s, e, side, &e->met[side][e - m->edges.items]));
+        }
     QY_EACH (arrival, m->edges)
         QY_EACH (e, m->edges)
-            for (int side = 0; side < 2 && is_single_hop(arrival) && is_single_hop(e); side++) {
-                if (!has_end(arrival, e->ends[side]) || (arrival == e && !is_singled_out(m, e->ends[side])))
-                    continue;
-                m->p->plan->degrees_used++;
-                PF_TRY(find_degree(s, arrival, e, side, &e->met[side][arrival - m->edges.items]));
+            for (int side = 0; side < 2 && e != arrival && is_single_hop(e); side++) {
+                const uint32_t slot = e->ends[side]->slot;
+                if (leads_to(arrival, slot) && !plan->origins[slot].found.count)
+                    PF_TRY(degree_after(s, arrival, e, side, &e->met[side][arrival - m->edges.items]));
             }
     return SLUICE_OK;
 }
@@ -160,21 +236,32 @@ static size_t count_starts(const matcher *m)
     return count + (m->joined != NULL);
 }
 
-sluice_status qy_match_study_degrees(matcher *m)
+static void note_dependence(const matcher *m)
 {
     qy_plan *plan = m->p->plan;
-    if (!m->edges.count || !qy_match_is_searchable(m))
-        return SLUICE_OK;
     const size_t starts = count_starts(m);
     const bool is_closed = m->edges.count > 1 && (starts > 1 || m->edges.count >= m->vertices.count);
     plan->has_closed_pattern |= is_closed;
     plan->depends_on_degrees |= is_closed || (starts > 0 && starts + m->edges.count > 2);
-    m->has_met_degrees = plan->samples_degrees && plan->degrees_used < MAX_DEGREES;
-    if (!m->has_met_degrees)
+}
+
+sluice_status qy_match_study_degrees(matcher *m)
+{
+    qy_plan *plan = m->p->plan;
+    const bool has_orders = m->edges.count > 0 && qy_match_is_searchable(m);
+    if (has_orders)
+        note_dependence(m);
+    /* A lone node can be the origin for a later pattern. */
+    if (!m->p->stored || plan->degrees_used >= MAX_DEGREES || (!has_orders && m->vertices.count > 1) ||
+        m->edges.count > MAX_SEARCHED)
         return SLUICE_OK;
-    sampler s = {.m = m};
-    const sluice_status status = find_degrees(&s);
-    qy_graph_close(s.graph);
-    free(s.ends);
+    m->has_met_degrees = true;
+    plan->degrees_used += m->vertices.count;
+    sampler *s;
+    PF_TRY(PF_NEW(s, 1, m->err));
+    s->m = m;
+    s->graph = m->p->stored;
+    const sluice_status status = find_degrees(s);
+    free(s);
     return status;
 }

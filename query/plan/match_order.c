@@ -194,12 +194,13 @@ static move expansion(const matcher *m, const slot_set *bound, edge *e, int side
         return (move){0};
     const double degree = qy_match_degree(m, bound, e, side);
     move step = {EXPAND, e->ends[!side], e, side, .work = degree, .found = degree};
-    if (has_slot(m, bound, step.to->slot)) { /* a far node gets its share of the relationships by its own degree */
-        const double far_degree = qy_match_degree(m, bound, e, !side);
-        step.found = fmin(degree / step.to->count * (far_degree / e->degree[!side]), 0.9);
-        if (e->met[side])
-            step.work = 1 + PROBE_COST * fmin(degree, far_degree);
-    }
+    const double far_degree = qy_match_degree(m, bound, e, !side);
+    const double rows = degree * (far_degree / e->degree[!side]); /* a far node gets its share by its own degree */
+    if (!has_slot(m, bound, step.to->slot))
+        return estimate(m, bound, step, rows);
+    step.found = fmin(rows / step.to->count, 0.9);
+    if (e->met[side])
+        step.work = 1 + PROBE_COST * fmin(degree, far_degree);
     return estimate(m, bound, step, step.found);
 }
 

@@ -7,6 +7,7 @@
 #include "query/plan/plan.h"
 
 #include "platform/test_switch.h"
+#include "query/graph/graph_statistics.h"
 #include "query/plan/repeated_rows.h"
 #include "query/plan/repeats.h"
 #include "query/run/op_algorithm.h"
@@ -18,7 +19,6 @@
 #define LIST_ITEMS    10
 #define FILE_RECORDS  10000
 #define COSTLY        1000 /* steps, beside which a sample is cheap */
-#define DEGREE_STEPS  200000
 
 static sluice_status plan_query(qy_planner *p, const qy_query *query);
 
@@ -461,15 +461,10 @@ static sluice_status prepare_samples(qy_planner *p)
     return SLUICE_OK;
 }
 
-uint64_t qy_degree_steps(void)
-{
-    return (uint64_t)pf_test_switch("SLUICE_TEST_DEGREE_STEPS", DEGREE_STEPS);
-}
-
 /* A run with a limit on its steps is meant to be small. */
 bool qy_may_sample_degrees(const qy_plan *plan, const qy_options *options)
 {
-    return plan->depends_on_degrees && !plan->samples_degrees && !options->max_steps && !pf_test_without("met_degrees");
+    return plan->depends_on_degrees && !options->max_steps && !pf_test_without("met_degrees");
 }
 
 /* Replaces the plan by one with the statistics that `request` asks for. */
@@ -479,7 +474,13 @@ static sluice_status plan_with(qy_planner p, const qy_plan *request)
     *p.plan = *request;
     if (request->sampled || request->samples_degrees)
         PF_TRY(prepare_samples(&p));
-    return plan_statement(p);
+    sluice_status status = SLUICE_OK;
+    if (request->samples_degrees)
+        status = qy_graph_open_stored(p.graph, &p.stored, p.err);
+    if (status == SLUICE_OK)
+        status = plan_statement(p);
+    qy_graph_close(p.stored);
+    return status;
 }
 
 sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
@@ -496,6 +497,6 @@ sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options 
         request.sampled = true;
         PF_TRY(plan_with(p, &request));
     }
-    request.samples_degrees = qy_may_sample_degrees(plan, options) && plan->cost >= qy_degree_steps();
+    request.samples_degrees = qy_may_sample_degrees(plan, options) && plan->cost >= QY_DEGREE_STEPS;
     return request.samples_degrees ? plan_with(p, &request) : SLUICE_OK;
 }

@@ -10,7 +10,8 @@
 #include "query/syntax/ast.h"
 
 #define QY_MAX_ESTIMATE 1e30
-#define QY_MAX_KEYS     8 /* of one seek */
+#define QY_MAX_KEYS     8      /* of one seek */
+#define QY_DEGREE_STEPS 200000 /* beside which a sample of degrees is cheap */
 
 typedef struct qy_op_type qy_op_type;
 typedef struct qy_op qy_op;
@@ -138,6 +139,8 @@ typedef struct qy_plan {
     bool samples_degrees;            /* instead of using averages */
     PF_ARRAY(qy_met_degree) degrees; /* not in the arena, since a plan for the same graph inherits them */
     size_t degrees_used;
+    struct qy_origin *origins; /* by slot, with sampled degrees (query/plan/match_degree.c) */
+    bool has_run;
     struct qy_mismatches *mismatches; /* from its first warnings on */
 } qy_plan;
 
@@ -148,8 +151,9 @@ typedef struct qy_planner {
     qy_plan *plan;
     qy_graph *graph;
     const qy_options *options;
-    qy_value *frame; /* with the parameters, for samples; NULL unless plan->sampled */
-    double *lengths; /* by slot: an estimate for a list that a projection has made, or 0 */
+    qy_value *frame;  /* with the parameters, for samples; NULL unless plan->sampled */
+    qy_graph *stored; /* read-only, for samples of degrees; NULL unless plan->samples_degrees */
+    double *lengths;  /* by slot: an estimate for a list that a projection has made, or 0 */
     pf_arena *arena;
     sluice_error *err;
     const qy_clause *clause;
@@ -165,9 +169,7 @@ typedef struct qy_planner {
  * the caller frees its arena and its degrees. */
 sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
                            sluice_error *err);
-/* The steps beside which a sample of degrees is cheap. */
-uint64_t qy_degree_steps(void);
-/* Could such a sample improve the plan? */
+/* Could a sample of degrees improve the plan? */
 bool qy_may_sample_degrees(const qy_plan *plan, const qy_options *options);
 /* One line of text for each operator, as a list that lives as long as the run (explain.c). */
 sluice_status qy_explain(qy_run *run, qy_value *ret_lines);

@@ -1,8 +1,33 @@
 /* See query/run/overrun.h. */
 #include "query/run/overrun.h"
 
+#include "platform/test_switch.h"
+
+#include <math.h>
+
+#define MOST_STEPS 1e18
 #define HELD_BYTES ((size_t)64 << 10)
 #define HELD_COST  256 /* of a value that is worth copying */
+
+/* Not 0: each run overruns at this step, and starts again even with an equal plan. */
+static uint64_t forced_overrun(void)
+{
+    return (uint64_t)pf_test_switch("SLUICE_TEST_OVERRUN", 0);
+}
+
+void qy_expect_overrun(qy_run *run)
+{
+    qy_plan *plan = run->plan;
+    const bool has_other_parameters = plan->has_run && run->ast->parameters.count > 0;
+    plan->has_run = true;
+    if (!qy_may_sample_degrees(plan, &run->options) || (plan->samples_degrees && !has_other_parameters))
+        return;
+    run->overrun_at = QY_DEGREE_STEPS + (uint64_t)fmin(QY_OVERRUN_FACTOR * plan->cost, MOST_STEPS);
+    if (forced_overrun()) {
+        run->overrun_at = forced_overrun();
+        run->next_check = run->overrun_at + 1;
+    }
+}
 
 /* A branch that reads before it writes has an Eager operator in between, which first reads its whole input. */
 static bool may_have_written(const qy_run *run)
@@ -37,12 +62,12 @@ static bool chains_agree(const qy_op *a, const qy_op *b)
     return a == b;
 }
 
-bool qy_plans_agree(const qy_plan *a, const qy_plan *b, size_t subquery_count)
+bool qy_is_worth_starting_again(const qy_run *run, const qy_plan *plan)
 {
-    for (size_t i = 0; i < subquery_count; i++)
-        if (!chains_agree(a->subqueries[i], b->subqueries[i]))
-            return false;
-    return chains_agree(a->root, b->root);
+    for (size_t i = 0; i < run->ast->subqueries.count; i++)
+        if (!chains_agree(run->plan->subqueries[i], plan->subqueries[i]))
+            return true;
+    return !chains_agree(run->plan->root, plan->root) || forced_overrun();
 }
 
 /* ---- held rows ---- */

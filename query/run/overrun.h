@@ -17,13 +17,17 @@
 
 #include "query/run/run.h"
 
+#define QY_OVERRUN_FACTOR 4 /* by which an estimate may be too low */
+
+/* Sets run->overrun_at, if a sample could improve the plan. */
+void qy_expect_overrun(qy_run *run);
 /* From any operator's tick, once run->steps has passed run->overrun_at. If it sets run->has_better_plan, it fails, so that the
  * operators unwind (query.c). */
 sluice_status qy_handle_overrun(qy_run *run);
 
 bool qy_can_start_again(const qy_run *run);
-/* Do they run the same operators in the same order? */
-bool qy_plans_agree(const qy_plan *a, const qy_plan *b, size_t subquery_count);
+/* Does the plan have other operators than the run's? */
+bool qy_is_worth_starting_again(const qy_run *run, const qy_plan *plan);
 
 /* Should the run hold back its first rows? */
 bool qy_holds_rows(const qy_run *run);

@@ -95,6 +95,24 @@ class Transactions(ApiTest):
         self.assertEqual(len(self.graph.log()), 1)
         self.assertEqual(send("COMMIT", statements=[made]).lines[-1]["inserted"], 1)
 
+    def test_a_replay_uses_the_plan_that_the_run_ended_with(self) -> None:
+        self.graph.query(
+            "CREATE (hub:D) WITH hub UNWIND range(0, 899) AS i CREATE (:A {id: i})-[:USES]->(hub), (:D), (:D) "
+            "WITH count(*) AS done MATCH (a:A) UNWIND [7, 5, 3] AS k MATCH (b:A {id: (a.id + k) % 900}) "
+            "CREATE (a)-[:PAID]->(b)"
+        )
+        text = "MATCH (a:A)-[:USES]->(:D)<-[:USES]-(b:A), (a)-[:PAID]->(b) RETURN collect(b.id)"
+        record = {"at": self.graph.log()[0].commit, "operation": str(uuid.uuid4())}
+
+        def send(query: str, *statements: Any) -> Any:
+            body = {"query": query, "format": "typed", "transaction": {**record, "statements": statements}}
+            return self.ask("POST", "query", json.dumps(body), {"Content-Type": "application/json"}, token="G-write")
+
+        mark = send(text).lines[-1]["mark"]
+        self.assertTrue(mark.endswith("r"), mark)
+        self.assertEqual(send("RETURN 1", {"query": text, "mark": mark}).status, 200)
+        self.assertEqual(send("RETURN 1", {"query": text, "mark": mark[:-1]}).outcome[1], "WRITE_CONFLICT")
+
 
 if __name__ == "__main__":
     main()
