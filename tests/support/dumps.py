@@ -190,6 +190,8 @@ class Listing(Dump):
         table = self.add_table(Table("Member", {"id": key, "note": note}, ("id",), is_bare=True), 12)
         table.rows[-1]["note"] = None
         table.title = generator.choice([[], ["Members on {day}"], ["Members, {weekday}"], ["{weekday}", "{day}", ""]])
+        if "," in "".join(table.title):  # it would gain the shape of a row when commas return, which is a doubt
+            self.impossible = self.impossible | {"separator"}
         self.flags = ["--no-header", "--columns", "id,note", "--skip-lines", str(len(table.title))]
 
 

@@ -58,9 +58,10 @@ static st_guess find_guess(const bind_input *input, const bind_field *field)
 st_guess bind_make_guess(const bind_input *input, const bind_field *field, st_type column)
 {
     const bool is_stated = field->parts.typed && !field->is_respelled;
-    const bool is_guessed_number = st_type_is_number(column) && !is_stated && !input->as_stored;
+    const bool is_guessed = !is_stated && !input->as_stored;
+    const bool is_json_text = is_guessed && input->table->json && !field->is_key;
 
-    if (is_guessed_number || (column == ST_STRING && field->reads_null_words))
+    if ((is_guessed && st_type_is_number(column)) || (column == ST_STRING && (field->reads_null_words || is_json_text)))
         return imp_make_guess(column, &field->values);
     return 0;
 }

@@ -391,7 +391,7 @@ static sluice_status observe_padding(const recording *r, const imp_table *first,
 static void observe_signs(const recording *r, const imp_table *first, imp_reading *reading)
 {
     const wk_dialect *stated = &r->job->options.dialect;
-    imp_signs found = {0}, *kept = &reading->signs;
+    imp_signs found = {.is_quoted = true}, *kept = &reading->signs;
 
     for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part))
         imp_add_signs(r->job, part, &found);

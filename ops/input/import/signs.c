@@ -580,6 +580,7 @@ sluice_status imp_check_signs(imp_job *job, sluice_error *err)
 
 void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs)
 {
+    signs->is_quoted &= job->looks != NULL;
     if (!job->looks)
         return;
     PF_ASSERT(table->number < job->looks->count);
@@ -594,5 +595,5 @@ void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs)
         signs->names = own->names;
         signs->name_order = own->name_order;
     }
-    signs->is_quoted |= own->is_quoted;
+    signs->is_quoted &= own->is_quoted;
 }

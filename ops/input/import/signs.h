@@ -32,7 +32,7 @@ bool imp_have_names_moved(const imp_signs *a, const imp_signs *b);
 /* Does the request say what the columns of a file without a header row are? `name` is that of its rows, and may be NULL. */
 bool imp_states_order(imp_job *job, const imp_table *table, const char *name);
 
-/* Adds the table's signs to those of earlier parts, which win. */
+/* Adds the table's signs to those of earlier parts, which win. `is_quoted` stays only if all parts have it. */
 void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs);
 
 #endif

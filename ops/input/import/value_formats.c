@@ -184,9 +184,11 @@ static void mark_guess(imp_job *job, const imp_type *inferred, const imp_propert
         const int at = strcmp(inferred->name, name) == 0 ? st_type_find_property(type, property->name) : -1;
         if (at < 0 || type->properties[at].type != property->type || st_property_is_hidden(&type->properties[at]))
             continue;
+        const bool is_text = property->type == ST_STRING;
+        if (is_text && (job->schema_only || st_type_key_has(type, (uint32_t)at))) /* NULL was taken for a value */
+            continue;
         const st_type_def *known = job->base ? st_schema_find(job->base, type->name) : NULL;
         const int stored = known ? st_type_find_property(known, property->name) : -1;
-        const bool is_text = property->type == ST_STRING;
         if (stored < 0 || (known->properties[stored].type == ST_STRING && !is_text))
             type->properties[at].guess = imp_make_guess(property->type, &property->values);
     }
@@ -200,12 +202,8 @@ void imp_mark_guesses(imp_job *job)
         return;
     IMP_EACH (const imp_type, type, job->inference->types)
         IMP_EACH (const imp_property, property, type->properties)
-            if (!property->declared && st_type_is_number(property->type))
+            if (!property->declared && (st_type_is_number(property->type) || property->type == ST_STRING))
                 mark_guess(job, type, property);
-    IMP_EACH (const imp_group, group, job->inference->groups)
-        for (uint32_t i = 0; i < group->source->table->count; i++)
-            if (group->fields[i].reads_null_words)
-                mark_guess(job, group->type, group->fields[i].property);
 }
 
 /* ---- spellings ---- */
@@ -563,12 +561,14 @@ static bool quotes_every_field(imp_job *job, imp_table *table)
 {
     const bool is_from_apoc =
         imp_column_find(table, "_id", 0) != IMP_NONE && imp_column_find(table, "_labels", 0) != IMP_NONE;
+    const wk_source *source = &table->input.source;
     bool has_bare = false;
-    char first = 0;
+    char first = '\n'; /* titles and comments have become empty lines */
 
-    if (table->dialect.no_quote || table->input.source.size <= table->input.mark ||
-        wk_source_read(&table->input.source, table->input.mark, &first, 1, NULL) != SLUICE_OK ||
-        first != table->dialect.quote)
+    for (uint64_t at = table->input.mark; first == '\n'; at++)
+        if (at >= source->size || wk_source_read(source, at, &first, 1, NULL) != SLUICE_OK)
+            return false;
+    if (table->dialect.no_quote || first != table->dialect.quote)
         return false;
     const imp_scan scan = {job, table, EXAMINED_ROWS, find_bare_field, &has_bare, .with_malformed = true};
     return is_from_apoc || (imp_scan_run(&scan, NULL) == SLUICE_OK && !has_bare && table->row > 0);
