@@ -4,28 +4,28 @@
 #include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
 #include "coord/read_set/rule_reads.h"
-#include "platform/number_map.h"
 #include "store/arrow/bits.h"
 #include "store/format/utf8.h"
 #include "store/state/lineage.h"
 #include <inttypes.h>
 
 #define KEY_HEAD         ST_NOTE_COLUMNS
-#define POOL_HEAD        KEY_HEAD "pool-"
-#define FILES_MAX        8u   /* with a note of their own, in one type */
-#define SHARED_FILES_MAX 256u /* in a shared type */
+#define LAST_HEAD        ST_NOTE_LAST_SYNC
+#define LAST_SYNC        UINT64_C(0) /* as an origin: all inputs of the type */
+#define FILES_MAX        8u          /* with a note of their own, in one type */
+#define SHARED_FILES_MAX 256u        /* in a shared type */
 #define COMMITS_SEARCHED 1000u
 #define TEXT_BYTES_MAX   131072u /* a wider file is not noted */
-#define KEY_BYTES        (sizeof POOL_HEAD + 16)
+#define KEY_BYTES        (sizeof LAST_HEAD + 16)
 
 bool co_load_is_columns_note(const st_note *note, uint64_t table)
 {
     return note->table == table && strncmp(note->key, KEY_HEAD, strlen(KEY_HEAD)) == 0;
 }
 
-static bool is_pooled(const st_note *note, uint64_t table)
+static bool is_note_of_file(const st_note *note, uint64_t table)
 {
-    return note->table == table && strncmp(note->key, POOL_HEAD, strlen(POOL_HEAD)) == 0;
+    return co_load_is_columns_note(note, table) && strncmp(note->key, LAST_HEAD, strlen(LAST_HEAD)) != 0;
 }
 
 uint64_t load_supplied_origin(const load_job *job, uint32_t input)
@@ -47,8 +47,14 @@ static st_note name_note(const st_type_def *type, uint64_t origin, const char *l
 {
     const size_t length = type->shared ? strcspn(label, "]") : 0;
 
-    (void)snprintf(key, KEY_BYTES, KEY_HEAD "%016" PRIx64, length > 0 ? origin ^ pf_xxh64_of(label, length) : origin);
+    (void)snprintf(key, KEY_BYTES, "%s%016" PRIx64, origin == LAST_SYNC ? LAST_HEAD : KEY_HEAD,
+                   length > 0 ? origin ^ pf_xxh64_of(label, length) : origin);
     return (st_note){.table = type->table, .key = key};
+}
+
+static uint32_t limit_files(const st_type_def *type)
+{
+    return type->shared ? SHARED_FILES_MAX : FILES_MAX;
 }
 
 /* ---- reading ---- */
@@ -81,28 +87,31 @@ sluice_status co_load_list_noted(const st_note *note, const st_type_def *type, p
     return SLUICE_OK;
 }
 
-/* Parts have no name, so their first sync is taken for a version of every file that has filled the type. */
 sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
                                     pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err)
 {
     char key[KEY_BYTES];
-    const st_note like = name_note(type, origin, label, key), *own = st_notes_find(notes, &like);
+    const st_note like = name_note(type, origin, label, key), *own = origin ? st_notes_find(notes, &like) : NULL;
 
     /* The members of a record's own `_extra` are not noted, and records without a name may have another source. */
     *ret_is_known = own && !st_type_spills(type) && origin > CO_LOAD_FROM_PARTS;
-    if (own)
-        return co_load_list_noted(own, type, arena, names, err);
-    for (size_t i = 0; origin == CO_LOAD_FROM_PARTS && i < notes->count; i++)
-        if (co_load_is_columns_note(&notes->items[i], type->table))
-            PF_TRY(co_load_list_noted(&notes->items[i], type, arena, names, err));
-    return SLUICE_OK;
+    return own ? co_load_list_noted(own, type, arena, names, err) : SLUICE_OK;
 }
 
-sluice_status co_load_find_pooled(const st_type_def *type, const st_notes *notes, pf_arena *arena,
-                                  load_name_list *names, sluice_error *err)
+/* Before the first sync, the input may be any file that has filled the type if it has no name, or if notes may have made room. */
+sluice_status co_load_find_presumed(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
+                                    pf_arena *arena, load_name_list *names, sluice_error *err)
 {
+    char key[KEY_BYTES];
+    const st_note like = name_note(type, LAST_SYNC, label, key), *last = st_notes_find(notes, &like);
+    uint32_t files = 0;
+
+    if (last)
+        return co_load_list_noted(last, type, arena, names, err);
     for (size_t i = 0; i < notes->count; i++)
-        if (is_pooled(&notes->items[i], type->table))
+        files += is_note_of_file(&notes->items[i], type->table);
+    for (size_t i = 0; (origin == CO_LOAD_FROM_PARTS || files >= limit_files(type)) && i < notes->count; i++)
+        if (is_note_of_file(&notes->items[i], type->table))
             PF_TRY(co_load_list_noted(&notes->items[i], type, arena, names, err));
     return SLUICE_OK;
 }
@@ -132,9 +141,9 @@ typedef struct noting {
     co_write *write;
     st_notes notes;            /* of the base; one that has made room has an empty text */
     PF_ARRAY(st_note) created; /* likewise, for the new notes of files */
-    pf_number_map pooled;      /* the hashes of the types and names that the load has added to a pool */
     pf_arena arena;
     load_name_list names; /* for the note at hand */
+    pf_buffer text;       /* likewise */
 } noting;
 
 static bool may_be_noted(wk_name name)
@@ -160,18 +169,31 @@ static sluice_status add_property(noting *n, const st_property *property, sluice
     return add_name(n, (wk_name){property->name, strlen(property->name)}, err);
 }
 
-/* Records that name their own properties show them only when they are staged. */
-static sluice_status add_staged(noting *n, const st_type_def *type, sluice_error *err)
+/* An input of no origin is in no note. */
+static bool is_from(const load_job *job, uint32_t input, uint64_t origin)
+{
+    const uint64_t own = load_supplied_origin(job, input);
+
+    return own && (origin == own || origin == LAST_SYNC);
+}
+
+/* Records that name their own properties show them only when they are staged. Small files may share a chunk. */
+static sluice_status add_staged(noting *n, const st_type_def *type, uint64_t origin, sluice_error *err)
 {
     const wk_catalogue *chunks = &n->job->catalogue;
+    bool *is_given;
 
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        bool is_given = false;
-        for (const wk_staged *chunk = chunks->items; !is_given && chunk < chunks->items + chunks->count; chunk++)
-            is_given = chunk->table == type->table && wk_staged_gives(chunk, i);
-        if (is_given)
-            PF_TRY(add_property(n, &type->properties[i], err));
+    PF_TRY(PF_ARENA_NEW(&n->arena, is_given, (size_t)type->property_count + 1, err));
+    for (const wk_staged *chunk = chunks->items; chunk < chunks->items + chunks->count; chunk++) {
+        bool has_origin = false;
+        for (load_span span = {0}; chunk->table == type->table && load_span_next(n->job, chunk, &span);)
+            has_origin |= is_from(n->job, span.input, origin);
+        for (uint32_t i = 0; has_origin && i < type->property_count; i++)
+            is_given[i] |= wk_staged_gives(chunk, i);
     }
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (is_given[i])
+            PF_TRY(add_property(n, &type->properties[i], err));
     return SLUICE_OK;
 }
 
@@ -203,43 +225,74 @@ static sluice_status add_found(noting *n, uint32_t input, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* ---- writing ---- */
-
-static bool has_same_note(const load_job *job, const st_type_def *type, uint32_t one, uint32_t other)
+/* Does the `other` input belong to the note that `one` has under this origin? */
+static bool has_same_note(const load_job *job, const st_type_def *type, uint64_t origin, uint32_t one, uint32_t other)
 {
-    return load_supplied_origin(job, one) == load_supplied_origin(job, other) &&
-           strcmp(job->spec->inputs[one].type, job->spec->inputs[other].type) == 0 &&
+    return is_from(job, other, origin) && strcmp(job->spec->inputs[one].type, job->spec->inputs[other].type) == 0 &&
            (!type->shared || strcmp(load_supplied_label(job, one), load_supplied_label(job, other)) == 0);
 }
 
-static bool is_first_of_note(const load_job *job, const st_type_def *type, uint32_t input)
+static bool is_first_of_note(const load_job *job, const st_type_def *type, uint64_t origin, uint32_t input)
 {
     for (uint32_t i = input; i-- > 0;)
-        if (has_same_note(job, type, i, input))
+        if (has_same_note(job, type, origin, input, i))
             return false;
     return true;
 }
 
-/* *ret_has_header: all inputs of the note have one. Otherwise a property may be absent merely because it is null. */
-static sluice_status add_given(noting *n, const st_type_def *type, uint32_t first, bool *ret_has_header,
-                               sluice_error *err)
+/* Sets n->names to what all inputs of the note give. */
+static sluice_status list_given(noting *n, const st_type_def *type, uint64_t origin, uint32_t first, sluice_error *err)
 {
     const load_job *job = n->job;
+    bool is_sparse = false;
 
-    *ret_has_header = true;
-    for (uint32_t i = first; i < job->spec->input_count; i++)
-        *ret_has_header &= !has_same_note(job, type, first, i) || !load_is_sparse(job, i);
+    n->names.count = 0;
     if (load_commits_parts(job))
         return add_found(n, first, err);
-    if (!*ret_has_header && !job->layout)
-        PF_TRY(add_staged(n, job->files[first].columns.type, err));
     for (uint32_t i = first; i < job->spec->input_count; i++) {
         const load_route *route = job->spec->options->inputs[i].route;
-        if (has_same_note(job, type, first, i) && (!route || route->records > 0))
-            PF_TRY(add_header(n, i, err));
+        if (!has_same_note(job, type, origin, first, i) || (route && route->records == 0))
+            continue;
+        is_sparse |= load_is_sparse(job, i);
+        PF_TRY(add_header(n, i, err));
     }
-    return SLUICE_OK;
+    return is_sparse && !job->layout ? add_staged(n, job->files[first].columns.type, origin, err) : SLUICE_OK;
 }
+
+static bool has_name(const load_name_list *names, const char *name)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->items[i], name) == 0)
+            return true;
+    return false;
+}
+
+sluice_status load_supplied_has_vanished(load_job *job, const st_notes *notes, const st_type_def *type,
+                                         const char *property, bool *ret_has, sluice_error *err)
+{
+    noting n = {.job = job};
+    sluice_status status = SLUICE_OK;
+
+    *ret_has = false;
+    for (uint32_t i = 0; !load_commits_parts(job) && i < job->spec->input_count && !*ret_has; i++) {
+        const uint64_t origin = load_supplied_origin(job, i);
+        if (job->files[i].columns.type != type || job->spec->options->inputs[i].supplied.is_afresh)
+            continue;
+        n.names.count = 0;
+        PF_GOTO(status, done,
+                co_load_find_supplied(origin, load_supplied_label(job, i), type, notes, &n.arena, &n.names, &(bool){0},
+                                      err));
+        if (!has_name(&n.names, property) || !is_first_of_note(job, type, origin, i))
+            continue;
+        PF_GOTO(status, done, list_given(&n, type, origin, i, err));
+        *ret_has = n.names.count > 0 && !has_name(&n.names, property);
+    }
+done:
+    pf_arena_free(&n.arena);
+    return status;
+}
+
+/* ---- writing ---- */
 
 static int compare_names(const void *left, const void *right)
 {
@@ -263,7 +316,7 @@ static sluice_status join_names(load_name_list *names, const st_type_def *type, 
 sluice_status co_load_put_supplied(const char *key, const st_type_def *type, load_name_list *names, st_delta *delta,
                                    sluice_error *err)
 {
-    bool is_valid = strlen(key) < KEY_BYTES && key[strspn(key, POOL_HEAD "0123456789abcdef")] == '\0';
+    bool is_valid = strlen(key) < KEY_BYTES && key[strspn(key, LAST_HEAD "0123456789abcdef")] == '\0';
     pf_buffer text = {0};
 
     for (size_t i = 0; i < names->count; i++)
@@ -279,30 +332,6 @@ sluice_status co_load_put_supplied(const char *key, const st_type_def *type, loa
 
 /* ---- room for files ---- */
 
-/* Moves n->names to the type's pool. Each has a note of its own, so concurrent loads and merges lose none. */
-static sluice_status pool_names(noting *n, const st_type_def *type, sluice_error *err)
-{
-    char key[KEY_BYTES];
-
-    for (size_t i = 0; i < n->names.count; i++) {
-        const uint64_t hash = pf_xxh64_of(n->names.items[i], strlen(n->names.items[i]));
-        load_name_list one = {.items = &n->names.items[i], .count = 1};
-        if (pf_number_map_find(&n->pooled, hash + type->table) != PF_NO_POSITION)
-            continue;
-        PF_TRY(pf_number_map_add(&n->pooled, hash + type->table, 0, err));
-        (void)snprintf(key, sizeof key, POOL_HEAD "%016" PRIx64, hash);
-        if (!st_notes_find(&n->notes, &(st_note){.table = type->table, .key = key}))
-            PF_TRY(co_load_put_supplied(key, type, &one, &n->write->delta, err));
-    }
-    n->names.count = 0;
-    return SLUICE_OK;
-}
-
-static uint32_t limit_files(const st_type_def *type)
-{
-    return type->shared ? SHARED_FILES_MAX : FILES_MAX;
-}
-
 typedef PF_ARRAY(st_note *) file_notes;
 
 static sluice_status list_files(noting *n, uint64_t table, file_notes *ret_files, sluice_error *err)
@@ -310,7 +339,7 @@ static sluice_status list_files(noting *n, uint64_t table, file_notes *ret_files
     *ret_files = (file_notes){0};
     for (size_t i = 0; i < n->notes.count + n->created.count; i++) {
         st_note *note = i < n->notes.count ? &n->notes.items[i] : &n->created.items[i - n->notes.count];
-        if (!co_load_is_columns_note(note, table) || is_pooled(note, table) || !note->text[0])
+        if (!is_note_of_file(note, table) || !note->text[0])
             continue;
         PF_TRY(PF_ARENA_RESERVE(&n->arena, ret_files, 1, err));
         ret_files->items[ret_files->count++] = note;
@@ -342,19 +371,16 @@ static size_t choose_displaced(const file_notes *files)
     return shortest;
 }
 
-/* The note lists n->names. Concurrent loads may have exceeded the limit of files. */
+/* Concurrent loads may have exceeded the limit of files. */
 static sluice_status create_note(noting *n, const st_type_def *type, st_note note, sluice_error *err)
 {
     file_notes files;
 
     PF_TRY(list_files(n, type->table, &files, err));
     if (files.count >= limit_files(type) && count_files_with(&files, note.text) > 0)
-        return pool_names(n, type, err);
+        return SLUICE_OK;
     while (files.count >= limit_files(type)) {
         const size_t at = choose_displaced(&files);
-        n->names.count = 0;
-        PF_TRY(co_load_list_noted(files.items[at], type, &n->arena, &n->names, err));
-        PF_TRY(pool_names(n, type, err));
         files.items[at]->text = "";
         PF_TRY(st_notes_put(&n->write->delta, files.items[at], err));
         files.items[at] = files.items[--files.count];
@@ -406,108 +432,93 @@ static sluice_status lacks_notes(const noting *n, uint64_t table, bool *ret_lack
 
 /* ---- the notes of a load ---- */
 
-typedef struct type_progress {
-    uint32_t new_files; /* that had no note */
-    bool has_pooled_staged;
-} type_progress;
+static const st_note *find_earlier(const noting *n, const st_note *like)
+{
+    const st_note *found = st_notes_find(&n->notes, like);
 
-static sluice_status note_input(noting *n, uint32_t input, const st_type_def *type, const st_note *earlier,
-                                st_note note, pf_buffer *text, sluice_error *err)
+    return found && found->text[0] ? found : NULL;
+}
+
+static sluice_status note_input(noting *n, uint32_t input, const st_type_def *type, uint64_t origin, sluice_error *err)
 {
     const co_load_options *options = n->job->spec->options;
-    const uint64_t origin = load_supplied_origin(n->job, input);
     const st_table_entry *stored = st_view_table(st_snapshot_view(n->write->base), type->table);
-    const bool is_sync = options->mode == CO_LOAD_SYNC, replaces = is_sync || options->mode == CO_LOAD_OVERWRITE;
-    bool has_header, may_write = n->write->delta.edit_count > 0;
+    const bool is_sync = options->mode == CO_LOAD_SYNC, is_first = !stored || stored->rows == 0;
+    const bool replaces = (is_sync || options->mode == CO_LOAD_OVERWRITE) && !options->where;
+    char key[KEY_BYTES];
+    st_note note = name_note(type, origin, load_supplied_label(n->job, input), key);
+    const st_note *earlier = find_earlier(n, &note);
+    bool may_write = n->write->delta.edit_count > 0;
 
-    const bool is_first = !stored || stored->rows == 0;
-    const bool gives_all_rows = is_first || (replaces && !options->where);
-    if (origin == CO_LOAD_FROM_STREAM && !gives_all_rows)
+    if (origin == CO_LOAD_FROM_STREAM && !is_first && !replaces)
         return SLUICE_OK;
-    if (origin == CO_LOAD_FROM_PARTS && (!is_sync || options->where))
+    if ((origin == CO_LOAD_FROM_PARTS || origin == LAST_SYNC) && !(is_sync && replaces))
+        return SLUICE_OK;
+    if (!is_first_of_note(n->job, type, origin, input))
         return SLUICE_OK;
     if (!may_write && !is_first && origin > CO_LOAD_FROM_PARTS && options->inputs[input].supplied.count == 0)
         PF_TRY(lacks_notes(n, type->table, &may_write, err));
+    may_write |= origin == LAST_SYNC && st_delta_changes_notes(&n->write->delta);
     if (!may_write && (!earlier || options->keep_count == 0))
         return SLUICE_OK;
-    n->names.count = text->length = 0;
-    PF_TRY(add_given(n, type, input, &has_header, err));
+    PF_TRY(list_given(n, type, origin, input, err));
     /* A file of edges may be left with only its endpoints. The empty text then removes its note. */
     if (n->names.count == 0 && (!earlier || !type->edge || load_commits_parts(n->job) || options->inputs[input].route))
         return SLUICE_OK;
-    if (earlier && !(replaces && has_header && !options->where))
+    if (earlier && !replaces)
         PF_TRY(co_load_list_noted(earlier, type, &n->arena, &n->names, err));
-    PF_TRY(join_names(&n->names, type, text, err));
-    note.text = (const char *)text->data;
-    if (text->length > TEXT_BYTES_MAX || (earlier && strcmp(earlier->text, note.text) == 0))
+    n->text.length = 0;
+    PF_TRY(join_names(&n->names, type, &n->text, err));
+    note.text = (const char *)n->text.data;
+    if (n->text.length > TEXT_BYTES_MAX || (earlier && strcmp(earlier->text, note.text) == 0))
         return SLUICE_OK;
-    if (!earlier)
-        return create_note(n, type, note, err);
-    if (n->write->delta.edit_count > 0 && !options->dry_run) {
+    if (n->write->delta.edit_count > 0 && origin != LAST_SYNC) {
         /* The later of two concurrent loads plans again, or its text would replace the columns that the other has added. */
         const uint64_t fact = pf_xxh64_of(note.key, strlen(note.key)) + note.table;
         PF_TRY(co_exclude_fact(&n->write->reads, &n->write->delta.changes, fact, fact, err));
     }
-    const bool has_fewer = strlen(note.text) < strlen(earlier->text);
-    return may_write || has_fewer ? st_notes_put(&n->write->delta, &note, err) : SLUICE_OK;
+    if (!earlier && origin != LAST_SYNC)
+        return create_note(n, type, note, err);
+    if (may_write || strlen(note.text) < strlen(earlier->text))
+        return st_notes_put(&n->write->delta, &note, err);
+    return SLUICE_OK;
 }
 
-/* A load may have thousands of files, so this one is not compared with the others. */
-static sluice_status pool_input(noting *n, uint32_t input, const st_type_def *type, type_progress *progress,
+/* `new_files` counts those of the type that had no note. A load may have thousands. */
+static sluice_status take_input(noting *n, uint32_t input, const st_type_def *type, uint32_t *new_files,
                                 sluice_error *err)
-{
-    const load_job *job = n->job;
-    const load_route *route = job->spec->options->inputs[input].route;
-
-    if (!st_delta_changes_notes(&n->write->delta) && n->write->delta.edit_count == 0)
-        return SLUICE_OK;
-    n->names.count = 0;
-    if (load_is_sparse(job, input) && !job->layout && !progress->has_pooled_staged) {
-        PF_TRY(add_staged(n, job->files[input].columns.type, err));
-        progress->has_pooled_staged = true;
-    }
-    if (!route || route->records > 0)
-        PF_TRY(add_header(n, input, err));
-    return pool_names(n, type, err);
-}
-
-static sluice_status take_input(noting *n, uint32_t input, const st_type_def *type, type_progress *progress,
-                                pf_buffer *text, sluice_error *err)
 {
     const uint64_t origin = load_supplied_origin(n->job, input);
     char key[KEY_BYTES];
     const st_note note = name_note(type, origin, load_supplied_label(n->job, input), key);
-    const st_note *found = st_notes_find(&n->notes, &note), *earlier = found && found->text[0] ? found : NULL;
+    const bool is_new = !find_earlier(n, &note);
 
-    if (!earlier && origin > CO_LOAD_FROM_PARTS && progress->new_files >= limit_files(type))
-        return pool_input(n, input, type, progress, err);
-    if (!is_first_of_note(n->job, type, input))
-        return SLUICE_OK;
-    progress->new_files += !earlier;
-    return note_input(n, input, type, earlier, note, text, err);
+    if (!is_new || origin <= CO_LOAD_FROM_PARTS || *new_files < limit_files(type)) {
+        *new_files += is_new && is_first_of_note(n->job, type, origin, input);
+        PF_TRY(note_input(n, input, type, origin, err));
+    }
+    return note_input(n, input, type, LAST_SYNC, err);
 }
 
 sluice_status load_supplied_note(load_job *job, const st_schema *schema, co_write *write, sluice_error *err)
 {
     const co_load_mode mode = job->spec->options->mode;
     noting n = {job, .write = write};
-    pf_buffer text = {0};
-    type_progress *progress;
+    uint32_t *new_files;
     sluice_status status;
 
     if (mode == CO_LOAD_DELETE || (write->delta.edit_count == 0 && mode != CO_LOAD_SYNC))
         return SLUICE_OK;
     PF_GOTO(status, done, st_notes_read(st_snapshot_view(write->base), schema, &n.notes, err));
-    PF_GOTO(status, done, PF_ARENA_NEW(&n.arena, progress, (size_t)schema->type_count + 1, err));
+    PF_GOTO(status, done, PF_ARENA_NEW(&n.arena, new_files, (size_t)schema->type_count + 1, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const st_type_def *type = st_schema_find(schema, job->spec->inputs[i].type);
         if (type && load_supplied_origin(job, i))
-            PF_GOTO(status, done, take_input(&n, i, type, &progress[type - schema->types], &text, err));
+            PF_GOTO(status, done, take_input(&n, i, type, &new_files[type - schema->types], err));
     }
 done:
     st_notes_free(&n.notes);
-    pf_number_map_free(&n.pooled);
     pf_arena_free(&n.arena);
-    pf_buffer_free(&text);
+    pf_buffer_free(&n.text);
     return status;
 }

@@ -5,11 +5,11 @@
  * the caller derives from the file's name (co_load_supplied).
  *
  *   | the load                                                 | its note                                     |
- *   | a sync or an overwrite of all rows, from a header        | lists the properties anew                    |
+ *   | a sync or an overwrite of all rows                       | lists the properties anew                    |
  *   | any other                                                | is created, or gains the properties          |
  *
- * Only 8 files of a type have a note. The properties of all others are in the type's *pool*, with which a sync compares every file that
- * has no note. So a file may be blamed for the column of another one, but none is forgotten.
+ * An input without a note may be a dump under a new name, or its note has made room for another. So the type's last sync of all rows
+ * has a note too, whatever its inputs were, and a sync compares such an input with that.
  *
  * Nothing shows that two inputs without a name have the same source. So they are noted only if they give all rows of the type: they
  * replace those, or are the first.
@@ -39,11 +39,14 @@ const char *load_supplied_label(const load_job *job, uint32_t input);
 /* Appends what the earlier inputs of this origin and label gave to the type. The arena gets the list and its names. */
 sluice_status co_load_find_supplied(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
                                     pf_arena *arena, load_name_list *names, bool *ret_is_known, sluice_error *err);
-/* Likewise for the type's pool, and for one note of the type. */
-sluice_status co_load_find_pooled(const st_type_def *type, const st_notes *notes, pf_arena *arena,
-                                  load_name_list *names, sluice_error *err);
+/* Likewise for an input that has no note, and for one note of the type. */
+sluice_status co_load_find_presumed(uint64_t origin, const char *label, const st_type_def *type, const st_notes *notes,
+                                    pf_arena *arena, load_name_list *names, sluice_error *err);
 sluice_status co_load_list_noted(const st_note *note, const st_type_def *type, pf_arena *arena, load_name_list *names,
                                  sluice_error *err);
+/* Does any file of the sync no longer give this property, although other files may? */
+sluice_status load_supplied_has_vanished(load_job *job, const st_notes *notes, const st_type_def *type,
+                                         const char *property, bool *ret_has, sluice_error *err);
 /* The present name of the property that some file last gave under a name that the type now lacks; NULL. */
 const char *co_load_find_renamed(const st_type_def *type, const st_notes *notes, const char *former);
 /* Writes a note, and sorts the names. They and the key may come from an export, so they are checked. */

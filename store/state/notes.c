@@ -221,6 +221,9 @@ static sluice_status merge_note(const st_notes sides[SIDES], st_note note, st_de
     note.text = text_in(&sides[THEIRS], &note);
     if (strcmp(note.text, base) == 0)
         return SLUICE_OK;
+    /* Later syncs of the same columns do not write it again, so an undo of the first must leave it. */
+    if (!note.text[0] && strncmp(note.key, ST_NOTE_LAST_SYNC, strlen(ST_NOTE_LAST_SYNC)) == 0)
+        return SLUICE_OK;
     if (strcmp(ours, base) == 0)
         return st_notes_put(delta, &note, err);
     if (strncmp(note.key, ST_NOTE_COLUMNS, strlen(ST_NOTE_COLUMNS)) == 0)

@@ -55,8 +55,60 @@ class Syncs(Base):
             self.put("Shop.csv", "id,city", "1,Oslo", f"2,Rome{number}")
             self.sync(name)
             self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", f"Rome{number},5"])
-        self.load(":Shop=" + self.put("other.csv", "id", "1", "2"), "--mode", "sync")
-        self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", "Rome2,5"])
+
+    def test_an_input_of_a_new_name_follows_the_last_sync_and_no_other_load(self) -> None:
+        self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?",
+                                                                             "b": "string?", "own": "int64?"}}}})
+        self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
+        for label, name in ("T", "T"), ("L", ":L"):
+            self.load(f"{name}=" + self.put("monday.csv", "id,a,b", "1,x,y"), "--mode", "sync")
+            self.load(f"{name}=" + self.put("own.csv", "id,own", "1,5"), "--mode", "upsert")
+            words = f"{name}=" + self.put("tuesday.csv", "id,a", "1,z"), "--mode", "sync"
+            with open(self.path("tuesday.csv")) as file:
+                piped = self.run_program("load", "G", f"{name}=-", "--mode", "sync", stdin=file).err
+            for refusal in self.refusal("load", *words), piped:
+                self.assertIn(f"lacks {label}.b,", refusal)
+                self.assertNotIn(".own", refusal)
+            self.load(*words, "--keep", "b")
+            for day in "abcdefghij":
+                self.load(f"{name}=" + self.put(f"{day}.csv", "id,a", f"1,{day}"), "--mode", "sync")
+            self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.a, n.b, n.own"), ["j,y,5"])
+
+    def test_each_json_file_of_a_type_must_keep_its_members(self) -> None:
+        self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "int64?"}}}})
+        self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
+        for label, name in ("T", "T"), ("L", ":L"):
+            words = f"{name}=north.jsonl", f"{name}=south.jsonl", "--mode", "sync"
+            self.put("north.jsonl", {"id": 1, "a": 1}, {"id": 2, "a": 2})
+            self.put("south.jsonl", {"id": 3, "a": 3})
+            self.load(*words[:2])
+            self.put("south.jsonl", {"id": 3})
+            self.assertIn(f"lacks {label}.a,", self.refusal("load", *words))
+            self.load(*words, "--allow", "values-removed")
+            self.put("north.jsonl", {"id": 1, "a": 1}, {"id": 2})
+            self.load(*words)
+            self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.id, n.a"), ["1,1", "2,", "3,"])
+
+    def test_null_in_csv_is_null_after_a_first_file_of_json(self) -> None:
+        self.done("init", "G", "--open")
+        self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
+        self.put("dump.jsonl", {"id": 1, "a": "x"}, {"id": 2, "a": None})
+        self.put("dump.csv", "id,a", '1,"NULL"', "2,NULL")
+        for command, label, name in ("import", "T", "T"), ("load", "L", ":L"):
+            self.done(command, "G", f"{name}=dump.jsonl")
+            self.done(command, "G", f"{name}=dump.csv", "--mode", "sync")
+            self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.id, n.a IS NULL"), ["1,false", "2,true"])
+
+    def test_quoted_nulls_are_null_below_a_title_too(self) -> None:
+        self.imports(self.put("T.csv", "Report of today", '"id","a"', '"k1","x"', '"k2",""'))
+        self.assertEqual(self.ask("MATCH (t:T) RETURN t.id, t.a IS NULL"), ["k1,false", "k2,true"])
+
+    def test_one_part_without_nulls_does_not_vouch_for_the_quotes_of_another(self) -> None:
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "string", "a": "string?"}}}})
+        parts = self.put("T-1.csv", "id,a", '"k1","x"'), self.put("T-2.csv", "id,a", '"k2",')
+        self.imports(*parts)
+        self.put("T-2.csv", "id,a", '"k2",""')
+        self.assertIn("--quoted-nulls", self.refusal("import", *parts, "--mode", "sync"))
 
     def test_a_vanished_column_is_refused_until_it_is_kept(self) -> None:
         self.import_shops("Shop.csv", "id,city,staff", "1,Oslo,3", "2,Bergen,4")
@@ -199,7 +251,6 @@ class Syncs(Base):
             words = [f"{name}=" + self.put("dump-2026-03-03.csv", "id,a", "1,w"), "--mode", "sync"]
             for command in "load", "import":
                 self.assertRegex(self.refusal(command, *words), rf"lacks {label}\.b,")
-            self.load(f"{name}=" + self.put("other.csv", "id", "1"), "--mode", "sync")
             self.load(*words, "--keep", "b")
             self.load(*words)
             self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.a, n.b, n.own"), ["w,z,1"])
@@ -237,7 +288,6 @@ class Syncs(Base):
 
     def test_concurrent_loads_both_add_to_what_a_file_has_supplied(self) -> None:
         self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "p": "string?", "z": "string?"}}}})
-        self.load("T=" + self.put("T-2026-03-01.csv", "id", "1"))
         switches = {"SLUICE_FAILPOINT": "prepare.after_plan=stop@1", "SLUICE_CHECK_READS": "1"}
         process = self.start("load", "G", "T=" + self.put("T-2026-03-02.csv", "id,p", "2,x"), env=switches)
         self.addCleanup(process.kill)
@@ -246,7 +296,7 @@ class Syncs(Base):
         self.assertEqual(self.finish(other).code, 0)
         os.kill(stopped, signal.SIGCONT)
         self.assertEqual(self.finish(process).code, 0)
-        refusal = self.refusal("load", "T=" + self.put("T.csv", "id", "1", "2", "3"), "--mode", "sync")
+        refusal = self.refusal("load", "T=" + self.put("T.csv", "id", "2", "3"), "--mode", "sync")
         self.assertIn("T.p", refusal)
         self.assertIn("T.z", refusal)
 
@@ -333,7 +383,7 @@ class Syncs(Base):
         self.load(":A=" + self.put("data.csv", "id,a", "1,z"), "--mode", "sync")
         self.assertEqual(self.ask("MATCH (n:A) RETURN n.a, n.b"), ["z,own"])
 
-    def test_the_columns_of_more_than_eight_files_are_pooled(self) -> None:
+    def test_a_sync_of_more_than_eight_files_remembers_all_their_columns(self) -> None:
         properties = {"id": "int64", "a": "string?", "b": "string?", "rating": "int64?", "own": "int64?"}
         self.init({"nodes": {"T": {"key": "id", "properties": properties}}})
         names = [f"{letter}.csv" for letter in "abcdefghijkl"]
@@ -364,7 +414,6 @@ class Syncs(Base):
             for name, rows, lost in ("same.csv", ["id", "8"], "a"), ("wider.csv", ["id,a", "9,x"], "b"):
                 refusal = self.refused(4, "load", graph, f"T={self.put(name, *rows)}", "--mode", "sync").err
                 self.assertIn(f"lacks T.{lost},", refusal)
-            self.done("load", graph, "T=" + self.put("new.csv", "id,a", "9,x"), "--mode", "sync")
 
     def test_an_unchanged_sync_commits_only_a_missing_record_of_loaded_rows(self) -> None:
         """Release 0.6.0 left as little as `imports forget` does."""

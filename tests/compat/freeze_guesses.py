@@ -68,11 +68,12 @@ class Freezer(Session):  # type: ignore[misc]
         self.done("imports", "forget", "Z", "Zip")
         self.done("import", "T", "Tool.csv")
         self.done("load", "T", "Tool=tool-zero.csv")
-        # The columns of the ninth file are in the pool.
-        parts = [self.write(f"{name}.csv", f"id,size\n{key},5\n") for key, name in enumerate("abcdefghi")]
-        schema = {"nodes": {"Part": {"key": "id", "properties": {"id": "int64", "size": "int64?"}}}}
+        # The columns of the ninth file are only among those of the last sync.
+        parts = [self.write(f"{name}.csv", f"id,{'mass' if name == 'i' else 'size'}\n{key},5\n")
+                 for key, name in enumerate("abcdefghi")]
+        schema = {"nodes": {"Part": {"key": "id", "properties": {"id": "int64", "size": "int64?", "mass": "int64?"}}}}
         self.init(schema, "P")
-        self.done("load", "P", *(f"Part={part}" for part in parts))
+        self.done("load", "P", *(f"Part={part}" for part in parts), "--mode", "sync")
         self.done("export", "P", "exported-parts")
         for graph in "GRZTP":
             self.done("gc", graph, "--keep", "1")

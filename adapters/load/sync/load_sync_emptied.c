@@ -5,6 +5,7 @@
  * --keep takes each line as it is. The leader leaves the lines in a note, from which the owner of the job reads them.
  */
 #include "adapters/load/load_carried.h"
+#include "adapters/load/load_supplied.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/schema/equality.h"
 #include <stdio.h>
@@ -182,6 +183,7 @@ static bool is_null_by_absence(const load_job *job, const st_type_def *type, con
 static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, wk_emptied *emptied,
                                 sluice_error *err)
 {
+    const load_sync_state *state = job->plan.state;
     st_datum rest = st_bytes_of(&cleared->entries);
 
     for (wk_emptied_entry entry; rest.length > 0;) {
@@ -191,7 +193,10 @@ static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk
         const char *name = pf_arena_copy(&job->plan.arena, entry.name.bytes, entry.name.length);
         if (!name)
             return pf_fail_memory(err);
-        if (!is_null_by_absence(job, type, name))
+        bool is_lacked = !is_null_by_absence(job, type, name);
+        if (!is_lacked)
+            PF_TRY(load_supplied_has_vanished(job, &state->notes, type, name, &is_lacked, err));
+        if (is_lacked)
             PF_TRY(wk_emptied_add(emptied, (st_datum){start, (size_t)((const char *)rest.bytes - (const char *)start)},
                                   err));
     }

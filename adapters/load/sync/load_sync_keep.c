@@ -20,9 +20,9 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
     static const co_load_supplied unknown;
     const load_spec *spec = job->spec;
     const co_load_supplied *previous = NULL;
-    const char *previous_label = "";
+    const char *previous_label = "", *last_label = NULL; /* the second: whose last sync is among the names */
     load_name_list names = {0};
-    bool is_noted = false, lacks_note = false;
+    bool is_noted = false;
 
     *ret_keep = (wk_keep){listed, spec->options->overwrites, .knows_supplied = true};
     for (uint32_t i = 0; i < spec->input_count; i++) {
@@ -39,15 +39,16 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
             const uint64_t origin = supplied->is_afresh ? 0 : load_supplied_origin(job, i);
             const size_t known = names.count;
             PF_TRY(co_load_find_supplied(origin, label, type, notes, arena, &names, &is_noted, err));
-            lacks_note |= origin != 0 && names.count == known;
+            if (origin != 0 && names.count == known && (!last_label || strcmp(last_label, label) != 0)) {
+                PF_TRY(co_load_find_presumed(origin, label, type, notes, arena, &names, err));
+                last_label = label;
+            }
         }
         ret_keep->is_sparse |= load_is_sparse(job, i);
         ret_keep->knows_supplied &= supplied->is_known || is_noted || !load_is_sparse(job, i);
         previous = supplied;
         previous_label = label;
     }
-    if (lacks_note)
-        PF_TRY(co_load_find_pooled(type, notes, arena, &names, err));
     ret_keep->supplied = names.items;
     ret_keep->supplied_count = names.count;
     return SLUICE_OK;

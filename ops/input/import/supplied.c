@@ -374,7 +374,7 @@ static sluice_status add_noted(imp_job *job, const st_type_def *type, co_load_su
 
     PF_TRY(co_load_find_supplied(origin, "", type, notes, &job->arena, &names, &is_known, err));
     if (names.count == 0 && origin != 0)
-        PF_TRY(co_load_find_pooled(type, notes, &job->arena, &names, err));
+        PF_TRY(co_load_find_presumed(origin, "", type, notes, &job->arena, &names, err));
     if (names.count == 0)
         return SLUICE_OK;
     for (size_t i = 0; i < names.count; i++)
