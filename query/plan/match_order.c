@@ -3,7 +3,7 @@
  *
  * A key matches one row, so nodes with a known key come first. Each possible next move is then tried, followed always by
  * the move that leaves the fewest rows, and the cheapest sequence wins. With sampled degrees that search is repeated for
- * each move; otherwise it chooses only the first. The unit of cost is one row through one operator.
+ * each move, and tries all orders of the last few expansions. The unit of cost is one row through one operator.
  */
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
@@ -15,6 +15,7 @@
 #define ENDPOINT_COST 4     /* of finding both nodes of a relationship */
 #define HASH_COST     4     /* of entering a row into a hash table */
 #define PROBE_COST    0.125 /* of passing over a relationship that leads to another node than the bound one */
+#define FEW_EDGES     6     /* of which all orders are compared */
 #define RARE_TYPE     16    /* nodes for each relationship */
 #define FEW_ROWS      1000  /* for which it pays to compare degrees */
 
@@ -199,8 +200,11 @@ static move expansion(const matcher *m, const slot_set *bound, edge *e, int side
     if (!has_slot(m, bound, step.to->slot))
         return estimate(m, bound, step, rows);
     step.found = fmin(rows / step.to->count, 0.9);
-    if (e->met[side])
-        step.work = 1 + PROBE_COST * fmin(degree, far_degree);
+    if (e->met[side]) { /* hubs may have many relationships between them */
+        const double listed = fmin(degree, far_degree);
+        step.found = fmin(rows / step.to->count, listed);
+        step.work = 1 + PROBE_COST * listed + step.found;
+    }
     return estimate(m, bound, step, step.found);
 }
 
@@ -302,11 +306,47 @@ double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched
     return cost;
 }
 
+/* The cost of the step and the best order of the further expansions, or `limit` if that is less. */
+static double least_cost(const matcher *m, const slot_set *bound, const move *step, double limit)
+{
+    const double input = m->p->rows, runs = fmax(input, 1), cost = step->setup + runs * (START_COST + step->work);
+    if (cost >= limit)
+        return limit;
+    const slot_set after = qy_match_after(m, *bound, step);
+    double rest = limit - cost;
+    bool expands = false;
+    m->p->rows = fmin(runs * step->kept, QY_MAX_ESTIMATE);
+    QY_EACH (e, m->edges)
+        for (int side = 0; side < 2; side++) {
+            const move next = expansion(m, &after, e, side);
+            expands |= next.kind != NO_MOVE;
+            const bool is_mirror = next.kind && side == 1 && has_slot(m, &after, next.to->slot);
+            if (next.kind && !is_mirror)
+                rest = least_cost(m, &after, &next, rest);
+        }
+    if (!expands)
+        rest = fmin(rest, qy_match_cost(m, after, greedy_move(m, &after), true, NULL));
+    m->p->rows = input;
+    return cost + rest;
+}
+
+static size_t count_unbound_edges(const matcher *m, const slot_set *bound)
+{
+    size_t count = 0;
+    QY_EACH (e, m->edges)
+        count += !has_slot(m, bound, e->self.slot);
+    return count;
+}
+
 static void try_first(const matcher *m, const slot_set *bound, move first, move *best, double *least)
 {
+    if (!first.kind)
+        return;
     double rows = 0, cost = qy_match_cost(m, *bound, first, true, &rows);
+    if (m->has_met_degrees && count_unbound_edges(m, bound) <= FEW_EDGES)
+        cost = least_cost(m, bound, &first, cost);
     cost = qy_match_ordered_cost(m, &first, cost, rows);
-    if (first.kind && (!best->kind || cost < *least)) {
+    if (!best->kind || cost < *least) {
         *best = first;
         *least = cost;
     }

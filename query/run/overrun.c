@@ -5,9 +5,10 @@
 
 #include <math.h>
 
-#define MOST_STEPS 1e18
-#define HELD_BYTES ((size_t)64 << 10)
-#define HELD_COST  256 /* of a value that is worth copying */
+#define SHORT_STEPS 200000 /* beside which a sample of degrees is cheap */
+#define MOST_STEPS  1e18
+#define HELD_BYTES  ((size_t)64 << 10)
+#define HELD_COST   256 /* of a value that is worth copying */
 
 /* Not 0: each run overruns at this step, and starts again even with an equal plan. */
 static uint64_t forced_overrun(void)
@@ -20,9 +21,13 @@ void qy_expect_overrun(qy_run *run)
     qy_plan *plan = run->plan;
     const bool has_other_parameters = plan->has_run && run->ast->parameters.count > 0;
     plan->has_run = true;
-    if (!qy_may_sample_degrees(plan, &run->options) || (plan->samples_degrees && !has_other_parameters))
+    if (!plan->depends_on_degrees || (plan->samples_degrees && !has_other_parameters))
         return;
-    run->overrun_at = QY_DEGREE_STEPS + (uint64_t)fmin(QY_OVERRUN_FACTOR * plan->cost, MOST_STEPS);
+    if (run->options.max_steps || pf_test_without("met_degrees") || pf_test_without("samples"))
+        return; /* a run with a limit on its steps is meant to be small */
+    run->overrun_at = SHORT_STEPS;
+    if (plan->samples_degrees)
+        run->overrun_at += (uint64_t)fmin(QY_OVERRUN_FACTOR * plan->cost, MOST_STEPS);
     if (forced_overrun()) {
         run->overrun_at = forced_overrun();
         run->next_check = run->overrun_at + 1;

@@ -1,9 +1,12 @@
 /*
- * Runs that take much longer than their plan's estimate.
+ * Runs that take long enough to deserve a better plan.
  *
  * The first plan of a statement assumes the average degree at each node, which costs nothing and is right for most. A run
- * *overruns* once it has taken so many steps beyond the estimate that a sample of degrees is cheap beside them. The
- * statement is then planned again with samples (query/plan/match_degree.c). If that plan differs, and the run has neither
+ * *overruns* once it has taken so many steps that a sample of degrees is cheap beside them. The estimate cannot decide
+ * that: it misses hubs, and a LIMIT that ends the run early. A plan with samples only overruns far beyond its estimate, and
+ * with other parameters than its own.
+ *
+ * The statement is then planned again with samples (query/plan/match_degree.c). If that plan differs, and the run has neither
  * returned a row nor written anything, the run starts again with it. This happens at most once.
  *
  * The number of steps depends on caches, so a run that another process must repeat records whether it has started again

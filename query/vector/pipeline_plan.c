@@ -13,8 +13,9 @@
 #include "query/plan/repeated_rows.h"
 #include "query/run/op_algorithm.h"
 
-#define LEAST_ROWS 48 /* estimated for each input row; with fewer, setting up costs more than it saves */
-#define MAX_TERMS  96 /* in the expressions of one stage */
+#define LEAST_ROWS      48 /* estimated for each input row; with fewer, setting up costs more than it saves */
+#define LEAST_ROWS_WARM 6  /* the same in a run that is known to be long, and so allocates its vectors only once */
+#define MAX_TERMS       96 /* in the expressions of one stage */
 
 typedef struct builder {
     qy_plan *plan;
@@ -312,10 +313,11 @@ static bool is_worthwhile(const builder *b, double runs)
 {
     const qy_pipeline *line = &b->line;
     const qy_op *first = line->stages[0].op;
+    const double least_rows = b->plan->samples_degrees ? LEAST_ROWS_WARM : LEAST_ROWS;
     bool large = (first->type == &qy_op_scan && qy_graph_estimate_nodes(b->graph, &first->labels) >= LEAST_ROWS) ||
                  line->width < QY_VECTOR_ROWS;
     for (const qy_stage *stage = line->stages; stage < line->stages + line->stage_count; stage++)
-        large = large || only_counts(stage) || stage->op->rows >= LEAST_ROWS * runs;
+        large = large || only_counts(stage) || stage->op->rows >= least_rows * runs;
     return large && (line->stage_count > 1 || line->stages[0].filters.count);
 }
 

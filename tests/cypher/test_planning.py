@@ -40,8 +40,11 @@ class Planning(unittest.TestCase):
 
     def test_a_plan_that_overruns_is_replaced(self) -> None:
         text = "MATCH (a:P)-[:K]->(b:P) WHERE a.code < $a AND b.code < $b RETURN a.id"
-        self.assertEqual(self.reads(text, {"a": 5, "b": ROWS})[1], 5)
-        self.assertEqual([self.reads(text, {"a": ROWS, "b": 5})[1] for _ in range(2)], [ROWS, 5])
+        for without, first_reads in (("met_degrees", ROWS), ("", 5)):  # the second run starts again at once
+            with self.subTest(without), mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT=without):
+                self.setUp()
+                self.assertEqual(self.reads(text, {"a": 5, "b": ROWS})[1], 5)
+                self.assertEqual([self.reads(text, {"a": ROWS, "b": 5})[1] for _ in range(2)], [first_reads, 5])
 
     def test_joins_beyond_the_memory_limit(self) -> None:
         for pattern in ("(x:P {code: i})", "()-[x:K {code: i}]->()"):
