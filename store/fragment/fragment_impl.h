@@ -59,10 +59,12 @@ struct st_fragment {
     st_ranged map;
     uint8_t *copy; /* of one that is attached: what `map` shows, aligned */
     uint64_t footer_at, rows;
-    st_fragment *like; /* not NULL: held, and owns `specs`, `nodes` and `buffers` */
+    st_fragment *like; /* not NULL: held, and owns `specs`, `nodes`, `buffers` and `slots` */
     st_column_spec *specs;
     uint32_t *nodes, *buffers; /* the first one of each own column within a batch */
     uint32_t columns, own_columns, buffers_per_batch;
+    uint32_t *slots; /* a hash table by property: a column + 1, or 0 (fragment_find.c) */
+    size_t slot_mask;
     fg_thin *thin; /* NULL: it borrows nothing */
     stored_batch *batches;
     uint32_t batch_count;
@@ -128,6 +130,10 @@ sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t co
                               sluice_error *err);
 /* Does nothing if the lender is open. */
 sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err);
+
+/* ---- fragment_find.c ---- */
+
+sluice_status fg_index_properties(st_fragment *fragment, sluice_error *err); /* once all columns are known */
 
 /* ---- fragment_blocks.c ---- */
 

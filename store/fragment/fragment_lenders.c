@@ -82,12 +82,12 @@ st_fragment_info fg_lender_info(const st_fragment *fragment, uint32_t lender)
 
 static bool find_column(const st_fragment *file, const st_column_spec *wanted, uint32_t *ret_column)
 {
-    for (*ret_column = 0; *ret_column < file->own_columns; ++*ret_column) {
-        const st_column_spec *spec = &file->specs[*ret_column];
-        if (spec->property == wanted->property)
-            return spec->type == wanted->type && spec->nullable == wanted->nullable;
-    }
-    return false;
+    const int column = st_fragment_find_property(file, wanted->property);
+
+    if (column < 0)
+        return false;
+    *ret_column = (uint32_t)column;
+    return file->specs[column].type == wanted->type && file->specs[column].nullable == wanted->nullable;
 }
 
 sluice_status fg_lender_bind(st_fragment *fragment, uint32_t lender, st_fragment *file, sluice_error *err)

@@ -244,6 +244,8 @@ static void share_columns(st_fragment *fragment, st_fragment *like)
     fragment->specs = like->specs;
     fragment->nodes = like->nodes;
     fragment->buffers = like->buffers;
+    fragment->slots = like->slots;
+    fragment->slot_mask = like->slot_mask;
     fragment->columns = fragment->own_columns = like->columns;
     fragment->buffers_per_batch = like->buffers_per_batch;
 }
@@ -320,6 +322,8 @@ static sluice_status finish_opening(st_fragment *fragment, const st_fragment_inf
         return st_sealed_damaged(err, fragment->path, "it contradicts the edit");
     if (!pf_mul_size(fragment->batch_count, fragment->columns, &columns))
         return pf_fail_memory(err);
+    if (!fragment->like)
+        PF_TRY(fg_index_properties(fragment, err));
     fragment->cache = calloc(columns + 1, sizeof *fragment->cache);
     fragment->states = calloc(columns + 1, sizeof *fragment->states);
     return fragment->cache && fragment->states ? fg_masks_prepare(fragment, err) : pf_fail_memory(err);
@@ -511,6 +515,7 @@ void st_fragment_close(st_fragment *fragment)
         free(fragment->specs);
         free(fragment->nodes);
         free(fragment->buffers);
+        free(fragment->slots);
     }
     for (uint32_t i = 0; i < fragment->batch_count; i++)
         st_arrow_batch_free(&fragment->batches[i].layout); /* a zeroed one, unless decoded */
@@ -572,22 +577,6 @@ const st_column_spec *st_fragment_spec(const st_fragment *fragment, uint32_t col
 {
     PF_ASSERT(column < fragment->columns);
     return &fragment->specs[column];
-}
-
-int st_fragment_find_property(const st_fragment *fragment, uint64_t property)
-{
-    for (uint32_t i = 0; property && i < fragment->columns; i++)
-        if (fragment->specs[i].property == property)
-            return (int)i;
-    return -1;
-}
-
-int st_fragment_find_name(const st_fragment *fragment, const char *name)
-{
-    for (uint32_t i = 0; i < fragment->columns; i++)
-        if (!fragment->specs[i].property && strcmp(fragment->specs[i].name, name) == 0)
-            return (int)i;
-    return -1;
 }
 
 void st_fragment_locate(const st_fragment *fragment, uint64_t position, uint32_t *ret_batch, uint64_t *ret_row)
@@ -742,7 +731,7 @@ uint64_t st_fragment_memory(const st_fragment *fragment)
              buffer = sizeof(pf_xxh128) + 2 * sizeof(st_arrow_buffer);
     uint64_t batch = sizeof(stored_batch) + fragment->columns * column + fragment->buffers_per_batch * buffer;
     uint64_t file =
-        sizeof *fragment + fragment->columns * (sizeof(st_column_spec) + 64) + fragment->batch_count * batch;
+        sizeof *fragment + fragment->columns * (sizeof(st_column_spec) + 80) + fragment->batch_count * batch;
 
     return file * (1 + fg_lender_count(fragment)) + fragment->id_ranges.count * sizeof(st_id_range);
 }
