@@ -299,6 +299,7 @@ static sluice_status compare_definition(const st_schema *older, const st_schema 
     for (unsigned i = 0; i < 2 && status == SLUICE_OK; i++) {
         st_type_def shown = *types[i]; /* if `_twins` is the only new property, it is the last */
         const int twins = st_type_find_property(&shown, ST_PROPERTY_TWINS);
+        shown.name_slots = NULL;
         shown.property_count -= twins >= 0 && (uint32_t)twins + 1 == shown.property_count;
         st_json json;
         st_json_begin(&json, &texts[i]);

@@ -16,12 +16,9 @@ int qy_table_column(const qy_table *table, qy_name *name)
     if (name->stamp_ == table->stamp || name->stamp_ == QY_NAME_FIXED)
         return name->meaning_;
     name->stamp_ = table->stamp;
-    name->meaning_ = -1;
-    for (uint32_t i = 0; i < table->type->property_count && name->meaning_ < 0; i++) {
-        const st_property *property = &table->type->properties[i];
-        if (!st_property_is_hidden(property) && qy_name_is(name, qy_cstring(property->name)))
-            name->meaning_ = (int32_t)i;
-    }
+    name->meaning_ = st_type_find_name(table->type, name->text, name->length);
+    if (name->meaning_ >= 0 && st_property_is_hidden(&table->type->properties[name->meaning_]))
+        name->meaning_ = -1;
     return name->meaning_;
 }
 

@@ -277,28 +277,30 @@ sluice_status qy_graph_create_relationship(qy_graph *graph, qy_ref from, qy_name
 
 /* ---- properties ---- */
 
-/* Null removes the entry. */
-static sluice_status put_extra(qy_graph *graph, qy_ref ref, const qy_name *name, qy_value value, sluice_error *err)
+/* Writes entries of `_extra`, which are sorted by their distinct keys. Null removes an entry. */
+static sluice_status put_extra(qy_graph *graph, qy_ref ref, const qy_entry *changes, size_t change_count,
+                               sluice_error *err)
 {
-    const int column = qy_table_of(graph, ref)->extra_column;
     qy_value extra;
     qy_entry *entries;
     size_t count = 0;
     PF_TRY(qy_row_spilled(graph, ref, &graph->scratch, &extra, err));
-    const uint32_t before = extra.length;
-    if (before == 0 && value.kind == QY_NULL)
+    const qy_value changed = {.kind = QY_MAP, .length = (uint32_t)change_count, .entries = changes};
+    bool differs = false;
+    for (size_t i = 0; i < change_count && !differs; i++)
+        differs = changes[i].value.kind != QY_NULL || (extra.length > 0 && qy_map_find(extra, changes[i].key));
+    if (!differs)
         return SLUICE_OK;
-    PF_TRY(PF_ARENA_NEW(&graph->scratch, entries, before + 1, err));
-    for (uint32_t i = 0; i < before; i++)
-        if (!qy_name_is(name, extra.entries[i].key))
+    PF_TRY(PF_ARENA_NEW(&graph->scratch, entries, extra.length + change_count, err));
+    for (uint32_t i = 0; i < extra.length; i++)
+        if (!qy_map_find(changed, extra.entries[i].key))
             entries[count++] = extra.entries[i];
-    if (count == before && value.kind == QY_NULL)
-        return SLUICE_OK;
-    if (value.kind != QY_NULL)
-        entries[count++] = (qy_entry){qy_string(name->text, name->length), value};
+    for (size_t i = 0; i < change_count; i++)
+        if (changes[i].value.kind != QY_NULL)
+            entries[count++] = changes[i];
     PF_TRY(qy_map(&(qy_context){.arena = &graph->scratch, .err = err}, entries, count, &extra));
     qy_use_table(graph, qy_table_of(graph, ref), QY_WRITES_EXTRA);
-    return qy_put_cell(graph, ref, column, count > 0 ? extra : qy_null(), err);
+    return qy_put_cell(graph, ref, qy_table_of(graph, ref)->extra_column, count > 0 ? extra : qy_null(), err);
 }
 
 static sluice_status check_same_key(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err)
@@ -314,8 +316,9 @@ static sluice_status check_same_key(qy_graph *graph, qy_ref ref, int column, qy_
     return status;
 }
 
-static sluice_status set_property(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
-                                  sluice_error *err)
+/* Sets a property, except in `_extra`. Appends the change that this needs, if any, to `changes`. */
+static sluice_status set_column(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
+                                qy_entry *changes, size_t *change_count, sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, element);
     qy_value old = value;
@@ -336,7 +339,17 @@ static sluice_status set_property(qy_graph *graph, qy_ref element, qy_name *name
         return check_same_key(graph, element, column, value, err);
     if (column >= 0)
         PF_TRY(qy_put_cell(graph, element, column, target == column ? value : qy_null(), err));
-    return put_extra(graph, element, name, target == column ? qy_null() : value, err);
+    changes[(*change_count)++] = (qy_entry){qy_name_text(name), target == column ? qy_null() : value};
+    return SLUICE_OK;
+}
+
+static sluice_status set_property(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
+                                  sluice_error *err)
+{
+    qy_entry change;
+    size_t count = 0;
+    PF_TRY(set_column(graph, element, name, value, is_increment, &change, &count, err));
+    return count > 0 ? put_extra(graph, element, &change, count, err) : SLUICE_OK;
 }
 
 sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err)
@@ -349,22 +362,46 @@ sluice_status qy_graph_increment(qy_graph *graph, qy_ref element, qy_name *name,
     return set_property(graph, element, name, value, true, err);
 }
 
-static sluice_status set_entry(qy_graph *graph, qy_ref element, qy_value key, qy_value value, sluice_error *err)
+/* Sets the sorted entries of a map. `_extra` is written once, since each write copies all of it. */
+static sluice_status set_entries(qy_graph *graph, qy_ref element, const qy_entry *entries, size_t count,
+                                 pf_arena *arena, sluice_error *err)
 {
-    PF_TRY(qy_graph_step(graph, err));
-    return qy_graph_set(graph, element, &(qy_name){.text = key.text, .length = key.length}, value, err);
+    qy_entry few[16], *changes = few;
+    size_t change_count = 0;
+    if (count > sizeof few / sizeof *few)
+        PF_TRY(PF_ARENA_NEW(arena, changes, count, err));
+    for (size_t i = 0; i < count; i++) {
+        qy_name name = {.text = entries[i].key.text, .length = entries[i].key.length};
+        PF_TRY(qy_graph_step(graph, err));
+        qy_entry *change = &changes[change_count];
+        PF_TRY(set_column(graph, element, &name, entries[i].value, false, changes, &change_count, err));
+        if (change < &changes[change_count] && change->value.kind != QY_NULL) /* it may be in the scratch arena */
+            PF_TRY(qy_copy(graph, arena, change->value, &change->value, err));
+    }
+    return change_count > 0 ? put_extra(graph, element, changes, change_count, err) : SLUICE_OK;
+}
+
+static sluice_status remove_others(qy_graph *graph, qy_ref element, qy_value map, pf_arena *arena, sluice_error *err)
+{
+    qy_value old;
+    qy_entry *removed;
+    size_t count = 0;
+    PF_TRY(qy_graph_properties(graph, element, QY_READ_VALUES, arena, &old, err));
+    if (old.length == 0)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(arena, removed, old.length, err));
+    for (uint32_t i = 0; i < old.length; i++)
+        if (!qy_map_find(map, old.entries[i].key))
+            removed[count++] = (qy_entry){old.entries[i].key, qy_null()};
+    return set_entries(graph, element, removed, count, arena, err);
 }
 
 sluice_status qy_graph_set_all(qy_graph *graph, qy_ref element, qy_value map, bool replace, sluice_error *err)
 {
     pf_arena arena = {0};
-    qy_value old = {0};
-    sluice_status status = replace ? qy_graph_properties(graph, element, QY_READ_VALUES, &arena, &old, err) : SLUICE_OK;
-    for (uint32_t i = 0; i < old.length && status == SLUICE_OK; i++)
-        if (!qy_map_find(map, old.entries[i].key))
-            status = set_entry(graph, element, old.entries[i].key, qy_null(), err);
-    for (uint32_t i = 0; i < map.length && status == SLUICE_OK; i++)
-        status = set_entry(graph, element, map.entries[i].key, map.entries[i].value, err);
+    sluice_status status = replace ? remove_others(graph, element, map, &arena, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = set_entries(graph, element, map.entries, map.length, &arena, err);
     pf_arena_free(&arena);
     return status;
 }

@@ -64,6 +64,7 @@ static void own_type(st_type_def *type, bool *failed)
     own_labels(&type->other_labels, failed);
     OWN_ITEMS(type->key, type->key_count, failed);
     OWN_ITEMS(type->indexes, type->index_count, failed);
+    type->name_slots = own_bytes(type->name_slots, ST_NAME_SLOTS * sizeof *type->name_slots, failed);
     OWN_ITEMS(type->properties, type->property_count, failed);
     for (uint32_t i = 0; i < type->property_count; i++)
         own_property(&type->properties[i], failed);

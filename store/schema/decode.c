@@ -135,7 +135,7 @@ static sluice_status read_properties(const cJSON *object, st_type_def *type, slu
     {
         PF_TRY(read_property(item, type->edge, &type->properties[type->property_count++], err));
     }
-    return SLUICE_OK;
+    return st_type_index_names(type, 0, err);
 }
 
 /* ---- keys, unique tuples ---- */

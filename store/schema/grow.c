@@ -146,7 +146,7 @@ static sluice_status append_property(st_schema *schema, st_type_def *type, st_pr
     if (!property.name)
         return pf_fail_memory(err);
     properties[type->property_count++] = property;
-    return SLUICE_OK;
+    return st_type_index_names(type, type->property_count - 1, err);
 }
 
 sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,

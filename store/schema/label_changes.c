@@ -129,6 +129,7 @@ sluice_status st_label_change_repeat(const st_label_change *change, st_type_def 
         return SLUICE_OK;
     if (!change->new_name) {
         (void)visit_uses(type, (uint32_t)at, true);
+        st_type_drop_name_index(type);
         st_property_free(property);
         memmove(property, property + 1, (--type->property_count - (uint32_t)at) * sizeof *property);
     } else if (st_type_find_property(type, change->new_name) < 0) {
@@ -137,6 +138,7 @@ sluice_status st_label_change_repeat(const st_label_change *change, st_type_def 
             return pf_fail_memory(err);
         property->renamed_from = property->name;
         property->name = name;
+        st_type_drop_name_index(type);
     }
     return SLUICE_OK;
 }

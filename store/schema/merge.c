@@ -389,6 +389,8 @@ static sluice_status judge_dropped(merging *m, const st_type_def *type, const st
 /* The properties of both into *into, which names what the copies own. */
 static sluice_status merge_properties(merging *m, st_type_def *ours, st_type_def *theirs, st_type_def *into)
 {
+    st_type_drop_name_index(ours); /* their properties exchange names */
+    st_type_drop_name_index(theirs);
     into->property_count = 0;
     into->properties = calloc((size_t)ours->property_count + theirs->property_count + 1, sizeof *into->properties);
     if (!into->properties)
@@ -625,6 +627,7 @@ static sluice_status begin_type(merging *m, const st_schema *schema, const st_ty
 {
     into->def = *type;
     into->def.properties = NULL;
+    into->def.name_slots = NULL;
     into->def.key = NULL;
     into->def.uniques = NULL;
     into->def.indexes = NULL;

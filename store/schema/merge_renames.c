@@ -59,6 +59,7 @@ static sluice_status spread_property(const renaming *r, const char *from, const 
         if (at < 0 || !st_property_is_inferred(&type->properties[at]) || has_property(r->base, type->table, from) ||
             st_type_find_property(type, to) >= 0)
             continue;
+        st_type_drop_name_index(type);
         PF_TRY(PF_RESIZE(type->properties[at].name, strlen(to) + 1, err));
         memcpy(type->properties[at].name, to, strlen(to) + 1);
     }

@@ -71,6 +71,7 @@ void st_schema_free(st_schema *schema)
         free(type->name);
         free(type->renamed_from);
         free(type->properties);
+        free(type->name_slots);
         free(type->key);
         free(type->uniques);
         free(type->indexes);
@@ -173,14 +174,6 @@ const char *st_schema_nearest(const st_schema *schema, const char *name)
     for (uint32_t i = 0; i < schema->type_count; i++)
         st_nearest_offer(&nearest, schema->types[i].name);
     return nearest.best;
-}
-
-int st_type_find_property(const st_type_def *type, const char *name)
-{
-    for (uint32_t i = 0; i < type->property_count; i++)
-        if (type->properties[i].name[0] == name[0] && strcmp(type->properties[i].name, name) == 0)
-            return (int)i;
-    return -1;
 }
 
 int st_type_find_property_id(const st_type_def *type, uint64_t id)

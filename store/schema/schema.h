@@ -73,6 +73,8 @@ typedef struct st_labels { /* a set, sorted by strcmp; read it through labels.h 
     uint32_t count;
 } st_labels;
 
+#define ST_NAME_SLOTS ((size_t)2 * ST_SCHEMA_PROPERTIES_MAX)
+
 typedef struct st_type_def {
     uint64_t table; /* table id; 0 before acceptance */
     char *name;
@@ -80,6 +82,7 @@ typedef struct st_type_def {
     char *renamed_from;
     st_property *properties;
     uint32_t property_count;
+    uint16_t *name_slots; /* ST_NAME_SLOTS of them, or NULL (property_index.c) */
     uint32_t *key; /* node: key properties (count 0: keyed by row id); edge: identifying properties, possibly none */
     uint32_t key_count;
     st_edge_identity identity; /* edges: KEYED for "key": [...] (also []), PARALLEL when absent */
@@ -159,6 +162,10 @@ const st_type_def *st_schema_find_table(const st_schema *schema, uint64_t table)
 const char *st_schema_nearest(const st_schema *schema, const char *name);
 /* The index of a property by name, or by its id; -1 when absent. */
 int st_type_find_property(const st_type_def *type, const char *name);
+int st_type_find_name(const st_type_def *type, const char *name, size_t length); /* the same, unterminated */
+/* Speeds up those searches in a wide type. The properties from `first` on are new since the last call. */
+sluice_status st_type_index_names(st_type_def *type, uint32_t first, sluice_error *err);
+void st_type_drop_name_index(st_type_def *type); /* required when a property is renamed, removed or moved */
 int st_type_find_property_id(const st_type_def *type, uint64_t id);
 bool st_type_key_has(const st_type_def *type, uint32_t property); /* is it a member of the key? */
 bool st_type_declares_unique(const st_type_def *type);            /* has it a tuple that is no lookup tuple? */
