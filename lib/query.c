@@ -6,6 +6,8 @@
  */
 #include "lib/call.h"
 #include "ops/cypher/statement_columns.h"
+#include "store/value/scalar.h"
+#include <math.h>
 #include <stdlib.h>
 
 struct sluice_result {
@@ -166,6 +168,27 @@ sluice_status sluice_lines_to_columns(const char *lines, size_t length, uint32_t
     *ret_stream = (struct ArrowArrayStream){0};
     PF_TRY(lib_need(lines, "the text", err));
     return op_lines_to_columns(lines, length, columns, ret_stream, err);
+}
+
+size_t sluice_format_floats(const double *values, size_t count, bool spaced, char *ret_text)
+{
+    size_t done = 0;
+    for (; done < count; done++) {
+        const double magnitude = fabs(values[done]);
+        if (magnitude != 0 && !(magnitude >= 1e-4 && magnitude < 1e16))
+            break;
+        if (done > 0)
+            *ret_text++ = ',';
+        if (done > 0 && spaced)
+            *ret_text++ = ' ';
+        char text[ST_SCALAR_TEXT_MAX];
+        const size_t length = st_format_f64(values[done], text);
+        PF_ASSERT(length <= strlen("-0.00012345678901234567"));
+        memcpy(ret_text, text, length);
+        ret_text += length;
+    }
+    *ret_text = '\0';
+    return done;
 }
 
 void sluice_result_receipt(const sluice_result *result, sluice_receipt *ret_receipt)

@@ -50,13 +50,18 @@ sluice_status sluice_query_importing(sluice_graph *graph, const char *text, cons
 sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, size_t *ret_length, sluice_error *err);
 /* The next rows as a stream of one batch, or of none after the last row; sluice_result_read still returns the names and
  * the summary. The caller releases the stream, which may outlive the result. Its columns have no names, and their types
- * hold for this batch only: bool, int64, float64 or string if all values but nulls are of that kind, and otherwise
- * binary, with each value as tagged JSON. It fails as sluice_result_read does. */
+ * hold for this batch only: bool, int64, float64, string or list<float64> if all values but nulls are of that kind, and
+ * otherwise binary, with each value as tagged JSON. It fails as sluice_result_read does. */
 sluice_status sluice_result_read_columns(sluice_result *result, struct ArrowArrayStream *ret_stream, sluice_error *err);
 /* The same for rows that were read as text, also from a host: complete lines with `columns` values each, or
  * INPUT_SYNTAX. Values that stay JSON are not validated. */
 sluice_status sluice_lines_to_columns(const char *lines, size_t length, uint32_t columns,
                                       struct ArrowArrayStream *ret_stream, sluice_error *err);
+/* Writes floats as the items of a JSON array, such as a vector in a parameter: each in the shortest form that reads back
+ * equal, with commas between them, and with a space after each comma if `spaced`. It stops before the first that is not
+ * zero, and whose magnitude is not at least 1e-4 and below 1e16, since languages differ in how they write those.
+ * Returns how many it has written. The text is terminated, and needs room for 26 * count + 1 bytes. */
+size_t sluice_format_floats(const double *values, size_t count, bool spaced, char *ret_text);
 /* What the statement committed; all zero for a read or within a transaction. */
 void sluice_result_receipt(const sluice_result *result, sluice_receipt *ret_receipt);
 void sluice_result_close(sluice_result *result); /* at any time; NULL allowed */

@@ -2,17 +2,20 @@
  * Rows of a statement as Arrow columns (statement_columns.h).
  *
  * A column's type depends on all its values in the batch, so the rows first become cells. A cell is a qy_value: null,
- * a boolean, a number, a string, or TAGGED for any other value. The bytes of the last two follow it, unaligned.
+ * a boolean, a number, a string, FLOATS for a list of one or more floats, or TAGGED for any other value. The bytes of the
+ * last three follow it, unaligned, and its length counts them.
  * A read that streams encodes its values as cells. Rows that are held, or that a host has sent, are parsed.
  */
 #include "ops/cypher/statement_columns.h"
 #include "query/value/convert.h"
 #include "store/arrow/c_stream.h"
+#include "store/arrow/list.h"
 #include "store/format/tokens.h"
 #include "store/value/scalar.h"
 
 #define BATCH_BYTES ((size_t)512 << 10) /* of cells, which should stay in the processor's cache */
 #define TAGGED      QY_BYTES
+#define FLOATS      QY_LIST
 #define FIXED_KINDS (QY_IS(QY_NULL) | QY_IS(QY_BOOLEAN) | QY_NUMBERS)
 
 /* ---- cells ---- */
@@ -53,6 +56,26 @@ static inline qy_value take_cell(const pf_buffer *cells, size_t *at)
     return value;
 }
 
+static bool is_float_list(qy_value value)
+{
+    if (value.kind != QY_LIST)
+        return false;
+    for (uint32_t i = 0; i < value.length; i++)
+        if (value.items[i].kind != QY_FLOAT)
+            return false;
+    return value.length > 0;
+}
+
+static sluice_status put_floats(qy_context *cx, qy_value list, pf_buffer *cells)
+{
+    PF_TRY(qy_visit(cx->graph, list, cx->err));
+    PF_TRY(pf_buffer_reserve(cells, list.length * sizeof(double), cx->err));
+    for (uint32_t i = 0; i < list.length; i++)
+        memcpy(cells->data + cells->length + i * sizeof(double), &list.items[i].real, sizeof(double));
+    cells->length += list.length * sizeof(double);
+    return SLUICE_OK;
+}
+
 static sluice_status encode_row(qy_context *cx, const qy_value *row, size_t count, pf_buffer *cells)
 {
     size_t i = 0;
@@ -68,8 +91,13 @@ static sluice_status encode_row(qy_context *cx, const qy_value *row, size_t coun
             continue;
         }
         PF_TRY(put_cell(qy_null(), cells, cx->err));
-        PF_TRY(qy_to_json(cx, row[i], QY_JSON_TAGGED, cells));
-        PF_TRY(end_cell(TAGGED, start, cells, cx->err));
+        if (is_float_list(row[i])) {
+            PF_TRY(put_floats(cx, row[i], cells));
+            PF_TRY(end_cell(FLOATS, start, cells, cx->err));
+        } else {
+            PF_TRY(qy_to_json(cx, row[i], QY_JSON_TAGGED, cells));
+            PF_TRY(end_cell(TAGGED, start, cells, cx->err));
+        }
     }
     return SLUICE_OK;
 }
@@ -118,16 +146,54 @@ static bool parse_nonfinite(const char *text, size_t length, qy_value *ret)
            st_parse_f64(text + before, length - around, &ret->real) == ST_PARSE_OK;
 }
 
+/* Parses the value at *at, and moves past it. False unless it is null, a boolean or a number. */
+static bool take_fixed(const char **at, const char *end, st_token *ret_token, qy_value *ret)
+{
+    const char *text = *at, *after = st_token_scalar(text, end, ret_token);
+    if (after) {
+        *at = after;
+        return parse_fixed(ret_token, ret);
+    }
+    *ret_token = (st_token){.kind = ST_TOKEN_NULL};
+    *at = skip_value(text, end);
+    return parse_nonfinite(text, (size_t)(*at - text), ret);
+}
+
+/* If a list of one or more floats starts at *at, appends its cell and moves past it. Otherwise nothing changes. */
+static sluice_status parse_floats(const char **at, const char *end, pf_buffer *cells, sluice_error *err)
+{
+    const size_t start = cells->length;
+    const char *next = *at;
+    st_token token;
+    qy_value item;
+    PF_ASSERT(*next == '[');
+    PF_TRY(put_cell(qy_null(), cells, err));
+    while (++next < end && take_fixed(&next, end, &token, &item) && item.kind == QY_FLOAT && next < end) {
+        PF_TRY(pf_buffer_append(cells, &item.real, sizeof item.real, err));
+        if (*next == ']') {
+            *at = next + 1;
+            return end_cell(FLOATS, start, cells, err);
+        }
+        if (*next != ',')
+            break;
+    }
+    cells->length = start;
+    return SLUICE_OK;
+}
+
 static sluice_status parse_cell(const char **at, const char *end, pf_buffer *cells, sluice_error *err)
 {
     st_token token;
     qy_value value;
-    const char *text = *at, *after = st_token_scalar(text, end, &token);
-    *at = after ? after : skip_value(text, end);
-    const size_t start = cells->length, length = (size_t)(*at - text);
-    if (after ? parse_fixed(&token, &value) : parse_nonfinite(text, length, &value))
+    const char *text = *at;
+    if (*text == '[')
+        PF_TRY(parse_floats(at, end, cells, err));
+    if (*at > text)
+        return SLUICE_OK;
+    if (take_fixed(at, end, &token, &value))
         return put_cell(value, cells, err);
-    const bool is_string = after && token.kind == ST_TOKEN_STRING;
+    const size_t start = cells->length, length = (size_t)(*at - text);
+    const bool is_string = token.kind == ST_TOKEN_STRING;
     PF_TRY(put_cell(qy_null(), cells, err));
     PF_TRY(is_string ? st_token_decode(&token, cells, err) : pf_buffer_append(cells, text, length, err));
     return end_cell(is_string ? QY_STRING : TAGGED, start, cells, err);
@@ -165,7 +231,7 @@ typedef struct batch {
     st_column_spec *specs;
     st_column_builder **builders;
     st_column *views;
-    pf_buffer json; /* of one value */
+    pf_buffer text; /* of one value: its JSON, or its packed items */
 } batch;
 
 static st_type type_of(qy_kinds kinds)
@@ -179,16 +245,41 @@ static st_type type_of(qy_kinds kinds)
         return ST_FLOAT64;
     case QY_IS(QY_STRING):
         return ST_STRING;
+    case QY_IS(FLOATS):
+        return ST_LIST_OF(ST_FLOAT64);
     default:
         return ST_BYTES;
     }
 }
 
+static sluice_status unpack_floats(qy_context *cx, qy_value cell, qy_value *ret_list)
+{
+    const size_t count = cell.length / sizeof(double);
+    qy_value *items;
+    PF_TRY(PF_ARENA_NEW(cx->arena, items, count, cx->err));
+    for (size_t i = 0; i < count; i++) {
+        items[i] = qy_float(0);
+        memcpy(&items[i].real, cell.text + i * sizeof(double), sizeof(double));
+    }
+    return qy_list(cx, items, count, ret_list);
+}
+
 static sluice_status append_as_json(batch *b, st_column_builder *builder, qy_value value, sluice_error *err)
 {
-    b->json.length = 0;
-    PF_TRY(qy_to_json(&(qy_context){.arena = &b->arena, .err = err}, value, QY_JSON_TAGGED, &b->json));
-    return st_append_bytes(builder, b->json.data, b->json.length, err);
+    qy_context cx = {.arena = &b->arena, .err = err};
+    if (value.kind == FLOATS)
+        PF_TRY(unpack_floats(&cx, value, &value));
+    b->text.length = 0;
+    PF_TRY(qy_to_json(&cx, value, QY_JSON_TAGGED, &b->text));
+    return st_append_bytes(builder, b->text.data, b->text.length, err);
+}
+
+static sluice_status append_floats(batch *b, st_column_builder *builder, qy_value cell, sluice_error *err)
+{
+    b->text.length = 0;
+    for (size_t at = 0; at < cell.length; at += sizeof(double))
+        PF_TRY(st_items_put(builder->type, (st_datum){cell.text + at, sizeof(double)}, &b->text, err));
+    return st_append_bytes(builder, b->text.data, b->text.length, err);
 }
 
 static inline sluice_status append(batch *b, uint32_t column, qy_value value, sluice_error *err)
@@ -198,6 +289,8 @@ static inline sluice_status append(batch *b, uint32_t column, qy_value value, sl
         return st_append_null(builder, err);
     if (b->specs[column].type == ST_BYTES && value.kind != TAGGED)
         return append_as_json(b, builder, value, err);
+    if (value.kind == FLOATS)
+        return append_floats(b, builder, value, err);
     if (value.kind == QY_INTEGER)
         return st_append_i64(builder, value.integer, err);
     if (value.kind == QY_FLOAT)
@@ -271,7 +364,7 @@ static void free_batch(void *context)
     batch *b = context;
     for (uint32_t i = 0; b->builders && i < b->count; i++)
         st_column_builder_free(b->builders[i]);
-    pf_buffer_free(&b->json);
+    pf_buffer_free(&b->text);
     pf_arena_free(&b->arena);
     free(b);
 }

@@ -65,13 +65,20 @@ def in_groups(batches: Iterable[pyarrow.RecordBatch], rows: int) -> Iterator[lis
         yield group
 
 
+def _list_floats(array: pyarrow.ListArray) -> list[Any]:
+    """What to_pylist gives, several times faster. The library's lists have items, none of which is null."""
+    floats = memoryview(array.values.buffers()[1]).cast("B").cast("d")
+    offsets = array.offsets.to_pylist()
+    return [floats[start:end].tolist() or None for start, end in zip(offsets, offsets[1:])]
+
+
 class Chunks(tuple[Any, ...]):
     """The arrays of one column in consecutive batches. Their types may differ."""
 
     def values(self) -> list[Any]:
         values: list[Any] = []
         for array in self:
-            items = array.to_pylist()
+            items = _list_floats(array) if str(array.type).startswith("list") else array.to_pylist()
             values += parse_lines(b"\n".join(x or b"null" for x in items) + b"\n") if array.type == "binary" else items
         return values
 
@@ -187,7 +194,7 @@ def _series_of_array(array: Any) -> Any:
     import pandas
     import pyarrow
 
-    if array is None or pyarrow.types.is_date(array.type):
+    if array is None or pyarrow.types.is_date(array.type) or pyarrow.types.is_list(array.type):
         return None
     if masked := {"int64": pandas.Int64Dtype, "bool": pandas.BooleanDtype}.get(str(array.type)):
         return pandas.Series(masked().__from_arrow__(array))

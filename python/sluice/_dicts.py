@@ -2,10 +2,16 @@
 
 JSON has no bytes, dates, UUIDs or decimals, and the library would read their text as that of any type. So each is
 compared here with the type of its property. Rows without such values need no schema.
+
+That comparison is slow, and depends on little but a value's class and column. So the first row with such a pair adds
+a conversion for it (_Conversions), and later rows only apply that. A row that this leaves in doubt is compared in full,
+which also makes every error. Both ways write the same bytes. Each row is written before the next is taken, since a
+generator may reuse its dict or array.
 """
 
 from __future__ import annotations
 
+import collections
 import decimal
 import functools
 import itertools
@@ -14,13 +20,15 @@ import struct
 from typing import Any, Callable, Iterable, Iterator, Mapping, Union
 
 from . import _frames
-from ._values import Document, to_json
-from .elements import _ESCAPED, _tag
+from ._quick_json import MANY_FLOATS, Floats, make_writer, pack_floats
+from ._values import JSON_FORMS, Document, as_json, to_json
+from .elements import _ESCAPED, TAGGED_FORMS, _tag
 from .errors import SluiceError, refusal
 
 Target = Union[str, Mapping[str, Any], None]  # a property type, the targets of members by name, or unknown
 
 _HEAD_ROWS = 10000
+_LONG_LINE = 10 * MANY_FLOATS  # the characters of a short vector
 _NUMBERS = ("int32", "int64", "uint64", "float32", "float64", "decimal")
 # The property types that take a kind of value. The first is its own. Text takes all but bytes, which would be base64.
 _TAKERS = {
@@ -40,7 +48,7 @@ _plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False).encode
 
 
 def _kind(value: Any) -> str:
-    return next(iter(_frames._families([value])), "")
+    return _frames.family_of(type(value))
 
 
 def _prints_alike(value: decimal.Decimal, type: str) -> bool:
@@ -55,7 +63,8 @@ def _prints_alike(value: decimal.Decimal, type: str) -> bool:
         return False
 
 
-def _scalar(value: Any, kind: str, target: str, column: str) -> str:
+def _scalar(value: Any, kind: str, target: str, column: str) -> Any:
+    """The value in the form in which its target takes it."""
     type = target.partition("(")[0].partition("<")[0]
     if target == _NEW and kind == "bytes":
         problem, hint = "has no inferred type so late in the input", "pass a frame, or create the type first"
@@ -65,7 +74,7 @@ def _scalar(value: Any, kind: str, target: str, column: str) -> str:
     elif kind == "Decimal" and type.startswith("float") and value.is_finite() and not _prints_alike(value, type):
         problem, hint = f"would be rounded as {type}", "pass float(value), or give the property a decimal type"
     else:
-        return to_json(value.bytes if (kind, type) == ("UUID", "bytes") else value)
+        return as_json(value.bytes if (kind, type) == ("UUID", "bytes") else value)
     text = f"column {column}: {value!r:.60} {problem}"
     raise refusal("CONSTRAINT_TYPE", "a value does not fit its property", hint, text=text)
 
@@ -91,8 +100,8 @@ def _text(value: Any, target: Target, column: str) -> str:
             inner = "float32" if target.startswith("vector") else target.partition("<")[2].rstrip(">")
             items = itertools.repeat(inner or (_NEW if target == _NEW else None))
         return "[%s]" % ", ".join(_text(item, each, column) for item, each in zip(value, items))
-    if kind in _TAKERS and isinstance(target, str) and to_json(value) != "null":
-        return _scalar(value, kind, target, column)
+    if kind in _TAKERS and isinstance(target, str) and as_json(value) is not None:
+        return to_json(_scalar(value, kind, target, column))
     return to_json(value)
 
 
@@ -103,6 +112,67 @@ def _json(value: Any) -> str:
     if isinstance(value, (list, tuple)):
         return "[%s]" % ", ".join(map(_json, value))
     return format(value, "f") if isinstance(value, decimal.Decimal) and value.is_finite() else to_json(value)
+
+
+def _convert_array(value: Any) -> Any:
+    """An array of anything but numbers stays, and is then refused by the writer."""
+    packed = pack_floats(value)
+    is_plain = packed is value and value.ndim == 1 and value.dtype.kind in "biuf"
+    return value.tolist() if is_plain else packed
+
+
+def _choose_conversion(value: Any, target: Target) -> Callable[[Any], Any] | None:
+    """The function that prepares any value of this one's class for JSON, as _text would. None if there is none."""
+    kind, own = _kind(value), type(value)
+    if own in (list, tuple):
+        return pack_floats if type(pack_floats(value)) is Floats else None
+    if own is _frames._class("numpy", "ndarray"):
+        return _convert_array
+    if isinstance(value, (str, int, float)):
+        return None
+    if kind in ("bool", "int", "float") or own.__name__ in ("NAType", "NaTType"):  # of NumPy and pandas
+        return as_json
+    if kind not in _TAKERS or not isinstance(target, str) or as_json(value) is None:
+        return None
+    if target == _TAGGED:
+        return TAGGED_FORMS.get(own, _tag)
+    if kind == "Decimal" and target == "json":
+        return None
+    if (kind == "Decimal" and target.startswith("float")) or (kind, target) == ("UUID", "bytes"):
+        return functools.partial(_scalar, kind=kind, target=target, column="")
+    return JSON_FORMS.get(own, as_json)
+
+
+class _Conversions:
+    """How the members of one type's dicts are prepared for JSON, by name and class."""
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, dict[type, Callable[[Any], Any]]] = {}
+        self.long_line = _LONG_LINE  # a longer one may hold a vector that no earlier one had
+        self._nested: dict[str, _Conversions] = {}
+
+    def learn(self, members: dict[Any, Any], targets: Target) -> None:
+        """Adds the conversions for members that _text has accepted. Without targets, only those that need none."""
+        for name, value in members.items():
+            if type(value) in _PLAIN or type(name) is not str or ":" in name:  # with a colon, other names matter too
+                continue
+            target = targets.get(name) if isinstance(targets, Mapping) else None
+            if type(value) is dict:
+                nested = self._nested.setdefault(name, _Conversions())
+                nested.learn(value, target)
+                conversion = nested.apply if nested.by_name else None
+            else:
+                conversion = _choose_conversion(value, target)
+            if conversion:
+                self.by_name.setdefault(name, {})[type(value)] = conversion
+
+    def apply(self, members: dict[Any, Any]) -> dict[Any, Any]:
+        by_name, converted = self.by_name, members.copy()
+        for name in by_name if len(by_name) <= len(members) else by_name.keys() & members:
+            value = members.get(name)
+            if conversion := by_name[name].get(type(value)):
+                converted[name] = conversion(value)
+        return converted
 
 
 def _properties(definition: Document) -> dict[str, Target]:
@@ -128,6 +198,8 @@ class Encoder:
         self._columns: dict[str, dict[str, Target]] = {}
         self._converted: dict[str, set[str] | None] = {}
         self._point_columns: set[tuple[str, str]] = set()  # that check_points has accepted
+        self._conversions: dict[str, _Conversions] = collections.defaultdict(_Conversions)  # by type
+        self._write = make_writer(", ", ": ")
 
     @functools.cached_property
     def _schema(self) -> Document:
@@ -239,22 +311,45 @@ class Encoder:
                 raise
         return head  # a column has no common type, but its text loses nothing
 
-    def _line(self, value: Any, target: Callable[[], Target]) -> str:
+    def _line(self, name: str, value: Any, find_targets: Callable[[str, Any], Target]) -> str:
+        """The JSON of a row or change of that type."""
+        conversions = self._conversions[name]
+        is_converted = conversions.by_name and type(value) is dict
+        try:
+            line = self._write(conversions.apply(value) if is_converted else value)
+        except (TypeError, ValueError, RecursionError, SluiceError):
+            return self._compare_line(name, value, find_targets)
+        if is_converted and "$" in line and ("[{" in line or ", {" in line):  # a dict in a list may need an escape
+            return self._compare_line(name, value, find_targets)
+        if len(line) > conversions.long_line and type(value) is dict:  # JSON has a list of floats, but is slow
+            conversions.long_line = len(line) + _LONG_LINE
+            conversions.learn(value, None)
+        return line
+
+    def _compare_line(self, name: str, value: Any, find_targets: Callable[[str, Any], Target]) -> str:
         try:
             return _plain_json(value)
         except (TypeError, ValueError):
             text = to_json(value)  # reports what no property takes
-        return _text(value, target(), "") if isinstance(value, Mapping) else text
+        if not isinstance(value, Mapping):
+            return text
+        targets = find_targets(name, value)
+        text = _text(value, targets, "")
+        if type(value) is dict:
+            self._conversions[name].learn(value, targets)
+        return text
+
+    def _row_targets(self, type: str, row: Mapping[str, Any]) -> Target:
+        return self._under_label(type, row) or (
+            dict.fromkeys(row, _NEW) if self._is_new(type) else self._columns_of(type))
 
     def row(self, type: str, row: Any) -> str:
-        line = self._line(row, lambda: self._under_label(type, row) or (
-            dict.fromkeys(row, _NEW) if self._is_new(type) else self._columns_of(type)))
+        line = self._line(type, row, self._row_targets)
         if "$point" in line:
             self._check_values(type, row)
         return line
 
-    def _change_target(self, change: Mapping[str, Any]) -> Target:
-        type = str(change.get("node") or change.get("edge"))
+    def _change_targets(self, type: str, change: Mapping[str, Any]) -> Target:
         columns = self._columns_of(type)
         return {
             **{part: self._under_label(type, change.get(part)) or columns for part in ("set", "if", "equals")},
@@ -265,10 +360,12 @@ class Encoder:
     def changes(self, changes: Iterable[Any]) -> Iterator[str]:
         for number, change in enumerate(changes, 1):
             try:
-                line = self._line(change, functools.partial(self._change_target, change))
-                if "$point" in line and isinstance(change, Mapping) and _frames._contains_point(change):
-                    self._check_values(str(change.get("node") or change.get("edge")), change.get("set"))
-                    line = self._line({**change, "points": True}, functools.partial(self._change_target, change))
+                is_mapping = isinstance(change, (dict, Mapping))
+                type = str(change.get("node") or change.get("edge")) if is_mapping else ""
+                line = self._line(type, change, self._change_targets)
+                if "$point" in line and is_mapping and _frames._contains_point(change):
+                    self._check_values(type, change.get("set"))
+                    line = self._line(type, {**change, "points": True}, self._change_targets)
                 yield line
             except SluiceError as error:
                 raise located(error, f"batch:{number}") from None

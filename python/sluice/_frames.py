@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import datetime
 import decimal
+import functools
 import itertools
 import json
 import math
@@ -107,8 +108,9 @@ def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
     return _from_objects(name, values, from_pandas)
 
 
-def _families(values: Iterable[Any]) -> set[str]:
-    """The kinds of values that are present. Those of one kind share an Arrow type without loss."""
+@functools.lru_cache(maxsize=256)
+def family_of(kind: type) -> str:
+    """The kind of a class's values. Those of one kind share an Arrow type without loss."""
     families: dict[str, Any] = {
         "bool": (bool, _class("numpy", "bool_")),
         "int": (int, _class("numpy", "integer")),
@@ -121,10 +123,12 @@ def _families(values: Iterable[Any]) -> set[str]:
         "dict": Mapping,
         "list": (list, tuple, set, frozenset, _class("numpy", "ndarray")),
     }
-    return {
-        next((name for name, classes in families.items() if issubclass(kind, classes)), kind.__name__)
-        for kind in set(map(type, values))
-    } - {"NoneType", "NAType", "NaTType"}
+    return next((name for name, classes in families.items() if issubclass(kind, classes)), kind.__name__)
+
+
+def _families(values: Iterable[Any]) -> set[str]:
+    """The kinds of values that are present."""
+    return set(map(family_of, set(map(type, values)))) - {"NoneType", "NAType", "NaTType"}
 
 
 def _items(lists: list[Any]) -> list[Any]:

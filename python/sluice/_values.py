@@ -7,11 +7,13 @@ import datetime
 import decimal
 import json
 import math
+import operator
 import os
 import sys
 import uuid
 from typing import Any, Callable, Collection, Iterable, Iterator, KeysView, Mapping, Union, ValuesView
 
+from ._quick_json import Floats
 from .point import Point
 
 Path = Union[str, "os.PathLike[str]"]
@@ -20,23 +22,45 @@ Schema = Union[Path, Mapping[str, Any]]
 Document = dict[str, Any]
 
 _PLAIN_DIGITS = 20  # so that a decimal of 38 digits also holds any int64 that it is compared with
-EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+_UTC = datetime.timezone.utc
+_TWO_DIGITS = [f"{number:02}" for number in range(60)]
+EPOCH = datetime.datetime(1970, 1, 1, tzinfo=_UTC)
 
 
-def _as_json(value: Any) -> Any:
+def _as_base64(value: Any) -> str:
+    return base64.b64encode(value).decode("ascii")
+
+
+def format_datetime(value: datetime.datetime) -> str:
+    """value.isoformat(), which takes up to three times as long."""
+    zone = value.tzinfo
+    if type(value) is not datetime.datetime or value.year < 1000 or (zone is not None and zone is not _UTC):
+        return value.isoformat()
+    two, fraction = _TWO_DIGITS, f".{value.microsecond:06}" if value.microsecond else ""
+    return (f"{value.year}-{two[value.month]}-{two[value.day]}T{two[value.hour]}:{two[value.minute]}:"
+            f"{two[value.second]}{fraction}{'+00:00' if zone else ''}")
+
+
+# How the classes that JSON lacks are written, and their subclasses.
+JSON_FORMS: dict[type, Callable[[Any], Any]] = {
+    bytes: _as_base64, bytearray: _as_base64, memoryview: _as_base64,
+    datetime.datetime: format_datetime, datetime.date: operator.methodcaller("isoformat"),
+    uuid.UUID: str, decimal.Decimal: "{:f}".format,
+    Point: lambda point: {"$point": str(point)},
+    Floats: Floats.tolist,
+}
+
+
+def as_json(value: Any) -> Any:
+    """A value of a class that JSON lacks, as one that it has."""
+    if form := JSON_FORMS.get(type(value)):
+        return form(value)
     pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")  # another thread may still be importing them
     if any(value is getattr(pandas, name, None) for name in ("NA", "NaT")):
         return None
-    if isinstance(value, (bytes, bytearray, memoryview)):
-        return base64.b64encode(value).decode("ascii")
-    if isinstance(value, datetime.date):
-        return value.isoformat()
-    if isinstance(value, uuid.UUID):
-        return str(value)
-    if isinstance(value, Point):
-        return {"$point": str(value)}
-    if isinstance(value, decimal.Decimal):
-        return format(value, "f")
+    for base, form in JSON_FORMS.items():
+        if isinstance(value, base):
+            return form(value)
     if isinstance(value, Mapping):
         return dict(value)
     if numpy and hasattr(numpy, "ndarray") and isinstance(value, numpy.ndarray):
@@ -49,7 +73,7 @@ def _as_json(value: Any) -> Any:
     raise TypeError(f"a value of type {type(value).__name__} cannot be stored in a graph")
 
 
-_encode = json.JSONEncoder(default=_as_json, ensure_ascii=False, allow_nan=False).encode
+_encode = json.JSONEncoder(default=as_json, ensure_ascii=False, allow_nan=False).encode
 
 
 def to_json(value: Any) -> str:

@@ -11,9 +11,10 @@ import math
 import re
 import sys
 import uuid
-from typing import Any, Callable, Iterable, Mapping
+from typing import Any, Callable, Mapping
 
-from ._values import Document, as_list
+from ._quick_json import Floats, make_encoder, make_writer, pack_floats
+from ._values import Document, as_list, format_datetime
 from .point import Point
 
 
@@ -224,18 +225,42 @@ def parse_lines(lines: bytes) -> list[Any]:
 
 # ---- to tagged JSON ----
 
+def _tag_date(value: datetime.date) -> Document:
+    return {"$date": value.isoformat()}
+
+
+def _tag_datetime(value: datetime.datetime) -> Document:
+    zone, text = value.tzinfo, format_datetime(value)
+    if zone is datetime.timezone.utc:
+        return {"$datetime": text}
+    if value.utcoffset() is None:
+        return {"$localdatetime": text}
+    name = getattr(zone, "key", None)
+    return {"$datetime": f"{text}[{name}]" if name else text}
+
+
+def _tag_decimal(value: decimal.Decimal) -> Any:
+    if value.is_finite() and value == value.to_integral_value():
+        return int(value)
+    if value.is_finite() and decimal.Decimal(repr(float(value))) != value:
+        raise ValueError(f"no float is exactly {value}: pass it as float() or str()")
+    return _tag(float(value))
+
+
+# What _tag does with the common classes, which its other tests are slow to reach.
+TAGGED_FORMS: dict[type, Callable[[Any], Any]] = {
+    datetime.date: _tag_date, datetime.datetime: _tag_datetime, decimal.Decimal: _tag_decimal,
+}
+
+
 def _tag_temporal(value: Any) -> Document:
     if getattr(value, "text", ""):
         return {"$" + value.kind: value.text}
     if isinstance(value, datetime.timedelta):
         return {"$duration": f"P{value.days}DT{value.seconds}.{value.microseconds:06}S"}
-    if isinstance(value, datetime.date) and not isinstance(value, datetime.datetime):
-        return {"$date": value.isoformat()}
-    kind = "datetime" if isinstance(value, datetime.datetime) else "time"
-    if value.utcoffset() is None:
-        return {"$local" + kind: value.isoformat()}
-    zone = getattr(value.tzinfo, "key", None)
-    return {"$" + kind: value.isoformat() + (f"[{zone}]" if zone and kind == "datetime" else "")}
+    if isinstance(value, datetime.date):
+        return _tag_datetime(value) if isinstance(value, datetime.datetime) else _tag_date(value)
+    return {"$localtime" if value.utcoffset() is None else "$time": value.isoformat()}
 
 
 def _collection(value: Any, pandas: Any) -> Any:
@@ -269,16 +294,21 @@ def _escape(members: Document, escaped: frozenset[str]) -> Document:
 
 
 def _tag(value: Any, escaped: frozenset[str] = _ESCAPED) -> Any:
-    pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")  # another thread may still be importing them
     if value is None or isinstance(value, (str, int)):
         return value
     if isinstance(value, float):
         return value if math.isfinite(value) else {"$float": json.dumps(value)}
+    if form := TAGGED_FORMS.get(type(value)):
+        return form(value)
+    if isinstance(value, (dict, Mapping)):
+        members = {name: item if type(item) in (str, int) else _tag(item, escaped) for name, item in value.items()}
+        return _escape(members, escaped)
+    if type(floats := pack_floats(value)) is Floats:
+        return floats
     if isinstance(value, (list, tuple)):
         return [_tag(item, escaped) for item in value]
-    if isinstance(value, Mapping):
-        return _escape({name: _tag(item, escaped) for name, item in value.items()}, escaped)
-    if any(value is getattr(pandas, name, None) for name in ("NA", "NaT")):
+    pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")  # another thread may still be importing them
+    if value is getattr(pandas, "NA", None) or value is getattr(pandas, "NaT", None):
         return None
     if isinstance(value, (Temporal, datetime.date, datetime.time, datetime.timedelta)):
         return _tag_temporal(value)
@@ -289,11 +319,7 @@ def _tag(value: Any, escaped: frozenset[str] = _ESCAPED) -> Any:
     if isinstance(value, uuid.UUID):
         return str(value)
     if isinstance(value, decimal.Decimal):
-        if value.is_finite() and value == value.to_integral_value():
-            return int(value)
-        if value.is_finite() and decimal.Decimal(repr(float(value))) != value:
-            raise ValueError(f"no float is exactly {value}: pass it as float() or str()")
-        return _tag(float(value))
+        return _tag_decimal(value)
     if numpy and isinstance(value, (getattr(numpy, "ndarray", ()), getattr(numpy, "generic", ()))):
         unit = {"M": "datetime64[us]", "m": "timedelta64[us]"}.get(value.dtype.kind)  # finer ones would be integers
         return _tag((value.astype(unit) if unit and "n" in str(value.dtype) else value).tolist(), escaped)
@@ -303,19 +329,7 @@ def _tag(value: Any, escaped: frozenset[str] = _ESCAPED) -> Any:
     raise TypeError(f"a value of type {type(value).__name__} cannot be a parameter{hint}")
 
 
-def _make_encoder() -> Callable[[Any, int], Iterable[str]]:
-    """JSONEncoder.encode makes its C encoder again at each call, which takes longer than encoding a few parameters."""
-    plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":"))
-    make: Any = getattr(json.encoder, "c_make_encoder", None)
-    try:
-        encode: Callable[[Any, int], Iterable[str]] = make(None, plain_json.default, json.encoder.encode_basestring,
-                                                           None, ":", ",", False, False, False)
-    except TypeError:  # this Python has none, or another signature
-        return lambda value, _level: plain_json.iterencode(value)
-    return encode
-
-
-_encode = _make_encoder()
+_encode = make_encoder(",", ":")
 
 
 def parameters_text(parameters: Mapping[str, Any]) -> str:
@@ -329,12 +343,13 @@ def parameters_text(parameters: Mapping[str, Any]) -> str:
     except (TypeError, ValueError):
         pass  # some value needs a tag
     members = {name: _tag(value) for name, value in parameters.items()}
-    text = "".join(_encode(_escape(members, _ESCAPED), 0))
+    write = make_writer(",", ":")
+    text = write(_escape(members, _ESCAPED))
     if '{"$point"' not in text:
         return text
     # Under its plain name, a point would be a map in a graph that has none yet.
     members = {f"{name}:point" if _has_point_tag(value) else name: value for name, value in members.items()}
-    return "".join(_encode(_escape(members, _ESCAPED), 0))
+    return write(_escape(members, _ESCAPED))
 
 
 def plain(value: Any) -> Any:

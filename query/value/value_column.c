@@ -19,13 +19,6 @@ typedef union number {
     __int128 i128;
 } number;
 
-static double widen(float value)
-{
-    char text[ST_SCALAR_TEXT_MAX];
-    double wide = (double)value;
-    return st_parse_f64(text, st_format_f32(value, text), &wide) == ST_PARSE_OK ? wide : (double)value;
-}
-
 static bool to_decimal(st_type type, qy_value value, __int128 *ret_digits)
 {
     char text[ST_SCALAR_TEXT_MAX];
@@ -66,6 +59,20 @@ static sluice_status from_decimal(qy_context *cx, st_type type, __int128 digits,
 }
 
 static sluice_status from_datum(qy_context *cx, st_type type, st_datum datum, bool shown, qy_value *ret);
+
+static sluice_status from_vector(qy_context *cx, st_datum packed, qy_value *ret)
+{
+    const size_t count = packed.length / sizeof(float);
+    qy_value *items;
+    PF_TRY(st_items_end((st_datum){packed.bytes, packed.length % sizeof(float)}, cx->err));
+    PF_TRY(PF_ARENA_NEW(cx->arena, items, count, cx->err));
+    for (size_t i = 0; i < count; i++) {
+        float item;
+        memcpy(&item, (const char *)packed.bytes + i * sizeof item, sizeof item);
+        items[i] = qy_float(st_widen_float(item));
+    }
+    return qy_list(cx, items, count, ret);
+}
 
 static sluice_status from_items(qy_context *cx, st_type type, st_datum packed, bool shown, qy_value *ret)
 {
@@ -108,7 +115,7 @@ static sluice_status from_datum(qy_context *cx, st_type type, st_datum datum, bo
         break;
     case ST_FLOAT32:
     case ST_FLOAT64:
-        *ret = qy_float(type == ST_FLOAT64 ? n.f64 : widen(n.f32));
+        *ret = qy_float(type == ST_FLOAT64 ? n.f64 : st_widen_float(n.f32));
         break;
     case ST_DATE:
         *ret = qy_stored_date(n.i32);
@@ -121,8 +128,9 @@ static sluice_status from_datum(qy_context *cx, st_type type, st_datum datum, bo
     case ST_JSON:
         return qy_from_json(cx, datum.bytes, datum.length, shown ? QY_JSON_SHOWN : QY_JSON_PLAIN, ret);
     case ST_LIST:
-    case ST_VECTOR:
         return from_items(cx, type, datum, shown, ret);
+    case ST_VECTOR:
+        return from_vector(cx, datum, ret);
     default:
         *ret = qy_string(datum.bytes, datum.length);
         ret->kind = type == ST_STRING ? QY_STRING : QY_BYTES;
@@ -153,7 +161,7 @@ static qy_fit fit_number(st_type type, qy_value value, number *n)
         if (type == ST_FLOAT32 && isfinite(real) && fabs(real) >= FLOAT32_OVERFLOW)
             return QY_FIT_NONE;
         if (type == ST_FLOAT32)
-            real = widen(n->f32 = (float)real);
+            real = st_widen_float(n->f32 = (float)real);
         if (qy_order(value, qy_float(real)) != 0)
             return integer ? QY_FIT_NONE : QY_FIT_ROUNDED;
         return integer ? QY_FIT_EQUAL : QY_FIT_EXACT;

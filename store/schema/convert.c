@@ -44,15 +44,6 @@ static double float_of(st_type type, st_datum value)
     return (double)narrow;
 }
 
-double st_widen_float(float narrow)
-{
-    char text[ST_SCALAR_TEXT_MAX];
-    double wide;
-    if (!isfinite(narrow) || st_parse_f64(text, st_format_f32(narrow, text), &wide) != ST_PARSE_OK)
-        return (double)narrow;
-    return wide;
-}
-
 /* The shortest text of a large float is not its value, so an integer is compared with all of its digits. */
 static sluice_status put_text(st_type type, st_datum value, st_type other, pf_buffer *text, sluice_error *err)
 {

@@ -17,7 +17,6 @@ typedef struct st_converter { /* scratch memory; zero it first */
 } st_converter;
 void st_converter_free(st_converter *converter);
 
-double st_widen_float(float narrow); /* the float64 with the same shortest text */
 /* `value` is not null. *ret_value is valid until the converter's next use, and null if the value does not convert. */
 sluice_status st_datum_convert(st_converter *converter, st_type from, st_datum value, st_type to, st_datum *ret_value,
                                sluice_error *err);

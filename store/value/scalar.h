@@ -42,6 +42,8 @@ st_parse st_parse_decimal(const char *text, size_t length, unsigned precision, i
 /* Standard base64 with padding, strict. *ret_length bytes of ret_bytes, which has room for length / 4 * 3. */
 st_parse st_parse_base64(const char *text, size_t length, uint8_t *ret_bytes, size_t *ret_length);
 
+double st_widen_float(float narrow); /* the float64 with the same shortest text */
+
 /* Each writes its text (not terminated) into at least ST_SCALAR_TEXT_MAX bytes and returns its length. */
 #define ST_SCALAR_TEXT_MAX 48
 size_t st_format_i64(int64_t value, char *ret_text);

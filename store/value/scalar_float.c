@@ -104,11 +104,17 @@ static bool convert(const char *text, size_t length, bool narrow, double *ret_va
     return done;
 }
 
+static uint64_t power_of_five(int exponent)
+{
+    PF_ASSERT(exponent >= 0 && exponent < 20);
+    return (uint64_t)powers[exponent] >> exponent;
+}
+
 /* digits / 10^places. The quotient by 5^places gets over 62 bits, of which the last is set if there is a remainder. So its
  * conversion is the only rounding. */
 static double divide_exactly(uint64_t digits, int places)
 {
-    const uint64_t root = (uint64_t)powers[places / 2] >> places / 2;
+    const uint64_t root = power_of_five(places / 2);
     const uint64_t fives = root * root * (places % 2 ? 5 : 1);
     const int shift = __builtin_clzll(digits) + 63 - __builtin_clzll(fives);
     const unsigned __int128 dividend = (unsigned __int128)digits << shift, quotient = dividend / fives;
@@ -271,6 +277,15 @@ static size_t format_special(double value, char *ret_text)
     return length;
 }
 
+/* A number n with |value| < 10^n, which is at most 1 above the least. For magnitudes from 1e-50 to 1e50. */
+static int count_integer_digits(double value)
+{
+    uint64_t bits;
+    memcpy(&bits, &value, sizeof bits);
+    const int binary = (int)(bits >> (DBL_MANT_DIG - 1) & 0x7FF) - (DBL_MAX_EXP - 2); /* |value| < 2^binary */
+    return (binary * 30103 + 100 * 100000) / 100000 - 99; /* log10(2), shifted so that the division rounds down */
+}
+
 /* The same as take_digits at DBL_DIG, of a value that so many digits say exactly, as most do that were text once; else
  * 0. Whatever the multiplication rounds, the division is how they would be read, and no two such decimals are one
  * double. */
@@ -297,11 +312,13 @@ static size_t take_many_digits(double value, bool narrow, char ret_digits[20], i
 {
     const int bits = narrow ? FLT_MANT_DIG : DBL_MANT_DIG;
     const uint64_t least = (uint64_t)powers[(narrow ? FLT_DIG : DBL_DIG) - 1]; /* with that many digits */
-    int binary = 0, power = 0;
+    int binary = 0;
     if (value < 1e-14 || value >= (double)least)
         return 0;
+    int power = (narrow ? FLT_DIG : DBL_DIG) - count_integer_digits(value);
     const uint64_t mantissa = (uint64_t)(frexp(value, &binary) * 0x1p53) >> (DBL_MANT_DIG - bits);
-    for (unsigned __int128 gap = 1;; gap *= 5, power++) {
+    unsigned __int128 gap = (unsigned __int128)power_of_five(power / 2) * power_of_five(power - power / 2);
+    for (;; gap *= 5, power++) {
         const int shift = bits - binary - power;
         const unsigned __int128 scaled = mantissa * gap, one = (unsigned __int128)1 << shift, rest = scaled & (one - 1);
         const uint64_t digits = (uint64_t)(scaled >> shift);
@@ -354,4 +371,26 @@ size_t st_format_f64(double value, char *ret_text)
 size_t st_format_f32(float value, char *ret_text)
 {
     return format_float((double)value, fabsf(value) < FLT_MIN ? 1 : FLT_DIG, 9, true, ret_text);
+}
+
+/* Takes the fewest digits that read back equal, as st_format_f32 does; the division is how they would be read. No float32
+ * in this range is changed by being rounded twice. The loop has no branch, since no processor could predict it. */
+double st_widen_float(float narrow)
+{
+    char text[ST_SCALAR_TEXT_MAX];
+    double wide = (double)narrow;
+    if (fabs(wide) >= 1e-12 && fabs(wide) < 1e4) {
+        const double *scales = &powers[FLT_DIG - count_integer_digits(wide)];
+        double rounded[5]; /* to 5 or 6 digits, and so on to 9 or 10 */
+        unsigned equal = 0;
+        for (unsigned i = 0; i < 5; i++) {
+            rounded[i] = (wide * scales[i] + 0x1.8p52 - 0x1.8p52) / scales[i]; /* ties to even */
+            equal |= (unsigned)((float)rounded[i] == narrow) << i;
+        }
+        PF_ASSERT(equal != 0);
+        return rounded[__builtin_ctz(equal)];
+    }
+    if (!isfinite(narrow) || st_parse_f64(text, st_format_f32(narrow, text), &wide) != ST_PARSE_OK)
+        return (double)narrow;
+    return wide;
 }

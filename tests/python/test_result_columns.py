@@ -8,6 +8,7 @@ from unittest import mock
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
 
+import numpy
 import pandas
 import pyarrow
 import sluice
@@ -36,6 +37,9 @@ OTHERS = {
     "CASE WHEN i > 290 THEN 0.5 ELSE 9007199254740993 END": "string",
     "[1, 1.0, '1', true, 0.0 / 0, null][i % 6]": "string",
     r"""[['"]\\', '{'], [], null][i % 3]""": "list<item: string>",
+    "[[i / 7.0, -0.0, 1e300], null, [0.5]][i % 3]": "list<item: double>",
+    "[[0.5], [], [0.5, null], [1, 0.5], [0.5, 1]][i % 5]": "list<item: double>",
+    "[[0.5, -1.0 / 0], 'a', [[0.5]]][i % 3]": "string",
     "{`$date`: i}": "struct<$date: int64>",
     "reduce(l = [1, 'a'], x IN range(1, 40) | [l])": "string",
     "$bytes": "binary",
@@ -93,6 +97,17 @@ class Columns(ProgramTest):
             self.assertEqual((len(result.to_pandas()), list(map(len, batches))), (ROWS, [130, 130, 40]))
             self.same(pyarrow.Table.from_batches(batches), result.to_arrow())
 
+    def test_vectors_keep_their_digits_and_are_not_parsed_in_python(self) -> None:
+        draw = numpy.random.default_rng(1)
+        vectors = (draw.normal(size=(ROWS, 64)) * 10.0 ** draw.integers(-14, 6, (ROWS, 64))).astype("float32")
+        schema = {"nodes": {"T": {"key": "id", "properties": {"id": "int64", "v": "vector<64>"}}}}
+        self.graph = self.enterContext(sluice.Graph.create(self.path("V"), schema))
+        self.graph.load({"T": [{"id": i, "v": vector} for i, vector in enumerate(vectors)]})
+        expected = [[float(str(item)) for item in vector] for vector in vectors]
+        self.enterContext(mock.patch.object(_columns, "parse_lines", side_effect=AssertionError("parsed")))
+        for run in self.ways("MATCH (n:T) RETURN n.v AS v ORDER BY n.id"):
+            self.assertTrue(run().to_arrow()["v"].to_pylist() == run().to_pandas()["v"].tolist() == expected)
+
     def test_a_late_failure_gives_no_frame(self) -> None:
         result = self.graph.query("UNWIND range(300, 0, -1) AS i RETURN 1 / i, $wide", PARAMETERS)
         self.assertRaises(sluice.SluiceError, result.to_arrow)
@@ -121,7 +136,8 @@ class Columns(ProgramTest):
         self.assertEqual([each.values() for each in _columns.chunks_of(_columns.batches_of([line], 2))],
                          [['a"'], [{"b": [1]}]])
         truncated = [line[:end] + tail for end in range(1, len(line) - 1) for tail in (b"", b"\n")]
-        for bad in (*truncated, b"\n", b"[1]\n", b"[1,]\n", b"[,1]\n", b"[1,2,3]\n", b"[1,2]]\n", b"{}\n"):
+        for bad in (*truncated, b"\n", b"[1]\n", b"[1,]\n", b"[,1]\n", b"[1,2,3]\n", b"[1,2]]\n", b"[1,[0.5\n", b"[1,[0.5,\n",
+                    b"{}\n"):
             with self.assertRaisesRegex(sluice.SluiceError, "line 2 is not a row of 2 values"):
                 list(_columns.batches_of([line + bad], 2))
 
