@@ -48,7 +48,8 @@ _plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False).encode
 
 
 def _kind(value: Any) -> str:
-    return _frames.family_of(type(value))
+    own: type = type(value)
+    return _frames.family_of(own)
 
 
 def _prints_alike(value: decimal.Decimal, type: str) -> bool:
@@ -135,12 +136,12 @@ def _choose_conversion(value: Any, target: Target) -> Callable[[Any], Any] | Non
     if kind not in _TAKERS or not isinstance(target, str) or as_json(value) is None:
         return None
     if target == _TAGGED:
-        return TAGGED_FORMS.get(own, _tag)
+        return TAGGED_FORMS.get(own) or _tag
     if kind == "Decimal" and target == "json":
         return None
     if (kind == "Decimal" and target.startswith("float")) or (kind, target) == ("UUID", "bytes"):
         return functools.partial(_scalar, kind=kind, target=target, column="")
-    return JSON_FORMS.get(own, as_json)
+    return JSON_FORMS.get(own) or as_json
 
 
 class _Conversions:
@@ -157,6 +158,7 @@ class _Conversions:
             if type(value) in _PLAIN or type(name) is not str or ":" in name:  # with a colon, other names matter too
                 continue
             target = targets.get(name) if isinstance(targets, Mapping) else None
+            conversion: Callable[[Any], Any] | None
             if type(value) is dict:
                 nested = self._nested.setdefault(name, _Conversions())
                 nested.learn(value, target)

@@ -136,8 +136,8 @@ class Columns(ProgramTest):
         self.assertEqual([each.values() for each in _columns.chunks_of(_columns.batches_of([line], 2))],
                          [['a"'], [{"b": [1]}]])
         truncated = [line[:end] + tail for end in range(1, len(line) - 1) for tail in (b"", b"\n")]
-        for bad in (*truncated, b"\n", b"[1]\n", b"[1,]\n", b"[,1]\n", b"[1,2,3]\n", b"[1,2]]\n", b"[1,[0.5\n", b"[1,[0.5,\n",
-                    b"{}\n"):
+        for bad in (*truncated, b"\n", b"[1]\n", b"[1,]\n", b"[,1]\n", b"[1,2,3]\n", b"[1,2]]\n", b"[1,[0.5\n",
+                    b"[1,[0.5,\n", b"{}\n"):
             with self.assertRaisesRegex(sluice.SluiceError, "line 2 is not a row of 2 values"):
                 list(_columns.batches_of([line + bad], 2))
 

@@ -23,7 +23,8 @@ class Wide(ProgramTest):
 
     def test_a_renamed_property_is_found_after_a_merge(self) -> None:
         def schema(**more: object) -> dict[str, object]:
-            return {"nodes": {"W": {"key": "c0", "properties": {**dict.fromkeys(names, "int64?"), "c0": "int64", **more}}}}
+            properties = {**dict.fromkeys(names, "int64?"), "c0": "int64", **more}
+            return {"nodes": {"W": {"key": "c0", "properties": properties}}}
 
         names = list(ROW)[:99]
         graph = self.enterContext(sluice.Graph.create(self.path("G"), schema(old="int64?")))
