@@ -15,6 +15,7 @@
 #define ENDPOINT_COST 4     /* of finding both nodes of a relationship */
 #define HASH_COST     4     /* of entering a row into a hash table */
 #define PROBE_COST    0.125 /* of passing over a relationship that leads to another node than the bound one */
+#define FILTER_COST   0.3   /* of entering a neighbor into a filter */
 #define FEW_EDGES     6     /* of which all orders are compared */
 #define RARE_TYPE     16    /* nodes for each relationship */
 #define FEW_ROWS      1000  /* for which it pays to compare degrees */
@@ -189,6 +190,12 @@ static move anchor_edge(const matcher *m, const slot_set *bound, edge *e)
 
 /* ---- expansions ---- */
 
+/* Of finding the relationships between two nodes, from the one that has fewer. */
+static double price_probe(double degree, double far_degree)
+{
+    return 1 + PROBE_COST * fmin(degree, far_degree);
+}
+
 static move expansion(const matcher *m, const slot_set *bound, edge *e, int side)
 {
     if (has_slot(m, bound, e->self.slot) || !has_slot(m, bound, e->ends[side]->slot) || is_shortest(e))
@@ -201,9 +208,8 @@ static move expansion(const matcher *m, const slot_set *bound, edge *e, int side
         return estimate(m, bound, step, rows);
     step.found = fmin(rows / step.to->count, 0.9);
     if (e->met[side]) { /* hubs may have many relationships between them */
-        const double listed = fmin(degree, far_degree);
-        step.found = fmin(rows / step.to->count, listed);
-        step.work = 1 + PROBE_COST * listed + step.found;
+        step.found = fmin(rows / step.to->count, fmin(degree, far_degree));
+        step.work = price_probe(degree, far_degree) + step.found;
     }
     return estimate(m, bound, step, step.found);
 }
@@ -306,6 +312,19 @@ double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched
     return cost;
 }
 
+/* Of an expansion between bound nodes that follows `step`. The end that was bound earlier stays the same for all rows of the
+ * step, so a pipeline can list its relationships once for all of them. */
+static void share_probes(const matcher *m, const slot_set *bound, const move *step, move *next)
+{
+    const edge *e = next->edge;
+    const int steady = e->ends[0] == step->to;
+    if (!e->met[steady] || e->ends[!steady] != step->to || !has_slot(m, bound, e->ends[steady]->slot))
+        return;
+    const double degree = qy_match_degree(m, bound, e, steady);
+    const double alone = price_probe(degree, qy_match_degree(m, bound, e, !steady));
+    next->work -= fmax(alone - FILTER_COST * degree / fmax(step->kept, 1), 0);
+}
+
 /* The cost of the step and the best order of the further expansions, or `limit` if that is less. */
 static double least_cost(const matcher *m, const slot_set *bound, const move *step, double limit)
 {
@@ -318,11 +337,14 @@ static double least_cost(const matcher *m, const slot_set *bound, const move *st
     m->p->rows = fmin(runs * step->kept, QY_MAX_ESTIMATE);
     QY_EACH (e, m->edges)
         for (int side = 0; side < 2; side++) {
-            const move next = expansion(m, &after, e, side);
+            move next = expansion(m, &after, e, side);
             expands |= next.kind != NO_MOVE;
-            const bool is_mirror = next.kind && side == 1 && has_slot(m, &after, next.to->slot);
-            if (next.kind && !is_mirror)
-                rest = least_cost(m, &after, &next, rest);
+            const bool is_between = next.kind && has_slot(m, &after, next.to->slot);
+            if (!next.kind || (is_between && side == 1)) /* that is the same move as from the other side */
+                continue;
+            if (is_between)
+                share_probes(m, &after, step, &next);
+            rest = least_cost(m, &after, &next, rest);
         }
     if (!expands)
         rest = fmin(rest, qy_match_cost(m, after, greedy_move(m, &after), true, NULL));
