@@ -2,6 +2,7 @@
  * A plan as text: one line for each operator, in the order in which rows pass through them. Inner chains and subqueries
  * are indented below their operator.
  */
+#include "query/run/memo.h"
 #include "query/run/op_algorithm.h"
 
 #include <inttypes.h>
@@ -99,7 +100,7 @@ static sluice_status print_details(printer *x, const qy_op *op)
     const qy_clause *clause = op->clause;
     if (type == &qy_op_unwind)
         return print_expr(x, " ", op->values.items[0]);
-    if (type == &qy_op_join_subquery)
+    if (type == &qy_op_apply && op->hashed)
         return print_expr(x, " joined by ", op->hashed);
     if (type == &qy_op_algorithm) {
         PF_TRY(op->hashed ? print_expr(x, " joined by ", op->hashed) : SLUICE_OK);
@@ -129,6 +130,14 @@ static sluice_status end_line(printer *x)
     return SLUICE_OK;
 }
 
+static sluice_status print_hits(printer *x, const char *prefix, const qy_memo_plan *plan, const char *suffix)
+{
+    const qy_memo *memo = plan ? x->states[plan->id].memo : NULL;
+    if (memo && memo->hits)
+        PRINT(x, "%sremembered %" PRIu64 "%s", prefix, memo->hits, suffix);
+    return SLUICE_OK;
+}
+
 static sluice_status print_chain(printer *x, const qy_op *op, int indent)
 {
     if (op->covered)
@@ -150,6 +159,7 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
     if (x->ast->profile)
         PRINT(x, "; read %" PRIu64 ", returned %" PRIu64, x->states[op->id].profile.read,
               x->states[op->id].profile.returned);
+    PF_TRY(print_hits(x, ", ", op->memo, ""));
     PRINT(x, ")");
     PF_TRY(end_line(x));
     QY_EACH (chain, op->inner)
@@ -164,6 +174,7 @@ static sluice_status print_plan(printer *x, const qy_plan *plan)
         if (plan->joined[i])
             continue;
         PF_TRY(print_expr(x, "Subquery ", x->ast->subqueries.items[i]));
+        PF_TRY(print_hits(x, "  (", plan->subquery_memos[i], ")"));
         PF_TRY(end_line(x));
         PF_TRY(print_chain(x, plan->subqueries[i], 2));
     }

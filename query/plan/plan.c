@@ -8,6 +8,7 @@
 
 #include "platform/test_switch.h"
 #include "query/graph/graph_statistics.h"
+#include "query/plan/plan_memos.h"
 #include "query/plan/repeated_rows.h"
 #include "query/plan/repeats.h"
 #include "query/run/op_algorithm.h"
@@ -225,7 +226,7 @@ static join choose_join(const qy_planner *p, qy_clause *const *each, qy_clause *
     for (end = call->optional ? each + 1 : end; each < end && !p->writing; each++) {
         const qy_clause *clause = *each;
         if (clause->writes || clause->skip || clause->limit || clause->distinct || clause->aggregates.count ||
-            clause->on_error != QY_ON_ERROR_FAIL)
+            clause->on_error != QY_ON_ERROR_FAIL || clause->is_volatile)
             break;
         if (clause->optional && clause != call)
             continue;
@@ -268,12 +269,12 @@ static sluice_status plan_call(qy_planner *p, qy_planner *inner, qy_clause *cons
     if (!clause->writes && qy_find_consumer(each + 1, end, p->use))
         inner->use = QY_USES_DISTINCT_ROWS;
     PF_TRY(plan_query(inner, clause->query));
-    const join best = clause->independent ? choose_join(p, each, end) : (join){0};
+    const join best = choose_join(p, each, end);
     if (best.output && !pf_test_without("hash_join")) {
-        inner->rows /= fmax(p->rows, 1);
-        PF_TRY(add_outer(p, &qy_op_join_subquery, inner));
+        if (!clause->outer.slots.count)
+            inner->rows /= fmax(p->rows, 1);
+        PF_TRY(add_outer(p, &qy_op_apply, inner));
         p->last->hashed = best.output;
-        PF_TRY(keep_live(p, clause->first_slot, clause->end_slot, each[1]->time));
         return QY_PUSH(p, &p->last->values, best.earlier);
     }
     if (clause->on_error == QY_ON_ERROR_FAIL)
@@ -441,7 +442,7 @@ static sluice_status plan_statement(qy_planner start)
         PF_TRY(qy_vectorize(&p, &p.last, variant == QY_S_COUNT || variant == QY_S_COLLECT, SUBQUERY_RUNS));
         plan->subqueries[i] = p.last;
     }
-    return SLUICE_OK;
+    return qy_plan_memos(&p);
 }
 
 /* Leaves p->frame NULL if a parameter is missing, as EXPLAIN allows. */

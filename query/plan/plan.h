@@ -66,9 +66,11 @@ struct qy_op {
     bool unwinds_range; /* its value is a call of range() */
     bool only_deletes;  /* nothing reads the graph between its first row and its last */
 
+    struct qy_memo_plan *memo; /* what it may remember (plan_memos.h), or NULL */
+
     /* Pipelines (query/vector/pipeline.h). */
     const struct qy_pipeline *pipeline; /* if it is one */
-    const qy_op *covered;               /* then the last of the operators whose work it does */
+    qy_op *covered;                     /* then the last of the operators whose work it does */
     const char *method;                 /* for EXPLAIN: how a pipeline does this operator's work; NULL if none does */
     bool counts;                        /* that pipeline only counts what it finds */
 
@@ -122,8 +124,9 @@ typedef struct qy_met_degree {      /* query/plan/match_degree.c */
 typedef struct qy_plan {
     pf_arena arena;
     qy_op *root;
-    qy_op **subqueries; /* by their index */
-    bool *joined;       /* by the same index: a semi-join replaces it */
+    qy_op **subqueries;                   /* by their index */
+    bool *joined;                         /* by the same index: a semi-join replaces it */
+    struct qy_memo_plan **subquery_memos; /* likewise; each may be NULL */
     uint32_t op_count, slot_count;
     uint32_t owners;
     pf_sha256 schema;                /* it was made for this schema, */

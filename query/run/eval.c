@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "query/plan/mismatches.h"
 #include "query/run/labels.h"
+#include "query/run/memo.h"
 #include "query/run/route.h"
 
 #define COMPACT_BYTES ((size_t)64 << 10)
@@ -267,7 +268,7 @@ static sluice_status eval_path(qy_run *run, const qy_expr *e, qy_value *ret)
     return SLUICE_OK;
 }
 
-static sluice_status eval_subquery(qy_run *run, const qy_expr *e, qy_value *ret)
+sluice_status qy_run_subquery(qy_run *run, const qy_expr *e, qy_value *ret)
 {
     qy_op *chain = run->plan->subqueries[e->slot];
     pf_arena *arena = run->cx.arena;
@@ -344,7 +345,7 @@ static sluice_status evaluate(qy_run *run, qy_expr *e, qy_value *ret)
     case QY_X_PATH:
         return eval_path(run, e, ret);
     case QY_X_SUBQUERY:
-        return eval_subquery(run, e, ret);
+        return qy_memo_subquery(run, e, ret);
     default:
         PF_NEVER("a kind of expression that the binder leaves");
     }

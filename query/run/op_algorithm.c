@@ -1,24 +1,19 @@
 /*
  * Runs an algorithm once for consecutive input rows with equal options, and joins its result to them (op_algorithm.h).
- * An independent subquery is joined likewise. Its rows are kept as they stream for the second input row, so one input
- * row needs no memory, and LIMIT still stops it.
  *
  * Invariants:
- *   1. The result, its options and its hash table are in s->kept. An algorithm reuses them only with op->may_hash.
+ *   1. The result, its options and its hash table are in s->kept. They are reused only with op->may_hash.
  *   2. The hash table only skips rows on which op->hashed differs from op->values[0], which a later filter rejects. It keeps
  *      the order of the others. If either expression fails, no row is skipped, and that filter reports the error.
  */
 #include "query/run/op_algorithm.h"
 
 #include "platform/check.h"
-#include "platform/reason.h"
 #include "query/run/procedure_cursor.h"
 
 typedef struct algorithm_state {
-    const qy_procedure_cursor *result; /* of an algorithm */
-    qy_values rows;                    /* of a subquery */
-    uint32_t count;                    /* of the rows of either */
-    enum { UNSTARTED, FIRST, KEEPING, KEPT, UNKEPT } pass;
+    const qy_procedure_cursor *result;
+    uint32_t count; /* of its rows */
     qy_value options;
     uint32_t *buckets, *chains; /* each as long as the result: 1 + a row, or 0 */
     bool build_failed, probing;
@@ -28,11 +23,7 @@ typedef struct algorithm_state {
 static void load_row(qy_run *run, const qy_op *op, const algorithm_state *a, size_t index)
 {
     qy_value row[2];
-    PF_ASSERT(index < a->count && (!a->result || op->clause->procedure->output_count == 2));
-    for (size_t i = 0; i < op->slots.count; i++)
-        run->frame[op->slots.items[i]] = a->rows.items[index * op->slots.count + i];
-    if (!a->result)
-        return;
+    PF_ASSERT(index < a->count && op->clause->procedure->output_count == 2);
     a->result->fill(a->result->state, index, 1, (qy_value *[]){&row[0], &row[1]});
     QY_EACH (item, op->clause->items)
         run->frame[item->slot] = row[item->field];
@@ -114,95 +105,3 @@ static sluice_status algorithm_step(qy_run *run, qy_op *op, qy_state *s, bool *f
 
 const qy_op_type qy_op_algorithm = {"Procedure", .row = algorithm_row, .step = algorithm_step,
                                     .keeps_for = PF_FOR_ALGORITHMS, .own_size = sizeof(algorithm_state)};
-
-/* ---- subqueries ---- */
-
-typedef struct subquery_state {
-    algorithm_state join; /* first, for the functions above */
-    pf_cache evictable;
-    bool is_in_use;  /* the frame or the operator points into the rows */
-    bool is_evicted; /* so they go as soon as that ends */
-} subquery_state;
-
-/* The next pass keeps the rows again, in a temporary file. */
-static void evict_rows(void *context)
-{
-    qy_state *s = context;
-    subquery_state *own = s->own;
-    own->is_evicted = own->is_in_use;
-    if (own->is_in_use || own->join.pass != KEPT)
-        return;
-    pf_arena_free(&s->kept);
-    own->join = (algorithm_state){.pass = FIRST};
-}
-
-static void subquery_free(void *own)
-{
-    pf_cache_unregister(&((subquery_state *)own)->evictable);
-}
-
-/* The rows and their table are optional memory. With neither room nor a file for them, the subquery runs for each input row. */
-static sluice_status grow_cache(qy_run *run, const qy_op *op, qy_state *s,
-                                sluice_status grow(qy_run *, const qy_op *, qy_state *, algorithm_state *))
-{
-    const sluice_status status = grow(run, op, s, s->own);
-    if (status == SLUICE_OK ? !(run->ledger->lacks_file & PF_BIT_OF(PF_FOR_SUBQUERIES))
-                            : !s->kept.failed && !pf_error_is(run->cx.err, PF_REASON_MEMORY_LIMIT))
-        return status;
-    pf_error_clear(run->cx.err);
-    pf_arena_free(&s->kept);
-    *(algorithm_state *)s->own = (algorithm_state){.pass = UNKEPT};
-    return SLUICE_OK;
-}
-
-static sluice_status keep_row(qy_run *run, const qy_op *op, qy_state *s, algorithm_state *a)
-{
-    PF_TRY(PF_ARENA_RESERVE(&s->kept, &a->rows, op->slots.count, run->cx.err));
-    QY_EACH (slot, op->slots)
-        PF_TRY(qy_copy(run->graph, &s->kept, run->frame[*slot], &a->rows.items[a->rows.count++], run->cx.err));
-    if (++a->count == UINT32_MAX)
-        a->pass = UNKEPT;
-    return SLUICE_OK;
-}
-
-static sluice_status subquery_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    subquery_state *own = s->own;
-    algorithm_state *a = &own->join;
-    own->is_in_use = true;
-    pf_cache_register(&own->evictable, s->kept.budget, evict_rows, s);
-    PF_TRY(qy_start_inner(run, op, s, keep));
-    if (a->pass <= KEEPING) { /* a consumer may have abandoned the last pass */
-        *a = (algorithm_state){.pass = a->pass == UNSTARTED ? FIRST : KEEPING};
-        pf_arena_reset(&s->kept);
-    }
-    return a->pass == KEPT && a->count > 0 ? grow_cache(run, op, s, start_probe) : SLUICE_OK;
-}
-
-static sluice_status next_joined_row(qy_run *run, qy_op *op, qy_state *s, bool *found)
-{
-    algorithm_state *a = s->own;
-    if (a->pass == KEPT)
-        return algorithm_step(run, op, s, found);
-    PF_TRY(qy_pull(run, op->inner.items[0], found));
-    if (a->pass == KEEPING && !*found)
-        a->pass = KEPT;
-    return a->pass == KEEPING ? grow_cache(run, op, s, keep_row) : SLUICE_OK;
-}
-
-static sluice_status subquery_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
-{
-    subquery_state *own = s->own;
-    PF_TRY(next_joined_row(run, op, s, found));
-    own->is_in_use = *found;
-    if (own->is_evicted)
-        evict_rows(s);
-    return SLUICE_OK;
-}
-
-const qy_op_type qy_op_join_subquery = {"Apply",
-                                        .row = subquery_row,
-                                        .step = subquery_step,
-                                        .own_size = sizeof(subquery_state),
-                                        .own_free = subquery_free,
-                                        .keeps_for = PF_FOR_SUBQUERIES};

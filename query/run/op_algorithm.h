@@ -1,5 +1,5 @@
 /*
- * The operators for a procedure that yields a row for each node (procedure_algo.h), and for a joined subquery.
+ * The operator for a procedure that yields a row for each node (procedure_algo.h).
  */
 #ifndef QUERY_RUN_OP_ALGORITHM_H
 #define QUERY_RUN_OP_ALGORITHM_H
@@ -8,8 +8,6 @@
 
 /* After its `row`, s->value is a cursor that has `fill`, and s->next is 0. */
 extern const qy_op_type qy_op_algorithm;
-/* Apply, for an independent subquery with op->hashed, while the graph does not change. It keeps op->slots. */
-extern const qy_op_type qy_op_join_subquery;
 
 /* Sets s->value to the procedure's rows (op_rows.c). */
 sluice_status qy_call_procedure(qy_run *run, const qy_op *op, qy_state *s, qy_value *arguments);

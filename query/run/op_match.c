@@ -3,10 +3,9 @@
  */
 #include "platform/check.h"
 #include "query/graph/graph_statistics.h"
-#include "query/run/run.h"
+#include "query/run/memo.h"
 
-#define FIRST_HOPS   64 /* that are listed at once; each further part is twice as long */
-#define MOST_HOPS    4096
+#define MOST_HOPS    4096 /* that are listed at once; after QY_FIRST_HOPS, each part is twice as long as the last */
 #define SMALL_DEGREE 16
 
 sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node)
@@ -42,6 +41,7 @@ typedef struct expand_state {
     qy_expansion cursor;
     qy_hops hops;
     size_t next, part; /* in `hops`; the length of the next part */
+    bool is_at_hub;    /* the memo has taken over the listing */
 } expand_state;
 
 static size_t expand_bytes(const void *own)
@@ -58,12 +58,20 @@ static sluice_status list_hops(qy_run *run, qy_op *op, expand_state *x)
 {
     const qy_ref from = qy_ref_of(run->frame[op->from]), far = qy_ref_of(run->frame[op->slot]);
     x->next = x->hops.count = 0;
-    PF_TRY(op->into ? qy_graph_expand(run->graph, from, &op->step, &far, &x->hops, run->cx.err)
-                    : qy_graph_expand_next(run->graph, from, &op->step, &x->cursor, x->part, &x->hops, run->cx.err));
+    if (op->into)
+        PF_TRY(qy_graph_expand(run->graph, from, &op->step, &far, &x->hops, run->cx.err));
+    else if (x->is_at_hub)
+        PF_TRY(qy_memo_next_hops(run, op, &x->cursor, x->part, &x->hops));
+    else
+        PF_TRY(qy_graph_expand_next(run->graph, from, &op->step, &x->cursor, x->part, &x->hops, run->cx.err));
     x->cursor.done |= op->into;
+    if (x->part == QY_FIRST_HOPS && qy_memo_is_hub(run, op, &x->cursor, x->hops.count)) {
+        x->is_at_hub = true;
+        PF_TRY(qy_memo_first_hops(run, op, &x->cursor, x->part, &x->hops));
+    }
     x->part *= x->part < MOST_HOPS ? 2 : 1;
     *run->reads += x->hops.count;
-    return qy_tick(run, x->cursor.done ? x->hops.count : x->part);
+    return qy_tick(run, x->cursor.done || x->is_at_hub ? x->hops.count : x->part);
 }
 
 static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
@@ -74,7 +82,8 @@ static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     if (!*keep)
         return SLUICE_OK;
     x->cursor = (qy_expansion){0};
-    x->part = FIRST_HOPS;
+    x->part = QY_FIRST_HOPS;
+    x->is_at_hub = false;
     PF_TRY(list_hops(run, op, x));
     *keep = x->hops.count > 0 || !x->cursor.done;
     return SLUICE_OK;

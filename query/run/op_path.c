@@ -7,6 +7,7 @@
  */
 #include "platform/check.h"
 #include "query/run/end_distances.h"
+#include "query/run/memo.h"
 #include "query/run/route.h"
 #include "store/format/mix.h"
 
@@ -46,6 +47,7 @@ typedef struct path_state {
     bool all;       /* shortest paths to a node, not just one */
     bool two_sided; /* else the first side searches alone */
     bool met, on_path;
+    bool is_recalled;   /* the memo knows that there is a path, so nothing was searched */
     int last;           /* the side that was extended last, */
     uint32_t candidate; /* and its next visit to try as the end or the middle of a path */
     struct {
@@ -315,6 +317,21 @@ static sluice_status meet(qy_run *run, const qy_op *op, qy_state *s)
     return SLUICE_OK;
 }
 
+/* As meet, for two different ends, one of which may repeat. A memo knows whether there is a path, but not which. */
+static sluice_status recall_or_meet(qy_run *run, const qy_op *op, qy_state *s)
+{
+    path_state *x = s->own;
+    const uint64_t start = run->steps;
+    const bool needs_path = op->binds_path || s->unchecked;
+    const qy_reach reach = qy_memo_recall_path(run, op);
+    x->is_recalled = reach == QY_HAS_PATH && !needs_path;
+    x->met = x->is_recalled;
+    if (x->is_recalled || reach == QY_HAS_NO_PATH)
+        return SLUICE_OK;
+    PF_TRY(meet(run, op, s));
+    return x->met && needs_path ? SLUICE_OK : qy_memo_note_search(run, op, s, run->steps - start);
+}
+
 static sluice_status search_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     path_state *x = s->own;
@@ -332,8 +349,10 @@ static sluice_status search_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     x->cycle.wanted = x->candidate > 0 && (op->pattern->selector == QY_EVERY_PATH || op->pattern->quota);
     x->cycle.length = x->sides[1].chosen.count = 0;
     x->last = 0;
-    x->on_path = false;
-    if (x->two_sided)
+    x->on_path = x->is_recalled = false;
+    if (x->two_sided && !x->met && op->memo)
+        PF_TRY(recall_or_meet(run, op, s));
+    else if (x->two_sided)
         PF_TRY(meet(run, op, s));
     *keep = x->met || !x->two_sided;
     return SLUICE_OK;
@@ -369,6 +388,11 @@ static sluice_status search_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     path_state *x = s->own;
     const search *side = &x->sides[x->last];
     PF_ASSERT(op->binds_path || !x->all);
+    if (x->is_recalled) {
+        *found = !x->on_path;
+        x->on_path = true;
+        return SLUICE_OK;
+    }
     *found = x->on_path && x->all && (choose_next(&x->sides[0]) || choose_next(&x->sides[1]));
     while (!*found && !(op->into && x->on_path && !x->all)) {
         PF_TRY(qy_tick(run, 1));

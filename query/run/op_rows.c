@@ -6,6 +6,7 @@
 
 #include "query/graph/graph_impl.h"
 #include "query/plan/repeated_rows.h"
+#include "query/run/memo.h"
 #include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
 #include "query/run/procedures.h"
@@ -210,13 +211,14 @@ static sluice_status union_step(qy_run *run, qy_op *op, qy_state *s, bool *found
 }
 
 const qy_op_type qy_op_union = {"Union", .row = qy_start_inner, .step = union_step};
-const qy_op_type qy_op_apply = {"Apply", .row = qy_start_inner, .step = union_step};
+const qy_op_type qy_op_apply = {"Apply", .row = qy_memo_start_inner, .step = qy_memo_pull_inner,
+                                .own_size = sizeof(qy_memo_pass)};
 
 static sluice_status optional_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     *found = s->repeat == QY_NEEDS_ALL_ROWS || (s->repeat == QY_NEEDS_FIRST_ROW && s->count == 0);
     if (*found)
-        PF_TRY(qy_pull(run, op->inner.items[0], found));
+        PF_TRY(qy_memo_pull_inner(run, op, s, found));
     if (s->count++ == 0 && !*found) {
         for (uint32_t slot = op->clause->first_slot; slot < op->clause->pattern_end; slot++)
             run->frame[slot] = qy_null();
@@ -225,7 +227,8 @@ static sluice_status optional_step(qy_run *run, qy_op *op, qy_state *s, bool *fo
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_optional = {"Optional", .row = qy_start_inner, .step = optional_step};
+const qy_op_type qy_op_optional = {"Optional", .row = qy_memo_start_inner, .step = optional_step,
+                                   .own_size = sizeof(qy_memo_pass)};
 
 static sluice_status for_each_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {

@@ -5,7 +5,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "query/graph/graph_bulk.h"
-#include "query/run/op_algorithm.h"
+#include "query/run/memo.h"
 #include "query/run/overrun.h"
 #include "query/run/seen_rows.h"
 
@@ -28,8 +28,7 @@ static size_t measure_memory(qy_run *run)
 {
     size_t arenas = qy_graph_memory(run->graph), arrays = 0;
     for (const qy_state *s = run->states; s < run->states + run->plan->op_count; s++) {
-        const bool is_optional = s->type == &qy_op_join_subquery && run->ledger->limit;
-        arenas += s->row.bytes + (is_optional ? 0 : s->kept.bytes) + s->scratch.bytes;
+        arenas += s->row.bytes + s->kept.bytes + s->scratch.bytes;
         arrays += array_bytes(s);
     }
     if (arrays != run->array_bytes)
@@ -45,6 +44,8 @@ void qy_state_free(qy_state *s)
     if (s->own && s->type->own_free)
         s->type->own_free(s->own);
     free(s->own);
+    if (s->memo)
+        qy_memo_free(s->memo);
     qy_free_seen_rows(s);
     for (size_t i = 0; i < sizeof arenas / sizeof *arenas; i++)
         if (arenas[i]->block)

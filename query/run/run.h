@@ -41,9 +41,10 @@ typedef struct qy_state {
     qy_values values;
     qy_hops hops;
     qy_set sets[2];
-    qy_expr *failed; /* the condition whose error the current row carries, or NULL */
-    bool unchecked;  /* after an error, its rows are yet to be tested against `enforced` and `comparisons` */
-    qy_op *chosen;   /* the inner chain that has matched a part of its pattern, or NULL */
+    qy_expr *failed;      /* the condition whose error the current row carries, or NULL */
+    bool unchecked;       /* after an error, its rows are yet to be tested against `enforced` and `comparisons` */
+    qy_op *chosen;        /* the inner chain that has matched a part of its pattern, or NULL */
+    struct qy_memo *memo; /* NULL before its first use (memo.h) */
 
     /* For op->repeats (seen_rows.h). */
     struct qy_seen_rows *seen; /* NULL before the first test */
@@ -177,6 +178,8 @@ sluice_status qy_eval_as(qy_run *run, qy_expr *e, qy_kinds kinds, const char *ex
 sluice_status qy_eval_condition(qy_run *run, qy_expr *e, qy_value *ret);
 /* Into a new array in cx.arena. */
 sluice_status qy_eval_all(qy_run *run, const qy_exprs *exprs, qy_value **ret);
+/* Runs the chain of a subquery, without its memo. */
+sluice_status qy_run_subquery(qy_run *run, const qy_expr *e, qy_value *ret);
 sluice_status qy_fail_kind(qy_run *run, const char *expected, qy_value found);
 
 /* ---- op_rows.c ---- */

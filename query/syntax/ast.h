@@ -158,6 +158,11 @@ enum { QY_C_MATCH, QY_C_UNWIND, QY_C_WITH, QY_C_RETURN, QY_C_UPDATE, QY_C_MERGE,
 enum { QY_IMPORT_BY_WITH, QY_IMPORT_LISTED, QY_IMPORT_ALL };
 enum { QY_ON_ERROR_FAIL, QY_ON_ERROR_CONTINUE, QY_ON_ERROR_BREAK };
 
+typedef struct qy_dependencies { /* of a part of a statement (bind_dependencies.c) */
+    qy_slots slots;              /* of the earlier variables that it reads */
+    bool is_volatile, sorts;
+} qy_dependencies;
+
 typedef struct qy_clause {
     uint8_t kind, imports;
     bool optional, distinct, star;
@@ -180,7 +185,8 @@ typedef struct qy_clause {
     uint32_t time;                 /* clauses are numbered from 1 in the order of the text */
     uint32_t first_slot, end_slot; /* those that it assigns */
     uint32_t pattern_end;          /* its patterns have the slots from first_slot to here */
-    bool independent;              /* of a subquery: it reads no outer variable and no random value */
+    bool is_volatile;              /* some part of it is (bind_dependencies.c) */
+    qy_dependencies outer;         /* of a subquery or an OPTIONAL MATCH */
     qy_exprs conditions;           /* of MATCH and MERGE: the conjuncts of WHERE, and those that patterns imply */
     qy_items keys, aggregates;     /* of a projection that aggregates or is DISTINCT */
 } qy_clause;
@@ -192,9 +198,10 @@ typedef struct qy_branch {
 struct qy_query {
     PF_ARRAY(qy_branch) branches; /* joined by UNION */
     bool distinct, writes;
-    bool has_random;  /* bound, in an expression: QY_HAS_RANDOM of that expression does not cover these clauses */
-    bool copies;      /* its columns need slots of their own, as those of a UNION do */
-    qy_items columns; /* bound: symbols and slots; none without RETURN */
+    bool has_random;       /* bound, in an expression: QY_HAS_RANDOM of that expression does not cover these clauses */
+    bool copies;           /* its columns need slots of their own, as those of a UNION do */
+    qy_dependencies outer; /* bound, in an expression */
+    qy_items columns;      /* bound: symbols and slots; none without RETURN */
 };
 
 typedef struct qy_variable {
@@ -248,6 +255,7 @@ sluice_status qy_bind(qy_ast *ast, pf_arena *arena, sluice_error *err);
 sluice_status qy_expr_new(pf_arena *arena, uint8_t kind, qy_expr *a, qy_expr *b, qy_expr **ret, sluice_error *err);
 /* Does the bound expression read a slot in [first, end)? */
 bool qy_expr_reads(const qy_expr *e, uint32_t first, uint32_t end);
+bool qy_expr_is_volatile(const qy_expr *e); /* bind_dependencies.c */
 bool qy_expr_calls(const qy_expr *e, const char *function);
 bool qy_name_equal(const qy_name *a, const qy_name *b);
 /* Appends to a list of names in the arena. */

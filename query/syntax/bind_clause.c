@@ -96,9 +96,7 @@ static sluice_status bind_call(qy_binder *b, qy_clause *clause)
             return QY_INVALID(b, (*import)->at, "UnexpectedSyntax", "a subquery can only import variables");
     }
     PF_TRY(qy_bind_query(b, clause->query, clause->imports, &clause->arguments, true));
-    clause->independent = b->last_random < clause->time;
-    for (size_t slot = b->ast->parameters.count; clause->independent && slot < clause->first_slot; slot++)
-        clause->independent = b->ast->variables.items[slot].last_read < clause->time;
+    PF_TRY(qy_find_dependencies(b, clause->first_slot, clause->time + 1, &clause->outer));
     QY_EACH (column, clause->query->columns) {
         if (!column->named)
             return QY_INVALID(b, column->at, "NoExpressionAlias", "a column of a subquery needs a name; add AS name");
@@ -126,7 +124,8 @@ static sluice_status bind_clause(qy_binder *b, qy_clause *clause)
 {
     switch (clause->kind) {
     case QY_C_MATCH:
-        return qy_bind_match(b, clause);
+        PF_TRY(qy_bind_match(b, clause));
+        return clause->optional ? qy_find_dependencies(b, clause->first_slot, clause->time, &clause->outer) : SLUICE_OK;
     case QY_C_UNWIND: {
         qy_item *item = clause->items.items;
         if (clause->delimiter)
@@ -177,8 +176,10 @@ static sluice_status bind_branch(qy_binder *b, const qy_branch *branch, bool mus
             return qy_fail_length(b->err);
         clause->time = ++b->time;
         clause->first_slot = qy_slot_count(b);
+        qy_note_clause(b, clause);
         PF_TRY(bind_clause(b, clause));
         clause->end_slot = qy_slot_count(b);
+        clause->is_volatile = b->last_volatile >= clause->time;
     }
     const qy_clause *last = branch->clauses.items[branch->clauses.count - 1];
     bool returns_nothing = last->kind == QY_C_PROCEDURE  ? !last->procedure->output_count

@@ -33,10 +33,11 @@ typedef struct qy_binder {
     uint32_t *newest; /* by symbol: 1 + the index of its last binding, or 0 */
     qy_scope scope;
     uint32_t time, depth;
-    uint32_t last_random; /* the time of the last clause with a random value */
-    qy_exprs reads;       /* of properties, so far, that may affect an amount (bind_increment.c) */
-    bool has_id;          /* an expression so far may have passed on a result of id() */
-    bool has_addition;    /* +, - or ||, so far */
+    uint32_t last_random;              /* the time of the last clause with a random value */
+    uint32_t last_volatile, last_sort; /* likewise (bind_dependencies.c) */
+    qy_exprs reads;                    /* of properties, so far, that may affect an amount (bind_increment.c) */
+    bool has_id;                       /* an expression so far may have passed on a result of id() */
+    bool has_addition;                 /* +, - or ||, so far */
 } qy_binder;
 
 /* ---- scopes and expressions (bind_expression.c) ---- */
@@ -79,6 +80,14 @@ sluice_status qy_bind_create(qy_binder *b, qy_pattern *pattern);
 /* The number after LIMIT and the like; `e` may be NULL. */
 sluice_status qy_bind_count(qy_binder *b, qy_expr *e, const char *keyword);
 sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause);
+
+/* ---- dependencies (bind_dependencies.c) ---- */
+
+/* For each expression and clause, while it is bound. */
+void qy_note_expression(qy_binder *b, const qy_expr *e);
+void qy_note_clause(qy_binder *b, const qy_clause *clause);
+/* Of what has just been bound: the clauses from `time` on, whose own slots begin at `first_slot`. */
+sluice_status qy_find_dependencies(qy_binder *b, uint32_t first_slot, uint32_t time, qy_dependencies *ret);
 
 /* ---- increments (bind_increment.c); all arguments are bound ---- */
 

@@ -86,7 +86,8 @@ typedef struct qy_stage_state {
         size_t row, hop; /* indexes into its rows, and into `hops` */
         size_t tested;   /* so many of those rows have had their test for repeats */
         qy_expansion cursor;
-        bool matched;    /* that row has had a match */
+        enum { QY_LISTS_FIRST, QY_LISTS_ON, QY_LISTS_HUB } listing; /* for an expansion with a memo */
+        bool matched;                                               /* that row has had a match */
         bool has_passed; /* a row has passed the filters since the last placeholder */
     } at;
     struct qy_weight_cache {

@@ -7,6 +7,7 @@
 #include "query/vector/pipeline.h"
 
 #include "query/graph/graph_vectors.h"
+#include "query/run/memo.h"
 #include "query/run/seen_rows.h"
 
 #define SPREAD UINT64_C(0x9E3779B97F4A7C15)
@@ -245,6 +246,30 @@ static sluice_status shorten_repeated_row(const lister *x, qy_stage_state *stage
     return SLUICE_OK;
 }
 
+/* As list_row, for an expansion with a memo. The first part is short, since a hub's entry replaces it. */
+static inline sluice_status list_or_recall(const lister *x, qy_stage_state *stage, size_t row)
+{
+    qy_run *run = x->flow->run;
+    qy_expansion *cursor = &stage->at.cursor;
+    const size_t width = x->flow->width;
+    if (stage->at.listing == QY_LISTS_ON)
+        return list_row(x, row, cursor, width, &stage->hops);
+    if (stage->at.listing == QY_LISTS_HUB) {
+        PF_TRY(qy_memo_next_hops(run, x->op, cursor, width, &stage->hops));
+        return count_reads(run, x->op, stage->hops.count);
+    }
+    PF_TRY(list_row(x, row, cursor, QY_FIRST_HOPS, &stage->hops));
+    stage->at.listing = QY_LISTS_ON;
+    if (!qy_memo_is_hub(run, x->op, cursor, stage->hops.count) || qy_at(x->from, row)->kind != QY_NODE)
+        return SLUICE_OK;
+    qy_columns keys = qy_column_of(x->flow->plan, x->op->from);
+    QY_EACH (slot, x->op->memo->keys)
+        keys |= qy_column_of(x->flow->plan, *slot);
+    qy_load_row(x->flow, stage->at.input, keys, row);
+    stage->at.listing = QY_LISTS_HUB;
+    return qy_memo_first_hops(run, x->op, cursor, width, &stage->hops);
+}
+
 /* Goes on until the vector is full or the input batch is used up. */
 static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed out)
 {
@@ -270,7 +295,10 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
         size_t hop = stage->at.hop;
         if (hop == hops->count && !stage->at.cursor.done) {
             prefetch_rows(x, rows, stage->at.row);
-            PF_TRY(list_row(x, row, &stage->at.cursor, width, hops));
+            if (x->op->memo)
+                PF_TRY(list_or_recall(x, stage, row));
+            else
+                PF_TRY(list_row(x, row, &stage->at.cursor, width, hops));
             for (size_t i = 0; hops->count && i < x->op->used.count; i++)
                 drop_relationship(hops, qy_at(used[i], row));
             stage->at.matched |= hops->count > 0;
@@ -288,6 +316,7 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
             append(&out, row, qy_null(), qy_null()), unmatched++;
         stage->at.row++;
         stage->at.cursor = (qy_expansion){0};
+        stage->at.listing = QY_LISTS_FIRST;
         stage->at.matched = false;
     }
     if (optional && !stage->plan->has_placeholders)

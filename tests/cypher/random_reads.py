@@ -37,8 +37,8 @@ class Statement:
         self.names = 0
         self.hops = 4  # that it may still add
         forms = (self.clauses, self.chain, self.scan, self.join, self.paths, self.hub,
-                 self.first_rows, self.by_id, self.ends)
-        self.text = chance.choices(forms, (8, 4, 4, 2, 4, 1, 2, 1, 2))[0]()
+                 self.first_rows, self.by_id, self.ends, self.repeats)
+        self.text = chance.choices(forms, (8, 4, 4, 2, 4, 1, 2, 1, 2, 3))[0]()
 
     def pick(self, *choices: str) -> str:
         return self.chance.choice(choices)
@@ -263,3 +263,22 @@ class Statement:
         step = self.pick(*ARROWS[1:]).format(self.pick("[e:H]", "[e]"))
         text = f"MATCH (:B{self.pick('', ' {k: 0}')}){step}(a{self.inline(0.3)}){self.where(0.4)}"
         return text + self.pick(self.result(), " RETURN count(*)", " WITH a LIMIT 1030 RETURN count(a)")
+
+    def repeats(self) -> str:
+        """Work for a node that many rows reach."""
+        self.nodes, self.edges, self.numbers, self.hops = {"b": "A"}, ["e"], [], 1
+        if self.maybe(0.4):
+            own = self.condition()
+            self.nodes["a"] = "A"
+            test = self.pick(own, "b.r = a.r", "e.m = a.m", f"b.i = a.f AND {own}", f"{own} AND {self.condition()}")
+            hops = "(a)-[:H]->()<-[e:H]-(b)" + self.pick("", "", "-[:U]->(:B {i: 1})", "-[:T]-(a)")
+            return f"MATCH (a:A) WHERE a.k % 97 = 5 {self.pick('', 'OPTIONAL ')}MATCH {hops} WHERE {test}{self.result()}"
+        inner = f"MATCH (d)-[e:T{self.pick('', '|V')}]-(b){self.where(0.8)}"
+        return "MATCH (a:A)-[:T]-(d) WHERE a.k < 200 " + self.pick(
+            f"RETURN a.k, d.k, {self.pick('COUNT', 'EXISTS')} {{ {inner} }}",
+            f"RETURN a.k, size(COLLECT {{ {inner} RETURN DISTINCT {self.value()} }})",
+            f"CALL (d) {{ {inner} RETURN {self.aggregate()} AS x }} RETURN a.k, x",
+            f"CALL (d) {{ {inner} RETURN b.i AS x }} WITH * WHERE x = a.f RETURN a.k, x",
+            f"OPTIONAL {inner}{self.result()}",
+            "MATCH (b:A {k: 1}) RETURN d.k, EXISTS { (d)-[:T*1..4]->(b) }",
+        )

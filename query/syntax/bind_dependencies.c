@@ -1,0 +1,52 @@
+/*
+ * Finds what the result of a subquery, CALL or OPTIONAL MATCH depends on, apart from the graph and the parameters.
+ *
+ * Something is *volatile* if two calls with the same arguments may differ, or each has an effect: a random function,
+ * a wait, or a statement that is given as text and may contain those.
+ */
+#include "query/syntax/binder.h"
+
+static bool has_volatile_name(const char *name)
+{
+    static const char *const prefixes[] = {"apoc.cypher.", "apoc.when", "apoc.case", "apoc.util.sleep"};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    return false;
+}
+
+static bool is_volatile_call(const qy_expr *e)
+{
+    return (e->flags & QY_HAS_RANDOM) || (e->kind == QY_X_FUNCTION && has_volatile_name(e->function->name));
+}
+
+bool qy_expr_is_volatile(const qy_expr *e)
+{
+    QY_EACH (arg, e->args)
+        if (qy_expr_is_volatile(*arg))
+            return true;
+    return is_volatile_call(e) || (e->kind == QY_X_SUBQUERY && e->query->outer.is_volatile);
+}
+
+void qy_note_expression(qy_binder *b, const qy_expr *e)
+{
+    if (is_volatile_call(e))
+        b->last_volatile = b->time;
+}
+
+void qy_note_clause(qy_binder *b, const qy_clause *clause)
+{
+    if (clause->kind == QY_C_PROCEDURE && has_volatile_name(clause->procedure->name))
+        b->last_volatile = b->time;
+    if (clause->order.count)
+        b->last_sort = b->time;
+}
+
+sluice_status qy_find_dependencies(qy_binder *b, uint32_t first_slot, uint32_t time, qy_dependencies *ret)
+{
+    *ret = (qy_dependencies){.is_volatile = b->last_volatile >= time, .sorts = b->last_sort >= time};
+    for (uint32_t slot = (uint32_t)b->ast->parameters.count; slot < first_slot; slot++)
+        if (b->ast->variables.items[slot].last_read >= time)
+            PF_TRY(QY_PUSH(b, &ret->slots, slot));
+    return SLUICE_OK;
+}
