@@ -26,7 +26,8 @@ typedef struct rewriter {
     const qy_op *op;
     const qy_clause *with; /* the later clause that has the condition, or NULL */
     qy_expr *index;
-    qy_exprs positions; /* literals, at first relative to 2 * index */
+    qy_exprs positions;  /* literals, at first relative to 2 * index */
+    int64_t first, last; /* the indexes from `first` to the length plus `last` take no item from outside a list */
     bool reads_path, reads_list, fits;
 } rewriter;
 
@@ -143,6 +144,10 @@ static sluice_status rewrite(rewriter *r, const qy_expr *e, const qy_expr *mappi
     if (!mapping && e->kind == QY_X_BINARY && e->variant == QY_INDEX &&
         is_variable(remove_offset(e->args.items[1], &offset), r->index->slot) &&
         find_list(r, e->args.items[0], &list)) {
+        if (r->first < -offset)
+            r->first = -offset;
+        if (r->last > list.surplus - 1 - offset)
+            r->last = list.surplus - 1 - offset;
         PF_TRY(take_item(r, e, 2 * offset + list.first, ret));
         return list.mapping ? rewrite(r, list.mapping->args.items[3], list.mapping, *ret, ret) : SLUICE_OK;
     }
@@ -160,31 +165,22 @@ static sluice_status rewrite(rewriter *r, const qy_expr *e, const qy_expr *mappi
     return SLUICE_OK;
 }
 
-static int64_t half_down(int64_t n)
-{
-    return (n - (n & 1)) / 2;
-}
-
-/* Places the window, for the indexes from `first` to the length plus `last`. Returns whether it meets them all. */
-static bool place_window(const rewriter *r, int64_t first, int64_t last, qy_window *window)
+/* Sets the place of the window, and makes the positions relative to it. */
+static void place_window(const rewriter *r, qy_window *window)
 {
     int64_t low = INT64_MAX, high = INT64_MIN;
     QY_EACH (position, r->positions) {
         low = (*position)->value.integer < low ? (*position)->value.integer : low;
         high = (*position)->value.integer > high ? (*position)->value.integer : high;
     }
-    /* Other indexes take an item from beyond the trail. */
-    const int64_t first_inside = first > -half_down(low) ? first : -half_down(low);
-    const int64_t last_inside = last < half_down(-high) ? last : half_down(-high);
     /* Each step adds one index: the last, or from right to left the first. */
-    window->least = (uint32_t)(first_inside - last_inside);
+    window->least = (uint32_t)(r->first - r->last);
     window->width = (uint32_t)(high - low + 1);
-    window->back = (uint32_t)(r->op->reversed ? 2 * first_inside + high : -2 * last_inside - low);
+    window->back = (uint32_t)(r->op->reversed ? 2 * r->first + high : -2 * r->last - low);
     QY_EACH (position, r->positions) {
         int64_t *at = &(*position)->value.integer;
         *at = r->op->reversed ? high - *at : *at - low;
     }
-    return first_inside == first && last_inside == last && window->least > 0;
 }
 
 /* Adds the window of a condition, if it has one. Sets *ret_enforced if that tests all of it. */
@@ -197,6 +193,8 @@ static sluice_status add_window(rewriter r, const qy_expr *e, bool *ret_enforced
     if (quantifier->kind != QY_X_QUANTIFIER || e->flags || !find_range(&r, quantifier->args.items[1], &first, &last))
         return SLUICE_OK;
     const uint8_t variant = quantifier->variant;
+    r.first = first;
+    r.last = last;
     r.index = quantifier->args.items[0];
     r.fits = is_negated ? variant == QY_ANY_OF : variant == QY_ALL_OF || variant == QY_NONE_OF;
     qy_window window = {.slot = r.index->slot, .wanted = variant == QY_ALL_OF};
@@ -205,7 +203,8 @@ static sluice_status add_window(rewriter r, const qy_expr *e, bool *ret_enforced
     const bool is_part = r.reads_path && r.op->pattern->elements.count > 3;
     if (!r.fits || !r.positions.count || (is_part && r.reads_list) || qy_match_is_unbounded(r.m->p->ast, window.test))
         return SLUICE_OK;
-    *ret_enforced = place_window(&r, first, last, &window) && !is_part;
+    place_window(&r, &window);
+    *ret_enforced = r.first == first && r.last == last && window.least > 0 && !is_part;
     return QY_PUSH(r.m, &r.m->p->last->windows, window);
 }
 
