@@ -298,7 +298,7 @@ static sluice_status add_choice(matcher *m, const slot_set *bound, const qy_op_t
     const size_t bytes = m->conditions.count * sizeof(condition);
     const void *conditions = bytes ? pf_arena_copy(m->arena, m->conditions.items, bytes) : "";
     const qy_repeat_test *repeats;
-    PF_TRY(qy_plan_move_repeats(m, bound, &repeats));
+    PF_TRY(qy_plan_move_repeats(m, bound, NULL, &repeats));
     PF_TRY(conditions ? qy_add_op(p, type) : pf_fail_memory(m->err));
     qy_op *op = p->last;
     op->repeats = repeats;
@@ -392,7 +392,7 @@ static sluice_status add_move(matcher *m, slot_set *bound, const move *step)
         rows * (1 + step->work) + (step->kind != EXPAND && step->path.by == QY_BY_SCAN ? step->to->count : 0);
     p->rows = fmin(rows * step->kept, QY_MAX_ESTIMATE);
     const qy_repeat_test *repeats;
-    PF_TRY(qy_plan_move_repeats(m, bound, &repeats));
+    PF_TRY(qy_plan_move_repeats(m, bound, step, &repeats));
     PF_TRY(step->kind == EXPAND      ? add_expansion(m, bound, step)
            : step->kind == SEMI_JOIN ? add_semi_join(m, step->to, rows)
                                      : add_anchor(m, bound, step));

@@ -7,14 +7,15 @@
 #include "query/plan/match.h"
 #include "query/plan/repeats.h"
 
-#define MAX_SLOTS   512 /* of a chain, up to the last clause that is studied */
-#define MAX_CLAUSES 16  /* from an OPTIONAL MATCH to its aggregation */
+#define MAX_SLOTS    512 /* of a chain, up to the last clause that is studied */
+#define MAX_CLAUSES  16  /* from an operator with a narrow key to its aggregation */
+#define MANY_MATCHES 8   /* for each row; with fewer, filtering them all in vectors is faster than finding the first */
 
 enum {
     BOUND = 1,     /* the input row has it */
     READ = 2,      /* by the operator or a later one */
     AVOIDED = 4,   /* later hops must not repeat its relationships */
-    NARROW = 8,    /* it determines what the matches of the OPTIONAL MATCH add to the aggregates */
+    NARROW = 8,    /* it determines what the operator's matches add to the aggregates */
     DEPENDENT = 16 /* on those matches */
 };
 
@@ -95,84 +96,7 @@ static sluice_status make_test(qy_planner *p, const slot_marks *x, qy_repeat_tes
     return *ret_test ? SLUICE_OK : pf_fail_memory(p->err);
 }
 
-/* ---- within a pattern ---- */
-
-/* What the remaining moves and conditions of the pattern read, and the later clauses. */
-static void mark_remaining_reads(const matcher *m, const slot_set *bound, slot_marks *x)
-{
-    QY_EACH (c, m->conditions)
-        if (!c->planned)
-            mark_reads(x, c->expr, READ);
-    QY_EACH (e, m->edges)
-        for (int side = 0; side < 2 && !has_slot(m, bound, e->self.slot); side++)
-            mark_slot(x, e->ends[side]->slot, READ);
-    QY_EACH (each, m->patterns) {
-        const qy_pattern *pattern = *each;
-        QY_EACH (e, pattern->postfilters)
-            mark_reads(x, *e, READ);
-        if (pattern->symbol && !has_slot(m, bound, pattern->slot) &&
-            m->p->ast->variables.items[pattern->slot].last_read)
-            mark_reads(x, pattern->path, READ);
-    }
-    if (m->joined)
-        mark_slot(x, m->joined->slot, READ);
-    if (m->rest < m->end)
-        mark_reads_from(m->p->ast, x, *m->rest);
-}
-
-static uint64_t most_hops(const edge *e)
-{
-    return e->syntax->variable_length ? e->syntax->most : 1;
-}
-
-/* Marks the relationships that later hops must avoid, and counts those hops. Only the relationships of one clause are
- * compared as a set; any others join the key. False if there are too many. */
-static bool mark_avoided(const matcher *m, const slot_set *bound, slot_marks *x, uint32_t *ret_hops)
-{
-    const qy_clause *clause = NULL;
-    uint64_t avoided = 0, hops = 0;
-    QY_EACH (later, m->edges) {
-        bool avoids = false;
-        QY_EACH (earlier, m->edges) {
-            const uint32_t slot = earlier->self.slot;
-            if (has_slot(m, bound, later->self.slot) || !has_slot(m, bound, slot) || has_mark(x, slot, READ) ||
-                !must_differ(later, earlier))
-                continue;
-            if (clause && clause != earlier->clause) {
-                mark_slot(x, slot, READ);
-                continue;
-            }
-            clause = earlier->clause;
-            avoids = true;
-            avoided += has_mark(x, slot, AVOIDED) ? 0 : most_hops(earlier);
-            mark_slot(x, slot, AVOIDED);
-        }
-        hops += avoids ? most_hops(later) : 0;
-    }
-    *ret_hops = (uint32_t)hops;
-    return avoided <= QY_MAX_AVOIDED && hops <= QY_MAX_LATER_HOPS;
-}
-
-sluice_status qy_plan_move_repeats(matcher *m, const slot_set *bound, const qy_repeat_test **ret_test)
-{
-    qy_repeat_test test = {0};
-    slot_marks x;
-    *ret_test = NULL;
-    if (!m->consumer || !m->p->last || m->bit_count > MAX_SEARCHED || !start_marks(&x, m->p->last, m->end_slot))
-        return SLUICE_OK;
-    QY_EACH (e, m->edges)
-        if (e->provisional && has_slot(m, bound, e->self.slot)) /* its recheck reads the whole match */
-            return SLUICE_OK;
-    if (!m->joined) /* the chain of a semi-join binds only its own pattern */
-        mark_earlier_slots(m->p->ast, &x, m->first_slot);
-    for (uint32_t slot = m->first_slot; slot < m->end_slot; slot++)
-        if (bit_of(m, slot) && has_slot(m, bound, slot))
-            mark_slot(&x, slot, BOUND);
-    mark_remaining_reads(m, bound, &x);
-    return mark_avoided(m, bound, &x, &test.later_hops) ? make_test(m->p, &x, test, ret_test) : SLUICE_OK;
-}
-
-/* ---- OPTIONAL MATCH ---- */
+/* ---- the narrow key ---- */
 
 static bool is_dependent(const slot_marks *x, const qy_expr *e)
 {
@@ -275,12 +199,18 @@ static void mark_narrow_reads(slot_marks *x, const qy_clause *clause)
             mark_reads(x, key->expr, NARROW);
 }
 
-/* Marks the narrow key, and returns what a row needs that repeats it. */
-static qy_repeat mark_narrow_key(slot_marks *x, qy_clause *const *optional, qy_clause *const *consumer)
+static bool may_narrow(qy_clause *const *clause, qy_clause *const *consumer, qy_clause *const *end)
+{
+    return consumer < end && consumer - clause <= MAX_CLAUSES && (*consumer)->aggregates.count &&
+           !pf_test_without("narrow_keys");
+}
+
+/* Given the operator's own slots as dependent, marks what the clauses from `later` on add to the narrow key. Returns what
+ * a row needs that repeats it. */
+static qy_repeat mark_narrow_key(slot_marks *x, qy_clause *const *later, qy_clause *const *consumer)
 {
     qy_repeat repeat = QY_NEEDS_NULL_ROW;
-    mark_pattern(x, *optional, DEPENDENT);
-    for (qy_clause *const *each = optional + 1; each < consumer && repeat; each++)
+    for (qy_clause *const *each = later; each < consumer && repeat; each++)
         follow_matches(x, *each, &repeat);
     if (!repeat)
         return QY_NEEDS_ALL_ROWS;
@@ -297,25 +227,153 @@ static qy_repeat mark_narrow_key(slot_marks *x, qy_clause *const *optional, qy_c
         if (e->args.count > 1 || !passes_null_on(x, e->args.items[0]))
             repeat = QY_NEEDS_FIRST_ROW;
     }
-    for (qy_clause *const *each = consumer; each > optional; each--)
+    for (qy_clause *const *each = consumer; each > later; each--)
         mark_narrow_reads(x, each[-1]);
     return repeat;
 }
+
+/* ---- within a pattern ---- */
+
+/* What the remaining moves and conditions read decides which rows remain, so it is in the narrow key too. */
+static void mark_remaining_reads(const matcher *m, const slot_set *bound, slot_marks *x)
+{
+    QY_EACH (c, m->conditions)
+        if (!c->planned)
+            mark_reads(x, c->expr, READ | NARROW);
+    QY_EACH (e, m->edges)
+        for (int side = 0; side < 2 && !has_slot(m, bound, e->self.slot); side++)
+            mark_slot(x, e->ends[side]->slot, READ | NARROW);
+    QY_EACH (each, m->patterns) {
+        const qy_pattern *pattern = *each;
+        QY_EACH (e, pattern->postfilters)
+            mark_reads(x, *e, READ | NARROW);
+        if (pattern->symbol && !has_slot(m, bound, pattern->slot) &&
+            m->p->ast->variables.items[pattern->slot].last_read)
+            mark_reads(x, pattern->path, READ | NARROW);
+    }
+    if (m->joined)
+        mark_slot(x, m->joined->slot, READ | NARROW);
+}
+
+static uint64_t most_hops(const edge *e)
+{
+    return e->syntax->variable_length ? e->syntax->most : 1;
+}
+
+/* Marks the relationships that later hops must avoid, and counts those hops. Only the relationships of one clause are
+ * compared as a set; any others join the key. False if there are too many. */
+static bool mark_avoided(const matcher *m, const slot_set *bound, slot_marks *x, uint32_t *ret_hops)
+{
+    const qy_clause *clause = NULL;
+    uint64_t avoided = 0, hops = 0;
+    QY_EACH (later, m->edges) {
+        bool avoids = false;
+        QY_EACH (earlier, m->edges) {
+            const uint32_t slot = earlier->self.slot;
+            if (has_slot(m, bound, later->self.slot) || !has_slot(m, bound, slot) || has_mark(x, slot, READ) ||
+                !must_differ(later, earlier))
+                continue;
+            if (clause && clause != earlier->clause) {
+                mark_slot(x, slot, READ);
+                continue;
+            }
+            clause = earlier->clause;
+            avoids = true;
+            avoided += has_mark(x, slot, AVOIDED) ? 0 : most_hops(earlier);
+            mark_slot(x, slot, AVOIDED);
+        }
+        hops += avoids ? most_hops(later) : 0;
+    }
+    *ret_hops = (uint32_t)hops;
+    return avoided <= QY_MAX_AVOIDED && hops <= QY_MAX_LATER_HOPS;
+}
+
+/* Is it a single hop to a new node, of which the rest of the pattern is independent? */
+static bool is_leaf(const matcher *m, const slot_set *bound, const move *step)
+{
+    if (!step || step->kind != EXPAND || step->edge->syntax->variable_length || has_slot(m, bound, step->to->slot))
+        return false;
+    QY_EACH (pattern, m->patterns)
+        if ((*pattern)->symbol || (*pattern)->quota)
+            return false;
+    QY_EACH (later, m->edges) {
+        if (has_slot(m, bound, later->self.slot))
+            continue;
+        if (later != step->edge && (later->ends[0] == step->to || later->ends[1] == step->to))
+            return false;
+        QY_EACH (other, m->edges)
+            if (must_differ(later, other) && (other == step->edge || has_slot(m, bound, other->self.slot)))
+                return false;
+    }
+    return true;
+}
+
+/* A required hop decides whether a row remains, so nulls cannot stand for its first match. */
+static void narrow_leaf(const matcher *m, const slot_set *bound, const move *step, slot_marks *x, qy_repeat_test *test)
+{
+    const slot_set after = qy_match_after(m, *bound, step);
+    mark_slot(x, step->to->slot, DEPENDENT);
+    mark_slot(x, step->edge->self.slot, DEPENDENT);
+    QY_EACH (c, m->conditions) {
+        if (c->planned || !is_dependent(x, c->expr))
+            continue;
+        if (!includes(&after, &c->needs) || step->kept < MANY_MATCHES)
+            return;
+        test->filters_matches = true;
+    }
+    if (mark_narrow_key(x, m->rest, m->consumer))
+        test->narrow_repeat = QY_NEEDS_FIRST_ROW;
+}
+
+sluice_status qy_plan_move_repeats(matcher *m, const slot_set *bound, const move *step, const qy_repeat_test **ret_test)
+{
+    qy_repeat_test test = {0};
+    slot_marks x;
+    *ret_test = NULL;
+    if (!m->consumer || !m->p->last || m->bit_count > MAX_SEARCHED)
+        return SLUICE_OK;
+    const bool narrows = may_narrow(m->rest, m->consumer, m->end) && is_leaf(m, bound, step);
+    if (!start_marks(&x, m->p->last, narrows ? (*m->consumer)->first_slot : m->end_slot))
+        return SLUICE_OK;
+    QY_EACH (e, m->edges)
+        if (e->provisional && has_slot(m, bound, e->self.slot)) /* its recheck reads the whole match */
+            return SLUICE_OK;
+    if (!m->joined) /* the chain of a semi-join binds only its own pattern */
+        mark_earlier_slots(m->p->ast, &x, m->first_slot);
+    for (uint32_t slot = m->first_slot; slot < m->end_slot; slot++)
+        if (bit_of(m, slot) && has_slot(m, bound, slot))
+            mark_slot(&x, slot, BOUND);
+    mark_remaining_reads(m, bound, &x);
+    if (m->rest < m->end)
+        mark_reads_from(m->p->ast, &x, *m->rest);
+    if (narrows)
+        narrow_leaf(m, bound, step, &x, &test);
+    return mark_avoided(m, bound, &x, &test.later_hops) ? make_test(m->p, &x, test, ret_test) : SLUICE_OK;
+}
+
+/* ---- OPTIONAL MATCH ---- */
 
 sluice_status qy_plan_optional_repeats(qy_planner *p, qy_clause *const *clause, qy_clause *const *end)
 {
     qy_clause *const *consumer = p->last->input ? qy_find_consumer(clause, end, p->use) : NULL;
     if (!consumer)
         return SLUICE_OK;
-    const bool narrows = consumer < end && consumer - clause <= MAX_CLAUSES && (*consumer)->aggregates.count &&
-                         !pf_test_without("optional_sums");
+    const bool narrows = may_narrow(clause, consumer, end);
     qy_repeat_test test = {0};
     slot_marks x;
     if (!start_marks(&x, p->last, (*(narrows ? consumer : clause))->first_slot))
         return SLUICE_OK;
     mark_earlier_slots(p->ast, &x, (*clause)->first_slot);
     mark_reads_from(p->ast, &x, *clause);
-    if (narrows)
-        test.narrow_repeat = mark_narrow_key(&x, clause, consumer);
+    if (narrows) {
+        mark_pattern(&x, *clause, DEPENDENT);
+        test.narrow_repeat = mark_narrow_key(&x, clause + 1, consumer);
+        mark_narrow_reads(&x, *clause);
+    }
+    const qy_op *op = p->last, *inner = op->inner.items[0];
+    test.filters_matches = inner->filters.count > 0;
+    if (test.narrow_repeat == QY_NEEDS_FIRST_ROW && test.filters_matches &&
+        inner->rows < MANY_MATCHES * op->input->rows)
+        test.narrow_repeat = QY_NEEDS_ALL_ROWS;
     return make_test(p, &x, test, &p->last->repeats);
 }

@@ -5,9 +5,9 @@
  * The *key* of a row is the slots that this operator or a later one reads. A row that repeats the key is dropped.
  * Relationships that later hops only have to avoid are no part of the key, but are compared separately.
  *
- * An OPTIONAL MATCH before an aggregation may also have a *narrow key*: the slots that determine what its matches add to
- * the aggregates. Once that key has been seen, one row is enough, for the sake of the other aggregates. So independent
- * clauses return the sum of their rows, and not the product.
+ * Before an aggregation, an OPTIONAL MATCH or a hop that leads nowhere else may also have a *narrow key*: the slots that
+ * determine what its matches add to the aggregates. Once that key has been seen, one row is enough, for the sake of the
+ * other aggregates. So independent branches return the sum of their rows, and not the product.
  */
 #ifndef QUERY_PLAN_REPEATED_ROWS_H
 #define QUERY_PLAN_REPEATED_ROWS_H
@@ -31,14 +31,17 @@ typedef struct qy_repeat_test {
     uint32_t later_hops;
     bool drops;              /* the key can repeat */
     qy_repeat narrow_repeat; /* for a row that repeats the narrow key; QY_NEEDS_ALL_ROWS if there is none */
+    bool filters_matches;    /* its first match is known only after its conditions */
     bool tests_all;          /* tests are not rationed; set only by a test switch */
 } qy_repeat_test;
 
 struct matcher;
+struct move;
 struct slot_set;
 
-/* For the operator of the next move of a pattern, before it is added. Sets NULL if it needs no test. */
-sluice_status qy_plan_move_repeats(struct matcher *m, const struct slot_set *bound, const qy_repeat_test **ret_test);
+/* For the operator of the next move of a pattern, before it is added; `step` is NULL for a choice. Sets NULL if it needs no test. */
+sluice_status qy_plan_move_repeats(struct matcher *m, const struct slot_set *bound, const struct move *step,
+                                   const qy_repeat_test **ret_test);
 /* For p->last, the Optional of this OPTIONAL MATCH. */
 sluice_status qy_plan_optional_repeats(qy_planner *p, qy_clause *const *clause, qy_clause *const *end);
 

@@ -216,7 +216,7 @@ const qy_op_type qy_op_apply = {"Apply", .row = qy_memo_start_inner, .step = qy_
 
 static sluice_status optional_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    *found = s->repeat == QY_NEEDS_ALL_ROWS || (s->repeat == QY_NEEDS_FIRST_ROW && s->count == 0);
+    *found = s->repeat != QY_NEEDS_NULL_ROW;
     if (*found)
         PF_TRY(qy_memo_pull_inner(run, op, s, found));
     if (s->count++ == 0 && !*found) {

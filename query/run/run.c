@@ -286,6 +286,8 @@ static sluice_status pull(qy_run *run, qy_op *op, bool *found)
             PF_TRY(qy_apply_filters(run, op, s, found));
     }
     s->returned += *found;
+    if (s->repeat == QY_NEEDS_FIRST_ROW && s->phase == STEPPING)
+        s->phase = READING;
     return SLUICE_OK;
 }
 

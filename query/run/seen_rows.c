@@ -125,7 +125,10 @@ static bool allows_new_hops(hop_search *x, size_t taken, size_t hops)
     const seen_row *row = find_allowing_row(x, taken);
     if (!row)
         return true;
-    for (size_t i = x->width; i < row->count && taken < hops; i++) {
+    if (taken == hops)
+        return false;
+    PF_ALWAYS(taken < QY_MAX_LATER_HOPS);
+    for (size_t i = x->width; i < row->count; i++) {
         x->taken[taken] = row->values[i];
         if (!contains(x->own, x->own_count, row->values[i]) && allows_new_hops(x, taken + 1, hops))
             return true;

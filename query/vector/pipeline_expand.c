@@ -237,7 +237,7 @@ static sluice_status shorten_repeated_row(const lister *x, qy_stage_state *stage
     if (repeat == QY_NEEDS_ALL_ROWS || *ret_skipped)
         return SLUICE_OK;
     stage->at.hop = stage->hops.count = 0;
-    PF_ASSERT(x->op != stage->plan->op && !x->op->used.count);
+    PF_ASSERT(!x->op->used.count && (repeat == QY_NEEDS_FIRST_ROW || x->op != stage->plan->op));
     while (repeat == QY_NEEDS_FIRST_ROW && !stage->hops.count && !stage->at.cursor.done)
         PF_TRY(list_row(x, row, &stage->at.cursor, 1, &stage->hops));
     stage->at.matched = stage->hops.count > 0;

@@ -114,11 +114,10 @@ static sluice_status add_arguments(builder *b, qy_stage *stage)
     return SLUICE_OK;
 }
 
-/* A stage filters a whole batch, so it cannot stop at the first match of a row. */
 static bool is_filtered_optional(const qy_op *op)
 {
     const qy_op *chain = op->type == &qy_op_optional && !op->filters.count ? op->inner.items[0] : NULL;
-    return chain && is_expansion(chain) && !chain->input && chain->filters.count && !qy_may_need_first_row(op) &&
+    return chain && is_expansion(chain) && !chain->input && chain->filters.count &&
            !pf_test_without("optional_filters");
 }
 
@@ -134,6 +133,8 @@ static sluice_status add_stage(builder *b, qy_op *op)
         stage.has_placeholders = true;
     }
     if (line->stage_count == QY_MAX_STAGES || line->column_count + op->items.count + 3 > QY_MAX_COLUMNS)
+        return SLUICE_OK;
+    if (qy_may_need_first_row(op) && op->repeats->filters_matches) /* a stage filters only complete batches */
         return SLUICE_OK;
     if (is_expansion(match) && can_start_at(b, match->from) && can_start_at(b, match->slot)) {
         stage.kind = QY_STAGE_EXPAND;

@@ -22,11 +22,13 @@ from test_patterns import ARROWS, SEED
 NODES, HUBS = 90, 3
 RELATIONSHIPS = {"S": 110, "T": 130, "U": 70}
 STATEMENTS = 1500 if os.environ.get("SLUICE_LONG") else 150
-DROPPING = "repeated_rows optional_sums path_windows"
+DROPPING = "repeated_rows narrow_keys path_windows"
 MODES: dict[str, dict[str, str]] = {
     "as usual": {},
-    "at once": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_DEGREE_STEPS": "0"},
+    "at once": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_OVERRUN": "1"},
     "by rows": {"SLUICE_TEST_WITHOUT": "rationed_tests vectors"},
+    "remembered": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_EAGER_MEMOS": "1"},
+    "remembered by rows": {"SLUICE_TEST_WITHOUT": "rationed_tests vectors", "SLUICE_TEST_EAGER_MEMOS": "1"},
     "in short vectors": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_VECTOR_ROWS": "3"},
 }
 
@@ -37,7 +39,7 @@ class Statement:
     def __init__(self, chance: random.Random) -> None:
         self.chance = chance
         self.nodes = ["a"]
-        forms = (self.distinct_ends, self.optionals, self.windows, self.cycle, self.subquery)
+        forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery)
         self.text = chance.choices(forms, (5, 4, 3, 1, 2))[0]()
 
     def pick(self, *choices: str) -> str:
@@ -86,11 +88,11 @@ class Statement:
             return f"MATCH (z:N) WHERE z.k < 4 AND EXISTS {{ {text} WITH * WHERE {last}.k = 20 * z.k }} RETURN z.k"
         return f"{text} RETURN " + self.pick(f"DISTINCT {key}{last}.k", key + self.aggregate(last))
 
-    def optionals(self) -> str:
-        text = self.start()
+    def branches(self) -> str:
+        text, required = self.start(), self.chance.choice((0, 0.2, 0.8))
         for number in range(self.chance.randint(2, 3)):
             near = self.pick("a", "a", *self.nodes)
-            kind = "MATCH" if self.maybe(0.12) else "OPTIONAL MATCH"
+            kind = "MATCH" if self.maybe(required) else "OPTIONAL MATCH"
             text += f" {kind} ({near}){self.hop()}{self.hop() if not number and self.maybe(0.2) else ''}"
             text += self.where(0.3)
             if self.maybe(0.15):
@@ -214,9 +216,9 @@ class SkewedGraphs(unittest.TestCase):
     def check_work(self, optimization: str, texts: list[str], most: int) -> None:
         for text in texts:
             with self.subTest(text):
-                self.assertLess(self.count_rows(text, ""), most)
-                self.assertLess(self.count_rows(text, "vectors"), most)
-                self.assertGreater(self.count_rows(text, f"{optimization} weights"), 4 * most)
+                self.assertLess(self.count_rows(text, "memos"), most)
+                self.assertLess(self.count_rows(text, "memos vectors"), most)
+                self.assertGreater(self.count_rows(text, f"{optimization} weights memos"), 4 * most)
 
     def test_a_repeated_node_is_expanded_once(self) -> None:
         self.create_hub()
@@ -231,7 +233,7 @@ class SkewedGraphs(unittest.TestCase):
         ]
         self.check_work("repeated_rows", texts, 12_000)
 
-    def test_optional_matches_return_their_sum(self) -> None:
+    def test_independent_branches_return_their_sum(self) -> None:
         self.create_hub()
         two = "MATCH (a:N {k: 0}) OPTIONAL MATCH (a)-[:S]->(b) OPTIONAL MATCH (a)-[:U]->(c)"
         texts = [
@@ -239,8 +241,9 @@ class SkewedGraphs(unittest.TestCase):
             f"{two} WHERE c.i > 0 RETURN a.k, max(b.k), collect(DISTINCT c.k)",
             f"{two} RETURN collect(DISTINCT {{k: b.k}}), collect(DISTINCT {{k: c.k}})",
             f"{two} OPTIONAL MATCH (b)-[:T]->(d) WITH a, b, c.k AS k, d RETURN a.k, max(b.k + d.k), min(k)",
+            "MATCH (b)<-[:S]-(a:N {k: 0})-[:U]->(c) RETURN count(DISTINCT b), count(DISTINCT c)",
         ]
-        self.check_work("optional_sums", texts, 25_000)
+        self.check_work("narrow_keys", texts, 25_000)
         three = f"{two} OPTIONAL MATCH (a)-[:T]->(d) RETURN count(DISTINCT b), count(DISTINCT c), count(DISTINCT d)"
         self.assertLess(self.count_rows(three, ""), 12_000)
 
