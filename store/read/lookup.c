@@ -9,6 +9,7 @@
 #include "store/read/attached_index.h"
 #include "store/read/cell.h"
 #include "store/read/key_tiers.h"
+#include "store/read/merged_keys.h"
 #include "store/read/sole_hash.h"
 #include <string.h>
 
@@ -160,6 +161,13 @@ sluice_status st_table_match_in(st_table_reader *reader, uint32_t i, st_run_use 
     return status;
 }
 
+/* An object store has tiers instead, and merging would download the keys. */
+static bool may_merge_keys(const probe *probe_, const st_key_tiers *tiers)
+{
+    const bool is_of_nodes = !probe_->reader->type->edge && (probe_->use == ST_RUN_KEY || probe_->use == ST_RUN_UNIQUE);
+    return is_of_nodes && !tiers && probe_->reader->list.count > 1;
+}
+
 static inline sluice_status look_in_table(probe *probe_, sluice_error *err)
 {
     st_table_reader *reader = probe_->reader;
@@ -168,11 +176,22 @@ static inline sluice_status look_in_table(probe *probe_, sluice_error *err)
     PF_TRY(st_reader_tiers(reader, probe_->use, &tiers, err));
     if (tiers) /* at most one live row has a key or a unique tuple, so the order does not matter */
         PF_TRY(st_key_tiers_probe(tiers, probe_->use, probe_->unique, probe_->hash, consider_from_tier, probe_, err));
+    st_merged_matches merged = {.probes = &(uint64_t){0}};
+    if (may_merge_keys(probe_, tiers))
+        PF_TRY(st_merged_keys_find(reader, probe_->use, probe_->unique, probe_->hash, &merged, err));
+    for (uint32_t i = 0; i < merged.count && !probe_->stop; i++)
+        PF_TRY(consider(probe_, (uint32_t)(merged.places[i] >> 32), (uint32_t)merged.places[i], err));
+    if (probe_->stop || merged.covered == reader->list.count)
+        return SLUICE_OK;
     PF_TRY(st_candidates_open(reader, probe_->use, probe_->unique, probe_->hash, &candidates, err));
-    for (uint32_t i = 0; !probe_->stop && st_candidates_next(&candidates, &i);)
-        if (reader->list.dead_count[i] < reader->list.fragments[i].fragment.rows && /* not an old version of a row */
-            (!tiers || !st_key_tiers_cover(tiers, i, probe_->use, probe_->unique)))
-            PF_TRY(look_in(probe_, i, err));
+    for (uint32_t i = 0; !probe_->stop && st_candidates_next(&candidates, &i);) {
+        const bool is_old_version = reader->list.dead_count[i] == reader->list.fragments[i].fragment.rows;
+        if (i < merged.covered || is_old_version ||
+            (tiers && st_key_tiers_cover(tiers, i, probe_->use, probe_->unique)))
+            continue;
+        *merged.probes += !reader->list.fragments[i].fragment.attached; /* whose own index finds them at once */
+        PF_TRY(look_in(probe_, i, err));
+    }
     return SLUICE_OK;
 }
 

@@ -66,7 +66,8 @@ struct st_table_reader {
     uint64_t clock;
     struct st_memo *memos; /* of the rows in the log */
     struct st_nearby *nearby;
-    st_read_ahead ahead; /* of the detached scans */
+    struct st_merged_keys *merged; /* one for each use that was probed */
+    st_read_ahead ahead;           /* of the detached scans */
 };
 
 /* NULL if the fragment has no such run. */

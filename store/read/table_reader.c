@@ -15,6 +15,7 @@
 #include "store/read/cell.h"
 #include "store/read/key_tiers.h"
 #include "store/read/memos.h"
+#include "store/read/merged_keys.h"
 #include "store/read/nearby.h"
 #include "store/state/omitted.h"
 #include <stdatomic.h>
@@ -115,6 +116,7 @@ void st_table_reader_free(st_table_reader *reader)
     }
     st_memos_free(reader);
     st_nearby_free(reader);
+    st_merged_keys_free(reader);
     free(reader->opened);
     st_attached_indexes_free(reader);
     st_key_tiers_close(reader->tiers);
