@@ -132,7 +132,7 @@ struct mut_type {
     st_column_builder **rows;  /* of new fragments: per column, then _row_id and _commit; each made on demand */
     bool ready;                /* all of these are set up */
     /* The members above outlast a small plan. */
-    mut_object **slots; /* by key */
+    struct mut_slot *slots; /* by key */
     uint32_t slot_count, named_count;
     mut_object **objects; /* all, in the order in which they were met */
     uint32_t object_count, object_room;

@@ -247,6 +247,12 @@ static void drop_key(mut_type *type, uint64_t key)
 
 /* ---- the table of objects ---- */
 
+/* It repeats a part of the hash, so that probing and growing read no objects, which are scattered in memory. */
+typedef struct mut_slot {
+    uint32_t hash;
+    uint32_t object; /* 1 + its index; 0: the slot is free */
+} mut_slot;
+
 static mut_object *look_up(const mut_type *type, uint64_t hash, uint64_t key)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
@@ -254,38 +260,42 @@ static mut_object *look_up(const mut_type *type, uint64_t hash, uint64_t key)
     if (type->slot_count == 0)
         return NULL;
     mut_key_views(type, storage, columns);
-    for (uint32_t at = (uint32_t)hash & (type->slot_count - 1); type->slots[at];
+    for (uint32_t at = (uint32_t)hash & (type->slot_count - 1); type->slots[at].object;
          at = (at + 1) & (type->slot_count - 1)) {
-        mut_object *object = type->slots[at];
+        if (type->slots[at].hash != (uint32_t)hash)
+            continue;
+        mut_object *object = type->objects[type->slots[at].object - 1];
         if (object->hash == hash && st_key_equal(columns, object->key, columns, key, type->key_members))
             return object;
     }
     return NULL;
 }
 
-static void put(mut_object **slots, uint32_t slot_count, mut_object *object)
+static void put(mut_slot *slots, uint32_t slot_count, mut_slot slot)
 {
-    uint32_t at = (uint32_t)object->hash & (slot_count - 1);
-    while (slots[at])
+    uint32_t at = slot.hash & (slot_count - 1);
+    while (slots[at].object)
         at = (at + 1) & (slot_count - 1);
-    slots[at] = object;
+    slots[at] = slot;
 }
 
+/* The object is the newest of its type. */
 static sluice_status enter(mut_type *type, mut_object *object, sluice_error *err)
 {
+    PF_ASSERT(object == type->objects[type->object_count - 1]);
     if (2 * (type->named_count + 1) > type->slot_count) {
         uint32_t slot_count = type->slot_count ? type->slot_count * 2 : 64;
-        mut_object **slots = calloc(slot_count, sizeof(mut_object *));
+        mut_slot *slots = calloc(slot_count, sizeof *slots);
         if (!slots)
             return pf_fail_memory(err);
         for (uint32_t i = 0; i < type->slot_count; i++)
-            if (type->slots[i])
+            if (type->slots[i].object)
                 put(slots, slot_count, type->slots[i]);
         free(type->slots);
         type->slots = slots;
         type->slot_count = slot_count;
     }
-    put(type->slots, type->slot_count, object);
+    put(type->slots, type->slot_count, (mut_slot){(uint32_t)object->hash, type->object_count});
     type->named_count++;
     object->named = true;
     return SLUICE_OK;

@@ -18,12 +18,20 @@
 #define EAGER_SHARE  4096u /* and one more for so many of its rows, to pay for a bitmap */
 #define HASHED_SHARE 32u   /* once the read set has this part of a fragment, hashing whole batches is cheaper */
 
+#define COMPARED_SHARE 16u /* comparing all labels of a batch costs as much as reading this part of them at random */
+
+typedef struct batch_labels {
+    uint64_t reads;
+    bool are_equal;
+} batch_labels;
+
 typedef struct qy_fragment {
     st_fragment *file;
     uint64_t recorded;    /* reads of its rows */
     uint64_t *unrecorded; /* bits for rows that were read, until the read set is needed; NULL while reads are few */
     uint64_t hashed;      /* rows that were hashed singly for the read set */
     uint64_t *hashes;     /* of each row's key, or 0 if not known yet; NULL while `hashed` is small */
+    batch_labels *labels; /* by batch */
     const st_column *columns[]; /* by batch and layout column; NULL until it is read */
 } qy_fragment;
 
@@ -120,6 +128,7 @@ static sluice_status open_fragment(qy_graph *graph, qy_table *table, uint32_t nu
         pf_arena_alloc(&graph->cache, 1, sizeof *fragment + st_fragment_batches(file) * width * sizeof(st_column *));
     if (!fragment)
         return pf_fail_memory(err);
+    PF_TRY(PF_ARENA_NEW(&graph->cache, fragment->labels, st_fragment_batches(file), err));
     fragment->file = file;
     table->fragments[number] = fragment;
     return SLUICE_OK;
@@ -373,6 +382,32 @@ sluice_status qy_read_cell(qy_graph *graph, qy_ref row, int column, bool shown, 
     return SLUICE_OK;
 }
 
+static bool has_equal_cells(const st_column *column)
+{
+    if (st_column_is_null(column, 0))
+        return false;
+    const st_datum first = st_column_datum(column, 0);
+    for (uint64_t row = 1; row < column->length; row++) {
+        if (st_column_is_null(column, row))
+            return false;
+        const st_datum cell = st_column_datum(column, row);
+        if (cell.length != first.length || memcmp(cell.bytes, first.bytes, first.length) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Are all rows of the place's batch known to have the same labels? It compares them once the reads have paid for that. */
+static bool has_equal_labels(qy_fragment *fragment, uint64_t place, const st_column *column)
+{
+    uint32_t batch = 0;
+    st_fragment_locate(fragment->file, (uint32_t)place, &batch, &(uint64_t){0});
+    batch_labels *labels = &fragment->labels[batch];
+    if (++labels->reads == column->length / COMPARED_SHARE + 1)
+        labels->are_equal = has_equal_cells(column);
+    return labels->are_equal;
+}
+
 sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pending, st_datum *ret_stored,
                             sluice_error *err)
 {
@@ -387,6 +422,8 @@ sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pe
     PF_TRY(note_cell(graph, table, row, property, err));
     st_column room;
     PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &room, &column, &at, err));
+    if (column != &room && has_equal_labels(table->fragments[row.id >> 32], row.id, column))
+        at = 0; /* which stays in the processor's cache */
     if (!st_column_is_null(column, at))
         *ret_stored = st_column_datum(column, at);
     return SLUICE_OK;

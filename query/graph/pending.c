@@ -80,11 +80,10 @@ sluice_status qy_pending_connect(qy_pending_table *rows, pf_arena *arena, qy_pen
     if (!block->ends)
         PF_TRY(PF_ARENA_NEW(arena, block->ends, count_block_rows(edge->number), err));
     for (uint32_t end = 0; end < 2; end++) {
-        uint32_t *last = NULL;
+        uint32_t *last = NULL, *degree = NULL;
         PF_TRY(qy_row_map_enter(&rows->by_end[end], arena, nodes[end], &last, err));
-        const qy_pending *previous = qy_pending_follow(rows, *last);
-        block->ends[qy_position_in_block(edge->number)][end] =
-            (qy_new_end){nodes[end], *last, previous ? qy_new_ends(previous)[end].degree + 1 : 1};
+        PF_TRY(qy_row_map_enter(&rows->degrees[end], arena, nodes[end], &degree, err));
+        block->ends[qy_position_in_block(edge->number)][end] = (qy_new_end){nodes[end], *last, ++*degree};
         *last = edge->number + 1;
     }
     return SLUICE_OK;

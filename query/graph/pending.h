@@ -53,6 +53,7 @@ typedef struct qy_pending_table { /* empty when zeroed */
     size_t count, stored_count; /* all rows, and those that are not new */
     qy_row_map by_place;        /* 1 + the number of a stored row */
     qy_row_map by_end[2];       /* by node: 1 + the number of its last new relationship */
+    qy_row_map degrees[2];      /* by node: its new relationships */
 } qy_pending_table;
 
 static inline size_t qy_position_in_block(size_t number)
