@@ -6,7 +6,7 @@
  */
 #include "cli/error.h"
 #include "cli/output.h"
-#include "cli/shell_restore.h"
+#include "cli/shell_batches.h"
 #include "cli/shell_sql.h"
 #include "cli/words.h"
 #include "ops/cypher/statement.h"
@@ -168,7 +168,7 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     pf_arena arena = {0};
     char **words;
     uint32_t count = 0;
-    PF_TRY(PF_ARENA_NEW(&arena, words, shell->parameters.count + SHELL_SETTINGS + 7, err));
+    PF_TRY(PF_ARENA_NEW(&arena, words, shell->parameters.count + SHELL_SETTINGS + 9, err));
 #define ADD(...) (words[count++] = pf_arena_format(&arena, __VA_ARGS__))
     if (verb)
         ADD("%s", verb);
@@ -177,13 +177,17 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     for (unsigned i = 0; i < settings; i++)
         if (shell->settings[i] && (i != SHELL_IMPORT_DIR || strcmp(command, "query") == 0))
             ADD("--%s=%s", options[i].name, shell->settings[i]);
-    for (size_t i = 0; text && i < shell->parameters.count; i++)
+    if (shell->own_parameters) {
+        ADD("--params");
+        words[count++] = (char *)(uintptr_t)shell->own_parameters;
+    }
+    for (size_t i = 0; text && !shell->own_parameters && i < shell->parameters.count; i++)
         if (strcmp(command, "sql") != 0 || mentions(text, shell->parameters.items[i]))
             ADD("--param=%s", shell->parameters.items[i]);
     if (shell->restore && strcmp(command, "query") == 0) {
-        ADD("--message=%s", shell->restore->message);
+        ADD("--message=%s", shell->restore->ids.message);
         if (!shell->transaction) /* a transaction has the id of its :begin */
-            ADD("--op-id=%s", shell->restore->operation);
+            ADD("--op-id=%s", shell->restore->ids.operation);
     }
     ADD("--");
     ADD("%s", shell->run->graph);
@@ -200,7 +204,7 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
         if (text && limits_rows(shell))
             pf_output_limit_lines(out, &limit);
         pf_hold_interrupts();
-        const cli_run run = {.transaction = text ? shell->transaction : NULL, .out = out};
+        const cli_run run = {.transaction = text ? shell->transaction : NULL, .failure = shell->failure, .out = out};
         shell->run->exit_status = cli_run_words_with(run, command, words, count);
         if (limit.dropped > 0 && shell->run->exit_status == 0)
             cli_note("showing %llu of %llu rows; :rows all shows every row", (unsigned long long)shell->rows,
@@ -299,6 +303,16 @@ static sluice_status change_setting(cli_shell_state *shell, unsigned which, char
     return replace(&shell->settings[which], changed.settings[which], err);
 }
 
+uint64_t cli_shell_memory(const cli_shell_state *shell)
+{
+    op_value size = {0};
+    const char *text = shell->settings[SHELL_MEMORY];
+    if (!text ||
+        op_parse_value(&options[SHELL_MEMORY], text, &size, NULL) != SLUICE_OK) /* which its setter has refused */
+        return 0;
+    return size.number;
+}
+
 static sluice_status set_rows(cli_shell_state *shell, const char *argument, sluice_error *err)
 {
     uint64_t rows = 0;
@@ -318,7 +332,7 @@ static sluice_status begin(cli_shell_state *shell, bool defers_unique, sluice_er
     cli_transaction_options chosen = {
         .graph = shell->run->graph, .branch = shell->settings[SHELL_BRANCH], .defers_unique = defers_unique};
     if (shell->restore)
-        chosen.operation = op_id_of_text(shell->restore->operation);
+        chosen.operation = op_id_of_text(shell->restore->ids.operation);
     return cli_transaction_begin(&chosen, &shell->transaction, err);
 }
 
@@ -414,6 +428,23 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
 
 /* ---- the loop ---- */
 
+sluice_status cli_shell_run_step(cli_shell_state *shell, char *text, sluice_error *err)
+{
+    return is_command(text) ? run_own(shell, text, err) : run_adapted(shell, text, err);
+}
+
+static sluice_status take_step(cli_shell_state *shell, char *text, sluice_error *err)
+{
+    bool is_taken = false;
+    if (shell->restore) {
+        PF_TRY(cli_restore_step(shell, text, err));
+        PF_TRY(cli_batches_offer(shell, text, &is_taken, err));
+    }
+    if (is_taken || shell->run->exit_status != 0)
+        return SLUICE_OK;
+    return cli_shell_run_step(shell, text, err);
+}
+
 static size_t count_lines(const char *text, const char *end)
 {
     size_t count = 0;
@@ -454,9 +485,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
         PF_TRY(op_dump_note_statement(&shell->dump, text, err));
         if (length == 0)
             PF_TRY(check_unfinished(shell, text, err));
-        if (shell->restore)
-            PF_TRY(cli_restore_step(shell, text, err));
-        PF_TRY(is_command(text) ? run_own(shell, text, err) : run_adapted(shell, text, err));
+        PF_TRY(take_step(shell, text, err));
         PF_TRY(pf_output_flush(shell->run->out, err));
         if (shell->run->exit_status != 0)
             return SLUICE_OK;
@@ -500,6 +529,19 @@ static sluice_status step(cli_shell_state *shell, pf_buffer *pending, sluice_err
     return run_pending(shell, pending, shell->ended, err);
 }
 
+/* The held steps precede the end of the input and any fault in it, so a failure of theirs is the one to report. */
+static sluice_status finish_batches(cli_shell_state *shell, sluice_status status, sluice_error *err)
+{
+    sluice_error failure = {0};
+    if (status == SLUICE_CANCELLED || shell->run->exit_status != 0)
+        return status;
+    const sluice_status flushed = cli_batches_flush(shell, &failure);
+    if (flushed == SLUICE_OK && shell->run->exit_status == 0)
+        return status;
+    *err = failure;
+    return flushed;
+}
+
 /* On a terminal it goes on after a failure; a script stops there, with that statement's exit status. */
 static sluice_status loop(cli_shell_state *shell, sluice_error *err)
 {
@@ -518,6 +560,8 @@ static sluice_status loop(cli_shell_state *shell, sluice_error *err)
         shell->run->exit_status = 0;
     }
     pf_buffer_free(&pending);
+    if (shell->restore)
+        status = finish_batches(shell, status, err);
     const bool failed = status != SLUICE_OK || shell->run->exit_status != 0;
     if (failed && shell->lines > 0 && !shell->terminal && !shell->run->arguments.json)
         cli_note("the script stops at the statement on its line %zu", shell->lines + 1);
@@ -566,10 +610,12 @@ static sluice_status run_dump(cli_shell_state *shell, const char *path, sluice_e
     sluice_status status;
     shell->restore = &restore;
     PF_GOTO(status, done, cli_restore_open(shell, path, &restore, err));
+    PF_GOTO(status, done, cli_batches_open(&restore.batches, err));
     PF_GOTO(status, done, loop(shell, err));
     if (shell->run->exit_status == 0)
         status = cli_restore_finish(shell, err);
 done:
+    cli_batches_close(restore.batches);
     cli_restore_close(&restore);
     shell->restore = NULL;
     return status;

@@ -63,7 +63,8 @@ struct cli_run {
     const char *graph;                   /* as the user named it; NULL: none */
     pf_buffer text;                      /* an input that was read for a host */
     struct cli_transaction *transaction; /* the shell's open transaction; NULL: none */
-    struct co_host_task *hosted;         /* this is a host's runner, with this task; NULL: a command line */
+    sluice_error *failure;       /* in a transaction: receives the error, which is then not printed; may be NULL */
+    struct co_host_task *hosted; /* this is a host's runner, with this task; NULL: a command line */
 };
 
 extern const cli_command cli_init, cli_import, cli_load, cli_mutate, cli_scan, cli_get, cli_count, cli_neighbors,

@@ -23,6 +23,9 @@ typedef struct cli_shell_state {
     cli_script script;              /* any other standard input */
     char *settings[SHELL_SETTINGS]; /* NULL: the default */
     PF_ARRAY(char *) parameters;    /* as --param takes them */
+    bool has_unparsed_parameter;    /* some were given as NAME=VALUE, which need not be JSON */
+    const char *own_parameters;     /* of the running step, as --params takes them; NULL: it has the above */
+    sluice_error *failure;          /* receives the error of the running step instead of the user; may be NULL */
     cli_transaction *transaction;   /* between :begin and its end; else NULL */
     struct cli_restore *restore;    /* NULL without --restore */
     op_dump dump;                   /* of the input, and the files of :source */
@@ -35,11 +38,17 @@ typedef struct cli_shell_state {
     bool reads_only, on_system; /* after :access-mode read; after :use system */
 } cli_shell_state;
 
+/* Runs a statement or command, whose text it may change. A statement reports its own failure, and sets the exit status. */
+sluice_status cli_shell_run_step(cli_shell_state *shell, char *text, sluice_error *err);
+uint64_t cli_shell_memory(const cli_shell_state *shell); /* of --memory; 0: not given */
 /* Runs the call on the shell's graph, branch and place, and appends its output. */
 sluice_status cli_shell_capture(const cli_shell_state *shell, const op_call *call, pf_buffer *text, sluice_error *err);
 /* :param (shell_parameters.c). An argument that is an expression may continue over several lines. */
 sluice_status cli_shell_param(cli_shell_state *shell, const char *argument, sluice_error *err);
 bool cli_shell_param_is_expression(const char *argument);
+/* The same if it gives one parameter a literal, which reads no graph. Otherwise it only clears *ret_is_set. */
+sluice_status cli_shell_param_literal(cli_shell_state *shell, const char *argument, bool *ret_is_set,
+                                      sluice_error *err);
 /* What cypher-shell has beyond that (shell_session.c). The first sets *ret_known if `name` is one of its commands. */
 sluice_status cli_shell_session_command(cli_shell_state *shell, const char *name, const char *argument, bool *ret_known,
                                         sluice_error *err);

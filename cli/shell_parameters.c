@@ -4,8 +4,10 @@
  */
 #include "cli/output.h"
 #include "cli/shell.h"
+#include <ctype.h>
 
 #define BLANKS " \t"
+#define SPACES " \t\r\n"
 
 /* Replaces the parameter of the same name. */
 static sluice_status keep(cli_shell_state *shell, const char *parameter, sluice_error *err)
@@ -96,6 +98,37 @@ bool cli_shell_param_is_expression(const char *argument)
     return find_expression(argument, &(const char *){NULL}, &(int){0}) != NULL;
 }
 
+static bool is_plain_name(const char *name, int length)
+{
+    for (int i = 0; i < length; i++)
+        if (!isalnum((unsigned char)name[i]) && name[i] != '_')
+            return false;
+    return length > 0 && !isdigit((unsigned char)name[0]);
+}
+
+sluice_status cli_shell_param_literal(cli_shell_state *shell, const char *argument, bool *ret_is_set, sluice_error *err)
+{
+    pf_buffer parameter = {0};
+    const char *name, *rest = NULL;
+    int length;
+    sluice_status status;
+    const bool is_map = *argument == '{';
+    const char *expression = find_expression(argument + is_map, &name, &length);
+    *ret_is_set = false;
+    if (!expression || !is_plain_name(name, length) || (is_map && (name[-1] == '`' || name[length] != ':')))
+        return SLUICE_OK;
+    PF_GOTO(status, done, pf_buffer_append_format(&parameter, err, "%.*s=", length, name));
+    PF_GOTO(status, done, op_dump_translate_literal(expression, &parameter, &rest, err));
+    if (!rest || (is_map && *rest++ != '}') || rest[strspn(rest, SPACES ";")])
+        goto done;
+    PF_GOTO(status, done, pf_buffer_append(&parameter, "", 1, err));
+    PF_GOTO(status, done, keep(shell, (const char *)parameter.data, err));
+    *ret_is_set = true;
+done:
+    pf_buffer_free(&parameter);
+    return status;
+}
+
 sluice_status cli_shell_param(cli_shell_state *shell, const char *argument, sluice_error *err)
 {
     int length;
@@ -110,11 +143,15 @@ sluice_status cli_shell_param(cli_shell_state *shell, const char *argument, slui
             free(shell->parameters.items[--shell->parameters.count]);
         return SLUICE_OK;
     }
-    if (expression)
-        return evaluate(shell, name, length, expression, err);
+    if (expression) {
+        bool is_set = false;
+        PF_TRY(cli_shell_param_literal(shell, argument, &is_set, err));
+        return is_set ? SLUICE_OK : evaluate(shell, name, length, expression, err);
+    }
     if (length == 0 || !strchr(rest, '=') || (*rest != '=' && *rest != ':'))
         return pf_fail(err, SLUICE_USAGE,
                        ":param needs NAME => EXPRESSION, or NAME=VALUE without $ or spaces around the name");
     const bool is_quoted = strncmp(rest, "='", 2) == 0 && rest[2] && rest[strlen(rest) - 1] == '\'';
+    shell->has_unparsed_parameter |= !is_quoted;
     return is_quoted ? evaluate(shell, name, length, rest + 1, err) : keep(shell, argument, err);
 }

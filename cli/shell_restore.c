@@ -9,11 +9,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define MARK         "restore: step " /* stored in messages, so it is permanent, like the checksum's definition */
-#define MARK_MIDDLE  ", checksum "
-#define MARK_ORIGIN  ", begun at "
-#define REPORT_BYTES ((uint64_t)1 << 20) /* at least, between two reports */
-#define REPORTS_MAX  100u
+#define MARK           "restore: step " /* stored in messages, so it is permanent, like the checksum's definition */
+#define MARK_MIDDLE    ", checksum "
+#define MARK_ORIGIN    ", begun at "
+#define REPORT_BYTES   ((uint64_t)1 << 20) /* at least, between two reports */
+#define REPORTS_MAX    100u
+#define NEWEST_COMMITS 16u /* that may follow a commit before the restore looks for it */
 
 /* ---- the log ---- */
 
@@ -96,6 +97,34 @@ static sluice_status review_log(const cli_shell_state *shell, log_review *review
 {
     const op_call call = {.op = &op_log_def, .each = review_commit, .each_context = review};
     pf_buffer unused = {0};
+    const sluice_status status = cli_shell_capture(shell, &call, &unused, err);
+    pf_buffer_free(&unused);
+    return status;
+}
+
+typedef struct commit_search {
+    uint64_t steps;
+    const char *origin;
+    bool *found;
+} commit_search;
+
+static sluice_status compare_mark(void *context, const st_node *commit, sluice_error *err)
+{
+    const commit_search *search = context;
+    cli_restore_mark mark;
+    (void)err;
+    if (parse_mark(cli_node_text(commit, "message"), &mark))
+        *search->found |= mark.steps == search->steps && strcmp(mark.origin, search->origin) == 0;
+    return SLUICE_OK;
+}
+
+sluice_status cli_restore_find_commit(const cli_shell_state *shell, uint64_t steps, bool *ret_found, sluice_error *err)
+{
+    commit_search search = {steps, shell->restore->done.origin, ret_found};
+    op_call call = {.op = &op_log_def, .each = compare_mark, .each_context = &search};
+    pf_buffer unused = {0};
+    *ret_found = false;
+    *op_set(&call, "limit") = (op_value){.given = true, .number = NEWEST_COMMITS};
     const sluice_status status = cli_shell_capture(shell, &call, &unused, err);
     pf_buffer_free(&unused);
     return status;
@@ -270,11 +299,11 @@ sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, s
     now->checksum = extend_checksum(now->checksum, text);
     for (size_t i = 0; i < shell->parameters.count; i++) /* a later run evaluates them again, on a fuller graph */
         now->checksum = extend_checksum(now->checksum, shell->parameters.items[i]);
-    now->steps++;
+    restore->ids.steps = ++now->steps;
     restore->text_checksum = extend_checksum(restore->text_checksum, text);
-    (void)snprintf(restore->operation, sizeof restore->operation, "restore %s %016" PRIx64, restore->done.origin,
-                   restore->text_checksum);
-    (void)snprintf(restore->message, sizeof restore->message,
+    (void)snprintf(restore->ids.operation, sizeof restore->ids.operation, "restore %s %016" PRIx64,
+                   restore->done.origin, restore->text_checksum);
+    (void)snprintf(restore->ids.message, sizeof restore->ids.message,
                    MARK "%" PRIu64 MARK_MIDDLE "%016" PRIx64 MARK_ORIGIN "%s", now->steps, now->checksum,
                    restore->done.origin);
     if (now->steps == restore->done.steps && now->checksum != restore->done.checksum)

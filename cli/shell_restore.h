@@ -24,17 +24,25 @@ typedef struct cli_restore_mark {
     char origin[40]; /* a commit id */
 } cli_restore_mark;
 
+#define CLI_OPERATION_TEXT 80
+
+typedef struct cli_restore_step_ids { /* for a commit of a step */
+    uint64_t steps;
+    char message[128];
+    char operation[CLI_OPERATION_TEXT];
+} cli_restore_step_ids;
+
 typedef struct cli_restore {
     cli_script script;
-    uint64_t size;          /* of the input; 0: unknown */
-    uint64_t bytes;         /* that the shell has taken */
-    size_t lines;           /* the same */
-    uint64_t reported;      /* bytes at the last report */
-    cli_restore_mark now;   /* includes the current step */
-    cli_restore_mark done;  /* of the graph */
-    char message[128];      /* for a commit of the current step */
-    char operation[80];     /* that commit's operation id */
-    uint64_t text_checksum; /* of the steps so far, without their parameters */
+    uint64_t size;               /* of the input; 0: unknown */
+    uint64_t bytes;              /* that the shell has taken */
+    size_t lines;                /* the same */
+    uint64_t reported;           /* bytes at the last report */
+    cli_restore_mark now;        /* includes the current step */
+    cli_restore_mark done;       /* of the graph */
+    cli_restore_step_ids ids;    /* of the current step */
+    struct cli_batches *batches; /* shell_batches.h */
+    uint64_t text_checksum;      /* of the steps so far, without their parameters */
 } cli_restore;
 
 /* Fails unless the graph has a restore to continue, or no nodes. cli_restore_close follows, also on failure. */
@@ -45,6 +53,8 @@ sluice_status cli_restore_read(const cli_shell_state *shell, pf_buffer *text, sl
 sluice_status cli_restore_step(const cli_shell_state *shell, const char *text, sluice_error *err);
 /* Has an earlier run committed the current step? False without --restore. */
 bool cli_restore_skips(const cli_shell_state *shell);
+/* Has one of the newest commits the mark of so many steps? */
+sluice_status cli_restore_find_commit(const cli_shell_state *shell, uint64_t steps, bool *ret_found, sluice_error *err);
 /* After the last step. Fails if there is a foreign commit, or if the graph has more steps than the dump. */
 sluice_status cli_restore_finish(const cli_shell_state *shell, sluice_error *err);
 void cli_restore_close(cli_restore *restore);

@@ -196,7 +196,10 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
     }
     if (status == SLUICE_OK && !run->call.reader_gone)
         status = pf_output_flush(run->out, err);
-    if (status != SLUICE_OK) {
+    if (status != SLUICE_OK && run->failure) {
+        add_outcome(run, err);
+        *run->failure = *err;
+    } else if (status != SLUICE_OK) {
         add_outcome(run, err);
         /* As in `sluice scan ... | head`: the exit status alone reports that the output is incomplete. */
         bool unread =

@@ -10,7 +10,7 @@
  * standard descriptors, and returns its exit status. `task`: of a runner that was submitted `words`; NULL for a
  * command line, which may be handed to a host. */
 int cli_run_words(const char *command, char *const *words, uint32_t count, struct co_host_task *task);
-/* The same for a run that has only `hosted`, `held` or `out` set. It closes `out`. */
+/* The same for a run that has only `hosted`, `transaction`, `failure` or `out` set. It closes `out`. */
 int cli_run_words_with(cli_run run, const char *command, char *const *words, uint32_t count);
 
 #endif

@@ -2,7 +2,9 @@
 #include "ops/cypher/dump.h"
 #include "ops/output/cypher.h"
 #include "query/query.h"
+#include "query/syntax/batch.h"
 #include "query/syntax/lexer.h"
+#include "query/syntax/literal.h"
 #include <strings.h>
 
 #define APOC_LABEL      "`" QY_APOC_LABEL "`"
@@ -233,4 +235,16 @@ sluice_status op_dump_adapt(const op_dump *dump, const char *text, pf_buffer *re
     if ((dump->is_restored || dump->may_drop_rules) && starts_with(text, "CREATE CONSTRAINT "))
         return weaken_constraint(dump, text, replacement, ret_warning, err);
     return SLUICE_OK;
+}
+
+/* ---- batches ---- */
+
+sluice_status op_dump_translate_literal(const char *text, pf_buffer *json, const char **ret_rest, sluice_error *err)
+{
+    return qy_translate_literal(text, json, ret_rest, err);
+}
+
+bool op_dump_is_batch(const char *text)
+{
+    return qy_is_batch(text);
 }

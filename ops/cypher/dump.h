@@ -31,4 +31,8 @@ size_t op_dump_index_length(const char *text);
 sluice_status op_dump_adapt(const op_dump *dump, const char *text, pf_buffer *replacement, const char **ret_warning,
                             sluice_error *err);
 
+/* qy_translate_literal (query/syntax/literal.h) and qy_is_batch (query/syntax/batch.h). */
+sluice_status op_dump_translate_literal(const char *text, pf_buffer *json, const char **ret_rest, sluice_error *err);
+bool op_dump_is_batch(const char *text);
+
 #endif

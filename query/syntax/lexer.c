@@ -146,6 +146,16 @@ static uint32_t next_token(lexer *l)
     return c > ' ' && c < 0x7F ? (uint32_t)c : QY_T_BAD_CHARACTER;
 }
 
+qy_token qy_next_token(const char *text, size_t length, size_t at)
+{
+    lexer l = {text, length, at};
+    skip_blanks(&l);
+    qy_token token = {.at = (uint32_t)l.at};
+    token.kind = next_token(&l);
+    token.end = (uint32_t)l.at;
+    return token;
+}
+
 static sluice_status refuse_tokens(sluice_error *err)
 {
     pf_fail(err, SLUICE_RESOURCE_LIMIT, "a statement has at most %u names, literals and signs", QY_MAX_TOKENS);

@@ -37,5 +37,7 @@ typedef PF_ARRAY(qy_token) qy_tokens;
 /* The last token is QY_T_END. Malformed text becomes tokens too, so this fails only without memory, or beyond
  * QY_MAX_TOKENS. */
 sluice_status qy_tokenize(const char *text, size_t length, qy_tokens *tokens, sluice_error *err);
+/* Only the first token from byte `at` on, without its `closer`. */
+qy_token qy_next_token(const char *text, size_t length, size_t at);
 
 #endif

@@ -27,6 +27,23 @@ class HostedRestore(ApiTest):
                 self.assertEqual(restored.code, 0, restored.err)
                 self.assertEqual(self.finish(self.start("query", graph, CONTENT, env=env)).out, expected)
 
+    def test_joined_batches_commit_once_and_a_failure_names_its_line(self):
+        batches = "".join(f"UNWIND [{2 * i}, {2 * i + 1}] AS row CREATE (:A {{n: row}});\n" for i in range(3))
+        start = "CREATE CONSTRAINT FOR (a:A) REQUIRE a.n IS UNIQUE;\n" + batches + "CREATE (:B);\n"
+        self.write("dump", start + batches.replace("[0, 1]", "[6]"))
+        for graph in "G", "H":
+            self.done("init", graph, "--open")
+        self.configure_api("G", "H")
+        self.serve()
+
+        over_http = self.url().removesuffix("G") + "H"
+        for graph, env in ("G", {"SLUICE_SOCKET": self.socket_path}), (over_http, {"SLUICE_TOKEN": "H-admin"}):
+            failed = self.finish(self.start("shell", graph, "--restore", "dump", env=env))
+            self.assertEqual(failed.err.count("CONSTRAINT_UNIQUE"), 1, failed.err)
+            self.assertIn("its line 7", failed.err)
+            log = self.finish(self.start("log", graph, "--json", env=env)).lines
+            self.assertEqual([commit["inserted"] for commit in log[:3]], [1, 1, 6])
+
 
 if __name__ == "__main__":
     main()
