@@ -4,6 +4,7 @@ bench_reads.py ENGINE DATABASE WORK.json    runs the work's "setup" statements, 
 
 A read has a "text" and the "commits" that precede it, which change no answer. It may have a list of "parameters", and
 then runs once with each. A measure "NAME; STATE" is that of the subject in another state than directly after a commit.
+With "cpu", it is processor time.
 """
 
 from __future__ import annotations
@@ -51,10 +52,10 @@ class Engine:
         self.handle.close()
 
 
-def timed(work: Callable[[], Any]) -> tuple[float, Any]:
-    began = time.perf_counter()
+def timed(work: Callable[[], Any], clock: Callable[[], float] = time.perf_counter) -> tuple[float, Any]:
+    began = clock()
     answer = work()
-    return time.perf_counter() - began, answer
+    return clock() - began, answer
 
 
 def checksum(rows: Iterable[Any]) -> int:
@@ -71,14 +72,14 @@ def flush_other_file() -> None:
 
 
 def measure(engine: Engine, name: str, text: str, commits: Sequence[str], parameters: Sequence[Any] = (),
-            states: bool = False) -> float:
+            states: bool = False, cpu: bool = False) -> float:
     """Returns the median seconds after a commit. With `states`, Sluice also repeats the read, and runs it in a
     transaction with a pending write."""
     times: dict[str, list[float]] = {}
     answers: dict[str, int] = {}
 
     def once(state: str, run: Callable[..., list[Any]], values: Any) -> None:
-        took, rows = timed(functools.partial(run, text, values))
+        took, rows = timed(functools.partial(run, text, values), time.process_time if cpu else time.perf_counter)
         times.setdefault(state, []).append(took)
         if answers.setdefault(repr(values), checksum(rows)) != checksum(rows):
             sys.exit(f"the answer of {name}{state} has changed")
