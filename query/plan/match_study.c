@@ -235,7 +235,8 @@ static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
     join.cost = qy_match_cost(join.inner, none, first, searched, &join.rows) / fmax(m->p->rows, 1);
     join.rows = fmax(join.rows / fmax(m->p->rows, 1), 1);
     c->share = fmin(c->share, join.rows / v->count);
-    c->work = fmax(c->work, estimate_test(join.inner));
+    if (join.inner->has_met_degrees) /* a short statement is spared this estimate */
+        c->work = fmax(c->work, estimate_test(join.inner));
     if (!v->join.inner || join.cost < v->join.cost)
         v->join = join;
     return SLUICE_OK;

@@ -40,7 +40,7 @@ def links(pairs: list[tuple[int, int]]) -> dict[str, list[int]]:
 class MetDegrees(Case):
     """A third of the accounts use device 0, and half of them owe account 0."""
 
-    switch = "met_degrees,memo"
+    switch = "met_degrees,memos"
 
     def setUp(self) -> None:
         chance, accounts = random.Random(1), list(range(ACCOUNTS))
