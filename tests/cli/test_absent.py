@@ -110,6 +110,11 @@ class Syncs(Base):
         self.put("T-2.csv", "id,a", '"k2",""')
         self.assertIn("--quoted-nulls", self.refusal("import", *parts, "--mode", "sync"))
 
+    def test_commas_in_most_values_do_not_outvote_tabs_in_all_rows(self) -> None:
+        self.put("T.csv", "k1\tDoe, Jane", "k2\tRoe, Rick", "k3\tCher")
+        self.imports("T.csv", "--no-header", "--columns", "id,a")
+        self.assertEqual(self.ask("MATCH (t:T) RETURN t.id, t.a"), ['k1,"Doe, Jane"', 'k2,"Roe, Rick"', "k3,Cher"])
+
     def test_a_vanished_column_is_refused_until_it_is_kept(self) -> None:
         self.import_shops("Shop.csv", "id,city,staff", "1,Oslo,3", "2,Bergen,4")
         self.put("Shop.csv", "id,city", "1,Oslo", "2,Rome")

@@ -268,7 +268,8 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
 {
     char usual = d->delimiter, rival = 0;
     row first = read_row(text, d, usual);
-    const bool expected = first.fields > 1 && !d->any_extension && (!d->infers || !first.numbers);
+    const bool has_values = first.numbers || (d->no_header && !first.tight); /* such as 1,5 or Doe, Jane */
+    const bool expected = first.fields > 1 && !d->any_extension && (!d->infers || !has_values);
 
     *best = try_delimiter(text, d, usual, !expected);
     if (d->infers && !d->delimiter_given && usual == ',' && best->agreeing && !first.tight && !first.numbers) {
