@@ -22,6 +22,7 @@ void st_source_close(st_source *source)
     for (size_t i = 0; i < state->filters.count; i++)
         st_filter_free(state->filters.items[i]);
     free(state->filters.items);
+    free(state->row_columns);
     st_filter_free(state->ends);
     st_type_columns_free(state->layout, state->layout_count);
     st_source_close(source->ends[0]);

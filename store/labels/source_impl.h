@@ -28,10 +28,12 @@ typedef struct st_source_state {
     const st_row_places *sample;   /* during st_source_describe_rows */
     st_part only;
     st_form form;
-    bool as_stored;  /* its name was type:NAME */
-    bool for_export; /* `_extra` has marks */
-    bool for_groups; /* equal numbers in a column of several kinds get equal texts: 10.0 becomes 10 */
-    bool folds;      /* the case of an alias does not matter */
+    bool as_stored;                /* its name was type:NAME */
+    bool for_export;               /* `_extra` has marks */
+    bool for_groups;               /* equal numbers in a column of several kinds get equal texts: 10.0 becomes 10 */
+    bool folds;                    /* the case of an alias does not matter */
+    const st_column **row_columns; /* kept for the next st_stored_row: a wide one would be mapped for each row */
+    size_t row_room;
 } st_source_state;
 
 static inline const char *st_source_member(const st_source *source, uint32_t column)
@@ -103,8 +105,9 @@ typedef struct st_stored_row { /* its columns stay valid as their fragment does 
     st_table_reader *reader;
     const st_column **columns; /* by the layout; the caller frees it, also on failure */
     uint64_t row;
+    size_t room; /* the columns that fit */
 } st_stored_row;
-/* Reads the `needed` columns (NULL: all) of the batch with this place. */
+/* Reads the `needed` columns (NULL: all) of the batch with this place. *ret_row is zeroed, or has memory to reuse. */
 sluice_status st_stored_row_read(st_snapshot *snapshot, const st_type_def *type, uint64_t place, const bool *needed,
                                  st_stored_row *ret_row, sluice_error *err);
 

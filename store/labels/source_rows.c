@@ -239,9 +239,14 @@ sluice_status st_stored_row_read(st_snapshot *snapshot, const st_type_def *type,
     const uint32_t width = st_layout_width(type);
     st_fragment *fragment = NULL;
     uint32_t batch = 0;
-    *ret_row = (st_stored_row){.columns = calloc((size_t)width + 1, sizeof(st_column *) + sizeof(st_column))};
-    if (!ret_row->columns)
-        return pf_fail_memory(err);
+    if (ret_row->room <= width) {
+        free(ret_row->columns);
+        *ret_row = (st_stored_row){.columns = calloc((size_t)width + 1, sizeof(st_column *) + sizeof(st_column))};
+        if (!ret_row->columns)
+            return pf_fail_memory(err);
+        ret_row->room = (size_t)width + 1;
+    }
+    memset((void *)ret_row->columns, 0, width * sizeof(st_column *));
     st_column *views = (void *)(ret_row->columns + width);
     PF_TRY(st_table_reader_get(snapshot, type->table, &ret_row->reader, err));
     PF_TRY(st_table_reader_fragment(ret_row->reader, (uint32_t)(place >> 32), &fragment, err));
@@ -354,9 +359,11 @@ static sluice_status put_row(row_writer *w, uint64_t place, sluice_error *err)
 sluice_status st_source_row_json(st_source *source, const st_type_def *type, uint64_t place, st_json *json,
                                  sluice_error *err)
 {
-    row_writer w = {source, type, .json = json};
+    st_source_state *state = source->state;
+    row_writer w = {source, type, .json = json, .row = {.columns = state->row_columns, .room = state->row_room}};
     const sluice_status status = put_row(&w, place, err);
-    free(w.row.columns);
+    state->row_columns = w.row.columns;
+    state->row_room = w.row.room;
     st_tree_free(w.extra.tree);
     pf_buffer_free(&w.value);
     return status;
