@@ -145,6 +145,13 @@ class TwinLimits(TwinsTest):
                 self.expect(self.merged(self.fork(b, FACT + "DELETE r SET a.k = 'Di'"), a),
                             start + ";CREATE (:P {k: 'Di', x: 2}), (:P {k: 'Bo'})-[:R]->(:P {k: 'Cy'})")
 
+    def test_many_twins_among_rows_without_one(self) -> None:
+        tree = "UNWIND range({}, {}) AS i MERGE (a:P {{k: 't' + i}}) MERGE (b:P {{k: 't' + i / 2}}) MERGE (a)-[:R]->(b)"
+        base = self.fork("main", UNIQUE)
+        a, b = self.fork(base, tree.format(1, 200)), self.fork(base, tree.format(70, 300))
+        serial = self.fork(a, tree.format(70, 300))
+        self.assertEqual(content(self.graph, self.merged(b, a)), content(self.graph, serial))
+
     def test_a_killed_merge_of_twins_is_whole_or_absent(self) -> None:
         a, b = self.fork("main", FACT), self.fork("main", FACT + "SET r.x = 1 MERGE (b)-[:S]->(a)")
         before, after = content(self.graph, a), content(self.graph, b)

@@ -430,7 +430,7 @@ sluice_status mrg_element_cells(mrg_room *room, const mrg_element *element, cons
     return SLUICE_OK;
 }
 
-static sluice_status need_hidden(mrg_job *job, const st_type_def *type, mrg_item_kind kind, sluice_error *err)
+sluice_status mrg_need_hidden(mrg_job *job, const st_type_def *type, mrg_item_kind kind, sluice_error *err)
 {
     const char *name = hidden_names[kind];
     if (st_type_find_property(type, name) >= 0)
@@ -463,13 +463,13 @@ sluice_status mrg_element_fit(mrg_job *job, mrg_room *room, const mrg_element *e
                               sluice_error *err)
 {
     if (!type->edge && !has_own_labels(element, type))
-        PF_TRY(need_hidden(job, type, MRG_LABEL, err));
+        PF_TRY(mrg_need_hidden(job, type, MRG_LABEL, err));
     for (size_t i = 0; i < element->count; i++) {
         const mrg_item *item = &element->items[i];
         if (item->kind == MRG_PROPERTY) {
             PF_TRY(fit_property(job, room, item, type, err));
         } else if (item->kind == MRG_TWIN) {
-            PF_TRY(need_hidden(job, type, MRG_TWIN, err));
+            PF_TRY(mrg_need_hidden(job, type, MRG_TWIN, err));
         } else if (!type->edge && !st_type_may_have_label(type, item->name.bytes)) {
             PF_TRY(mrg_begin_growth(job, err));
             PF_TRY(st_schema_allow_label(job->grown, type->table, item->name.bytes, err));

@@ -76,6 +76,8 @@ sluice_status mrg_element_cells(mrg_room *room, const mrg_element *element, cons
 /* Unless the type can hold it, makes it able to in job->grown. */
 sluice_status mrg_element_fit(mrg_job *job, mrg_room *room, const mrg_element *element, const st_type_def *type,
                               sluice_error *err);
+/* Likewise, for the hidden column that holds labels or twins. */
+sluice_status mrg_need_hidden(mrg_job *job, const st_type_def *type, mrg_item_kind kind, sluice_error *err);
 
 /* Twins do not count. */
 sluice_status mrg_element_same(mrg_room *room, const mrg_element *a, const mrg_element *b, bool *ret_same,

@@ -468,16 +468,46 @@ done:
 
 /* ---- all sides ---- */
 
-static sluice_status align_once(mrg_job *job, mrg_moves *moves, sluice_error *err)
+/* Grows the schema by the columns in which the moves record their tokens. */
+static sluice_status add_twin_columns(mrg_job *job, const mrg_moves *moves, sluice_error *err)
 {
-    PF_TRY(mrg_choose_rewritten(job, err));
-    if (must_stop(job))
-        return SLUICE_OK;
+    uint32_t last = UINT32_MAX;
+    for (const mrg_move *move = moves->items; move && move < moves->items + moves->count; move++) {
+        if (!move->token || move->to == last)
+            continue;
+        last = move->to;
+        PF_TRY(mrg_need_hidden(job, &mrg_schema(job)->types[last], MRG_TWIN, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status align_all_columns(mrg_job *job, mrg_moves *moves, sluice_error *err)
+{
     for (uint32_t side = MRG_SOURCE; mrg_stored_side(job, side); side++)
         for (uint32_t i = 0; i < mrg_schema(job)->type_count && mrg_shown_side(job, side)->recast; i++)
             PF_TRY(align_columns(job, side, i, moves, err));
+    return SLUICE_OK;
+}
+
+/* The moves are empty before and after, unless they wait for their columns (invariant 4). */
+static sluice_status align_once(mrg_job *job, mrg_moves *moves, sluice_error *err)
+{
+    PF_TRY(mrg_choose_rewritten(job, err));
+    if (must_stop(job)) {
+        moves->count = 0;
+        return SLUICE_OK;
+    }
+    if (moves->count > 0)
+        return move_rows(job, moves, err);
+    PF_TRY(align_all_columns(job, moves, err));
+    const bool shows_stored_rows = !job->aligned && !job->retyped && !job->revives;
     if (!must_stop(job))
         PF_TRY(mrg_find_twins(job, moves, err));
+    if (shows_stored_rows && !must_stop(job)) {
+        PF_TRY(add_twin_columns(job, moves, err));
+        if (job->grown)
+            return SLUICE_OK;
+    }
     return move_rows(job, moves, err);
 }
 

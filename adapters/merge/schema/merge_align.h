@@ -9,6 +9,7 @@
  *   2. Rewritten rows are in memory only, so they are copied and never adopted. Nothing here is durable.
  *   3. A row that gets another key gets another row id.
  *   4. If the merged schema cannot hold a row, job->grown is set, and alignment starts again under that schema.
+ *      If it only gains empty columns `_twins`, and no row has been rewritten yet, the twins are not sought again.
  *   5. A closed type cannot spill a value that does not convert. If no merge can take that row, because it is an ancestor's or
  *      the source has not changed it, its columns keep their own types (merge_convert.h). Otherwise it is a conflict.
  */

@@ -3,66 +3,133 @@
  *
  * Each of these is a join on hashes, called offers. Those of the smaller side are held in memory, in several passes if
  * necessary. Rows that cannot have a twin are dropped first: those whose labels no added row of the other side has, and
- * edges between nodes that it has added no edge between.
+ * edges between nodes that it has added no edge between. Rows that have their twin offer nothing to later steps.
  */
 #include "adapters/merge/twins/merge_match.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "adapters/merge/twins/merge_sieve.h"
 #include "store/labels/rule_values.h"
 
-#define FEW_IN_MANY 16u /* times as many edges as the other side has added, beyond which those are looked up */
+#define WINDOW_OFFERS 32u /* whose lookups wait for memory together */
+#define FEW_IN_MANY   16u /* times as many edges as the other side has added, beyond which those are looked up */
 
 /* ---- joining ---- */
 
-typedef struct offer {
-    uint64_t hash;
+typedef struct offer { /* those with one hash are a list, in the order of their rows */
     mrg_ref row;
-    size_t spent; /* in the first with its hash: so many of them, from this one, are no longer new */
+    size_t next;
+    size_t last, unspent; /* in the first of a list; the rows before `unspent` are no longer new */
 } offer;
+#define OFFER_BYTES (2 * sizeof(offer) + 64) /* with its slot in the map, while both grow */
+
+typedef struct waiting_offer {
+    uint64_t hash, id;
+    size_t list;                        /* that has its hash */
+    mrg_identified rows[MRG_ANCESTORS]; /* per side: its own, and one of that list */
+} waiting_offer;
 
 struct mrg_pairing {
     mrg_matcher *m;
     uint64_t part, parts;
     PF_ARRAY(offer) offers;
+    pf_number_map lists; /* by hash */
+    uint32_t side;       /* that is offering */
+    uint32_t waiting;
+    waiting_offer window[WINDOW_OFFERS];
 };
 
-static int compare_offers(const void *a, const void *b)
+static sluice_status add_offer(mrg_pairing *pairing, mrg_ref row, uint64_t hash, sluice_error *err)
 {
-    return pf_compare_u64(&((const offer *)a)->hash, &((const offer *)b)->hash);
+    const size_t at = pairing->offers.count, list = pf_number_map_find(&pairing->lists, hash);
+    PF_TRY(PF_ARRAY_PUSH(&pairing->offers, err, (offer){row, PF_NO_POSITION, at, at}));
+    if (list == PF_NO_POSITION)
+        return pf_number_map_add(&pairing->lists, hash, at, err);
+    offer *first = &pairing->offers.items[list];
+    pairing->offers.items[first->last].next = at;
+    first->last = at;
+    return SLUICE_OK;
 }
 
-sluice_status mrg_offer(mrg_pairing *pairing, mrg_ref row, uint64_t hash, uint64_t id, sluice_error *err)
+/* Fuses a row of the larger side with the first of its list that can be its twin. */
+static sluice_status take_offer(mrg_pairing *pairing, waiting_offer *own, sluice_error *err)
 {
     mrg_matcher *m = pairing->m;
-    const offer own = {.hash = hash, .row = row};
+    offer *const offers = pairing->offers.items, *first = &offers[own->list];
+    const mrg_ref row = own->rows[pairing->side].row;
+    mrg_identified *other = &own->rows[m->smaller];
     bool fits = false;
-    if (st_mix(hash) % pairing->parts != pairing->part)
-        return SLUICE_OK;
-    if (row.side == m->smaller)
-        return PF_ARRAY_PUSH(&pairing->offers, err, own);
-    offer *first = pairing->offers.items + PF_ARRAY_LOWER_BOUND(&pairing->offers, &own, compare_offers);
-    const offer *end = pairing->offers.items + pairing->offers.count;
-    if (first == end || first->hash != hash)
-        return SLUICE_OK;
-    PF_TRY(mrg_is_new(m->all, row, &fits, err));
-    if (fits && id && first + 1 < end && first[1].hash == hash) { /* many rows may have left one pattern */
-        PF_TRY(mrg_share_pattern(&m->terms, row, row, id, &fits, err));
+    PF_TRY(mrg_is_new_as(m->all, &own->rows[pairing->side], &fits, err));
+    if (fits && own->id && first->next != PF_NO_POSITION) { /* many rows may have left one pattern */
+        PF_TRY(mrg_share_pattern(&m->terms, row, row, own->id, &fits, err));
         if (m->terms.gave_up)
             return mrg_propose(m, row, first->row, MRG_TOO_WIDE, err);
     }
-    for (const offer *other = first + first->spent; fits && other < end && other->hash == hash; other++) {
+    for (size_t at = first->unspent; fits && at != PF_NO_POSITION; at = offers[at].next) {
         bool twin = false;
-        PF_TRY(mrg_is_new(m->all, other->row, &twin, err));
-        first->spent += !twin && other == first + first->spent;
-        if (twin && id) {
-            PF_TRY(mrg_share_pattern(&m->terms, row, other->row, id, &twin, err));
+        other->row = offers[at].row;
+        if (at != own->list) /* else it is identified */
+            PF_TRY(mrg_identify(m->all, other->row, &other->identity, err));
+        PF_TRY(mrg_is_new_as(m->all, other, &twin, err));
+        if (!twin && at == first->unspent)
+            first->unspent = offers[at].next;
+        if (twin && own->id) {
+            PF_TRY(mrg_share_pattern(&m->terms, row, other->row, own->id, &twin, err));
             if (m->terms.gave_up)
                 PF_TRY(mrg_propose(m, row, other->row, MRG_TOO_WIDE, err));
         }
         if (twin)
-            return mrg_fuse(m->all, row, other->row, err);
+            return mrg_fuse(m->all, own->rows, err);
     }
     return SLUICE_OK;
+}
+
+/* Identifying a row prefetches its class, so all rows are identified before the first is fused. */
+static sluice_status take_offers(mrg_pairing *pairing, waiting_offer *window, uint32_t count, sluice_error *err)
+{
+    for (waiting_offer *own = window; own < window + count; own++) {
+        own->list = pf_number_map_find(&pairing->lists, own->hash);
+        if (own->list == PF_NO_POSITION)
+            continue;
+        own->rows[pairing->m->smaller].row = pairing->offers.items[own->list].row;
+        for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
+            PF_TRY(mrg_identify(pairing->m->all, own->rows[side].row, &own->rows[side].identity, err));
+    }
+    for (waiting_offer *own = window; own < window + count; own++)
+        if (own->list != PF_NO_POSITION)
+            PF_TRY(take_offer(pairing, own, err));
+    return SLUICE_OK;
+}
+
+static sluice_status empty_window(mrg_pairing *pairing, sluice_error *err)
+{
+    const uint32_t count = pairing->waiting;
+    pairing->waiting = 0;
+    if (pairing->side != pairing->m->smaller)
+        return take_offers(pairing, pairing->window, count, err);
+    for (const waiting_offer *own = pairing->window; own < pairing->window + count; own++)
+        PF_TRY(add_offer(pairing, own->rows[pairing->side].row, own->hash, err));
+    return SLUICE_OK;
+}
+
+sluice_status mrg_offer(mrg_pairing *pairing, mrg_ref row, uint64_t hash, uint64_t id, sluice_error *err)
+{
+    PF_ASSERT(row.side == pairing->side);
+    if (pairing->parts > 1 && st_mix(hash) % pairing->parts != pairing->part)
+        return SLUICE_OK;
+    waiting_offer *own = &pairing->window[pairing->waiting++];
+    own->hash = hash;
+    own->id = id;
+    own->rows[row.side].row = row;
+    pf_number_map_prefetch(&pairing->lists, hash);
+    return pairing->waiting == WINDOW_OFFERS ? empty_window(pairing, err) : SLUICE_OK;
+}
+
+static sluice_status offer_side(mrg_pairing *pairing, uint32_t side, mrg_offers_fn *offers, void *context,
+                                sluice_error *err)
+{
+    pairing->side = side;
+    PF_TRY(offers(pairing, context, side, err));
+    return empty_window(pairing, err);
 }
 
 sluice_status mrg_pair_up(mrg_matcher *m, uint64_t parts, mrg_offers_fn *offers, void *context, sluice_error *err)
@@ -71,22 +138,14 @@ sluice_status mrg_pair_up(mrg_matcher *m, uint64_t parts, mrg_offers_fn *offers,
     sluice_status status = SLUICE_OK;
     for (; pairing.part < parts && status == SLUICE_OK; pairing.part++) {
         pairing.offers.count = 0;
-        status = offers(&pairing, context, m->smaller, err);
-        PF_ARRAY_SORT(&pairing.offers, compare_offers);
+        pf_number_map_clear(&pairing.lists);
+        status = offer_side(&pairing, m->smaller, offers, context, err);
         if (status == SLUICE_OK && pairing.offers.count > 0)
-            status = offers(&pairing, context, mrg_other_side(m->smaller), err);
+            status = offer_side(&pairing, mrg_other_side(m->smaller), offers, context, err);
     }
     PF_ARRAY_FREE(&pairing.offers);
+    pf_number_map_free(&pairing.lists);
     return status;
-}
-
-sluice_status mrg_visit_generated(mrg_twins *all, uint32_t side, bool edges, mrg_visit_fn *each, void *context,
-                                  sluice_error *err)
-{
-    for (uint32_t i = 0; i < all->schema->type_count; i++)
-        if (all->schema->types[i].edge == edges && st_has_generated_key(&all->schema->types[i]))
-            PF_TRY(mrg_visit(all, side, i, *mrg_added_rows(all, side, i), each, context, err));
-    return SLUICE_OK;
 }
 
 /* ---- unique values ---- */
@@ -333,7 +392,7 @@ static sluice_status drop_unrelated(mrg_twins *all, bool edges, sluice_error *er
 static sluice_status match(mrg_matcher *m, sluice_error *err)
 {
     const co_merge_options *options = m->all->job->options;
-    const uint64_t parts = mrg_count_passes(2 * mrg_count_added(m->all, m->smaller, m->edges) * sizeof(offer));
+    const uint64_t parts = mrg_count_passes(mrg_count_added(m->all, m->smaller, m->edges) * OFFER_BYTES);
     pattern_scan patterns = {0};
     PF_TRY(mrg_terms_begin(&m->terms, m->all, err));
     PF_TRY(PF_ARRAY_RESERVE(&m->named, options->pair_count, err));
@@ -342,8 +401,10 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     PF_TRY(mrg_sift_patterned(m->all, m->edges, &m->patterned, err));
     if (m->all->schema->open)
         PF_TRY(mrg_pair_up(m, parts, offer_values, NULL, err));
+    PF_TRY(mrg_drop_paired(m->all, m->patterned, err));
     PF_TRY(mrg_pair_up(m, parts, offer_patterns, &patterns, err));
     PF_TRY(match_named(m, parts, err));
+    PF_TRY(mrg_drop_paired(m->all, m->patterned, err));
     patterns.opposite = patterns.has_undirected[MRG_TARGET] && patterns.has_undirected[MRG_SOURCE];
     if (patterns.opposite)
         PF_TRY(mrg_pair_up(m, parts, offer_patterns, &patterns, err));
@@ -352,6 +413,7 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     PF_TRY(mrg_match_patterns(m, err));
     if (!m->edges)
         PF_TRY(mrg_match_embedded_paths(m, err));
+    PF_TRY(mrg_drop_paired(m->all, m->all->added, err));
     return options->keeps_apart ? SLUICE_OK : mrg_report_alike(m, err);
 }
 

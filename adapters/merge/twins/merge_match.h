@@ -74,9 +74,6 @@ typedef sluice_status mrg_offers_fn(mrg_pairing *pairing, void *context, uint32_
 sluice_status mrg_pair_up(mrg_matcher *m, uint64_t parts, mrg_offers_fn *offers, void *context, sluice_error *err);
 /* `id`: the row's, if its pattern is to be verified; else 0. */
 sluice_status mrg_offer(mrg_pairing *pairing, mrg_ref row, uint64_t hash, uint64_t id, sluice_error *err);
-/* Visits the added nodes or edges of a side whose keys can record a pattern. */
-sluice_status mrg_visit_generated(mrg_twins *all, uint32_t side, bool edges, mrg_visit_fn *each, void *context,
-                                  sluice_error *err);
 /* Calls `each` with the hash of each value that an added row of the side has under a unique rule. */
 typedef sluice_status mrg_unique_fn(void *context, mrg_ref row, uint64_t hash, sluice_error *err);
 sluice_status mrg_visit_unique(const mrg_matcher *m, uint32_t side, mrg_unique_fn *each, void *context,

@@ -10,6 +10,7 @@
  */
 #include "adapters/merge/rows/merge_rows.h"
 #include "adapters/merge/twins/merge_match.h"
+#include "adapters/merge/twins/merge_sieve.h"
 
 #define IDS_PER_PATH_MAX 256u /* that one MERGE is assumed to take between two of its links */
 
@@ -24,6 +25,7 @@ typedef struct path {
 typedef struct path_finder {
     mrg_matcher *m;
     bool is_one_sided, overflowed;
+    st_row_set **edges;     /* that may be links, arranged like mrg_twins.added */
     mrg_sets nodes;         /* that links connect */
     path *paths;            /* at the positions of their roots */
     PF_ARRAY(size_t) ready; /* paths that have their hash */
@@ -105,9 +107,10 @@ static sluice_status read_links(path_finder *finder, sluice_error *err)
         mrg_count_added(m->all, MRG_TARGET, true) < mrg_count_added(m->all, MRG_SOURCE, true) ? MRG_TARGET : MRG_SOURCE;
     PF_TRY(PF_NEW(m->path_nodes, mrg_side_slot(0, m->all->schema->type_count), err));
     finder->overflowed = mrg_count_added(m->all, first, true) == 0; /* no path can match, so no link is kept */
-    PF_TRY(mrg_visit_generated(m->all, first, true, add_link, finder, err));
+    PF_TRY(mrg_sift_links(m->all, &finder->edges, err));
+    PF_TRY(mrg_visit_sets(m->all, first, finder->edges, add_link, finder, err));
     finder->is_one_sided = m->links.count == 0;
-    PF_TRY(mrg_visit_generated(m->all, mrg_other_side(first), true, add_link, finder, err));
+    PF_TRY(mrg_visit_sets(m->all, mrg_other_side(first), finder->edges, add_link, finder, err));
     if (finder->overflowed && m->links.count > 0) {
         mrg_doubt(m->all, m->links.items[0].row.type, MRG_TOO_MANY_PATHS);
         PF_ARRAY_FREE(&m->links);
@@ -213,6 +216,7 @@ sluice_status mrg_match_equal_paths(mrg_matcher *m, sluice_error *err)
     sluice_status status = read_links(&finder, err);
     if (status == SLUICE_OK && !finder.is_one_sided)
         status = match_levels(&finder, err);
+    mrg_free_side_sets(m->all, finder.edges);
     mrg_sets_free(&finder.nodes);
     free(finder.paths);
     PF_ARRAY_FREE(&finder.ready);

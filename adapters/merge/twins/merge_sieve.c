@@ -50,6 +50,7 @@ struct scan {
     sluice_status (*judge)(scan *s, sluice_error *err); /* sets `keeps`, itself or through `offer` */
     const mrg_value_sieve *sieve;                       /* for judge_values */
     bool either_direction;                              /* for judge_endpoints */
+    bool only_links;                                    /* for judge_id */
     uint64_t previous_id;                               /* for judge_id */
     const mrg_filter *wanted;                           /* NULL: every hash is */
     mrg_filter *found;                                  /* gets the wanted hashes; may be NULL */
@@ -176,12 +177,14 @@ done:
 
 static sluice_status judge_endpoints(scan *s, sluice_error *err)
 {
-    mrg_identity edge;
-    for (uint32_t end = 0; end < 2; end++) {
+    const mrg_resolved_edge *kept = mrg_find_resolved(s->all, s->row);
+    mrg_resolved_edge key = kept ? *kept : (mrg_resolved_edge){0};
+    for (uint32_t end = 0; end < 2 && !kept; end++) {
         const st_column *cells;
         PF_TRY(read_column(s, end, &cells, err));
-        PF_TRY(mrg_name_endpoint(s->all, s->reader, end, cells, s->row.place - s->first, &edge, err));
+        PF_TRY(mrg_name_endpoint(s->all, s->reader, end, cells, s->row.place - s->first, &key, err));
     }
+    const mrg_identity edge = {.ends = {key.ends[0], key.ends[1]}};
     offer(s, s->either_direction ? mrg_between_either(&edge, 0) : mrg_between(&edge, 0));
     return SLUICE_OK;
 }
@@ -208,19 +211,29 @@ static sluice_status judge_id(scan *s, sluice_error *err)
     PF_TRY(read_column(s, (s->edges ? 2 : 0) + type->key[0], &cells, err));
     PF_ALWAYS(cells->type == ST_INT64);
     const uint64_t id = ((const uint64_t *)cells->values)[s->row.place - s->first];
-    s->keeps = s->edges ? st_id_may_have_pattern(id) || st_id_may_be_link(id, &(st_pattern_link){0})
+    s->keeps = s->edges ? (!s->only_links && st_id_may_have_pattern(id)) || st_id_may_be_link(id, &(st_pattern_link){0})
                         : st_id_may_have_pattern(id) && id != s->previous_id + 1;
     s->previous_id = id;
     return SLUICE_OK;
 }
 
-sluice_status mrg_sift_patterned(mrg_twins *all, bool edges, st_row_set ***ret_sets, sluice_error *err)
+static sluice_status sift_ids(scan s, st_row_set ***ret_sets, sluice_error *err)
 {
-    scan s = {.all = all, .edges = edges, .judge = judge_id};
-    PF_TRY(PF_NEW(*ret_sets, mrg_side_slot(0, all->schema->type_count), err));
+    s.judge = judge_id;
+    PF_TRY(PF_NEW(*ret_sets, mrg_side_slot(0, s.all->schema->type_count), err));
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
         PF_TRY(scan_side(&s, side, *ret_sets, err));
     return SLUICE_OK;
+}
+
+sluice_status mrg_sift_patterned(mrg_twins *all, bool edges, st_row_set ***ret_sets, sluice_error *err)
+{
+    return sift_ids((scan){.all = all, .edges = edges}, ret_sets, err);
+}
+
+sluice_status mrg_sift_links(mrg_twins *all, st_row_set ***ret_sets, sluice_error *err)
+{
+    return sift_ids((scan){.all = all, .edges = true, .only_links = true}, ret_sets, err);
 }
 
 /* ---- the values of nodes ---- */

@@ -21,6 +21,8 @@ bool mrg_filter_may_have(const mrg_filter *filter, uint64_t hash);
 sluice_status mrg_sift_endpoints(mrg_twins *all, uint32_t smaller, sluice_error *err);
 /* The added nodes or edges whose ids may record a pattern. */
 sluice_status mrg_sift_patterned(mrg_twins *all, bool edges, st_row_set ***ret_sets, sluice_error *err);
+/* The same for the edges whose ids may be those of links. */
+sluice_status mrg_sift_links(mrg_twins *all, st_row_set ***ret_sets, sluice_error *err);
 
 typedef struct mrg_value_sieve {
     bool (*is_compared)(const void *context, const char *property); /* NULL: none is */

@@ -82,6 +82,16 @@ static sluice_status mark_competing(mrg_matcher *m, pf_number_map *first, sluice
     return SLUICE_OK;
 }
 
+static sluice_status fuse_proposal(mrg_matcher *m, const mrg_proposal *proposal, sluice_error *err)
+{
+    mrg_identified rows[MRG_ANCESTORS];
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
+        rows[side].row = proposal->rows[side];
+        PF_TRY(mrg_identify(m->all, rows[side].row, &rows[side].identity, err));
+    }
+    return mrg_fuse(m->all, rows, err);
+}
+
 sluice_status mrg_settle_proposals(mrg_matcher *m, sluice_error *err)
 {
     pf_number_map first = {0};
@@ -100,7 +110,7 @@ sluice_status mrg_settle_proposals(mrg_matcher *m, sluice_error *err)
             PF_TRY(mrg_judge_order(m, &proposal, &fuses, err));
             if (!fuses)
                 continue;
-            PF_TRY(mrg_fuse(m->all, proposal.rows[MRG_TARGET], proposal.rows[MRG_SOURCE], err));
+            PF_TRY(fuse_proposal(m, &proposal, err));
             m->proposals.items[fused++] = proposal;
         }
     }

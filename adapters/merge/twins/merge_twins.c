@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #define UNSTORED_BLOCK (UINT64_C(1) << 62)    /* of row ids that no commit gets */
+#define LOOKUP_SHARE   16u                    /* of added rows, whose lookups cost about half of a join */
 #define FOCUS_MAX      (16 * mrg_many_rows()) /* changed edges */
 
 /* ---- sets ---- */
@@ -58,7 +59,7 @@ void mrg_sets_free(mrg_sets *sets)
 
 /* ---- rows ---- */
 
-static size_t leader_of(const mrg_twins *all, size_t set)
+size_t mrg_leader_of(const mrg_twins *all, size_t set)
 {
     const mrg_set *root = root_of(&all->classes, set);
     if (!root)
@@ -66,134 +67,9 @@ static size_t leader_of(const mrg_twins *all, size_t set)
     return root->crowded ? all->classes.all.items[set].first : root->leader;
 }
 
-/* Adds one column to the hash of a key, which starts at 0. That of a single integer or row id is its value. */
-static sluice_status hash_value(mrg_twins *all, const st_column *cells, uint64_t row, uint64_t *hash, sluice_error *err)
-{
-    pf_buffer *bytes = &all->room.text;
-    const void *values = cells->values;
-    *hash = st_mix(*hash);
-    if (cells->type == ST_INT64 || cells->type == ST_ROW_ID || cells->type == ST_INT32) {
-        *hash += (uint64_t)(cells->type == ST_INT32 ? ((const int32_t *)values)[row] : ((const int64_t *)values)[row]);
-        return SLUICE_OK;
-    }
-    bytes->length = 0;
-    PF_TRY(st_key_encode(&cells, 1, row, bytes, err));
-    *hash += pf_xxh64_of(bytes->data, bytes->length);
-    return SLUICE_OK;
-}
-
-static sluice_status hash_cell(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t column, uint64_t *hash,
-                               sluice_error *err)
-{
-    st_row_key cell;
-    PF_TRY(mrg_read_cell(reader, place, column, &cell, err));
-    return hash_value(all, cell.columns[0], cell.row, hash, err);
-}
-
-sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret_reader, sluice_error *err)
-{
-    st_table_reader **kept = &all->readers[(size_t)row.type * all->side_count + row.side];
-    if (!*kept)
-        PF_TRY(mrg_side_reader(all->job, row.side, row.type, kept, err));
-    *ret_reader = *kept;
-    return SLUICE_OK;
-}
-
-sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_element, sluice_error *err)
-{
-    st_table_reader *reader = NULL;
-    pf_arena_reset(&all->room.arena);
-    PF_TRY(mrg_twin_reader(all, row, &reader, err));
-    return mrg_element_read(&all->room, reader, NULL, row.place, ret_element, err);
-}
-
-static uint64_t token_of_endpoint(const st_table_reader *edges, uint32_t end, uint64_t key)
-{
-    return mrg_token_of(&edges->schema->types[end ? edges->type->to : edges->type->from], key);
-}
-
-/* Its own name, and not that of its leader. */
-static sluice_status name_endpoint(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t end,
-                                   uint64_t *ret_name, sluice_error *err)
-{
-    uint64_t key = 0;
-    PF_TRY(hash_cell(all, reader, place, end, &key, err));
-    *ret_name = token_of_endpoint(reader, end, key);
-    return SLUICE_OK;
-}
-
-sluice_status mrg_name_endpoint(mrg_twins *all, const st_table_reader *reader, uint32_t end, const st_column *cells,
-                                uint64_t row, mrg_identity *edge, sluice_error *err)
-{
-    uint64_t key = 0;
-    PF_TRY(hash_value(all, cells, row, &key, err));
-    edge->ends[end] = token_of_endpoint(reader, end, key);
-    const size_t leader = leader_of(all, pf_number_map_find(&all->classes.names, edge->ends[end]));
-    if (leader != PF_NO_POSITION && all->members.items[leader].name != edge->ends[end]) {
-        edge->leaders[end] = leader;
-        edge->ends[end] = all->members.items[leader].name;
-    }
-    return SLUICE_OK;
-}
-
-/* The reader may have any schema. */
-static sluice_status identify(mrg_twins *all, st_table_reader *reader, mrg_ref row, mrg_identity *ret_identity,
-                              sluice_error *err)
-{
-    const st_type_def *type = reader->type;
-    const uint32_t ends = type->edge ? 2 : 0;
-    mrg_identity it = {.reader = reader, .leaders = {PF_NO_POSITION, PF_NO_POSITION}};
-    for (uint32_t i = 0; i < ends; i++) {
-        st_row_key cell;
-        PF_TRY(mrg_read_cell(reader, row.place, i, &cell, err));
-        PF_TRY(mrg_name_endpoint(all, reader, i, cell.columns[0], cell.row, &it, err));
-    }
-    if (mrg_is_keyless(type))
-        PF_TRY(st_place_row_id(it.reader, row.place, &it.id, err));
-    for (uint32_t i = 0; i < type->key_count; i++)
-        PF_TRY(hash_cell(all, it.reader, row.place, ends + type->key[i], &it.id, err));
-    it.token = mrg_token_of(type, it.id);
-    it.name = mrg_between(&it, it.token);
-    PF_ASSERT(type->edge || it.name == it.token);
-    *ret_identity = it;
-    return SLUICE_OK;
-}
-
-sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err)
-{
-    st_table_reader *reader = NULL;
-    PF_TRY(mrg_twin_reader(all, row, &reader, err));
-    return identify(all, reader, row, ret_identity, err);
-}
-
 static bool is_rewired(const mrg_identity *row)
 {
     return row->leaders[0] != PF_NO_POSITION || row->leaders[1] != PF_NO_POSITION;
-}
-
-sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_row_set *places, mrg_visit_fn *each,
-                        void *context, sluice_error *err)
-{
-    mrg_ref row = {.side = side, .type = type};
-    uint64_t row_bytes = 0;
-    if (st_row_set_count(places) == 0)
-        return SLUICE_OK;
-    for (st_row_iterator rows = {.set = places}; st_row_next(&rows, &row.place);) {
-        mrg_identity identity;
-        PF_TRY(mrg_identify(all, row, &identity, err));
-        PF_TRY(each(context, row, &identity, err));
-        st_reader_limit_unpacked(identity.reader, (uint32_t)(row.place >> 32), &row_bytes);
-        PF_TRY(mrg_step(all->job, all->steps++, err));
-    }
-    return SLUICE_OK;
-}
-
-sluice_status mrg_visit_sets(mrg_twins *all, uint32_t side, st_row_set *const *sets, mrg_visit_fn *each, void *context,
-                             sluice_error *err)
-{
-    for (uint32_t i = 0; i < all->schema->type_count; i++)
-        PF_TRY(mrg_visit(all, side, i, sets[mrg_side_slot(side, i)], each, context, err));
-    return SLUICE_OK;
 }
 
 uint64_t mrg_count_sets(const mrg_twins *all, uint32_t side, st_row_set *const *sets)
@@ -259,43 +135,111 @@ static sluice_status add_member(void *context, mrg_ref row, const mrg_identity *
     return PF_ARRAY_PUSH(&all->members, err, (mrg_member){row, identity->id, identity->name, .set = set});
 }
 
+static bool has_other_side(const mrg_set *root, uint32_t side)
+{
+    return (root->value & ~(UINT64_C(1) << side)) != 0;
+}
+
 bool mrg_is_paired(const mrg_twins *all, uint32_t side, uint64_t name)
 {
     const mrg_set *root = mrg_sets_find(&all->classes, name);
-    return root && (root->value & ~(UINT64_C(1) << side)) != 0;
+    return root && has_other_side(root, side);
 }
 
-sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err)
+static sluice_status list_paired(mrg_twins *all, mrg_member *member, sluice_error *err)
 {
-    mrg_identity identity;
-    PF_TRY(mrg_identify(all, row, &identity, err));
-    const mrg_set *root = mrg_sets_find(&all->classes, identity.name);
-    const st_join_side keys = {.reader = identity.reader, .use = ST_RUN_KEY};
-    *ret_new = !root || (root->value == UINT64_C(1) << row.side && !root->crowded);
-    for (mrg_ref other = {.type = row.type}; !root && *ret_new && other.side < all->side_count; other.side++) {
+    const mrg_ref row = member->row;
+    if (member->is_listed || row.side >= MRG_ANCESTORS ||
+        !has_other_side(root_of(&all->classes, member->set), row.side))
+        return SLUICE_OK;
+    st_row_set **places = &all->paired[mrg_side_slot(row.side, row.type)];
+    if (!*places)
+        PF_TRY(st_row_set_new(places, err));
+    member->is_listed = true;
+    return st_row_set_add(*places, row.place, err);
+}
+
+sluice_status mrg_drop_paired(mrg_twins *all, st_row_set **sets, sluice_error *err)
+{
+    for (size_t i = 0; i < all->members.count; i++)
+        PF_TRY(list_paired(all, &all->members.items[i], err));
+    for (size_t slot = 0; slot < mrg_side_slot(0, all->schema->type_count); slot++)
+        if (sets[slot] && all->paired[slot])
+            PF_TRY(st_row_set_remove_set(sets[slot], all->paired[slot], err));
+    return SLUICE_OK;
+}
+
+/* Finds those of the added rows of a side and type whose keys no other side has. */
+static sluice_status find_unshared(mrg_twins *all, mrg_ref row, st_row_set **ret_rows, sluice_error *err)
+{
+    st_join_side own = {.rows = *mrg_added_rows(all, row.side, row.type), .use = ST_RUN_KEY};
+    st_row_set *shared = NULL;
+    sluice_status status;
+    PF_TRY(mrg_twin_reader(all, row, &own.reader, err));
+    PF_TRY(st_row_set_new(&shared, err));
+    for (mrg_ref other = {.type = row.type}; other.side < all->side_count; other.side++) {
+        st_join_side there = {.use = ST_RUN_KEY};
+        if (other.side == row.side)
+            continue;
+        PF_GOTO(status, done, mrg_twin_reader(all, other, &there.reader, err));
+        PF_GOTO(status, done, mrg_semi_join(all->job, own, there, shared, err));
+    }
+    PF_GOTO(status, done, st_row_set_new(ret_rows, err));
+    PF_GOTO(status, done, st_row_set_add_set(*ret_rows, own.rows, err));
+    status = st_row_set_remove_set(*ret_rows, shared, err);
+done:
+    st_row_set_free(shared);
+    return status;
+}
+
+/* Has no other side a row with this key? Once that has been asked of many added rows, one join answers for all. */
+static sluice_status is_unshared(mrg_twins *all, mrg_ref row, st_table_reader *reader, bool *ret_is, sluice_error *err)
+{
+    const size_t slot = mrg_side_slot(row.side, row.type);
+    const st_join_side keys = {.reader = reader, .use = ST_RUN_KEY};
+    const uint64_t added = st_row_set_count(all->unshared[slot] ? NULL : all->added[slot]);
+    if (added > 0 && ++all->lookups[slot] > added / LOOKUP_SHARE)
+        PF_TRY(find_unshared(all, row, &all->unshared[slot], err));
+    *ret_is = true;
+    if (all->unshared[slot] && st_row_set_contains(all->unshared[slot], row.place))
+        return SLUICE_OK;
+    for (mrg_ref other = {.type = row.type}; *ret_is && other.side < all->side_count; other.side++) {
         st_join_side there = {.use = ST_RUN_KEY};
         if (other.side == row.side)
             continue;
         PF_TRY(mrg_twin_reader(all, other, &there.reader, err));
         PF_TRY(st_join_first(&keys, row.place, &there, &other.place, err));
-        *ret_new = other.place == ST_NOWHERE;
+        *ret_is = other.place == ST_NOWHERE;
     }
     return SLUICE_OK;
 }
 
-sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err)
+sluice_status mrg_is_new_as(mrg_twins *all, const mrg_identified *known, bool *ret_new, sluice_error *err)
 {
-    const mrg_ref rows[] = {a.side == MRG_TARGET ? a : b, a.side == MRG_TARGET ? b : a};
-    mrg_identity identities[2];
-    PF_ASSERT(rows[0].side == MRG_TARGET && rows[1].side == MRG_SOURCE);
-    for (unsigned i = 0; i < 2; i++) {
+    const mrg_set *root = mrg_sets_find(&all->classes, known->identity.name);
+    if (!root)
+        return is_unshared(all, known->row, known->identity.reader, ret_new, err);
+    *ret_new = root->value == UINT64_C(1) << known->row.side && !root->crowded;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err)
+{
+    mrg_identified known = {.row = row};
+    PF_TRY(mrg_identify(all, row, &known.identity, err));
+    return mrg_is_new_as(all, &known, ret_new, err);
+}
+
+sluice_status mrg_fuse(mrg_twins *all, const mrg_identified rows[MRG_ANCESTORS], sluice_error *err)
+{
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
         mrg_set *root;
-        PF_TRY(mrg_identify(all, rows[i], &identities[i], err));
-        PF_TRY(mrg_sets_root(&all->classes, identities[i].name, &root, err));
+        PF_ASSERT(rows[side].row.side == side);
+        PF_TRY(mrg_sets_root(&all->classes, rows[side].identity.name, &root, err));
         if (root->leader == PF_NO_POSITION)
-            PF_TRY(add_member(all, rows[i], &identities[i], err));
+            PF_TRY(add_member(all, rows[side].row, &rows[side].identity, err));
     }
-    return mrg_sets_join(&all->classes, identities[0].name, identities[1].name, err);
+    return mrg_sets_join(&all->classes, rows[MRG_TARGET].identity.name, rows[MRG_SOURCE].identity.name, err);
 }
 
 void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason)
@@ -324,7 +268,7 @@ static sluice_status recall_table(mrg_twins *all, st_snapshot *snapshot, uint64_
     PF_GOTO(status, done, st_diff_candidates(all->job->write->base, snapshot, table, &apart, err));
     for (st_row_iterator rows = {.set = apart.to}; st_row_next(&rows, &row.place);) {
         mrg_identity identity;
-        PF_GOTO(status, done, identify(all, reader, row, &identity, err));
+        PF_GOTO(status, done, mrg_identify_in(all, reader, row.place, &identity, err));
         PF_GOTO(status, done, add_recorded(all, row, &identity, err));
         PF_GOTO(status, done, mrg_step(all->job, all->steps++, err));
     }
@@ -387,6 +331,8 @@ static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
 {
     const st_type_def *types = all->schema->types;
     const size_t known = all->classes.all.count; /* of nodes */
+    if (edges && known > 0)
+        PF_TRY(PF_NEW(all->resolved, (size_t)all->schema->type_count * all->side_count, err));
     for (size_t i = 0; i < all->recalled.count; i++)
         PF_TRY(recall_commit(all, &all->recalled.items[i], edges, err));
     for (uint32_t side = 0; side < all->side_count; side++)
@@ -460,7 +406,7 @@ static bool is_undone_twin(const mrg_twins *all, const mrg_member *member, const
 /* Edges come first, because a conflict names them by their endpoints. */
 static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_moves *moves, sluice_error *err)
 {
-    const size_t at = leader_of(all, member->set);
+    const size_t at = mrg_leader_of(all, member->set);
     const mrg_ref row = member->row, first = all->members.items[at].row;
     const st_type_def *type = &all->schema->types[first.type];
     mrg_identity own, leader;
@@ -522,9 +468,9 @@ static sluice_status narrow_edges(mrg_twins *all, mrg_ref row, sluice_error *err
     *inside = NULL;
     PF_GOTO(status, done, st_row_set_new(inside, err));
     for (st_row_iterator rows = {.set = places}; st_row_next(&rows, &row.place);) {
-        PF_GOTO(status, done, name_endpoint(all, reader, row.place, 0, &name, err));
+        PF_GOTO(status, done, mrg_read_endpoint(all, reader, row.place, 0, &name, err));
         if (is_in_focus(all, name))
-            PF_GOTO(status, done, name_endpoint(all, reader, row.place, 1, &name, err));
+            PF_GOTO(status, done, mrg_read_endpoint(all, reader, row.place, 1, &name, err));
         if (is_in_focus(all, name))
             PF_GOTO(status, done, st_row_set_add(*inside, row.place, err));
         st_reader_limit_unpacked(reader, (uint32_t)(row.place >> 32), &row_bytes);
@@ -549,7 +495,7 @@ static sluice_status narrow_to_focus(mrg_twins *all, sluice_error *err)
             PF_TRY(mrg_visit(all, MRG_SOURCE, i, all->changed[i].to, add_to_focus, all, err));
         }
     for (size_t i = 0; i < all->members.count; i++)
-        if (is_in_focus(all, members[leader_of(all, members[i].set)].name))
+        if (is_in_focus(all, members[mrg_leader_of(all, members[i].set)].name))
             PF_TRY(pf_number_map_add(&all->focus, members[i].name, 0, err));
     for (mrg_ref row = {0}; row.type < all->schema->type_count; row.type++)
         for (row.side = 0; row.side < all->side_count; row.side++)
@@ -670,6 +616,17 @@ static sluice_status match_edges(mrg_twins *all, sluice_error *err)
     return mrg_match(all, true, err);
 }
 
+/* The source's members, but no more than it has changed rows. */
+static size_t count_likely_moves(const mrg_twins *all)
+{
+    uint64_t members = 0, changed = 0;
+    for (size_t i = 0; i < all->members.count; i++)
+        members += all->members.items[i].row.side == MRG_SOURCE;
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        changed += st_row_set_count(all->changed[i].to);
+    return members < changed ? members : changed;
+}
+
 static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *err)
 {
     PF_ASSERT(moves->count == 0);
@@ -684,6 +641,7 @@ static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *
     PF_TRY(find_classes(all, false, err));
     PF_TRY(mrg_match(all, false, err));
     PF_TRY(match_edges(all, err));
+    PF_TRY(PF_ARRAY_RESERVE(moves, count_likely_moves(all), err));
     for (size_t i = all->members.count; i > 0; i--) {
         if (all->members.items[i - 1].row.side != MRG_TARGET)
             PF_TRY(add_move(all, &all->members.items[i - 1], moves, err));
@@ -703,6 +661,9 @@ static sluice_status begin_twins(mrg_job *job, mrg_twins *all, sluice_error *err
     PF_TRY(PF_NEW(all->rows, count, err));
     PF_TRY(PF_NEW(all->readers, count, err));
     PF_TRY(PF_NEW(all->changed, count, err));
+    PF_TRY(PF_NEW(all->paired, count, err));
+    PF_TRY(PF_NEW(all->unshared, count, err));
+    PF_TRY(PF_NEW(all->lookups, count, err));
     return PF_NEW(all->added, count, err);
 }
 
@@ -711,9 +672,15 @@ static void free_twins(mrg_twins *all)
     for (size_t i = 0; all->added && i < (size_t)all->schema->type_count * all->side_count; i++) {
         st_diff_rows_free(&all->rows[i]);
         st_diff_rows_free(&all->changed[i]);
+        if (all->resolved)
+            mrg_resolved_free(&all->resolved[i]);
     }
     mrg_free_side_sets(all, all->added);
     mrg_free_side_sets(all, all->unmatched);
+    mrg_free_side_sets(all, all->paired);
+    mrg_free_side_sets(all, all->unshared);
+    free(all->lookups);
+    free(all->resolved);
     free(all->changed);
     free(all->rows);
     free(all->readers);
@@ -744,7 +711,7 @@ sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
 
 static sluice_status add_pair(mrg_twins *all, const mrg_member *member, st_diff_pairs *pairs, sluice_error *err)
 {
-    const mrg_ref from = member->row, to = all->members.items[leader_of(all, member->set)].row;
+    const mrg_ref from = member->row, to = all->members.items[mrg_leader_of(all, member->set)].row;
     mrg_identity own, leader;
     mrg_element elements[2];
     bool same = false;

@@ -16,13 +16,14 @@
  *
  * Only rows in which the sides differ are read. Memory grows with the twins among nodes, and with the paths that MERGE has
  * made. Edges of one class have the same endpoints, so edges count only between nodes of the **focus**: the endpoints of those
- * that the source has changed.
+ * that the source has changed. The identities of edges are kept within the share of memory (merge_resolved.h).
  */
 #ifndef ADAPTERS_MERGE_TWINS_MERGE_TWINS_H
 #define ADAPTERS_MERGE_TWINS_MERGE_TWINS_H
 
 #include "adapters/merge/base/merge_history.h"
 #include "adapters/merge/twins/merge_moves.h"
+#include "adapters/merge/twins/merge_resolved.h"
 #include "platform/number_map.h"
 
 typedef struct mrg_ref { /* a row */
@@ -37,6 +38,11 @@ typedef struct mrg_identity {
     uint64_t ends[2];  /* the names of the endpoints' leaders; 0 for a node */
     size_t leaders[2]; /* these, as members, where they are other rows than the endpoints; else PF_NO_POSITION */
 } mrg_identity;
+
+typedef struct mrg_identified {
+    mrg_ref row;
+    mrg_identity identity;
+} mrg_identified;
 
 typedef struct mrg_set { /* a name; at a root, also its class */
     size_t parent;
@@ -59,6 +65,7 @@ typedef struct mrg_member {
     mrg_ref row;
     uint64_t id, name;
     size_t set;       /* of its name */
+    bool is_listed;   /* in mrg_twins.paired */
     bool is_endpoint; /* of a leader: an edge that moves ends at its class */
 } mrg_member;
 
@@ -66,15 +73,20 @@ typedef struct mrg_twins {
     mrg_job *job;
     const st_schema *schema;
     uint32_t side_count;
-    st_diff_rows *rows;        /* per type and side, from the target to it; the target's `to` unites all `from` */
-    st_table_reader **readers; /* likewise, once used */
-    st_row_set **added;        /* per type, of the target and the source: places that include all new rows; or NULL */
-    st_diff_rows *changed;     /* per type, from the first merge base to the source */
+    st_diff_rows *rows;           /* per type and side, from the target to it; the target's `to` unites all `from` */
+    st_table_reader **readers;    /* likewise, once used */
+    mrg_resolved_table *resolved; /* likewise, once the nodes have their classes and if any has one; else NULL */
+    uint64_t resolved_bytes;
+    st_row_set **added;    /* per type, of the target and the source: places that include all new rows; or NULL */
+    st_diff_rows *changed; /* per type, from the first merge base to the source */
     bool adds[MRG_ANCESTORS], deletes[MRG_ANCESTORS]; /* rows without a declared key, since that base */
     mrg_commits recalled;                             /* commits that are no side, whose twins count too */
     mrg_sets classes;
     PF_ARRAY(mrg_member) members;
     pf_number_map focus;    /* the names of those nodes, on all sides */
+    st_row_set **paired;    /* like `added`: members that have a twin, as of the last mrg_drop_paired */
+    st_row_set **unshared;  /* likewise, rows whose keys no other side has; NULL until many were looked up */
+    uint64_t *lookups;      /* likewise, their number */
     st_row_set **unmatched; /* like `added`: the links of paths of which a node has found no twin; or NULL */
     uint64_t steps;
     mrg_room room;
@@ -126,9 +138,18 @@ sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret
 /* The element is valid until the next call. */
 sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_element, sluice_error *err);
 sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err);
+/* The same for a row of any reader, with any schema. */
+sluice_status mrg_identify_in(mrg_twins *all, st_table_reader *reader, uint64_t place, mrg_identity *ret_identity,
+                              sluice_error *err);
+/* The endpoint's own name, and not that of its leader. */
+sluice_status mrg_read_endpoint(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t end,
+                                uint64_t *ret_name, sluice_error *err);
+size_t mrg_leader_of(const mrg_twins *all, size_t set); /* a member; both may be PF_NO_POSITION */
+/* An edge that has been identified before, if it is kept; else NULL. */
+const mrg_resolved_edge *mrg_find_resolved(const mrg_twins *all, mrg_ref row);
 /* Sets edge->ends[end] from a cell of that endpoint's column, and edge->leaders[end] if the endpoint is not its own leader. */
 sluice_status mrg_name_endpoint(mrg_twins *all, const st_table_reader *reader, uint32_t end, const st_column *cells,
-                                uint64_t row, mrg_identity *edge, sluice_error *err);
+                                uint64_t row, mrg_resolved_edge *edge, sluice_error *err);
 typedef sluice_status mrg_visit_fn(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err);
 sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_row_set *places, mrg_visit_fn *each,
                         void *context, sluice_error *err);
@@ -136,8 +157,12 @@ sluice_status mrg_visit_sets(mrg_twins *all, uint32_t side, st_row_set *const *s
                              sluice_error *err); /* arranged like mrg_twins.added */
 /* Is another side known to have a twin of the row with this name? It reads nothing, so a row may be neither paired nor new. */
 bool mrg_is_paired(const mrg_twins *all, uint32_t side, uint64_t name);
+/* Removes such rows from sets that are arranged like mrg_twins.added. */
+sluice_status mrg_drop_paired(mrg_twins *all, st_row_set **sets, sluice_error *err);
 sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err);
-sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err); /* two new rows */
+sluice_status mrg_is_new_as(mrg_twins *all, const mrg_identified *known, bool *ret_new, sluice_error *err);
+sluice_status mrg_fuse(mrg_twins *all, const mrg_identified rows[MRG_ANCESTORS],
+                       sluice_error *err); /* new ones, by side */
 /* Warns that rows of the type could not be paired, although they may be twins. The first reason is kept. */
 void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason);
 
