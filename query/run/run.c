@@ -255,7 +255,9 @@ static sluice_status read_input(qy_run *run, qy_op *op, qy_state *s, bool *found
         s->phase = type->finish ? STEPPING : DONE;
         return type->finish ? type->finish(run, op, s) : SLUICE_OK;
     }
-    if (op->repeats && (s->repeat = qy_test_input(run, op)) == QY_NEEDS_NO_ROW) {
+    if (op->repeats)
+        s->repeat = (uint8_t)qy_test_input(run, op);
+    if (s->repeat == QY_NEEDS_NO_ROW) {
         *found = false;
         return SLUICE_OK;
     }

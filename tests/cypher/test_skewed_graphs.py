@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """On a graph with hubs, random statements give the same rows with and without the optimizations that hubs call for.
 
-Those are plans by the degrees that rows meet, remembered work, and rows that are dropped early. The graph is small, so that
-the reference, which runs with SLUICE_TEST_WITHOUT=all, can list every match.
+Those are plans by the degrees that rows meet, remembered work, and rows that are dropped early. The graph is small,
+so that the reference, which runs with SLUICE_TEST_WITHOUT=all, can list every match.
 """
 
 import os
@@ -49,7 +49,8 @@ class Statement:
         return self.chance.random() < share
 
     def start(self) -> str:
-        return "MATCH (a:N) WHERE " + self.pick(f"a.k = {self.chance.randrange(8)}", "a.k IN [1, 9, 30]", "a.k % 30 = 2")
+        key = self.chance.randrange(8)
+        return "MATCH (a:N) WHERE " + self.pick(f"a.k = {key}", "a.k IN [1, 9, 30]", "a.k % 30 = 2")
 
     def step(self, lengths: str = "") -> str:
         return self.pick(*ARROWS[:2], *ARROWS).format(f"[:{self.pick('S', 'T', 'T', 'T', 'U', 'S|U')}{lengths}]")
@@ -175,10 +176,12 @@ class SkewedGraphs(unittest.TestCase):
         def node() -> int:
             return chance.randrange(HUBS if chance.random() < 0.2 else NODES)
 
-        self.graph.query("UNWIND $rows AS r CREATE (:N {k: r[0], i: r[1]})", {"rows": [[k, value()] for k in range(NODES)]})
+        rows = [[k, value()] for k in range(NODES)]
+        self.graph.query("UNWIND $rows AS r CREATE (:N {k: r[0], i: r[1]})", {"rows": rows})
         for kind, count in RELATIONSHIPS.items():  # the hubs have loops and parallel relationships
             text = f"MATCH (a:N {{k: r[0]}}), (b:N {{k: r[1]}}) CREATE (a)-[:{kind} {{k: r[2], i: r[3]}}]->(b)"
-            self.graph.query(f"UNWIND $rows AS r {text}", {"rows": [[node(), node(), k, value()] for k in range(count)]})
+            rows = [[node(), node(), k, value()] for k in range(count)]
+            self.graph.query(f"UNWIND $rows AS r {text}", {"rows": rows})
 
     def test_random_statements(self) -> None:
         chance = random.Random(SEED)
@@ -205,7 +208,8 @@ class SkewedGraphs(unittest.TestCase):
         self.graph.query("UNWIND range(0, 901) AS k CREATE (:N {k: k, i: k % 7})")
         for number, kind in enumerate("STU"):
             first = 2 + 300 * number
-            self.graph.query(f"MATCH (a:N {{k: 0}}), (b:N) WHERE {first} <= b.k < {first + 300} CREATE (a)-[:{kind}]->(b)")
+            ends = f"MATCH (a:N {{k: 0}}), (b:N) WHERE {first} <= b.k < {first + 300}"
+            self.graph.query(f"{ends} CREATE (a)-[:{kind}]->(b)")
         self.graph.query("MATCH (:N {k: 0})-[:S]->(b), (c:N {k: 1}) CREATE (b)-[:T]->(c)")
 
     def count_rows(self, text: str, without: str) -> int:
