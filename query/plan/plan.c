@@ -462,42 +462,24 @@ static sluice_status prepare_samples(qy_planner *p)
     return SLUICE_OK;
 }
 
-/* A run with a limit on its steps is meant to be small. */
-bool qy_may_sample_degrees(const qy_plan *plan, const qy_options *options)
-{
-    return plan->depends_on_degrees && !options->max_steps && !pf_test_without("met_degrees");
-}
-
-/* Replaces the plan by one with the statistics that `request` asks for. */
-static sluice_status plan_with(qy_planner p, const qy_plan *request)
-{
-    pf_arena_free(&p.plan->arena);
-    *p.plan = *request;
-    if (request->sampled || request->samples_degrees)
-        PF_TRY(prepare_samples(&p));
-    sluice_status status = SLUICE_OK;
-    if (request->samples_degrees)
-        status = qy_graph_open_stored(p.graph, &p.stored, p.err);
-    if (status == SLUICE_OK)
-        status = plan_statement(p);
-    qy_graph_close(p.stored);
-    return status;
-}
-
 sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
                            sluice_error *err)
 {
-    const qy_planner p = {ast, plan, graph, options, .arena = &plan->arena, .err = err, .rows = 1};
-    qy_plan request = *plan;
+    qy_planner p = {ast, plan, graph, options, .arena = &plan->arena, .err = err, .rows = 1};
+    const qy_plan empty = *plan;
     if (pf_test_without("samples"))
         return plan_statement(p);
-    PF_TRY(plan_with(p, &request));
-    if (request.samples_degrees)
-        return SLUICE_OK;
-    if (!request.sampled && plan->has_guesses && plan->cost >= COSTLY) {
-        request.sampled = true;
-        PF_TRY(plan_with(p, &request));
+    if (!plan->sampled && !plan->samples_degrees) {
+        PF_TRY(plan_statement(p));
+        if (!plan->has_guesses || plan->cost < COSTLY)
+            return SLUICE_OK;
+        pf_arena_free(&plan->arena);
+        *plan = empty;
     }
-    request.samples_degrees = qy_may_sample_degrees(plan, options) && plan->cost >= QY_DEGREE_STEPS;
-    return request.samples_degrees ? plan_with(p, &request) : SLUICE_OK;
+    PF_TRY(prepare_samples(&p));
+    if (plan->samples_degrees)
+        PF_TRY(qy_graph_open_stored(graph, &p.stored, err));
+    const sluice_status status = plan_statement(p);
+    qy_graph_close(p.stored);
+    return status;
 }

@@ -10,8 +10,7 @@
 #include "query/syntax/ast.h"
 
 #define QY_MAX_ESTIMATE 1e30
-#define QY_MAX_KEYS     8      /* of one seek */
-#define QY_DEGREE_STEPS 200000 /* beside which a sample of degrees is cheap */
+#define QY_MAX_KEYS     8 /* of one seek */
 
 typedef struct qy_op_type qy_op_type;
 typedef struct qy_op qy_op;
@@ -172,8 +171,6 @@ typedef struct qy_planner {
  * the caller frees its arena and its degrees. */
 sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
                            sluice_error *err);
-/* Could a sample of degrees improve the plan? */
-bool qy_may_sample_degrees(const qy_plan *plan, const qy_options *options);
 /* One line of text for each operator, as a list that lives as long as the run (explain.c). */
 sluice_status qy_explain(qy_run *run, qy_value *ret_lines);
 

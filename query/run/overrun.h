@@ -6,8 +6,8 @@
  * that: it misses hubs, and a LIMIT that ends the run early. A plan with samples only overruns far beyond its estimate, and
  * with other parameters than its own.
  *
- * The statement is then planned again with samples (query/plan/match_degree.c). If that plan differs, and the run has neither
- * returned a row nor written anything, the run starts again with it. This happens at most once.
+ * The statement is then planned again with samples (query/plan/match_degree.c). If that plan differs, and the run has
+ * neither returned a row nor written anything, the run starts again with it. This happens at most once.
  *
  * The number of steps depends on caches, so a run that another process must repeat records whether it has started again
  * (qy_replanning).

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Patterns on a graph with hubs: a run that overruns its estimate starts again with sampled degrees."""
+"""Patterns on a graph with hubs: a long run starts again with sampled degrees."""
 
 import os
 import random
