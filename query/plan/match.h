@@ -6,6 +6,7 @@
  *   match_choice.c   the labels and types that its conditions allow
  *   match_sample.c   selectivities from sampled rows
  *   match_degree.c   the degrees that its rows meet, from sampled relationships
+ *   match_memos.c    the price of hubs that a run remembers
  *   match_ordering.c scans that can stop early, in the order of an index
  *   match_order.c    the cheapest order of moves
  *   match_reach.c    trails of which only the ends matter
@@ -253,6 +254,11 @@ sluice_status qy_match_sample(matcher *m, element *x);
 sluice_status qy_match_study_degrees(matcher *m);
 /* The relationships of the edge that a row meets at this end, which is bound. */
 double qy_match_degree(const matcher *m, const slot_set *bound, const edge *e, int side);
+
+/* ---- match_memos.c ---- */
+
+/* Lowers the work of an expansion to a new node, if its rows will return to the same hubs. */
+move qy_match_discount_hubs(const matcher *m, const slot_set *bound, move step);
 
 /* ---- match_ordering.c ---- */
 

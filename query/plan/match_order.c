@@ -205,7 +205,7 @@ static move expansion(const matcher *m, const slot_set *bound, edge *e, int side
     const double far_degree = qy_match_degree(m, bound, e, !side);
     const double rows = degree * (far_degree / e->degree[!side]); /* a far node gets its share by its own degree */
     if (!has_slot(m, bound, step.to->slot))
-        return estimate(m, bound, step, rows);
+        return qy_match_discount_hubs(m, bound, estimate(m, bound, step, rows));
     step.found = fmin(rows / step.to->count, 0.9);
     if (e->met[side]) { /* hubs may have many relationships between them */
         step.found = fmin(rows / step.to->count, fmin(degree, far_degree));

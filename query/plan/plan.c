@@ -417,6 +417,18 @@ static sluice_status plan_query(qy_planner *p, const qy_query *query)
     return keep_items(p, &query->columns, 0);
 }
 
+/* With sampled degrees, the rows of its clause. They decide whether hash tables and memos pay. */
+static double estimate_runs(const qy_plan *plan, const qy_query *subquery)
+{
+    const uint32_t time = subquery->branches.items[0].clauses.items[0]->time;
+    const qy_op *op = plan->samples_degrees ? plan->root : NULL;
+    while (op && (op->covered || op->clause->time >= time))
+        op = op->covered ? op->covered : op->input;
+    if (!op)
+        return SUBQUERY_RUNS;
+    return fmax(fmax(op->rows, op->input ? op->input->rows : 0), SUBQUERY_RUNS);
+}
+
 static sluice_status plan_statement(qy_planner start)
 {
     const qy_ast *ast = start.ast;
@@ -434,12 +446,13 @@ static sluice_status plan_statement(qy_planner start)
     PF_TRY(qy_find_subquery_uses(&p, &uses));
     for (size_t i = 0; i < ast->subqueries.count; i++) {
         const uint8_t variant = ast->subqueries.items[i]->variant;
+        const double runs = estimate_runs(plan, ast->subqueries.items[i]->query);
         p = start;
-        p.rows = SUBQUERY_RUNS;
+        p.rows = runs;
         p.writing = ast->query->writes;
         p.use = uses[i];
         PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
-        PF_TRY(qy_vectorize(&p, &p.last, variant == QY_S_COUNT || variant == QY_S_COLLECT, SUBQUERY_RUNS));
+        PF_TRY(qy_vectorize(&p, &p.last, variant == QY_S_COUNT || variant == QY_S_COLLECT, runs));
         plan->subqueries[i] = p.last;
     }
     return qy_plan_memos(&p);
