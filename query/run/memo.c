@@ -9,6 +9,8 @@
 #include "query/value/temporal.h"
 #include "store/format/mix.h"
 
+#define LOOKUP_SHARE 48 /* steps of the run, for each that lookups may waste */
+#define BURST        32 /* lookups after a pause, so that a key that repeats in consecutive rows is found */
 #define LEAST_NOTES  64
 #define HASHED_PARTS 8  /* of a list, map or path, so that a long one costs no more than a short one */
 #define STEP_BYTES   64 /* that a copy of a value takes for each step of qy_order_cost, about */
@@ -197,6 +199,16 @@ void qy_memo_note(qy_memo *memo, uint64_t hash)
     note *found = find_note(memo, hash);
     memo->note_count += found->passes++ == 0;
     found->hash = hash;
+}
+
+void qy_memo_count_lookup(const qy_run *run, qy_memo *memo, uint64_t cost, uint64_t saved)
+{
+    const int64_t least_debt = INT64_MIN / 2, gain = (int64_t)(saved < UINT32_MAX ? saved : UINT32_MAX);
+    memo->debt += LOOKUP_SHARE * ((int64_t)cost - gain);
+    if (memo->debt < least_debt)
+        memo->debt = least_debt;
+    if (memo->debt > (int64_t)run->steps)
+        memo->next_step = (uint64_t)memo->debt + cost * BURST * LOOKUP_SHARE;
 }
 
 sluice_status qy_memo_copy(qy_run *run, qy_memo *memo, qy_value value, qy_value *ret)

@@ -38,7 +38,7 @@ typedef struct qy_memo_entry {
     bool is_complete;
     bool cannot_hash;           /* a hashed expression has failed */
     uint32_t *buckets, *chains; /* `count` of each: 1 + a row, or 0 */
-    uint64_t steps;             /* that it took to find the rows */
+    uint64_t steps;             /* that each hit saves */
     struct qy_end_distances *distances;
 } qy_memo_entry;
 
@@ -48,7 +48,9 @@ typedef struct qy_memo {
     PF_ARRAY(struct qy_memo_note) notes; /* a hash table with linear probing, at most half full */
     size_t note_count;
     uint64_t bytes, most_bytes; /* an estimate, with those in files */
-    uint64_t hits, cheap_notes;
+    uint64_t hits;
+    int64_t debt;       /* the step of the run that pays for its lookups so far */
+    uint64_t next_step; /* before which it makes no lookup */
     pf_cache evictable;
     bool is_open, must_empty, has_failed;
     struct qy_hub *hub; /* of memo_hops.c */
@@ -62,7 +64,10 @@ typedef struct qy_memo_cursor {
 
 static inline bool qy_may_remember(const qy_run *run, const qy_memo_plan *plan)
 {
-    return plan && (run->steps >= QY_SHORT_STEPS || plan->is_eager);
+    if (!plan)
+        return false;
+    const qy_memo *memo = run->states[plan->id].memo;
+    return run->steps >= (memo ? memo->next_step : QY_SHORT_STEPS) || plan->is_eager;
 }
 
 /* ---- memo.c ---- */
@@ -77,6 +82,9 @@ void qy_memo_complete_key(const qy_run *run, const qy_memo_plan *plan, qy_key_se
 /* The key's entry or NULL, and the number of its noted passes. */
 qy_memo_entry *qy_memo_find(const qy_memo *memo, const qy_memo_key *key, uint64_t *ret_passes);
 void qy_memo_note(qy_memo *memo, uint64_t hash);
+/* For a lookup that takes about as long as `cost` steps, and has saved so many. The memo pauses while its lookups exceed
+ * what they have saved by more than a small share of the run. */
+void qy_memo_count_lookup(const qy_run *run, qy_memo *memo, uint64_t cost, uint64_t saved);
 
 /* After these three, test qy_memo_can_keep. The first sets *ret_entry to a new entry for a key that has a note. */
 sluice_status qy_memo_add_entry(qy_run *run, qy_memo *memo, const qy_memo_key *key, qy_memo_entry **ret_entry);

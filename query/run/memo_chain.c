@@ -1,18 +1,14 @@
 /*
  * Memos for a chain that runs once for each row (memo.h): that of a subquery, of CALL or of OPTIONAL MATCH. The key is the
  * outer variables that it reads. Rows are kept while they stream, so LIMIT still stops the chain.
- *
- * A note can cost more than 5% of a cheap pass. So only a few of those get one, and more as the memo has hits.
  */
 #include "query/run/memo.h"
 
 #include "platform/check.h"
 
-#define ALL_KEYS      (~(qy_key_set)0)
-#define CHEAP_STEPS   6    /* a shorter pass is no slower than a lookup */
-#define SAMPLED_STEPS 1024 /* of the run, for each note of a cheap pass */
-#define NOTES_PER_HIT 2
-#define ROW_STEPS     3 /* that a kept row costs to copy and to return */
+#define ALL_KEYS     (~(qy_key_set)0)
+#define LOOKUP_STEPS 4 /* with a note; a shorter pass gets none */
+#define ROW_STEPS    3 /* that a kept row costs to copy and to return */
 
 /* A transaction identifies the ties of a sort by how often it has started (ties.h), which must not depend on memory. A join
  * without keys is too costly to do without, and at worst changes the order of its ties. */
@@ -23,27 +19,23 @@ static bool may_remember(const qy_run *run, const qy_memo_plan *plan)
     return qy_may_remember(run, plan) && !(plan->sorts && run->ties);
 }
 
-static qy_memo_entry *find_entry(const qy_run *run, const qy_memo *memo, qy_memo_key *ret_key, uint64_t *ret_passes)
+static qy_memo_entry *find_entry(const qy_run *run, qy_memo *memo, qy_memo_key *ret_key, uint64_t *ret_passes)
 {
     ret_key->count = 0;
     qy_memo_complete_key(run, memo->plan, ALL_KEYS, ret_key);
-    return qy_memo_find(memo, ret_key, ret_passes);
+    qy_memo_entry *entry = qy_memo_find(memo, ret_key, ret_passes);
+    qy_memo_count_lookup(run, memo, LOOKUP_STEPS, entry && entry->is_complete ? entry->steps : 0);
+    return entry;
 }
 
-/* `steps`: those that an entry would have saved, if its key took none to compare. */
+/* `steps`: those that an entry would have saved. Each hit compares the whole key. */
 static void note_pass(const qy_run *run, qy_memo *memo, uint64_t hash, uint64_t steps)
 {
-    const bool is_cheap = steps < QY_COSTLY_STEPS && !memo->plan->is_eager;
-    if (is_cheap &&
-        (steps < CHEAP_STEPS || memo->cheap_notes > run->steps / SAMPLED_STEPS + NOTES_PER_HIT * memo->hits))
-        return;
-    uint64_t key_steps = 0;
+    uint64_t hit_steps = LOOKUP_STEPS;
     QY_EACH (slot, memo->plan->keys)
-        key_steps += qy_order_cost(run->frame[*slot]);
-    if (key_steps > steps && !memo->plan->is_eager)
-        return;
-    memo->cheap_notes += is_cheap;
-    qy_memo_note(memo, hash);
+        hit_steps += qy_order_cost(run->frame[*slot]);
+    if (steps > hit_steps || memo->plan->is_eager)
+        qy_memo_note(memo, hash);
 }
 
 /* ---- values ---- */
@@ -74,6 +66,7 @@ static sluice_status recall_value(qy_run *run, qy_memo *memo, const qy_expr *e, 
     PF_TRY(qy_memo_add_entry(run, memo, &key, &entry));
     if (!qy_memo_can_keep(memo))
         return SLUICE_OK;
+    entry->steps = run->steps - start;
     return qy_memo_account(run, memo, keep_value(run, memo, entry, *ret), 0);
 }
 
@@ -98,10 +91,13 @@ sluice_status qy_memo_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *kee
     qy_memo *memo;
     uint64_t passes;
     PF_TRY(qy_start_inner(run, op, s, keep));
+    if (pass->mode != QY_PASS_PLAIN) { /* it was abandoned, and its rows must not pile up in files */
+        s->memo->must_empty |= pass->mode == QY_PASS_KEEPS && s->memo->bytes > s->memo->most_bytes;
+        pass->mode = QY_PASS_PLAIN;
+        qy_memo_close(s->memo);
+    }
     if (!may_remember(run, op->memo))
         return SLUICE_OK;
-    if (pass->mode == QY_PASS_KEEPS) /* it was abandoned, and its rows must not pile up in files */
-        s->memo->must_empty |= s->memo->bytes > s->memo->most_bytes;
     PF_TRY(qy_memo_open(run, op->memo, &memo));
     qy_memo_entry *entry = find_entry(run, memo, &key, &passes);
     *pass = (qy_memo_pass){QY_PASS_MEASURES, .hash = key.hash};
@@ -149,6 +145,7 @@ static sluice_status next_row(qy_run *run, qy_op *op, qy_state *s, bool *found)
         return SLUICE_OK;
     }
     pass->entry->is_complete = !*found;
+    pass->entry->steps = pass->steps;
     return *found ? qy_memo_add_row(run, s->memo, pass->entry) : SLUICE_OK;
 }
 

@@ -13,6 +13,7 @@
 
 #include "platform/check.h"
 
+#define LOOKUP_STEPS   16 /* with the further parts of the listing */
 #define LEAST_PASSES   3
 #define STEADY_VISITS  8   /* for each change */
 #define ENTRY_PRICE    16  /* in credit, for each step that it takes */
@@ -190,6 +191,7 @@ sluice_status qy_memo_first_hops(qy_run *run, qy_op *op, qy_expansion *cursor, s
         PF_TRY(try_key(run, memo, steady));
     if (!hub->kept.entry)
         PF_TRY(try_key(run, memo, 0));
+    qy_memo_count_lookup(run, memo, LOOKUP_STEPS, hub->kept.entry ? hub->kept.entry->steps : 0);
     hub->start = run->steps;
     hub->listed = hub->kept.entry ? 0 : hops->count;
     cursor->done = false;

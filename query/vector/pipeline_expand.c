@@ -258,8 +258,10 @@ static inline sluice_status list_or_recall(const lister *x, qy_stage_state *stag
         PF_TRY(qy_memo_next_hops(run, x->op, cursor, width, &stage->hops));
         return count_reads(run, x->op, stage->hops.count);
     }
-    PF_TRY(list_row(x, row, cursor, QY_FIRST_HOPS, &stage->hops));
     stage->at.listing = QY_LISTS_ON;
+    if (!qy_may_remember(run, x->op->memo))
+        return list_row(x, row, cursor, width, &stage->hops);
+    PF_TRY(list_row(x, row, cursor, QY_FIRST_HOPS, &stage->hops));
     if (!qy_memo_is_hub(run, x->op, cursor, stage->hops.count) || qy_at(x->from, row)->kind != QY_NODE)
         return SLUICE_OK;
     qy_columns keys = qy_column_of(x->flow->plan, x->op->from);
