@@ -241,7 +241,8 @@ sluice_status st_stored_row_read(st_snapshot *snapshot, const st_type_def *type,
     uint32_t batch = 0;
     if (ret_row->room <= width) {
         free(ret_row->columns);
-        *ret_row = (st_stored_row){.columns = calloc((size_t)width + 1, sizeof(st_column *) + sizeof(st_column))};
+        ret_row->room = 0;
+        ret_row->columns = calloc((size_t)width + 1, sizeof(st_column *) + sizeof(st_column));
         if (!ret_row->columns)
             return pf_fail_memory(err);
         ret_row->room = (size_t)width + 1;
