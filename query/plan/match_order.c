@@ -36,6 +36,7 @@ slot_set qy_match_after(const matcher *m, slot_set bound, const move *step)
 /* `rows`: that the move would return without any condition. */
 static move estimate(const matcher *m, const slot_set *bound, move step, double rows)
 {
+    const condition *joined = step.kind == SEMI_JOIN ? step.to->join.source : NULL; /* needs no test */
     const slot_set after = qy_match_after(m, *bound, &step);
     const element *elements[] = {step.edge ? &step.edge->self : step.to, step.edge ? step.edge->ends[0] : NULL,
                                  step.edge ? step.edge->ends[1] : NULL};
@@ -46,7 +47,7 @@ static move estimate(const matcher *m, const slot_set *bound, move step, double 
         QY_EACH (c, m->conditions)
             if (!c->planned && costly == !!(c->expr->flags & QY_HAS_SUBQUERY) && includes(&after, &c->needs) &&
                 !includes(bound, &c->needs)) {
-                if (step.kind != SEMI_JOIN || c != step.to->join.source)
+                if (c != joined)
                     step.work += c->work * fmin(rows, step.found);
                 rows *= c->share;
             }
