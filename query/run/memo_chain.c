@@ -14,7 +14,9 @@
  * without keys is too costly to do without, and at worst changes the order of its ties. */
 static bool may_remember(const qy_run *run, const qy_memo_plan *plan)
 {
-    if (plan && plan->hashed.count && !plan->keys.count)
+    if (!plan)
+        return false;
+    if (plan->hashed.count && !plan->keys.count)
         return true;
     return qy_may_remember(run, plan) && !(plan->sorts && run->ties);
 }

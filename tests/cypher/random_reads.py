@@ -272,7 +272,8 @@ class Statement:
             self.nodes["a"] = "A"
             test = self.pick(own, "b.r = a.r", "e.m = a.m", f"b.i = a.f AND {own}", f"{own} AND {self.condition()}")
             hops = "(a)-[:H]->()<-[e:H]-(b)" + self.pick("", "", "-[:U]->(:B {i: 1})", "-[:T]-(a)")
-            return f"MATCH (a:A) WHERE a.k % 97 = 5 {self.pick('', 'OPTIONAL ')}MATCH {hops} WHERE {test}{self.result()}"
+            match = self.pick("MATCH", "OPTIONAL MATCH")
+            return f"MATCH (a:A) WHERE a.k % 97 = 5 {match} {hops} WHERE {test}{self.result()}"
         inner = f"MATCH (d)-[e:T{self.pick('', '|V')}]-(b){self.where(0.8)}"
         return "MATCH (a:A)-[:T]-(d) WHERE a.k < 200 " + self.pick(
             f"RETURN a.k, d.k, {self.pick('COUNT', 'EXISTS')} {{ {inner} }}",

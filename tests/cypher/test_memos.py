@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Work for a node that repeats is done once: the rows are those without memos, in their order, and PROFILE reads few."""
+"""Work for a node that repeats is done once: the rows and their order stay, and PROFILE counts few reads."""
 
 import os
 import unittest
@@ -102,8 +102,10 @@ class Memos(Case):
             "COLLECT { MATCH (p)<--(b) WITH count(b.id) AS n RETURN rand() }",
             "COLLECT { MATCH (p)<--(b) WHERE rand() < 0.5 RETURN b.id }",
             "COLLECT { MATCH (p)<--(b) WHERE EXISTS { WITH b WHERE rand() < 0.5 } RETURN b.id }",
-            "COLLECT { MATCH (p)<--(b) WITH count(b.id) AS n RETURN apoc.cypher.runFirstColumnSingle('RETURN rand()', {}) }",
-            "COLLECT { MATCH (p)<--(b) WITH count(b.id) AS n CALL apoc.cypher.run('RETURN rand()', {}) YIELD value RETURN value }",
+            "COLLECT { MATCH (p)<--(b) WITH count(b.id) AS n "
+            "RETURN apoc.cypher.runFirstColumnSingle('RETURN rand()', {}) }",
+            "COLLECT { MATCH (p)<--(b) WITH count(b.id) AS n "
+            "CALL apoc.cypher.run('RETURN rand()', {}) YIELD value RETURN value }",
         ):
             with self.subTest(value):
                 self.assertEqual(self.graph.query(f"{rows}WITH {value} AS v RETURN count(DISTINCT v)").all(), [(40,)])
@@ -122,7 +124,8 @@ class Memos(Case):
     def test_a_transaction_depends_on_what_it_has_remembered(self) -> None:
         for number, read in enumerate((CHAINS[0], HOPS[0], HOPS[3])):
             with self.subTest(read):
-                write = f"MATCH (b:Account {{id: {1101 + number}}}) SET b.frozen = 1, b.cents = {1101 + number - 30} * 7 % 900"
+                key = 1101 + number
+                write = f"MATCH (b:Account {{id: {key}}}) SET b.frozen = 1, b.cents = {(key - 30) * 7 % 900}"
                 self.check_conflict(read, None, write)
 
     def test_a_memory_limit_changes_no_row(self) -> None:
