@@ -63,6 +63,9 @@ static sluice_status unwind_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     run->frame[op->slot] = s->flag ? qy_integer((int64_t)((uint64_t)s->value.integer + s->next * s->skip))
                            : s->value.kind == QY_LIST ? s->value.items[s->next]
                                                       : s->value;
+    if (op->values.items[0]->kind == QY_X_PARAMETER && qy_has_kind(run->frame[op->slot], QY_CONTAINERS) &&
+        run->frame[op->slot].length > 0)
+        run->lasting = run->frame[op->slot].items;
     s->next++;
     return SLUICE_OK;
 }

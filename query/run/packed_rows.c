@@ -8,6 +8,7 @@
  *   QY_LIST                    a varint for the length, and the items
  *   QY_MAP                     the address of a map with the same keys, and the values
  *   COPIED                     a qy_value that points to a deep copy; for other kinds, and long or nested values
+ *   BORROWED                   a qy_value that points into a parameter
  *   NEXT_CHUNK                 the address at which the sequence continues. A chunk always has room for this.
  */
 #include "query/run/packed_rows.h"
@@ -20,7 +21,7 @@
 #define FIRST_CHUNK   512u /* holds any value, apart from its items */
 #define LARGEST_CHUNK 16384u
 
-enum { COPIED = QY_KINDS, NEXT_CHUNK };
+enum { COPIED = QY_KINDS, BORROWED, NEXT_CHUNK };
 
 /* ---- packing ---- */
 
@@ -112,6 +113,8 @@ static sluice_status pack_map(const packer *to, qy_value map)
 static sluice_status pack_value(const packer *to, qy_value value)
 {
     uint8_t length[ST_VARINT32_BYTES];
+    if (qy_has_kind(value, QY_CONTAINERS) && value.length > 0 && value.items == to->run->lasting)
+        return put_value(to, BORROWED, &value, sizeof value);
     if ((value.kind != QY_LIST && value.kind != QY_MAP) || value.length > PACKED_ITEMS)
         return pack_whole(to, value);
     PF_TRY(qy_tick(to->run, value.length));
@@ -158,7 +161,7 @@ static inline uint8_t take_tag(const uint8_t **at)
 static qy_value unpack_whole(const uint8_t **at, uint8_t tag)
 {
     qy_value value = {.kind = tag};
-    if (tag == COPIED) {
+    if (tag == COPIED || tag == BORROWED) {
         take_bytes(at, &value, sizeof value);
     } else if (tag == QY_STRING) {
         value = qy_string((const char *)*at + 1, **at);
@@ -208,6 +211,8 @@ sluice_status qy_unpack_row(qy_run *run, const qy_slots *slots, const qy_packed_
             PF_TRY(unpack_map(run, &cursor->at, arena, &run->frame[*slot]));
         else
             run->frame[*slot] = unpack_whole(&cursor->at, tag);
+        if (tag == BORROWED)
+            run->lasting = run->frame[*slot].items;
     }
     return SLUICE_OK;
 }

@@ -78,7 +78,8 @@ struct qy_run {
     pf_peaks *peaks;      /* of PROFILE; else NULL */
     uint64_t array_bytes; /* outside the states' arenas, as the ledger last saw them */
     struct qy_list_index *list_indexes;
-    uint64_t scopes; /* given out for qy_in_list; pipelines can share a list expression */
+    uint64_t scopes;         /* given out for qy_in_list; pipelines can share a list expression */
+    const qy_value *lasting; /* the items of a list or map that is part of a parameter, and so needs no copy; or NULL */
     qy_value *row;
     qy_value explanation; /* the lines not yet returned */
     struct qy_ties *ties; /* query/run/ties.h; NULL outside transactions */
