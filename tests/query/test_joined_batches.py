@@ -1,4 +1,4 @@
-"""A restore joins consecutive batches into large commits, and gives the same graph and errors as single statements do."""
+"""A restore joins consecutive batches into large commits, with the graph and errors of single statements."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Ten questions about a library of recordings in which a few nodes have most of the edges, in processor time.
 
-Each is asked as one would naturally write it, of Sluice and of Ladybug, and of Sluice also in a rewording that avoids the
-hubs by hand. All answers must agree. No pattern can use an edge twice within a clause, which only Ladybug would allow.
+Each is asked as one would naturally write it, of Sluice and of Ladybug, and of Sluice also in a rewording that avoids
+the hubs by hand. All answers must agree. No answer depends on using an edge twice, which only Ladybug would allow.
 """
 
 from __future__ import annotations
@@ -58,7 +58,8 @@ READS = {  # the natural wording, and the rewording
     "path to one target": (
         "MATCH (t:Track) WHERE t.id > 1 AND t.n < 50 AND EXISTS { MATCH (t)-[:SAMPLES*1..6]->(:Track {id: 1}) } "
         "RETURN count(*)",
-        "MATCH (:Track {id: 1})<-[:SAMPLES*1..6]-(t:Track) WITH DISTINCT t WHERE t.id > 1 AND t.n < 50 RETURN count(*)"),
+        "MATCH (:Track {id: 1})<-[:SAMPLES*1..6]-(t:Track) WITH DISTINCT t WHERE t.id > 1 AND t.n < 50 "
+        "RETURN count(*)"),
     "two optional lists": (
         "MATCH (t:Track) OPTIONAL MATCH (t)<-[:PLAYED]-(a:Listener) OPTIONAL MATCH (t)<-[:SKIPPED]-(b:Listener) "
         "RETURN t.id, count(DISTINCT a.id), count(DISTINCT b.id)",
