@@ -490,18 +490,25 @@ static sluice_status first_rows(qy_run *run, bool *found)
         status = next_row(run, found);
     }
     run->has_returned = true;
-    return status;
+    return qy_hold_error(run, status);
+}
+
+static sluice_status compute_rows(qy_run *run, bool *found)
+{
+    if (run->held_status != SLUICE_OK)
+        return qy_report_held_error(run);
+    return run->has_returned ? next_row(run, found) : first_rows(run, found);
 }
 
 sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
 {
-    bool found = run->next_held < run->held.count || qy_take_result(run);
+    bool found = run->next_held < run->held.count || (run->held_status == SLUICE_OK && qy_take_result(run));
     sluice_status status = SLUICE_OK;
     run->cx.err = err;
     if (!found) {
         qy_graph_watch(run->graph, (st_watch){qy_watch_run, run}); /* other runs may share the graph between calls */
         run->graph->pitfalls = &run->pitfalls;
-        status = run->has_returned ? next_row(run, &found) : first_rows(run, &found);
+        status = compute_rows(run, &found);
         run->graph->pitfalls = NULL;
     }
     qy_graph_watch(run->graph, (st_watch){qy_pace, &run->printing});

@@ -34,7 +34,8 @@ void qy_expect_overrun(qy_run *run)
     }
 }
 
-/* A branch that reads before it writes has an Eager operator in between, which first reads its whole input. */
+/* A branch that reads before it writes has an Eager operator in between, which first reads its whole input. After that, a
+ * later clause may write even if the input had no rows. */
 static bool may_have_written(const qy_run *run)
 {
     const qy_op *first = NULL; /* of a clause that writes */
@@ -44,7 +45,7 @@ static bool may_have_written(const qy_run *run)
         if (op->clause->writes)
             first = op;
     }
-    return !first || first->type != &qy_op_eager || run->states[first->id].returned > 0;
+    return !first || first->type != &qy_op_eager || !qy_is_reading(&run->states[first->id]);
 }
 
 bool qy_can_start_again(const qy_run *run)
@@ -105,6 +106,28 @@ sluice_status qy_hold_row(qy_run *run, bool *ret_is_full)
     PF_TRY(PF_ARENA_RESERVE(arena, &run->held, 1, run->cx.err));
     run->held.items[run->held.count++] = row;
     return SLUICE_OK;
+}
+
+sluice_status qy_hold_error(qy_run *run, sluice_status status)
+{
+    if (status == SLUICE_OK || run->held.count == 0)
+        return status;
+    if (run->cx.err) {
+        run->held_error = pf_arena_alloc(&run->held_arena, 1, sizeof *run->held_error);
+        if (!run->held_error)
+            return status;
+        *run->held_error = *run->cx.err;
+    }
+    run->held_status = status;
+    pf_error_clear(run->cx.err);
+    return SLUICE_OK;
+}
+
+sluice_status qy_report_held_error(const qy_run *run)
+{
+    if (run->cx.err && run->held_error)
+        *run->cx.err = *run->held_error;
+    return run->held_status;
 }
 
 void qy_drop_held_rows(qy_run *run)

@@ -13,7 +13,7 @@
  * (qy_replanning).
  *
  * A pattern that is matched in the wrong order may still find its first rows quickly. So those are held back until the run
- * overruns, ends or has found many.
+ * overruns, ends, fails or has found many.
  */
 #ifndef QUERY_RUN_OVERRUN_H
 #define QUERY_RUN_OVERRUN_H
@@ -36,6 +36,9 @@ bool qy_is_worth_starting_again(const qy_run *run, const qy_plan *plan);
 bool qy_holds_rows(const qy_run *run);
 /* Appends run->row to run->held. Sets *ret_is_full if no further row may be computed until those have been returned. */
 sluice_status qy_hold_row(qy_run *run, bool *ret_is_full);
+/* Postpones a failure until the held rows, which precede it, have been returned. */
+sluice_status qy_hold_error(qy_run *run, sluice_status status);
+sluice_status qy_report_held_error(const qy_run *run);
 void qy_drop_held_rows(qy_run *run);
 
 #endif

@@ -160,6 +160,11 @@ void qy_stop(qy_state *s)
     s->phase = DONE;
 }
 
+bool qy_is_reading(const qy_state *s)
+{
+    return s->phase == READING;
+}
+
 static void reset(pf_arena *arena)
 {
     if (arena->used)

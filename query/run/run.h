@@ -91,6 +91,8 @@ struct qy_run {
     bool has_returned, has_started_again;
     PF_ARRAY(const qy_value *) held; /* rows, of which the last may be `row` */
     size_t next_held;
+    sluice_status held_status; /* of computing the row after those */
+    sluice_error *held_error;  /* may be NULL */
     pf_arena held_arena;
 };
 
@@ -122,6 +124,8 @@ sluice_status qy_apply_filters(qy_run *run, const qy_op *op, qy_state *s, bool *
 void qy_rewind(qy_run *run, const qy_op *op);
 /* The operator returns no rows after the current one. */
 void qy_stop(qy_state *s);
+/* Has the operator started, and does it wait for an input row? */
+bool qy_is_reading(const qy_state *s);
 sluice_status qy_check_limits(qy_run *run);
 sluice_status qy_pace(void *pacer, uint64_t steps, sluice_error *err);   /* the step of a st_watch */
 sluice_status qy_watch_run(void *run, uint64_t rows, sluice_error *err); /* likewise, for qy_tick */

@@ -9,6 +9,7 @@ from unittest import mock
 
 import support.package  # noqa: F401
 
+import sluice
 from test_access_paths import Case, rows_of
 
 ACCOUNTS, DEVICES, PAYMENTS = 3000, 1500, 9000
@@ -76,6 +77,31 @@ class MetDegrees(Case):
         self.assertLess(self.reads(self.graph, f"{TRIANGLE} {increment}"), 40_000)
         self.graph.query(f"MATCH (a:Account {{id: 1}}) {increment} WITH count(*) AS done {TRIANGLE} RETURN count(*)")
         self.assertEqual(self.graph.query("MATCH (a:Account) RETURN sum(a.seen)").single()[0], matches + 1)
+
+    def test_a_write_after_a_clause_without_rows_happens_once(self) -> None:
+        self.graph.query(
+            "MATCH (x:Bank) WHERE x.id < 0 DELETE x WITH count(*) AS deleted "
+            "MATCH (a:Account {id: 1}) SET a.seen = coalesce(a.seen, 0) + 1 "
+            f"WITH count(*) AS done {TRIANGLE} RETURN count(*)"
+        )
+        self.assertEqual(self.graph.query("MATCH (a:Account) RETURN sum(a.seen)").single()[0], 1)
+
+    def test_held_rows_precede_an_error(self) -> None:
+        """A node is small while it is held, but these fill several pages of the result."""
+        self.graph.query("MATCH (d:Device) WHERE d.id < 200 SET d.name = $name", {"name": "x" * 2000})
+        text = (
+            "MATCH (d:Device)<-[:USES]-(:Account)-[:PAID]->(b:Account) WHERE d.id > 0 AND b.id >= 0 "
+            "RETURN d, 1 / (d.id - 101)"
+        )
+        counts = []
+        for without in (self.switch, ""):
+            with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT=without), sluice.Graph.open(self.path) as graph:
+                counts.append(0)
+                with self.assertRaisesRegex(sluice.SluiceError, "division by zero"):
+                    for _ in graph.query(text):
+                        counts[-1] += 1
+        self.assertGreater(counts[0], 0)
+        self.assertEqual(counts[1], counts[0])
 
     def test_a_plan_for_a_small_node_does_not_serve_a_hub(self) -> None:
         text = f"{BACK_TO_THE_HUB} RETURN count(b)"
