@@ -7,8 +7,7 @@
 
 #define SPACES            " \t\r\n"
 #define JOINED_START      "UNWIND $rows "
-#define JOINED_BYTES_MIN  ((uint64_t)16 << 20) /* of rows, as JSON */
-#define JOINED_BYTES_MAX  ((uint64_t)16 << 20)
+#define JOINED_BYTES      ((uint64_t)16 << 20) /* of rows, as JSON */
 #define TRANSACTION_BYTES ((uint64_t)16 << 20) /* a larger transaction of the dump is not held */
 #define MEMORY_PER_BYTE   64u                  /* of --memory, for each byte of rows */
 
@@ -19,8 +18,9 @@ typedef struct held_step {
     size_t lines; /* before it */
     cli_restore_step_ids ids;
     char *text;
-    char *joined_text; /* of a batch: its action after JOINED_START */
-    char *parameter;   /* of a batch: NAME=[ROWS] */
+    char *joined_text;   /* of a batch: its action after JOINED_START */
+    char *parameter;     /* of a batch: NAME=[ROWS] */
+    bool uses_parameter; /* `text` does; otherwise it has the rows itself */
 } held_step;
 
 struct cli_batches {
@@ -156,7 +156,7 @@ static sluice_status run_single(cli_shell_state *shell, const held_step *step, s
 {
     shell->lines = step->lines;
     choose_operation(shell->restore->batches, step);
-    if (step->kind == BATCH)
+    if (step->uses_parameter)
         PF_TRY(run_with_rows(shell, step, step, step->text, (int)strcspn(step->parameter, "="), step->parameter, err));
     else
         PF_TRY(run_as(shell, step, step->text, "{}", err));
@@ -245,14 +245,17 @@ static sluice_status read_batch(const cli_shell_state *shell, const char *text, 
     sluice_status status;
     if (strncasecmp(text, "UNWIND ", strlen("UNWIND ")) != 0)
         return SLUICE_OK;
-    PF_GOTO(status, done, read_rows(shell, text + strlen("UNWIND "), &parameter, &action, err));
+    const char *list = text + strlen("UNWIND ");
+    PF_GOTO(status, done, read_rows(shell, list, &parameter, &action, err));
     if (!action || strncasecmp(action, "AS ", strlen("AS ")) != 0)
         goto done;
     PF_GOTO(status, done, pf_buffer_append(&parameter, "", 1, err));
     PF_GOTO(status, done, pf_buffer_append_format(&joined_text, err, JOINED_START "%s%c", action, '\0'));
     const char *rows = strchr((const char *)parameter.data, '=') + 1;
-    if (rows[0] == '[' && rows[1] != ']' && is_batch(shell->restore->batches, (const char *)joined_text.data))
+    if (rows[0] == '[' && rows[1] != ']' && is_batch(shell->restore->batches, (const char *)joined_text.data)) {
         step->kind = BATCH;
+        step->uses_parameter = *list == '$';
+    }
 done:
     step->parameter = (char *)parameter.data;
     step->joined_text = (char *)joined_text.data;
@@ -274,15 +277,11 @@ static sluice_status classify(const cli_shell_state *shell, const char *text, he
     return SLUICE_OK;
 }
 
-/* Each commit has a cost that grows with the graph, so the commits grow too. */
+/* A failure may have come from a limit on size, so later commits are smaller. */
 static uint64_t choose_joined_bytes(const cli_shell_state *shell)
 {
     const uint64_t failed = shell->restore->batches->failed_bytes, memory = cli_shell_memory(shell);
-    uint64_t bytes = shell->restore->bytes / 4;
-    if (bytes < JOINED_BYTES_MIN)
-        bytes = JOINED_BYTES_MIN;
-    if (bytes > JOINED_BYTES_MAX)
-        bytes = JOINED_BYTES_MAX;
+    uint64_t bytes = JOINED_BYTES;
     if (memory > 0 && bytes > memory / MEMORY_PER_BYTE)
         bytes = memory / MEMORY_PER_BYTE;
     if (failed > 0 && bytes > failed / 4)

@@ -119,6 +119,8 @@ static sluice_status put_scalar(translator *t)
         return SLUICE_OK;
     pf_arena_reset(t->cx.arena);
     PF_TRY(read_scalar(t, &value));
+    if (value.kind == QY_STRING && value.length > 0 && memchr(value.text, '\0', value.length))
+        return NO_LITERAL; /* a parameter cannot hold it */
     return qy_to_json(&t->cx, value, QY_JSON_TAGGED, t->json);
 }
 

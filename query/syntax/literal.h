@@ -3,8 +3,8 @@
  * consists almost entirely of such data, and compiling it takes several times as long as storing it.
  *
  * A **literal** is null, a boolean, a number, a string, a temporal constructor of one string, or a list or map of literals.
- * The JSON has the same bytes as qy_to_json gives for the expression's value. Rare forms, such as comments and repeated keys,
- * count as no literal. So does invalid text, since the parser is the one to report it.
+ * The JSON has the same bytes as qy_to_json gives for the expression's value. Rare forms, such as comments, repeated keys
+ * and U+0000, count as no literal. So does invalid text, since the parser is the one to report it.
  */
 #ifndef QUERY_SYNTAX_LITERAL_H
 #define QUERY_SYNTAX_LITERAL_H

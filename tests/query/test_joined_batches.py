@@ -101,6 +101,10 @@ class JoinedBatches(ProgramTest):
             for form, steps in ("statements", batches), ("transactions", transactions):
                 self.assertEqual(self.compare(f"{form}-{as_parameter}", UNIQUE + "".join(steps)), 2)
 
+    def test_a_string_with_a_zero_character_is_restored_between_joined_batches(self) -> None:
+        zero = make_batch(["{id: 3, properties: {text: 'a\\u0000b'}}"], NODES)
+        self.assertEqual(self.compare("H", make_nodes(1) + make_nodes(2) + zero + make_nodes(4) + make_nodes(5)), 3)
+
     def test_statements_that_see_earlier_rows_are_not_joined(self) -> None:
         actions = ["MATCH (a:A) CREATE (:A {id: row})", "CREATE (:A {id: COUNT { (:A) }})",
                    "MATCH (a:A {id: 1}) SET a.id = 2 CREATE (a)-[:R]->(a)", "CREATE (:A {id: size($rows)})",

@@ -44,6 +44,20 @@ class HostedRestore(ApiTest):
             log = self.finish(self.start("log", graph, "--json", env=env)).lines
             self.assertEqual([commit["inserted"] for commit in log[:3]], [1, 1, 6])
 
+    def test_a_limit_that_each_statement_respects_does_not_stop_it(self):
+        self.write("dump", f"UNWIND ['{'x' * 700000}'] AS row CREATE (:A {{n: size(row)}});\n" * 3)
+        for graph in "G", "H":
+            self.done("init", graph, "--open")
+        self.configure_api("G", "H", host={"max_statement": "1M"})
+        self.serve()
+
+        over_http = self.url().removesuffix("G") + "H"
+        for graph, env in ("G", {"SLUICE_SOCKET": self.socket_path}), (over_http, {"SLUICE_TOKEN": "H-admin"}):
+            restored = self.finish(self.start("shell", graph, "--restore", "dump", env=env))
+            self.assertEqual(restored.code, 0, restored.err)
+            total = self.finish(self.start("query", graph, "MATCH (a:A) RETURN sum(a.n)", env=env))
+            self.assertIn("2100000", total.out)
+
 
 if __name__ == "__main__":
     main()
