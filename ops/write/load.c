@@ -14,7 +14,6 @@ static const op_field fields[] = {
                                          "them, overwrite replaces all rows, sync writes the differences"),
     {"if-same", 0, OP_LIST, "PROPERTY",
      "with --mode upsert: only update stored rows that have the input's value in it (repeatable)", 0},
-    {"temporary", 0, OP_LIST, "NAME", "do not remember the columns of the input with this file name (repeatable)", 0},
     {0},
 };
 

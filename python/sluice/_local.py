@@ -313,6 +313,7 @@ def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
         if hasattr(rows, "schema"):
             return Input(given.type, *frame(rows))
         # Closed before it is read, since Windows does not open a temporary file twice.
+        # A load knows this form of name, and does not remember it as a file's (ops/input/import/recall.c).
         descriptor, path = tempfile.mkstemp(prefix="dicts-", suffix=".jsonl", dir=_command.scratch_directory())
         files.callback(os.remove, path)
         names[os.path.basename(path)] = f"dicts of {given.type}"
@@ -337,8 +338,6 @@ def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
         for given in operation.inputs:
             for column in list_point_columns(getattr(given.rows, "schema", None) or ()):
                 encoder.check_points(given.type, column)
-        if names and operation.name == "load":  # which would otherwise remember their random names
-            operation.request = {**operation.request, "temporary": list(names)}
         if encoder.has_points:
             operation.request = {**operation.request, "points": True}
         try:

@@ -178,13 +178,6 @@ class Types(ProgramTest):
         keys = self.write("keys.csv", "id\n" + "".join(f"{key}\n" for key in range(10)))
         self.assertEqual(self.graph.load({"T": self.path(keys)}, mode="sync").updated, 0)
 
-    def test_a_file_is_remembered_whatever_its_name(self) -> None:
-        self.make("G", True)
-        name = "dicts-abcdefgh.jsonl"
-        self.graph.load({"T": self.path(self.write(name, '{"id": 1, "vec": [1.5]}\n'))}, mode="upsert")
-        keys = self.path(self.write(name, '{"id": 1}\n{"id": 2}\n'))
-        self.assertEqual(self.graph.load({"T": keys}, mode="sync", allow="values-removed").updated, 2)
-
     def test_after_a_conflict(self) -> None:
         self.make("G", True)
         changes = [{"op": "update", "node": "T", "key": i, "set": {"_extra": {"rank": 7, f"late{i}": 1}}}

@@ -66,15 +66,14 @@ static bool applies_readings(const imp_job *job)
     return !imp_option(job, "no-as-before")->given && !job->entries && !job->exported;
 }
 
-/* Does the request say that no later load will have this file's name? */
-static bool is_temporary(const imp_job *job, const co_load_input *input)
+/* The Python package passes dicts as a file with 8 random characters in its name, which no later load will have. */
+static bool has_dicts(const co_load_input *input)
 {
-    const op_value *names = imp_option(job, "temporary");
+    const char *name = pf_path_name(input->path);
+    const size_t head = strlen("dicts-"), random = 8;
 
-    for (uint64_t i = 0; i < names->number; i++)
-        if (strcmp(names->items[i], pf_path_name(input->path)) == 0)
-            return true;
-    return false;
+    return strncmp(name, "dicts-", head) == 0 && strlen(name) > head + random &&
+           strcmp(name + head + random, ".jsonl") == 0 && strspn(name + head, "0123456789") < random;
 }
 
 /* See co_load_supplied. An export has the names of the dumps, but also the properties that they never gave. */
@@ -84,7 +83,7 @@ static uint64_t find_origin(imp_job *job, const co_load_input *input)
         return 0;
     if (imp_is_pipe(input) || (input->scratch && input->format && !input->source))
         return CO_LOAD_FROM_STREAM;
-    if (is_temporary(job, input))
+    if (job->as_loaded && has_dicts(input))
         return 0;
     return imp_file_hash(job, input->path);
 }

@@ -53,8 +53,7 @@ static bool is_ignored(const op_field *field, const op_value *value)
         return true;
     if (strcmp(field->name, "tables") == 0) /* a file beside the inputs may set it, and stored receipts lack it */
         return true;
-    return wk_is_one_of(field->name, length,
-                        "inputs temporary plan branch evolve compress no-compress index no-index dry-run");
+    return wk_is_one_of(field->name, length, "inputs plan branch evolve compress no-compress index no-index dry-run");
 }
 
 sluice_status imp_digest_request(imp_job *job, sluice_error *err)
