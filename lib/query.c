@@ -126,16 +126,17 @@ sluice_status sluice_query_importing(sluice_graph *graph, const char *text, cons
     return status;
 }
 
-/* Into `stream`, or without one into the statement's text. */
-static sluice_status read_rows(sluice_result *result, struct ArrowArrayStream *stream, sluice_error *err)
+/* Into `stream`, which may have these sluice_column_types, or without one into the statement's text. */
+static sluice_status read_rows(sluice_result *result, unsigned types, struct ArrowArrayStream *stream,
+                               sluice_error *err)
 {
     PF_TRY(lib_check(result->graph, err));
     LIB_GUARD(entered, &result->graph->guard, true, err);
     if (result->failed)
         return pf_fail(err, SLUICE_USAGE, "the statement has failed, so its result can only be closed");
     op_statement *statement = &result->statement;
-    sluice_status status =
-        stream ? op_statement_read_columns(statement, stream, err) : op_statement_read(statement, err);
+    sluice_status status = stream ? op_statement_read_columns(statement, types & SLUICE_FLOAT_LISTS, stream, err)
+                                  : op_statement_read(statement, err);
     result->failed = status != SLUICE_OK;
     return status;
 }
@@ -147,7 +148,7 @@ sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, 
     PF_TRY(lib_need(ret_length, "ret_length", err));
     *ret_lines = "";
     *ret_length = 0;
-    PF_TRY(read_rows(result, NULL, err));
+    PF_TRY(read_rows(result, 0, NULL, err));
     *ret_lines = (const char *)result->statement.text.data;
     *ret_length = result->statement.text.length;
     return SLUICE_OK;
@@ -155,19 +156,31 @@ sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, 
 
 sluice_status sluice_result_read_columns(sluice_result *result, struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
+    return sluice_result_read_columns_with(result, 0, ret_stream, err);
+}
+
+sluice_status sluice_result_read_columns_with(sluice_result *result, unsigned types,
+                                              struct ArrowArrayStream *ret_stream, sluice_error *err)
+{
     PF_TRY(lib_need(ret_stream, "ret_stream", err));
     *ret_stream = (struct ArrowArrayStream){0};
     PF_TRY(lib_need(result, "the result", err));
-    return read_rows(result, ret_stream, err);
+    return read_rows(result, types, ret_stream, err);
 }
 
 sluice_status sluice_lines_to_columns(const char *lines, size_t length, uint32_t columns,
                                       struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
+    return sluice_lines_to_columns_with(lines, length, columns, 0, ret_stream, err);
+}
+
+sluice_status sluice_lines_to_columns_with(const char *lines, size_t length, uint32_t columns, unsigned types,
+                                           struct ArrowArrayStream *ret_stream, sluice_error *err)
+{
     PF_TRY(lib_need(ret_stream, "ret_stream", err));
     *ret_stream = (struct ArrowArrayStream){0};
     PF_TRY(lib_need(lines, "the text", err));
-    return op_lines_to_columns(lines, length, columns, ret_stream, err);
+    return op_lines_to_columns(lines, length, columns, types & SLUICE_FLOAT_LISTS, ret_stream, err);
 }
 
 size_t sluice_format_floats(const double *values, size_t count, bool spaced, char *ret_text)

@@ -50,13 +50,22 @@ sluice_status sluice_query_importing(sluice_graph *graph, const char *text, cons
 sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, size_t *ret_length, sluice_error *err);
 /* The next rows as a stream of one batch, or of none after the last row; sluice_result_read still returns the names and
  * the summary. The caller releases the stream, which may outlive the result. Its columns have no names, and their types
- * hold for this batch only: bool, int64, float64, string or list<float64> if all values but nulls are of that kind, and
- * otherwise binary, with each value as tagged JSON. It fails as sluice_result_read does. */
+ * hold for this batch only: bool, int64, float64 or string if all values but nulls are of that kind, and otherwise
+ * binary, with each value as tagged JSON. It fails as sluice_result_read does. */
 sluice_status sluice_result_read_columns(sluice_result *result, struct ArrowArrayStream *ret_stream, sluice_error *err);
 /* The same for rows that were read as text, also from a host: complete lines with `columns` values each, or
  * INPUT_SYNTAX. Values that stay JSON are not validated. */
 sluice_status sluice_lines_to_columns(const char *lines, size_t length, uint32_t columns,
                                       struct ArrowArrayStream *ret_stream, sluice_error *err);
+/* Further types of columns. A caller gets only those that it asks for. */
+typedef enum sluice_column_types {
+    SLUICE_FLOAT_LISTS = 1 /* list<float64>, if all values but nulls are lists of one or more floats, such as vectors */
+} sluice_column_types;
+/* The two functions above, with a set of sluice_column_types. */
+sluice_status sluice_result_read_columns_with(sluice_result *result, unsigned types,
+                                              struct ArrowArrayStream *ret_stream, sluice_error *err);
+sluice_status sluice_lines_to_columns_with(const char *lines, size_t length, uint32_t columns, unsigned types,
+                                           struct ArrowArrayStream *ret_stream, sluice_error *err);
 /* Writes floats as the items of a JSON array, such as a vector in a parameter: each in the shortest form that reads back
  * equal, with commas between them, and with a space after each comma if `spaced`. It stops before the first that is not
  * zero, and whose magnitude is not at least 1e-4 and below 1e16, since languages differ in how they write those.

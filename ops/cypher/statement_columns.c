@@ -231,6 +231,7 @@ typedef struct batch {
     st_column_spec *specs;
     st_column_builder **builders;
     st_column *views;
+    bool float_lists;
     pf_buffer text; /* of one value: its JSON, or its packed items */
 } batch;
 
@@ -338,6 +339,8 @@ static sluice_status build(batch *b, const pf_buffer *cells, sluice_error *err)
         for (uint32_t i = 0; i < b->count; i++)
             kinds[i] |= QY_IS(take_cell(cells, &at).kind);
     for (uint32_t i = 0; i < b->count; i++) {
+        if (!b->float_lists && (kinds[i] & QY_IS(FLOATS)))
+            kinds[i] |= QY_IS(TAGGED);
         b->specs[i] = (st_column_spec){no_name, type_of(kinds[i]), .nullable = true};
         PF_TRY(st_column_builder_new(&b->specs[i], &b->builders[i], err));
         PF_TRY(st_builder_reserve(b->builders[i], b->rows, 0, err));
@@ -369,12 +372,13 @@ static void free_batch(void *context)
     free(b);
 }
 
-static sluice_status make_stream(const pf_buffer *cells, uint32_t count, struct ArrowArrayStream *ret_stream,
-                                 sluice_error *err)
+static sluice_status make_stream(const pf_buffer *cells, uint32_t count, bool float_lists,
+                                 struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
     batch *b;
     PF_TRY(PF_NEW(b, 1, err));
     b->count = count;
+    b->float_lists = float_lists;
     const sluice_status status = build(b, cells, err);
     if (status == SLUICE_OK)
         return st_c_stream_make(b->specs, count, &(st_c_batches){b, next_batch, free_batch}, ret_stream, err);
@@ -382,18 +386,19 @@ static sluice_status make_stream(const pf_buffer *cells, uint32_t count, struct 
     return status;
 }
 
-sluice_status op_lines_to_columns(const char *lines, size_t length, uint32_t count, struct ArrowArrayStream *ret_stream,
-                                  sluice_error *err)
+sluice_status op_lines_to_columns(const char *lines, size_t length, uint32_t count, bool float_lists,
+                                  struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
     pf_buffer cells = {0};
     sluice_status status = parse_lines(lines, length, count, &cells, err);
     if (status == SLUICE_OK)
-        status = make_stream(&cells, count, ret_stream, err);
+        status = make_stream(&cells, count, float_lists, ret_stream, err);
     pf_buffer_free(&cells);
     return status;
 }
 
-sluice_status op_statement_read_columns(op_statement *statement, struct ArrowArrayStream *ret_stream, sluice_error *err)
+sluice_status op_statement_read_columns(op_statement *statement, bool float_lists, struct ArrowArrayStream *ret_stream,
+                                        sluice_error *err)
 {
     const uint32_t count = (uint32_t)co_query_summary_of(statement->result)->column_count;
     pf_buffer *rows = &statement->text;
@@ -403,6 +408,6 @@ sluice_status op_statement_read_columns(op_statement *statement, struct ArrowArr
     const bool streams = co_query_set_encoder(statement->result, encode_row);
     PF_TRY(co_query_fetch(statement->result, BATCH_BYTES, rows, &done, err));
     co_query_set_encoder(statement->result, NULL);
-    return streams ? make_stream(rows, count, ret_stream, err)
-                   : op_lines_to_columns((const char *)rows->data, rows->length, count, ret_stream, err);
+    return streams ? make_stream(rows, count, float_lists, ret_stream, err)
+                   : op_lines_to_columns((const char *)rows->data, rows->length, count, float_lists, ret_stream, err);
 }

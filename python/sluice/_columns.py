@@ -45,7 +45,8 @@ def batches_of(pieces: Iterable[bytes | pyarrow.RecordBatch], count: int) -> Ite
         start = 0
         while start < len(piece):
             end = piece.find(b"\n", start + _TEXT_BYTES) + 1 or len(piece)
-            if lib.sluice_lines_to_columns(piece[start:end], end - start, count, stream, err):
+            if lib.sluice_lines_to_columns_with(piece[start:end], end - start, count, lib.SLUICE_FLOAT_LISTS, stream,
+                                                err):
                 raise from_c(err)
             yield from take_batches(stream)
             start = end

@@ -132,7 +132,7 @@ class Session:
 
     def _read_columns(self, result: Any) -> list[Any]:
         stream = ffi.new("struct ArrowArrayStream *")
-        status = lib.sluice_result_read_columns(result, stream, self._err)
+        status = lib.sluice_result_read_columns_with(result, lib.SLUICE_FLOAT_LISTS, stream, self._err)
         batches = [] if status else take_batches(stream)
         self.check(status)
         return batches

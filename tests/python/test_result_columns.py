@@ -108,6 +108,12 @@ class Columns(ProgramTest):
         for run in self.ways("MATCH (n:T) RETURN n.v AS v ORDER BY n.id"):
             self.assertTrue(run().to_arrow()["v"].to_pylist() == run().to_pandas()["v"].tolist() == expected)
 
+    def test_a_caller_in_c_gets_lists_only_if_it_asks(self) -> None:
+        line, stream = b'[[0.5,{"$float":"NaN"}]]\n', ffi.new("struct ArrowArrayStream *")
+        self.assertEqual(lib.sluice_lines_to_columns(line, len(line), 1, stream, ffi.NULL), 0)
+        self.assertEqual(_columns.take_batches(stream)[0][0].to_pylist(), [line[1:-2]])
+        self.assertEqual(next(_columns.batches_of([line], 1))[0].type, pyarrow.list_(pyarrow.float64()))
+
     def test_a_late_failure_gives_no_frame(self) -> None:
         result = self.graph.query("UNWIND range(300, 0, -1) AS i RETURN 1 / i, $wide", PARAMETERS)
         self.assertRaises(sluice.SluiceError, result.to_arrow)
