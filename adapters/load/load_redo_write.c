@@ -65,6 +65,7 @@ static sluice_status complete_picks(load_job *job, load_redo_type *of, sluice_er
     (void)snprintf(absent, sizeof absent, "%s-absent", names.stem);
     request.absent = absent;
     request.keep = of->keep;
+    request.is_gathered = true;
     request.high = of->picks.count;
     PF_ARRAY_SORT(&of->picks, by_row);
     PF_TRY(PF_RESIZE(rows->items, (size_t)rows->count + 2, err));

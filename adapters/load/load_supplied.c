@@ -4,6 +4,7 @@
 #include "adapters/load/load_carried.h"
 #include "adapters/load/sync/load_sync.h"
 #include "coord/read_set/rule_reads.h"
+#include "platform/number_map.h"
 #include "store/arrow/bits.h"
 #include "store/format/utf8.h"
 #include "store/state/lineage.h"
@@ -141,6 +142,7 @@ typedef struct noting {
     co_write *write;
     st_notes notes;            /* of the base; one that has made room has an empty text */
     PF_ARRAY(st_note) created; /* likewise, for the new notes of files */
+    pf_number_map columns;     /* the hashes of the types and columns of the inputs so far */
     pf_arena arena;
     load_name_list names; /* for the note at hand */
     pf_buffer text;       /* likewise */
@@ -240,23 +242,23 @@ static bool is_first_of_note(const load_job *job, const st_type_def *type, uint6
     return true;
 }
 
-/* Sets n->names to what all inputs of the note give. */
-static sluice_status list_given(noting *n, const st_type_def *type, uint64_t origin, uint32_t first, sluice_error *err)
+/* Sets n->names to what all inputs give that have the same note as `one`. */
+static sluice_status list_given(noting *n, const st_type_def *type, uint64_t origin, uint32_t one, sluice_error *err)
 {
     const load_job *job = n->job;
     bool is_sparse = false;
 
     n->names.count = 0;
     if (load_commits_parts(job))
-        return add_found(n, first, err);
-    for (uint32_t i = first; i < job->spec->input_count; i++) {
+        return add_found(n, one, err);
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const load_route *route = job->spec->options->inputs[i].route;
-        if (!has_same_note(job, type, origin, first, i) || (route && route->records == 0))
+        if (!has_same_note(job, type, origin, one, i) || (route && route->records == 0))
             continue;
         is_sparse |= load_is_sparse(job, i);
         PF_TRY(add_header(n, i, err));
     }
-    return is_sparse && !job->layout ? add_staged(n, job->files[first].columns.type, origin, err) : SLUICE_OK;
+    return is_sparse && !job->layout ? add_staged(n, job->files[one].columns.type, origin, err) : SLUICE_OK;
 }
 
 static bool has_name(const load_name_list *names, const char *name)
@@ -267,26 +269,46 @@ static bool has_name(const load_name_list *names, const char *name)
     return false;
 }
 
-sluice_status load_supplied_has_vanished(load_job *job, const st_notes *notes, const st_type_def *type,
-                                         const char *property, bool *ret_has, sluice_error *err)
+/* Is the source in the file of this input? If small files share its chunk, that is unknown, and a guess would refuse clean files. */
+static bool has_source(const load_job *job, const st_type_def *type, uint32_t input, uint32_t source)
 {
-    noting n = {.job = job};
+    if (source == 0) /* a concurrent commit has changed the row, so it may be in any file */
+        return true;
+    const bool shares_chunk = source < job->spec->input_count && job->files[source].share.inputs_before > 0;
+    return !shares_chunk && has_same_note(job, type, load_supplied_origin(job, input), input, source - 1);
+}
+
+static sluice_status judge_file(noting *n, const st_type_def *type, uint32_t input, const char *property,
+                                uint32_t source, bool *ret_is_lacked, sluice_error *err)
+{
+    const load_job *job = n->job;
+    const uint64_t origin = load_supplied_origin(job, input);
+
+    n->names.count = 0;
+    if (!job->spec->options->inputs[input].supplied.is_afresh)
+        PF_TRY(co_load_find_supplied(origin, load_supplied_label(job, input), type, &n->notes, &n->arena, &n->names,
+                                     &(bool){0}, err));
+    const bool gave_before = has_name(&n->names, property);
+    if (!(gave_before || has_source(job, type, input, source)) || !is_first_of_note(job, type, origin, input))
+        return SLUICE_OK;
+    PF_TRY(list_given(n, type, origin, input, err));
+    if (n->names.count == 0 || has_name(&n->names, property))
+        return SLUICE_OK;
+    PF_TRY(list_given(n, type, LAST_SYNC, input, err)); /* some members of `_extra` are in no list */
+    *ret_is_lacked = gave_before || has_name(&n->names, property);
+    return SLUICE_OK;
+}
+
+sluice_status load_supplied_is_lacked(load_job *job, const st_notes *notes, const st_type_def *type,
+                                      const char *property, uint32_t source, bool *ret_is_lacked, sluice_error *err)
+{
+    noting n = {job, .notes = *notes};
     sluice_status status = SLUICE_OK;
 
-    *ret_has = false;
-    for (uint32_t i = 0; !load_commits_parts(job) && i < job->spec->input_count && !*ret_has; i++) {
-        const uint64_t origin = load_supplied_origin(job, i);
-        if (job->files[i].columns.type != type || job->spec->options->inputs[i].supplied.is_afresh)
-            continue;
-        n.names.count = 0;
-        PF_GOTO(status, done,
-                co_load_find_supplied(origin, load_supplied_label(job, i), type, notes, &n.arena, &n.names, &(bool){0},
-                                      err));
-        if (!has_name(&n.names, property) || !is_first_of_note(job, type, origin, i))
-            continue;
-        PF_GOTO(status, done, list_given(&n, type, origin, i, err));
-        *ret_has = n.names.count > 0 && !has_name(&n.names, property);
-    }
+    *ret_is_lacked = false;
+    for (uint32_t i = 0; !load_commits_parts(job) && i < job->spec->input_count && !*ret_is_lacked; i++)
+        if (job->files[i].columns.type == type && load_supplied_origin(job, i))
+            PF_GOTO(status, done, judge_file(&n, type, i, property, source, ret_is_lacked, err));
 done:
     pf_arena_free(&n.arena);
     return status;
@@ -356,31 +378,48 @@ static size_t count_files_with(const file_notes *files, const char *text)
     return count;
 }
 
-/* Notes have no age. One that equals another goes first, and then the one with the fewest properties, which is least likely that
- * of a dump. */
-static size_t choose_displaced(const file_notes *files)
+/* Does one text have all properties of another? Both are sorted. */
+static bool lists_all(const char *text, const char *wanted)
 {
-    size_t shortest = 0;
-
-    for (size_t i = 0; i < files->count; i++) {
-        if (count_files_with(files, files->items[i]->text) > 1)
-            return i;
-        if (strlen(files->items[i]->text) < strlen(files->items[shortest]->text))
-            shortest = i;
+    for (size_t length; *text && *wanted; text += length) {
+        length = 1 + strcspn(text + 1, "\t");
+        if (length == 1 + strcspn(wanted + 1, "\t") && memcmp(text, wanted, length) == 0)
+            wanted += length;
     }
-    return shortest;
+    return *wanted == '\0';
 }
 
-/* Concurrent loads may have exceeded the limit of files. */
-static sluice_status create_note(noting *n, const st_type_def *type, st_note note, sluice_error *err)
+/* Notes have no age. One that equals another goes first, above all if the last sync stands in for it. Then goes the one with the
+ * fewest properties, which is least likely that of a dump. */
+static size_t choose_displaced(const file_notes *files, const st_note *last)
+{
+    size_t shortest = 0, repeated = SIZE_MAX;
+
+    for (size_t i = 0; i < files->count; i++) {
+        const char *text = files->items[i]->text;
+        if (count_files_with(files, text) > 1) {
+            if (!last || lists_all(last->text, text))
+                return i;
+            repeated = i;
+        }
+        if (strlen(text) < strlen(files->items[shortest]->text))
+            shortest = i;
+    }
+    return repeated != SIZE_MAX ? repeated : shortest;
+}
+
+/* `last` is the note that a sync of the file would use instead, or NULL. Concurrent loads may have exceeded the limit of files. */
+static sluice_status create_note(noting *n, const st_type_def *type, st_note note, const st_note *last,
+                                 sluice_error *err)
 {
     file_notes files;
 
     PF_TRY(list_files(n, type->table, &files, err));
-    if (files.count >= limit_files(type) && count_files_with(&files, note.text) > 0)
+    const bool is_needless = count_files_with(&files, note.text) > 0 && (!last || lists_all(last->text, note.text));
+    if (files.count >= limit_files(type) && is_needless)
         return SLUICE_OK;
     while (files.count >= limit_files(type)) {
-        const size_t at = choose_displaced(&files);
+        const size_t at = choose_displaced(&files, last);
         files.items[at]->text = "";
         PF_TRY(st_notes_put(&n->write->delta, files.items[at], err));
         files.items[at] = files.items[--files.count];
@@ -439,6 +478,14 @@ static const st_note *find_earlier(const noting *n, const st_note *like)
     return found && found->text[0] ? found : NULL;
 }
 
+static const st_note *find_last_sync(const noting *n, const st_type_def *type, uint32_t input)
+{
+    char key[KEY_BYTES];
+    const st_note like = name_note(type, LAST_SYNC, load_supplied_label(n->job, input), key);
+
+    return find_earlier(n, &like);
+}
+
 static sluice_status note_input(noting *n, uint32_t input, const st_type_def *type, uint64_t origin, sluice_error *err)
 {
     const co_load_options *options = n->job->spec->options;
@@ -478,9 +525,27 @@ static sluice_status note_input(noting *n, uint32_t input, const st_type_def *ty
         PF_TRY(co_exclude_fact(&n->write->reads, &n->write->delta.changes, fact, fact, err));
     }
     if (!earlier && origin != LAST_SYNC)
-        return create_note(n, type, note, err);
+        return create_note(n, type, note, find_last_sync(n, type, input), err);
     if (may_write || strlen(note.text) < strlen(earlier->text))
         return st_notes_put(&n->write->delta, &note, err);
+    return SLUICE_OK;
+}
+
+/* Does the input's header have a column that the files before it lack? Adds its columns to theirs. */
+static sluice_status add_further_columns(noting *n, uint32_t input, const st_type_def *type, bool *ret_has,
+                                         sluice_error *err)
+{
+    n->names.count = 0;
+    *ret_has = false;
+    if (!load_commits_parts(n->job))
+        PF_TRY(add_header(n, input, err));
+    for (size_t i = 0; i < n->names.count; i++) {
+        const uint64_t hash = pf_xxh64_of(n->names.items[i], strlen(n->names.items[i])) + type->table;
+        if (pf_number_map_find(&n->columns, hash) != PF_NO_POSITION)
+            continue;
+        PF_TRY(pf_number_map_add(&n->columns, hash, 0, err));
+        *ret_has = true;
+    }
     return SLUICE_OK;
 }
 
@@ -492,8 +557,10 @@ static sluice_status take_input(noting *n, uint32_t input, const st_type_def *ty
     char key[KEY_BYTES];
     const st_note note = name_note(type, origin, load_supplied_label(n->job, input), key);
     const bool is_new = !find_earlier(n, &note);
+    bool has_further_column;
 
-    if (!is_new || origin <= CO_LOAD_FROM_PARTS || *new_files < limit_files(type)) {
+    PF_TRY(add_further_columns(n, input, type, &has_further_column, err));
+    if (!is_new || has_further_column || origin <= CO_LOAD_FROM_PARTS || *new_files < limit_files(type)) {
         *new_files += is_new && is_first_of_note(n->job, type, origin, input);
         PF_TRY(note_input(n, input, type, origin, err));
     }
@@ -520,5 +587,6 @@ done:
     st_notes_free(&n.notes);
     pf_arena_free(&n.arena);
     pf_buffer_free(&n.text);
+    pf_number_map_free(&n.columns);
     return status;
 }

@@ -89,6 +89,35 @@ class Syncs(Base):
             self.load(*words)
             self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.id, n.a"), ["1,1", "2,", "3,"])
 
+    def test_a_member_of_one_json_file_is_not_null_in_another(self) -> None:
+        self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "int64?"}}}})
+        self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
+        for label, name in ("T", "T"), ("L", ":L"):
+            words = f"{name}=north.jsonl", f"{name}=south.jsonl", "--mode", "sync"
+            self.put("north.jsonl", {"id": 1, "a": 1}, {"id": 2, "a": 2})
+            self.put("south.jsonl", {"id": 3})
+            self.load(*words)
+            self.put("north.jsonl", {"id": 1, "a": 1}, {"id": 2})
+            self.load(*words)
+            self.ask(f"MATCH (n:{label} {{id: 3}}) SET n.a = 5")
+            for command in "load", "import":
+                self.assertIn(f"lacks {label}.a,", self.refusal(command, *words))
+            self.load(*words, "--keep", "a")
+            self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.id, n.a"), ["1,1", "2,", "3,5"])
+
+    def test_a_ninth_file_is_remembered_if_the_last_sync_lacked_its_column(self) -> None:
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?", "b": "string?",
+                                                               "c": "string?"}}}})
+        parts = [f"T={self.put(f'{letter}.csv', 'id,a', f'{i},x')}" for i, letter in enumerate("abcdefghijklmnopqrst")]
+        self.load(*parts, "--mode", "sync")
+        for name in "i.csv", "j.csv":
+            self.load("T=" + self.put(name, "id,a,b", f"8,x,{name}"), "--mode", "upsert")
+        self.put("t.csv", "id,a,c", "19,x,z")
+        self.load(*parts[10:], "--mode", "upsert")
+        for name, lost in ("i.csv", "b"), ("j.csv", "b"), ("t.csv", "c"):
+            self.put(name, "id,a", *(f"{i},y" for i in range(20)))
+            self.assertIn(f"lacks T.{lost},", self.refusal("load", f"T={name}", "--mode", "sync"))
+
     def test_null_in_csv_is_null_after_a_first_file_of_json(self) -> None:
         self.done("init", "G", "--open")
         self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")

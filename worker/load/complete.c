@@ -275,6 +275,8 @@ static sluice_status open_inputs(completing *c, sluice_error *err)
     const wk_complete *request = c->request;
 
     c->upsert.keep = request->keep;
+    if (!request->is_gathered)
+        wk_emptied_set_input(&c->upsert.emptied, c->staged->argument);
     PF_TRY(wk_upsert_select(&c->upsert, request->absent, request->low, request->high, err));
     if (c->as_staged)
         return SLUICE_OK;

@@ -31,6 +31,7 @@ typedef struct wk_complete {
     st_row_set *dead;        /* positions of the chunk that are passed over; NULL: none */
     const char *absent;      /* the file of what its records did not give; NULL: they are complete */
     const wk_keep *keep;     /* see wk_upsert */
+    bool is_gathered;        /* the chunk has records of any inputs */
     uint64_t *places;        /* per row of the slice, as wk_complete_match sets them; may be changed. NULL if all_new */
     const char *stem;        /* of the names of the files that it leaves in the attempt's folder */
     const char *prefix;      /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */

@@ -8,13 +8,13 @@
 typedef struct head {
     int32_t column;
     uint32_t name_length, labels_length; /* each is part of one cell */
-    uint32_t has_labels;
+    uint32_t has_labels, source;
 } head;
 
 static sluice_status add_entry(wk_emptied *emptied, const wk_emptied_entry *entry, sluice_error *err)
 {
     const head first = {entry->column, (uint32_t)entry->name.length, (uint32_t)entry->labels.length,
-                        entry->labels.bytes != NULL};
+                        entry->labels.bytes != NULL, entry->source};
     pf_buffer *entries = &emptied->entries;
     const size_t start = entries->length;
 
@@ -28,10 +28,18 @@ static sluice_status add_entry(wk_emptied *emptied, const wk_emptied_entry *entr
     return SLUICE_OK;
 }
 
+void wk_emptied_set_input(wk_emptied *emptied, uint32_t input)
+{
+    if (emptied->source != input + 1)
+        memset(emptied->unlabeled, 0, sizeof emptied->unlabeled);
+    emptied->source = input + 1;
+}
+
 sluice_status wk_emptied_note(wk_emptied *emptied, const st_properties *stored, const st_named *property,
                               sluice_error *err)
 {
-    const wk_emptied_entry entry = {property->column, {property->name, property->length}, st_properties_labels(stored)};
+    const wk_emptied_entry entry = {
+        property->column, {property->name, property->length}, st_properties_labels(stored), emptied->source};
 
     if (entry.column >= 0 && !entry.labels.bytes) {
         if (st_bit(emptied->unlabeled, (uint64_t)entry.column))
@@ -53,7 +61,7 @@ bool wk_emptied_next(st_datum *rest, wk_emptied_entry *ret_entry)
         return false;
     const uint8_t *name = (const uint8_t *)rest->bytes + sizeof first, *labels = name + first.name_length;
     *ret_entry = (wk_emptied_entry){
-        first.column, {name, first.name_length}, {first.has_labels ? labels : NULL, first.labels_length}};
+        first.column, {name, first.name_length}, {first.has_labels ? labels : NULL, first.labels_length}, first.source};
     *rest = (st_datum){labels + first.labels_length, rest->length - length};
     return true;
 }

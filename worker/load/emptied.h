@@ -1,6 +1,7 @@
 /*
  * The properties of one type that a sync has emptied: they lost stored values because records lacked them. Each is noted with
  * the labels of such a row, so that it can be reported under the name that the load was given for that row.
+ * It is also noted with the source of the record: 1 + the first input of its staged chunk, or 0 if that is unknown.
  */
 #ifndef WORKER_LOAD_EMPTIED_H
 #define WORKER_LOAD_EMPTIED_H
@@ -12,6 +13,7 @@
 typedef struct wk_emptied { /* zeroed: none */
     pf_buffer entries;      /* distinct; they can be copied to another process of the job */
     pf_number_map hashes;
+    uint32_t source;                    /* of the entries that are noted next */
     uint8_t unlabeled[WK_ABSENT_BYTES]; /* the columns that are noted without labels, which spares most rows the hash */
 } wk_emptied;
 
@@ -19,8 +21,10 @@ typedef struct wk_emptied_entry { /* borrowed */
     int column;                   /* in the type's layout, or -1 */
     st_datum name;
     st_datum labels; /* as st_properties_labels gives them */
+    uint32_t source;
 } wk_emptied_entry;
 
+void wk_emptied_set_input(wk_emptied *emptied, uint32_t input);
 sluice_status wk_emptied_note(wk_emptied *emptied, const st_properties *stored, const st_named *property,
                               sluice_error *err);
 /* Adds the `entries` of another one. CORRUPT if they are truncated. */

@@ -228,8 +228,10 @@ sluice_status wk_overlay_update(wk_overlay *overlay, uint64_t row, uint64_t code
     bool any = false;
 
     PF_ASSERT(row < overlay->rows);
-    if (needs_rules(overlay, &staged, row))
+    if (needs_rules(overlay, &staged, row)) {
+        wk_emptied_set_input(&overlay->upsert.emptied, overlay->staged->chunks.items[code >> 32].staged->argument);
         PF_TRY(apply_rules(overlay, &staged, row, err));
+    }
     for (size_t k = 0; k < overlay->given.count; k++) {
         const uint32_t i = overlay->given.items[k];
         wk_overlay_column *column = &overlay->columns[i];

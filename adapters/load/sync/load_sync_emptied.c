@@ -180,27 +180,50 @@ static bool is_null_by_absence(const load_job *job, const st_type_def *type, con
     return false;
 }
 
+/* `verdicts` has one for each property and file, since a file may have thousands of parts. */
+static sluice_status judge_entry(load_job *job, const st_type_def *type, const wk_emptied_entry *entry,
+                                 pf_number_map *verdicts, bool *ret_is_lacked, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+    uint64_t hash = pf_xxh64_of(entry->name.bytes, entry->name.length);
+
+    if (entry->source > 0) {
+        const char *label = load_supplied_label(job, entry->source - 1);
+        hash += load_supplied_origin(job, entry->source - 1) + pf_xxh64_of(label, strlen(label));
+    }
+    const size_t verdict = pf_number_map_find(verdicts, hash);
+    *ret_is_lacked = verdict == true;
+    if (verdict != PF_NO_POSITION)
+        return SLUICE_OK;
+    const char *name = pf_arena_copy(&job->plan.arena, entry->name.bytes, entry->name.length);
+    if (!name)
+        return pf_fail_memory(err);
+    *ret_is_lacked = !is_null_by_absence(job, type, name);
+    if (!*ret_is_lacked)
+        PF_TRY(load_supplied_is_lacked(job, &state->notes, type, name, entry->source, ret_is_lacked, err));
+    return pf_number_map_add(verdicts, hash, *ret_is_lacked, err);
+}
+
 static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, wk_emptied *emptied,
                                 sluice_error *err)
 {
-    const load_sync_state *state = job->plan.state;
+    pf_number_map verdicts = {0};
+    sluice_status status = SLUICE_OK;
     st_datum rest = st_bytes_of(&cleared->entries);
 
     for (wk_emptied_entry entry; rest.length > 0;) {
         const void *start = rest.bytes;
         const bool is_complete = wk_emptied_next(&rest, &entry);
         PF_ALWAYS(is_complete);
-        const char *name = pf_arena_copy(&job->plan.arena, entry.name.bytes, entry.name.length);
-        if (!name)
-            return pf_fail_memory(err);
-        bool is_lacked = !is_null_by_absence(job, type, name);
-        if (!is_lacked)
-            PF_TRY(load_supplied_has_vanished(job, &state->notes, type, name, &is_lacked, err));
+        const st_datum bytes = {start, (size_t)((const char *)rest.bytes - (const char *)start)};
+        bool is_lacked = false;
+        PF_GOTO(status, done, judge_entry(job, type, &entry, &verdicts, &is_lacked, err));
         if (is_lacked)
-            PF_TRY(wk_emptied_add(emptied, (st_datum){start, (size_t)((const char *)rest.bytes - (const char *)start)},
-                                  err));
+            PF_GOTO(status, done, wk_emptied_add(emptied, bytes, err));
     }
-    return SLUICE_OK;
+done:
+    pf_number_map_free(&verdicts);
+    return status;
 }
 
 static sluice_status list_type(load_job *job, const load_sync_type *sync, load_emptied_lines *lines, sluice_error *err)
