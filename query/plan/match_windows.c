@@ -94,7 +94,7 @@ static const qy_expr *remove_offset(const qy_expr *e, int64_t *offset)
     return remove_offset(right, offset);
 }
 
-/* Is it `range(first, length of the path + last)`? */
+/* Is it `range(first, length of the path + last)`? If the trail has a fixed length, the end may be a constant. */
 static bool find_range(rewriter *r, const qy_expr *e, int64_t *ret_first, int64_t *ret_last)
 {
     path_list list;
@@ -103,6 +103,12 @@ static bool find_range(rewriter *r, const qy_expr *e, int64_t *ret_first, int64_
     *ret_first = e->args.items[0]->value.integer;
     *ret_last = 0;
     const qy_expr *size = resolve(r, remove_offset(e->args.items[1], ret_last));
+    const qy_element *trail = r->op->relationship;
+    if (is_offset(size) && trail->least == trail->most && trail->most <= MAX_OFFSET) {
+        *ret_last += size->value.integer - trail->most;
+        r->reads_list = true; /* the range is then that of the trail, and not of a longer path */
+        return true;
+    }
     if (qy_expr_calls(size, "length") && is_path(r, size->args.items[0]))
         return true;
     if (!qy_expr_calls(size, "size") || !find_list(r, size->args.items[0], &list))

@@ -104,14 +104,14 @@ class Statement:
         return f"{text} RETURN " + ", ".join(f"{item} AS c{i}" for i, item in enumerate(items))
 
     def windows(self) -> str:
-        arrow, lengths = self.pick(*ARROWS[:2]), self.pick("1..3", "3..3", "0..2", "2..3")
+        arrow, lengths = self.pick(*ARROWS[:2]), self.pick("1..3", "3..3", "2..2", "0..2", "2..3")
         trail = arrow.format(f"[r:S|T*{lengths}]")
         if self.maybe(0.25):
             trail = f" ((x){arrow.format('[r:S|T]')}(y)){{{lengths.replace('..', ',')}}} "
         lists = ["r", "r", "relationships(p)", "nodes(p)", *(["x", "y"] if "(x)" in trail else [])]
         one = self.pick(*lists)
         two = self.pick(one, one, *lists)
-        size = self.pick(f"size({one})", f"size({one})", "length(p)")
+        size = self.pick(f"size({one})", f"size({one})", "length(p)", "3")
         first, last, before, after = self.chance.choice(((0, 2, "i", "i + 1"), (1, 1, "i - 1", "i")))
         if self.maybe(0.35):
             first, last = self.chance.randint(-1, 2), self.chance.randint(0, 3)
@@ -257,6 +257,7 @@ class SkewedGraphs(unittest.TestCase):
         rising = "all(i IN range(0, size(r) - 2) WHERE r[i + 1].i = r[i].i + 1)"
         conditions = [
             f"WHERE {rising}",
+            "WHERE all(i IN range(0, 2) WHERE r[i + 1].i = r[i].i + 1)",
             "WHERE none(i IN range(1, length(p) - 1) WHERE relationships(p)[i - 1].i <> relationships(p)[i].i)",
             "WHERE NOT any(i IN range(0, size(nodes(p)) - 2) WHERE nodes(p)[i].k <> nodes(p)[i + 1].k - 1)",
             "WITH [x IN r | x.i] AS v WHERE all(i IN range(1, size(v) - 1) WHERE v[i] = v[i - 1])",
