@@ -118,10 +118,23 @@ sluice_status op_query_parameters(const op_call *call, pf_buffer *storage, const
     return SLUICE_OK;
 }
 
+/* put_value would take JSON that the parser refuses for a string. */
+static sluice_status check_parsable(const char *name, const char *json, sluice_error *err)
+{
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    const sluice_status status = st_tree_parse(json, strlen(json), NODES_MAX, &tree, &problem, &(uint64_t){0}, NULL);
+    st_tree_free(tree);
+    if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT) /* put_value reports that */
+        return SLUICE_OK;
+    return pf_fail_private(err, SLUICE_USAGE, "invalid parameter", "parameter $%s: %s", name, problem);
+}
+
 /* Under its plain name, a point would be a map in a graph that has none yet. */
 sluice_status op_query_format_parameter(const char *name, const char *json, pf_buffer *item, sluice_error *err)
 {
     bool has_point = false;
+    PF_TRY(check_parsable(name, json, err));
     PF_TRY(qy_json_contains_point(json, &has_point, err));
     return pf_buffer_append_format(item, err, "%s%s=%s%c", name, has_point ? QY_POINT_SUFFIX : "", json, '\0');
 }

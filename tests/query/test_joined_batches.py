@@ -85,7 +85,7 @@ class JoinedBatches(ProgramTest):
                              for form in ("%s", "(%s)"))
         self.assertEqual(len(direct.out.splitlines()), len(literals), direct.err)
         self.assertEqual(direct.out, evaluated.out)
-        for invalid in "[1,]", "[01]", "{a: 1,}", "[9223372036854775808]", "date('x')", "[1 2]":
+        for invalid in "[1,]", "[01]", "{a: 1,}", "[9223372036854775808]", "date('x')", "[1 2]", "['\\u0000']":
             self.assertNotEqual(self.pipe(f":param x => {invalid}\n").code, 0, invalid)
 
     def test_each_form_gives_the_same_graph_in_few_commits(self) -> None:
