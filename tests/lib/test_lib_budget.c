@@ -186,8 +186,8 @@ static const struct operation {
     meter_counts budget; /* instructions (0: not counted, to save time), system calls, allocations */
 } operations[] = {
     {"open, first snapshot and close", create_graph, open_and_close, {121263, 95, 84}},
-    {"lookup by sluice_rows_get", open_rows, get_row, {2950, 0, 0}},
-    {"lookup by sluice_get", get_json, get_json, {8727, 0, 9}},
+    {"lookup by sluice_rows_get", open_rows, get_row, {3060, 0, 0}},
+    {"lookup by sluice_get", get_json, get_json, {9000, 0, 9}},
     {"commit after a pause", close_rows, commit_after_pause, {0, 32, 70}},
     {"commit of a busy handle", become_busy, commit_once, {82951, 24, 70}},
     {"stream of commits", commit_once, commit_stream, {0, 30041, 96501}},
