@@ -48,7 +48,7 @@ static void long_steps_poll(void **state)
         "WITH range(1, 2000) AS l UNWIND range(1, 500) AS i WITH [l] AS k ORDER BY k LIMIT 1 RETURN 1",
         "WITH range(1, 2000) AS l UNWIND range(1, 500) AS i RETURN size(min([l]))",
         "UNWIND range(1, 15000) AS i RETURN percentileDisc(-i, 0.5)",
-        "UNWIND range(1, 100) AS i RETURN count(EXISTS { UNWIND range(3000, 1, -1) AS k RETURN k })",
+        "UNWIND range(1, 100) AS i RETURN count(EXISTS { UNWIND range(3000, i, -1) AS k RETURN k })",
         "MATCH (n:P) UNWIND range(1, 500) AS i RETURN count(n.j[0])",
         LONG_TEXT "RETURN apoc.text.distance(s, left(s, 100))",
         LONG_TEXT "RETURN size(apoc.text.replace(s, '(a)', ''))",
