@@ -218,15 +218,28 @@ static void find_join(const qy_clause *call, const qy_expr *e, join *best)
     }
 }
 
-/* The equality may be in a later clause, if the rows that it rejects have no effect until then. */
+static bool only_passes_variables(const qy_clause *clause)
+{
+    QY_EACH (key, clause->keys)
+        if (key->expr->kind != QY_X_VARIABLE)
+            return false;
+    return clause->kind == QY_C_WITH && !clause->order.count;
+}
+
+/* The equality may be in a later clause, if the rows that it rejects have no effect until then. A subquery that reads outer
+ * variables is joined only while its memo has the rows, so nothing before its equality may raise an error either. */
 static join choose_join(const qy_planner *p, qy_clause *const *each, qy_clause *const *end)
 {
     const qy_clause *call = *each;
+    const bool is_correlated = call->outer.slots.count > 0;
     join best = {.rank = p->rows <= 1}; /* for one row, a pipeline tests a constant faster */
     for (end = call->optional ? each + 1 : end; each < end && !p->writing; each++) {
         const qy_clause *clause = *each;
         if (clause->writes || clause->skip || clause->limit || clause->distinct || clause->aggregates.count ||
             clause->on_error != QY_ON_ERROR_FAIL || clause->is_volatile)
+            break;
+        const bool only_filters = (clause->kind == QY_C_MATCH && !clause->optional) || only_passes_variables(clause);
+        if (is_correlated && clause != call && !only_filters)
             break;
         if (clause->optional && clause != call)
             continue;
@@ -234,6 +247,8 @@ static join choose_join(const qy_planner *p, qy_clause *const *each, qy_clause *
             find_join(call, clause->where, &best);
         QY_EACH (condition, clause->conditions)
             find_join(call, *condition, &best);
+        if (is_correlated && (clause->where || clause->kind == QY_C_MATCH))
+            break;
     }
     return best;
 }

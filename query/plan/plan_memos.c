@@ -127,7 +127,7 @@ static void read_expr(study *x, const qy_hop_tree *hop, const qy_expr *e, reads 
 /* A memo evaluates it without the conditions that may guard it. */
 static reads study_expr(study *x, const qy_hop_tree *hop, const qy_expr *e)
 {
-    reads found = {.has_unknown = qy_match_is_unbounded(x->p->ast, e) || qy_expr_is_volatile(e)};
+    reads found = {.has_unknown = qy_match_is_unbounded(x->p->ast, e) || (e->flags & QY_HAS_RANDOM)};
     read_expr(x, hop, e, &found);
     return found;
 }
@@ -144,7 +144,7 @@ static sluice_status keep_keys(const study *x)
 static bool has_volatile_condition(const qy_op *op)
 {
     for (size_t i = 0; i < op->pattern_filters; i++)
-        if (qy_expr_is_volatile(op->filters.items[i]))
+        if (op->filters.items[i]->flags & QY_HAS_RANDOM)
             return true;
     return false;
 }
@@ -258,8 +258,9 @@ static sluice_status plan_chain(qy_planner *p, qy_op *chain)
             PF_TRY(plan_hops(p, op, &later));
         else if ((op->type == &qy_op_reach || op->type == &qy_op_shortest) && op->into)
             PF_TRY(plan_search(p, op));
-        QY_EACH (inner, op->inner)
-            PF_TRY(plan_chain(p, *inner));
+        if (!op->provisional) /* the work of a RecheckTrail's search decides the order of rows */
+            QY_EACH (inner, op->inner)
+                PF_TRY(plan_chain(p, *inner));
         memmove(later.ops + 1, later.ops, (MAX_FOLLOWERS - 1) * sizeof(qy_op *));
         later.ops[0] = op;
     }

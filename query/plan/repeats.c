@@ -23,12 +23,7 @@ static const qy_expr *tested_for_zero(const qy_expr *e)
 
 static bool is_random(const qy_expr *e)
 {
-    if ((e->flags & QY_HAS_RANDOM) || (e->kind == QY_X_SUBQUERY && e->query->has_random))
-        return true;
-    for (size_t i = 0; (e->flags & QY_HAS_SUBQUERY) && i < e->args.count; i++)
-        if (is_random(e->args.items[i]))
-            return true;
-    return false;
+    return e->flags & QY_HAS_RANDOM;
 }
 
 static bool has_random_item(const qy_items *items)

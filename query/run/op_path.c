@@ -44,6 +44,7 @@ typedef struct path_state {
     qy_hops hops;
 
     /* Breadth first. */
+    uint64_t work;  /* the visits and relationships that all of its searches have examined */
     bool all;       /* shortest paths to a node, not just one */
     bool two_sided; /* else the first side searches alone */
     bool met, on_path;
@@ -208,6 +209,7 @@ static sluice_status expand_visit(qy_run *run, const qy_op *op, qy_state *s, int
     if (side->links.count + x->hops.count > INT32_MAX)
         return pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT, "a search for paths follows more than 2^31 relationships");
     *run->reads += x->hops.count;
+    x->work += 1 + x->hops.count;
     QY_EACH (hop, x->hops) {
         uint32_t *slot = slot_of(side, hop->node);
         bool passes = *slot == NONE || (x->all && side->visits.items[*slot].depth == depth);
@@ -416,6 +418,12 @@ static sluice_status search_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     PF_TRY(walk_from_root(run, x));
     PF_TRY(walk_to_root(run, x, &x->sides[1]));
     return bind_path(run, op, x);
+}
+
+uint64_t qy_reach_work(const qy_state *s)
+{
+    const path_state *x = s->own;
+    return x ? x->work : 0;
 }
 
 const qy_op_type qy_op_reach = {"ExpandReachable", .keeps_for = PF_FOR_ALGORITHMS, .row = search_row,

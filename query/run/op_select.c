@@ -60,10 +60,10 @@ typedef struct selection { /* its arrays are in the state's `kept` */
     qy_values bindings;
 
     /* Without a selector. */
-    bool is_settled;        /* the target has had its row */
-    uint64_t work;          /* of listing backwards */
-    uint64_t recheck_steps; /* that its provisional trails have caused */
-    bool was_listed;        /* the current row comes from the listing */
+    bool is_settled;       /* the target has had its row */
+    uint64_t work;         /* of listing backwards */
+    uint64_t recheck_work; /* that its provisional trails have caused */
+    bool was_listed;       /* the current row comes from the listing */
     qy_listing listing;
 } selection;
 
@@ -370,7 +370,7 @@ static bool is_turn_of_listing(const qy_op *op, const qy_state *s)
     const selection *x = s->own;
     if (has_selector(op))
         return false;
-    const uint64_t searched = (x->links.count + x->recheck_steps) / SEARCH_SHARE + x->work;
+    const uint64_t searched = (x->links.count + x->recheck_work) / SEARCH_SHARE + x->work;
     return s->unchecked || (op->lists_first && x->listing.work < HEAD_START * qy_listing_nodes(&x->listing) + searched);
 }
 
@@ -428,14 +428,29 @@ static sluice_status recheck_row(qy_run *run, qy_op *op, qy_state *s, bool *keep
     return qy_tick(run, s->value.length / 8);
 }
 
+/* Runs the inner search up to its first trail, and counts its work. That decides whose turn it is, and so the order of
+ * the rows. It must not depend on what the run remembers, as the run's steps do. */
+static sluice_status search_again(qy_run *run, qy_op *search, selection *x, bool *found)
+{
+    const qy_state *s = &run->states[search->id];
+    if (search->type == &qy_op_reach) {
+        const uint64_t earlier = qy_reach_work(s);
+        PF_TRY(qy_pull(run, search, found));
+        x->recheck_work += 1 + qy_reach_work(s) - earlier;
+        return SLUICE_OK;
+    }
+    PF_ASSERT(search->type == &qy_op_select_paths);
+    PF_TRY(qy_pull(run, search, found));
+    const selection *inner = s->own;
+    x->recheck_work += 1 + inner->links.count + inner->work + inner->listing.work;
+    return SLUICE_OK;
+}
+
 static sluice_status recheck_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    selection *x = run->states[op->provisional->id].own;
-    const uint64_t steps = run->steps;
     *found = s->next++ == 0;
     if (*found && s->chosen)
-        PF_TRY(qy_pull(run, s->chosen, found));
-    x->recheck_steps += run->steps - steps;
+        PF_TRY(search_again(run, s->chosen, run->states[op->provisional->id].own, found));
     if (!*found) /* the inner search may have bound its own trail, but the next row has this one again */
         run->frame[op->provisional->relationship->slot] = s->value;
     return SLUICE_OK;

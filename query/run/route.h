@@ -106,4 +106,7 @@ static inline sluice_status qy_may_take(qy_run *run, const qy_op *op, qy_state *
     return op->each_node.count ? qy_satisfies(run, s, &op->each_node, qy_node(hop->node), passes) : SLUICE_OK;
 }
 
+/* Of an ExpandReachable, over all of its starts (op_path.c). Unlike the run's steps, it depends on no cache. */
+uint64_t qy_reach_work(const qy_state *s);
+
 #endif

@@ -198,7 +198,6 @@ typedef struct qy_branch {
 struct qy_query {
     PF_ARRAY(qy_branch) branches; /* joined by UNION */
     bool distinct, writes;
-    bool has_random;       /* bound, in an expression: QY_HAS_RANDOM of that expression does not cover these clauses */
     bool copies;           /* its columns need slots of their own, as those of a UNION do */
     qy_dependencies outer; /* bound, in an expression */
     qy_items columns;      /* bound: symbols and slots; none without RETURN */
@@ -255,7 +254,6 @@ sluice_status qy_bind(qy_ast *ast, pf_arena *arena, sluice_error *err);
 sluice_status qy_expr_new(pf_arena *arena, uint8_t kind, qy_expr *a, qy_expr *b, qy_expr **ret, sluice_error *err);
 /* Does the bound expression read a slot in [first, end)? */
 bool qy_expr_reads(const qy_expr *e, uint32_t first, uint32_t end);
-bool qy_expr_is_volatile(const qy_expr *e); /* bind_dependencies.c */
 bool qy_expr_calls(const qy_expr *e, const char *function);
 bool qy_name_equal(const qy_name *a, const qy_name *b);
 /* Appends to a list of names in the arena. */

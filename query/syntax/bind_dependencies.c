@@ -2,42 +2,37 @@
  * Finds what the result of a subquery, CALL or OPTIONAL MATCH depends on, apart from the graph and the parameters.
  *
  * Something is *volatile* if two calls with the same arguments may differ, or each has an effect: a random function,
- * a wait, or a statement that is given as text and may contain those.
+ * a procedure without outputs, or a statement that is given as text and may contain those. The binder sets
+ * QY_HAS_RANDOM on each expression that contains such a call, also within a subquery.
  */
 #include "query/syntax/binder.h"
 
 static bool has_volatile_name(const char *name)
 {
-    static const char *const prefixes[] = {"apoc.cypher.", "apoc.when", "apoc.case", "apoc.util.sleep"};
+    static const char *const prefixes[] = {"apoc.cypher.", "apoc.when", "apoc.case", "apoc.create.uuids"};
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
         if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
             return true;
     return false;
 }
 
-static bool is_volatile_call(const qy_expr *e)
+static void note_volatile_call(qy_binder *b)
 {
-    return (e->flags & QY_HAS_RANDOM) || (e->kind == QY_X_FUNCTION && has_volatile_name(e->function->name));
-}
-
-bool qy_expr_is_volatile(const qy_expr *e)
-{
-    QY_EACH (arg, e->args)
-        if (qy_expr_is_volatile(*arg))
-            return true;
-    return is_volatile_call(e) || (e->kind == QY_X_SUBQUERY && e->query->outer.is_volatile);
+    b->last_volatile = b->time;
+    b->volatile_calls++;
 }
 
 void qy_note_expression(qy_binder *b, const qy_expr *e)
 {
-    if (is_volatile_call(e))
-        b->last_volatile = b->time;
+    if (e->kind == QY_X_FUNCTION && ((e->function->flags & QY_RANDOM) || has_volatile_name(e->function->name)))
+        note_volatile_call(b);
 }
 
 void qy_note_clause(qy_binder *b, const qy_clause *clause)
 {
-    if (clause->kind == QY_C_PROCEDURE && has_volatile_name(clause->procedure->name))
-        b->last_volatile = b->time;
+    if (clause->kind == QY_C_PROCEDURE &&
+        (!clause->procedure->output_count || has_volatile_name(clause->procedure->name)))
+        note_volatile_call(b);
     if (clause->order.count)
         b->last_sort = b->time;
 }

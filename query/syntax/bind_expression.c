@@ -137,7 +137,6 @@ static sluice_status bind_subquery(qy_binder *b, qy_expr *e)
 {
     const uint32_t start = b->time + 1, first_slot = qy_slot_count(b);
     PF_TRY(qy_bind_query(b, e->query, QY_IMPORT_ALL, NULL, false));
-    e->query->has_random = b->last_random >= start;
     PF_TRY(qy_find_dependencies(b, first_slot, start, &e->query->outer));
     if (e->variant == QY_S_COLLECT && e->query->columns.count != 1)
         return QY_INVALID(b, e->at, "InvalidClauseComposition", "COLLECT must return exactly one column");
@@ -409,11 +408,12 @@ sluice_status qy_bind_expression(qy_binder *b, qy_expr *e)
 {
     if (++b->depth > QY_MAX_NESTING)
         return qy_fail_nesting(b->err);
-    if (e->flags & QY_HAS_RANDOM)
-        b->last_random = b->time;
+    const uint32_t volatile_calls = b->volatile_calls;
     qy_note_expression(b, e);
     const bool had_id = b->has_id;
     PF_TRY(bind_by_kind(b, e));
+    if (b->volatile_calls != volatile_calls)
+        e->flags |= QY_HAS_RANDOM;
     follow_ids(b, e, had_id);
     b->depth--;
     return SLUICE_OK;

@@ -41,7 +41,7 @@ static bool same_names(const qy_names *x, const qy_names *y)
 
 static bool same_expression(const qy_binder *b, const qy_expr *x, const qy_expr *y)
 {
-    if (x->kind != y->kind || x->variant != y->variant || x->args.count != y->args.count || (x->flags & QY_HAS_RANDOM))
+    if (x->kind != y->kind || x->variant != y->variant || x->args.count != y->args.count)
         return false;
     for (size_t i = 0; i < x->args.count; i++)
         if (!same_expression(b, x->args.items[i], y->args.items[i]))
@@ -56,7 +56,7 @@ static bool same_expression(const qy_binder *b, const qy_expr *x, const qy_expr 
         return qy_name_equal(&x->name, &y->name);
     case QY_X_FUNCTION:
     case QY_X_AGGREGATE:
-        return x->function == y->function;
+        return x->function == y->function && !(x->function->flags & QY_RANDOM);
     case QY_X_LITERAL:
         return same_literal(x->value, y->value);
     case QY_X_HAS_LABELS:

@@ -33,8 +33,8 @@ typedef struct qy_binder {
     uint32_t *newest; /* by symbol: 1 + the index of its last binding, or 0 */
     qy_scope scope;
     uint32_t time, depth;
-    uint32_t last_random;              /* the time of the last clause with a random value */
-    uint32_t last_volatile, last_sort; /* likewise (bind_dependencies.c) */
+    uint32_t last_volatile, last_sort; /* the times of the last such clauses (bind_dependencies.c) */
+    uint32_t volatile_calls;           /* so far */
     qy_exprs reads;                    /* of properties, so far, that may affect an amount (bind_increment.c) */
     bool has_id;                       /* an expression so far may have passed on a result of id() */
     bool has_addition;                 /* +, - or ||, so far */

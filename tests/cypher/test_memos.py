@@ -106,9 +106,42 @@ class Memos(Case):
             "RETURN apoc.cypher.runFirstColumnSingle('RETURN rand()', {}) }",
             "COLLECT { MATCH (p)<--(b) WITH count(b.id) AS n "
             "CALL apoc.cypher.run('RETURN rand()', {}) YIELD value RETURN value }",
+            "COLLECT { MATCH (p)<--(b) WITH count(b.id) AS n CALL apoc.create.uuids(1) YIELD uuid RETURN uuid }",
         ):
             with self.subTest(value):
                 self.assertEqual(self.graph.query(f"{rows}WITH {value} AS v RETURN count(DISTINCT v)").all(), [(40,)])
+
+    def test_a_volatile_condition_is_tested_for_each_match(self) -> None:
+        for condition in (
+            "EXISTS { WITH 1 AS x WHERE rand() < 0.5 }",
+            "EXISTS { MATCH (p) WHERE rand() < 0.5 }",
+            "COUNT { CALL () { RETURN rand() AS x } WITH x WHERE x < 0.5 } = 1",
+            "b.id + COLLECT { RETURN toInteger(2 * rand()) }[0] = b.id",
+            "apoc.cypher.runFirstColumnSingle('RETURN rand() < 0.5', {})",
+        ):
+            for clauses in f"WHERE {condition}", f"WITH p, b WHERE {condition}":
+                with self.subTest(clauses):
+                    [(count,)] = self.graph.query(f"MATCH (p:Phone {{id: 0}})<--(b) {clauses} RETURN count(*)")
+                    self.assertTrue(100 < count < 300, count)
+
+    def test_an_aggregate_accepts_a_volatile_subquery(self) -> None:
+        text = "MATCH (a:Account) RETURN count(DISTINCT COLLECT { RETURN randomUUID() })"
+        self.assertEqual(self.graph.query(text).all(), [(ACCOUNTS,)])
+
+    def test_a_join_skips_no_error_of_an_earlier_clause(self) -> None:
+        correlated = f"{ROWS}CALL (p) {{ MATCH (p)<-[:USES]-(b) RETURN b }} "
+        independent = f"{ROWS}CALL () {{ MATCH (b:Account) WHERE b.id < 9 RETURN b }} "
+        guard = "CALL apoc.util.validate(a.id = 900 AND b.id = 3, 'refused', [])"
+        quotient = "1 / (a.id * 10000 + b.id - 9000003)"
+        for start in (
+            correlated + guard,
+            independent + guard,
+            f"{correlated}WITH a, b, {quotient} AS q",
+            f"{correlated}WITH a, b WHERE {quotient} < 2",
+        ):
+            with self.subTest(start):
+                text = f"{start} WITH * WHERE b.id = a.id RETURN count(*)"
+                self.assertEqual(rows_of(self.graph, text, None), ["CONSTRAINT_TYPE"])
 
     def test_writes_between_rows_are_seen(self) -> None:
         text = (
@@ -159,6 +192,23 @@ class EagerMemos(Case):
             graph.query(*write)
         texts = [Statement(self.chance).text for _ in range(60)] + [Statement(self.chance).repeats() for _ in range(40)]
         self.compare(texts, parameters(self.chance))
+
+    def test_distinct_ends_keep_their_order(self) -> None:
+        """A search and a listing take turns by their work, which includes the rechecks of trails."""
+        graph = self.create()
+        graph.query("UNWIND range(0, 59) AS i CREATE (:N {id: i})")
+        graph.query(
+            "MATCH (a:N) UNWIND [(a.id * 7 + 1) % 60, (a.id * a.id + 11) % 60] AS k "
+            "MATCH (b:N {id: k}) CREATE (a)-[:K]->(b)"
+        )
+        texts = [
+            f"MATCH (a:N)-[r:K{lengths}]->(b)-[:K]-(c) WHERE a.id < 4 {condition} RETURN DISTINCT a.id, b.id, c.id"
+            for lengths in ("*", "*2..")
+            for condition in ("", "AND all(x IN r WHERE COUNT { UNWIND range(1, 50) AS i RETURN x } > 0)")
+        ]
+        for text in texts:
+            self.assertIn("RecheckTrail", str(graph.query(f"EXPLAIN {text}").all()))
+        self.compare(texts, in_order=True)
 
     def test_errors_stay_deferred(self) -> None:
         self.create().query(
