@@ -9,8 +9,8 @@
 #include "query/value/temporal.h"
 #include "store/format/mix.h"
 
-#define LOOKUP_SHARE 48 /* steps of the run, for each that lookups may waste */
-#define BURST        32 /* lookups after a pause, so that a key that repeats in consecutive rows is found */
+#define LOOKUP_SHARE 128 /* steps of the run, for each that lookups may waste */
+#define BURST        32  /* lookups after a pause, so that a key that repeats in consecutive rows is found */
 #define LEAST_NOTES  64
 #define HASHED_PARTS 8  /* of a list, map or path, so that a long one costs no more than a short one */
 #define STEP_BYTES   64 /* that a copy of a value takes for each step of qy_order_cost, about */
@@ -30,7 +30,7 @@ static void empty_if_due(qy_memo *memo)
     pf_arena_free(&memo->arena);
     memset(&memo->notes, 0, sizeof memo->notes);
     memo->note_count = memo->bytes = 0;
-    memo->must_empty = false;
+    memo->must_empty = memo->has_entries = false;
 }
 
 static void evict(void *context)
@@ -236,6 +236,7 @@ static sluice_status new_entry(qy_run *run, qy_memo *memo, const qy_memo_key *ke
     PF_TRY(PF_ARENA_NEW(&memo->arena, *ret_entry, 1, run->cx.err));
     found->entry = *ret_entry;
     found->entry->key = values;
+    memo->has_entries = true;
     return SLUICE_OK;
 }
 

@@ -52,7 +52,7 @@ typedef struct qy_memo {
     int64_t debt;       /* the step of the run that pays for its lookups so far */
     uint64_t next_step; /* before which it makes no lookup */
     pf_cache evictable;
-    bool is_open, must_empty, has_failed;
+    bool is_open, has_entries, must_empty, has_failed;
     struct qy_hub *hub; /* of memo_hops.c */
 } qy_memo;
 

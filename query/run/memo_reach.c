@@ -8,6 +8,7 @@
 #include "query/run/end_distances.h"
 
 #define LEAST_PASSES 4
+#define NOTE_STEPS   4  /* that a lookup with a note takes, about */
 #define SEARCH_SHARE 8  /* steps of single searches, for each relationship that an entry follows */
 #define NODE_BYTES   48 /* in an entry, about */
 
@@ -29,7 +30,7 @@ static bool has_ended(const qy_op *op, const qy_end_distances *search)
 qy_reach qy_memo_recall_path(qy_run *run, const qy_op *op)
 {
     qy_memo *memo = run->states[op->id].memo;
-    for (int is_far = 0; memo && is_far < 2; is_far++) {
+    for (int is_far = 0; memo && memo->has_entries && is_far < 2; is_far++) {
         qy_memo_key key;
         uint64_t passes;
         const qy_memo_entry *entry = find_end(run, op, memo, is_far, &key, &passes);
@@ -89,6 +90,7 @@ sluice_status qy_memo_note_search(qy_run *run, const qy_op *op, qy_state *s, uin
         qy_memo_entry *entry = find_end(run, op, memo, is_far, &key, &passes);
         if (!entry && passes < (op->memo->is_eager ? 1 : LEAST_PASSES)) {
             qy_memo_note(memo, key.hash);
+            qy_memo_count_lookup(run, memo, NOTE_STEPS, memo->has_entries ? NOTE_STEPS : 0);
             continue;
         }
         if (!entry) {
