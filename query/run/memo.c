@@ -11,6 +11,7 @@
 
 #define LOOKUP_SHARE 128 /* steps of the run, for each that lookups may waste */
 #define BURST        32  /* lookups after a pause, so that a key that repeats in consecutive rows is found */
+#define FREE_STEPS   128 /* of the first lookups, so that a single hub gets its entry before any pause */
 #define LEAST_NOTES  64
 #define HASHED_PARTS 8  /* of a list, map or path, so that a long one costs no more than a short one */
 #define STEP_BYTES   64 /* that a copy of a value takes for each step of qy_order_cost, about */
@@ -48,6 +49,7 @@ sluice_status qy_memo_open(qy_run *run, const qy_memo_plan *plan, qy_memo **ret_
         const uint64_t limit = run->options.memory_bytes;
         PF_TRY(PF_NEW(s->memo, 1, run->cx.err));
         *s->memo = (qy_memo){.plan = plan,
+                             .debt = -(int64_t)FREE_STEPS * LOOKUP_SHARE,
                              .arena = {.limit = limit, .budget = &run->ledger->budgets[PF_FOR_SUBQUERIES]},
                              .scratch = {.limit = limit, .budget = &run->ledger->budgets[PF_FOR_VALUES]},
                              .most_bytes = pf_consumer_ceiling(PF_FOR_SUBQUERIES, limit)};
