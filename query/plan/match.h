@@ -114,6 +114,7 @@ struct matcher {
     const element *ordered; /* a scan for it can stop early; may be NULL */
     qy_ordering *ordering;
     bool has_met_degrees;
+    double input_rows; /* set with has_met_degrees */
 };
 
 typedef struct move {
@@ -252,6 +253,8 @@ sluice_status qy_match_sample(matcher *m, element *x);
 
 /* Samples the degrees, or notes in the plan that they matter. After the elements have been studied. */
 sluice_status qy_match_study_degrees(matcher *m);
+/* Of the rows that arrive at a move, those that remain when repeated ones are dropped (repeated_rows.h). */
+double qy_match_unrepeated_rows(const matcher *m, const slot_set *bound, const move *step, double rows);
 /* The relationships of the edge that a row meets at this end, which is bound. */
 double qy_match_degree(const matcher *m, const slot_set *bound, const edge *e, int side);
 

@@ -199,6 +199,47 @@ static sluice_status degree_by_origin(sampler *s, const edge *e, int side, doubl
     return SLUICE_OK;
 }
 
+/* ---- repeated rows ---- */
+
+/* Does a later move, condition or clause read this bound slot? */
+static bool is_still_read(const matcher *m, const slot_set *bound, uint32_t slot)
+{
+    QY_EACH (e, m->edges)
+        if (!has_slot(m, bound, e->self.slot) && leads_to(e, slot))
+            return true;
+    QY_EACH (c, m->conditions)
+        if (has_slot(m, &c->needs, slot) && !includes(bound, &c->needs))
+            return true;
+    if (m->joined && m->joined->slot == slot)
+        return true;
+    return m->rest < m->end && m->p->ast->variables.items[slot].last_read >= (*m->rest)->time;
+}
+
+/* Rows that meet in hubs repeat each other. At most one remains for each combination of the nodes that are still read. */
+double qy_match_unrepeated_rows(const matcher *m, const slot_set *bound, const move *step, double rows)
+{
+    if (!m->has_met_degrees || !m->consumer || step->kind != EXPAND)
+        return rows;
+    QY_EACH (pattern, m->patterns)
+        if ((*pattern)->symbol)
+            return rows;
+    double combinations = m->input_rows;
+    QY_EACH (e, m->edges) {
+        const bool is_bound = has_slot(m, bound, e->self.slot);
+        if (!is_single_hop(e) || (is_bound && is_still_read(m, bound, e->self.slot)))
+            return rows;
+        QY_EACH (later, m->edges)
+            if (is_bound && !has_slot(m, bound, later->self.slot) && must_differ(later, e))
+                combinations *= 2; /* a second row remains for the relationship that the first must avoid */
+    }
+    QY_EACH (v, m->vertices)
+        if (bit_of(m, v->slot) && has_slot(m, bound, v->slot) && is_still_read(m, bound, v->slot)) {
+            const size_t found = m->p->plan->origins[v->slot].found.count;
+            combinations *= found > 0 && found < QY_SAMPLE_ROWS ? (double)found : v->count;
+        }
+    return fmin(rows, fmax(combinations, 1));
+}
+
 /* ---- a pattern ---- */
 
 static sluice_status find_degrees(sampler *s)
@@ -256,6 +297,7 @@ sluice_status qy_match_study_degrees(matcher *m)
         m->edges.count > MAX_SEARCHED)
         return SLUICE_OK;
     m->has_met_degrees = true;
+    m->input_rows = fmax(m->p->rows, 1);
     plan->degrees_used += m->vertices.count;
     sampler *s;
     PF_TRY(PF_NEW(s, 1, m->err));

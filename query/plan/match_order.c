@@ -297,14 +297,21 @@ static move greedy_move(const matcher *m, const slot_set *bound)
     return best;
 }
 
+/* `runs`: the rows that are not dropped as repeats. */
+static double price_move(const move *step, double rows, double runs)
+{
+    return step->setup + runs * (START_COST + step->work) + (rows - runs) * START_COST;
+}
+
 double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched, double *ret_rows)
 {
     const double input = m->p->rows;
     double cost = 0;
     m->p->rows = fmax(input, 1);
     for (move step = first; step.kind; step = qy_match_next(m, &bound, &searched)) {
-        cost += step.setup + m->p->rows * (START_COST + step.work);
-        m->p->rows = fmin(m->p->rows * step.kept, QY_MAX_ESTIMATE);
+        const double runs = qy_match_unrepeated_rows(m, &bound, &step, m->p->rows);
+        cost += price_move(&step, m->p->rows, runs);
+        m->p->rows = fmin(runs * step.kept, QY_MAX_ESTIMATE);
         bound = qy_match_after(m, bound, &step);
     }
     if (ret_rows)
@@ -329,7 +336,8 @@ static void share_probes(const matcher *m, const slot_set *bound, const move *st
 /* The cost of the step and the best order of the further expansions, or `limit` if that is less. */
 static double least_cost(const matcher *m, const slot_set *bound, const move *step, double limit)
 {
-    const double input = m->p->rows, runs = fmax(input, 1), cost = step->setup + runs * (START_COST + step->work);
+    const double input = m->p->rows, runs = qy_match_unrepeated_rows(m, bound, step, fmax(input, 1));
+    const double cost = price_move(step, fmax(input, 1), runs);
     if (cost >= limit)
         return limit;
     const slot_set after = qy_match_after(m, *bound, step);

@@ -131,6 +131,15 @@ class MetDegrees(Case):
                     reads = self.reads(self.graph, f"{start} {rest}", {"ids": list(range(ACCOUNTS))})
                     self.assertLess(reads, 20_000)
 
+    def test_rows_that_will_be_dropped_do_not_deter_from_a_hub(self) -> None:
+        text = (
+            "MATCH (:Device {id: 0})<-[:USES]-(:Account)-[:PAID]-(:Account)-[:OWES]->(:Account)<-[:OWES]-(v:Account) "
+            "RETURN count(DISTINCT v)"
+        )
+        with mock.patch.dict(os.environ, SLUICE_TEST_OVERRUN="1"):
+            self.assertLess(self.reads(self.graph, text), 27_000)
+        self.compare([text])
+
     def test_a_restart_at_any_step_changes_no_answer(self) -> None:
         small = "MATCH (d:Device {name: 'd1'})<-[:USES]-(a:Account)-[:PAID]->(b:Account)"
         texts = [
