@@ -46,7 +46,7 @@ static const struct {
     {SLUICE_PHASE_ARM, co_stage_arm},               /* E  write the intent */
     {SLUICE_PHASE_ARM, co_stage_effects},           /* F  apply visible effects; confirm the intent */
     {SLUICE_PHASE_PUBLISH, co_stage_publish},       /* G  check the rest under the publish lock; append and flush */
-};                                                  /* H, co_stage_finalize, retires the intent after the last pass. */
+}; /* H, co_stage_finalize, retires the intent after the last pass. */
 
 static sluice_status run_pass(co_run *run, sluice_error *err)
 {

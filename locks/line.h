@@ -20,7 +20,7 @@
 #define LK_LINE                    (UINT64_C(1) << 60) /* + byte * LK_LINE_STRIDE + place; 0: the door */
 #define LK_LINE_STRIDE             1024u
 #define LK_LINE_PLACES             64u /* the most waiters */
-#define LK_LINE_PLACE(byte, place) (LK_LINE + (byte)*LK_LINE_STRIDE + (place))
+#define LK_LINE_PLACE(byte, place) (LK_LINE + (byte) * LK_LINE_STRIDE + (place))
 /* Above all lines, and like them outside the lock order: bytes that identify a holder's thread. The bytes that give
  * its process id and start time lie just below (coord/targets/admission.c). */
 #define LK_THREAD_BYTES (LK_LINE / 4)

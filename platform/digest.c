@@ -29,9 +29,9 @@ static void hex_text(const uint8_t *restrict bytes, size_t count, char *restrict
 }
 
 /* What a digit is worth, and one more; 0: none of ours. */
-static const uint8_t hex_digits[256] = {
-    ['0'] = 1, ['1'] = 2,  ['2'] = 3,  ['3'] = 4,  ['4'] = 5,  ['5'] = 6,  ['6'] = 7,  ['7'] = 8,
-    ['8'] = 9, ['9'] = 10, ['a'] = 11, ['b'] = 12, ['c'] = 13, ['d'] = 14, ['e'] = 15, ['f'] = 16};
+static const uint8_t hex_digits[256] = {['0'] = 1,  ['1'] = 2,  ['2'] = 3,  ['3'] = 4,  ['4'] = 5,  ['5'] = 6,
+                                        ['6'] = 7,  ['7'] = 8,  ['8'] = 9,  ['9'] = 10, ['a'] = 11, ['b'] = 12,
+                                        ['c'] = 13, ['d'] = 14, ['e'] = 15, ['f'] = 16};
 
 static bool hex_parse(const char *text, size_t count, uint8_t *ret_bytes)
 {

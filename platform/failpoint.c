@@ -40,9 +40,9 @@ typedef struct rule {
     uint32_t passage; /* 0: each */
 } rule;
 
-static const char *const action_names[] = {
-    [ACTION_KILL] = "kill",   [ACTION_STOP] = "stop",         [ACTION_ERROR] = "error",
-    [ACTION_SLEEP] = "sleep", [ACTION_KILLPOOL] = "killpool", [ACTION_CRASH] = "crash"};
+static const char *const action_names[] = {[ACTION_KILL] = "kill",         [ACTION_STOP] = "stop",
+                                           [ACTION_ERROR] = "error",       [ACTION_SLEEP] = "sleep",
+                                           [ACTION_KILLPOOL] = "killpool", [ACTION_CRASH] = "crash"};
 
 static rule rules[RULES_MAX];
 static unsigned rule_count;

@@ -229,13 +229,13 @@ typedef struct co_load_result {
         const char *name; /* the command's */
         uint64_t table;
         uint64_t rows;
-    } * types; /* rows loaded or deleted per table, in the order of the command; every type of the command is there */
+    } *types; /* rows loaded or deleted per table, in the order of the command; every type of the command is there */
     uint32_t bare_count;
     struct co_load_bare { /* an input of a skipping load of which every row was left out */
         const char *path; /* the caller's */
         uint64_t rejected, line;
         char text[640]; /* of the first one */
-    } * bare;
+    } *bare;
     char *unknown;   /* the columns that ignore_unknown skipped, one on each line; NULL: none */
     bool is_planned; /* from co_load_describe, so it has no counts */
     bool declined;   /* by the binder; nothing was loaded */

@@ -55,7 +55,7 @@ typedef struct co_maintain_result {
     struct co_maintain_table {
         uint64_t table;
         co_maintain_size before, after; /* just before the commit and just after it */
-    } * tables;                         /* every type of the command, in its order */
+    } *tables;                          /* every type of the command, in its order */
 } co_maintain_result;
 void co_maintain_result_free(co_maintain_result *result); /* its insides; safe on a zeroed one */
 

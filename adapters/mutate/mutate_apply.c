@@ -119,7 +119,7 @@ static sluice_status update(mut_job *job, const mut_record *record, sluice_error
     return object ? set_properties(job, object, record, true, err) : SLUICE_OK;
 }
 
-static sluice_status delete (mut_job *job, const mut_record *record, sluice_error *err)
+static sluice_status delete(mut_job *job, const mut_record *record, sluice_error *err)
 {
     mut_object *object = NULL;
     PF_TRY(find_target(job, record, &object, err));
@@ -170,7 +170,7 @@ static sluice_status apply(mut_job *job, const mut_record *record, sluice_error 
     case MUT_UPDATE:
         return update(job, record, err);
     case MUT_DELETE:
-        return delete (job, record, err);
+        return delete(job, record, err);
     case MUT_ASSERT:
         return assert_record(job, record, err);
     }

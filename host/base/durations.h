@@ -16,8 +16,8 @@
 
 #include "platform/test_clock.h"
 
-#define HOST_MILLISECONDS(count) ((count)*INT64_C(1000000))
-#define HOST_SECONDS(count)      ((count)*INT64_C(1000000000))
+#define HOST_MILLISECONDS(count) ((count) * INT64_C(1000000))
+#define HOST_SECONDS(count)      ((count) * INT64_C(1000000000))
 
 /* ---- jobs ---- */
 

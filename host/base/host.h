@@ -36,31 +36,31 @@
 #include "store/format/json.h"
 #include "store/format/tree.h"
 
-#define HOST_LINE_MAX           (UINT32_C(1) << 20) /* bytes of a request */
-#define HOST_NODES_MAX          65536u              /* values in a request */
-#define HOST_WORDS_MAX          4096u
-#define HOST_OUTPUT_KEPT        (UINT32_C(256) << 10) /* of each stream of a job, for those who ask later */
-#define HOST_UNSENT_SLOW        (UINT32_C(1) << 20)   /* a client with so much unsent output slows its job down */
-#define HOST_UNSENT_MAX         (UINT32_C(8) << 20)   /* and with so much is disconnected */
-#define HOST_STALLED_MS         30000                 /* or when it takes nothing for so long, or does not end a line */
-#define HOST_TURN_LINES         64u                   /* of one client, before others have their turn, */
-#define HOST_TURN_BYTES         (UINT32_C(64) << 10)  /* or when its answers come to so much */
-#define HOST_KEPT               8u                    /* answers to `status`, each for one user, */
-#define HOST_KEPT_MS            10                    /* which are given again for so long */
-#define HOST_WAITS_MAX          256u                  /* requests of one connection that wait for a job */
-#define HOST_HELD_MAX           512u /* descriptors that the jobs of one graph hold; lines of one user that are not whole */
-#define HOST_HELD_BYTES         (UINT64_C(64) << 20) /* of requests and answers of one user */
-#define HOST_ENDED_KEPT         256u                 /* jobs whose end is remembered */
-#define HOST_LEDGER_SLOTS       512u                 /* jobs of a graph that a killed supervisor leaves to the next */
-#define HOST_COMPANIONS_MAX     63u                  /* of one job */
-#define HOST_REPLIES_MAX        (UINT32_C(1) << 20)  /* bytes, for them */
-#define HOST_RUNNERS_MAX        512u
-#define HOST_GIVEN_UP_MAX       4u /* epochs of a graph's damaged regions that the next one voids */
-#define HOST_TICK_MS            200
-#define HOST_TAKEOVER_MS        2000 /* for the last process of a supervisor that was killed to end */
-#define HOST_CRASHES_MAX        5u   /* of one job's runners */
-#define HOST_DEATHS_MAX         250u /* of one job's runners, by kills from outside */
-#define HOST_OUTCOME_CHECKS_MAX 3u   /* runners that look for what became of a job */
+#define HOST_LINE_MAX       (UINT32_C(1) << 20) /* bytes of a request */
+#define HOST_NODES_MAX      65536u              /* values in a request */
+#define HOST_WORDS_MAX      4096u
+#define HOST_OUTPUT_KEPT    (UINT32_C(256) << 10) /* of each stream of a job, for those who ask later */
+#define HOST_UNSENT_SLOW    (UINT32_C(1) << 20)   /* a client with so much unsent output slows its job down */
+#define HOST_UNSENT_MAX     (UINT32_C(8) << 20)   /* and with so much is disconnected */
+#define HOST_STALLED_MS     30000                 /* or when it takes nothing for so long, or does not end a line */
+#define HOST_TURN_LINES     64u                   /* of one client, before others have their turn, */
+#define HOST_TURN_BYTES     (UINT32_C(64) << 10)  /* or when its answers come to so much */
+#define HOST_KEPT           8u                    /* answers to `status`, each for one user, */
+#define HOST_KEPT_MS        10                    /* which are given again for so long */
+#define HOST_WAITS_MAX      256u                  /* requests of one connection that wait for a job */
+#define HOST_HELD_MAX       512u /* descriptors that the jobs of one graph hold; lines of one user that are not whole */
+#define HOST_HELD_BYTES     (UINT64_C(64) << 20) /* of requests and answers of one user */
+#define HOST_ENDED_KEPT     256u                 /* jobs whose end is remembered */
+#define HOST_LEDGER_SLOTS   512u                 /* jobs of a graph that a killed supervisor leaves to the next */
+#define HOST_COMPANIONS_MAX 63u                  /* of one job */
+#define HOST_REPLIES_MAX    (UINT32_C(1) << 20)  /* bytes, for them */
+#define HOST_RUNNERS_MAX    512u
+#define HOST_GIVEN_UP_MAX   4u /* epochs of a graph's damaged regions that the next one voids */
+#define HOST_TICK_MS        200
+#define HOST_TAKEOVER_MS    2000   /* for the last process of a supervisor that was killed to end */
+#define HOST_CRASHES_MAX    5u     /* of one job's runners */
+#define HOST_DEATHS_MAX     250u   /* of one job's runners, by kills from outside */
+#define HOST_OUTCOME_CHECKS_MAX 3u /* runners that look for what became of a job */
 #define HOST_OUTCOME_CHECK_MS   60000
 #define HOST_BACKOFF_MS         50
 #define HOST_BACKOFF_MAX        10000

@@ -426,14 +426,9 @@ static sluice_status confirm_reload(host_managing *request, sluice_error *err)
 /* ---- the table ---- */
 
 #define TOKEN_FIELD                                                                                                    \
-    {                                                                                                                  \
-        "name", 0, OP_TEXT, "NAME", "a token's id, or a name, which selects all tokens that have it", OP_REQUIRED      \
-    }
+    {"name", 0, OP_TEXT, "NAME", "a token's id, or a name, which selects all tokens that have it", OP_REQUIRED}
 #define EXPIRES_FIELD(traits)                                                                                          \
-    {                                                                                                                  \
-        "expires", 0, OP_TEXT, "TIME", "a time such as 2027-01-31T12:00:00Z, or a duration from now such as 30d",      \
-            traits                                                                                                     \
-    }
+    {"expires", 0, OP_TEXT, "TIME", "a time such as 2027-01-31T12:00:00Z, or a duration from now such as 30d", traits}
 
 static const op_field create_fields[] = {
     {"op-id", 0, OP_ID, "ID", "the operation id, which makes a retry safe", OP_DERIVED}, {0}};
@@ -452,14 +447,8 @@ static const op_field token_fields[] = {
 static const op_field expire_fields[] = {TOKEN_FIELD, EXPIRES_FIELD(OP_REQUIRED), {0}};
 static const op_field revoke_fields[] = {TOKEN_FIELD, {0}};
 
-#define READ(method, list)                                                                                             \
-    {                                                                                                                  \
-        .name = (method), .fields = (list)                                                                             \
-    }
-#define WRITE(method, list)                                                                                            \
-    {                                                                                                                  \
-        .name = (method), .traits = OP_WRITES, .fields = (list)                                                        \
-    }
+#define READ(method, list)  {.name = (method), .fields = (list)}
+#define WRITE(method, list) {.name = (method), .traits = OP_WRITES, .fields = (list)}
 
 /* Rows with one path are adjacent. A GET also answers POST, so a POST of the same path comes first. */
 const host_management host_managements[] = {

@@ -7,9 +7,7 @@
 #include "store/schema/schema.h"
 
 #define OP_SPREADSHEET_FIELD                                                                                           \
-    {                                                                                                                  \
-        "spreadsheet", 0, OP_FLAG, NULL, "CSV: put ' before text that a spreadsheet would run as a formula", 0         \
-    }
+    {"spreadsheet", 0, OP_FLAG, NULL, "CSV: put ' before text that a spreadsheet would run as a formula", 0}
 #define OP_FORMULA_WARNING                                                                                             \
     "warning: a spreadsheet would run some text in this CSV as a formula; --spreadsheet prevents that"
 

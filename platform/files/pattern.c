@@ -13,11 +13,11 @@ static bool ends(const char *at)
 /* Takes a character, as a number that orders like its code point. */
 static uint32_t take(const char **at)
 {
-    const uint8_t first = (uint8_t) * (*at)++;
+    const uint8_t first = (uint8_t)*(*at)++;
     uint32_t character = first;
 
     while (first >= 0xC0 && character <= 0xFFFFFF && (**at & 0xC0) == 0x80)
-        character = character << 8 | (uint8_t) * (*at)++;
+        character = character << 8 | (uint8_t)*(*at)++;
     return first >= 'A' && first <= 'Z' && pf_paths()->ignores_case ? character + ('a' - 'A') : character;
 }
 

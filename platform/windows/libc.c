@@ -120,7 +120,7 @@ char *win_getenv(const char *name)
     static struct value {
         struct value *next;
         char text[];
-    } * values; /* each that was ever returned */
+    } *values; /* each that was ever returned */
     wchar_t wide_name[64], wide[WIN_PATH_MAX];
 
     PF_ALWAYS(MultiByteToWideChar(CP_UTF8, 0, name, -1, wide_name, ARRAYSIZE(wide_name)) > 0);

@@ -55,8 +55,8 @@ enum { O_DIRECTORY = 64, O_TMPFILE = 128, O_CLOEXEC = 0, O_NOCTTY = 0, O_NONBLOC
 /* With O_TMPFILE: a library may open the file exclusively. The descriptor only keeps it; pread opens it for each call. */
 #define O_LENDABLE 256
 enum { WIN_IFIFO = 0010000, WIN_IFDIR = 0040000, WIN_IFREG = 0100000 };
-#define S_ISDIR(mode) (((mode)&WIN_IFDIR) != 0)
-#define S_ISREG(mode) (((mode)&WIN_IFREG) != 0)
+#define S_ISDIR(mode) (((mode) & WIN_IFDIR) != 0)
+#define S_ISREG(mode) (((mode) & WIN_IFREG) != 0)
 enum { POLLIN = 1, POLLHUP = 2 };
 enum { PROT_READ = 1, PROT_WRITE = 2, MAP_SHARED = 0, MAP_PRIVATE = 0, MAP_NORESERVE = 0, MAP_ANONYMOUS = 1 };
 #define MAP_FAILED NULL
@@ -99,23 +99,23 @@ int munmap(void *address, size_t length);
 
 #undef lseek
 #undef ftruncate
-#define lstat(path, ret_stat)             stat(path, ret_stat)
-#define fstat(fd, ret_stat)               win_fstat(fd, ret_stat)
-#define open(...)                         win_open(__VA_ARGS__)
-#define close(fd)                         win_close(fd)
-#define fcntl(fd, duplicate, least)       win_dup(fd)
-#define read(fd, bytes, length)           win_read(fd, bytes, length, -1)
-#define write(fd, bytes, length)          win_write(fd, bytes, length, -1)
-#define pread(...)                        win_read(__VA_ARGS__)
-#define pwrite(...)                       win_write(__VA_ARGS__)
-#define lseek(...)                        win_lseek(__VA_ARGS__)
-#define ftruncate(fd, size)               win_ftruncate(fd, size)
-#define posix_fallocate(fd, zero, size)   (win_ftruncate(fd, size) == 0 ? 0 : errno) /* NTFS allocates what it extends */
-#define fsync(fd)                         win_fsync(fd)
-#define poll(input, one, timeout_ms)      win_poll(input, timeout_ms)
-#define mkdir(path, mode)                 win_mkdir(path)
-#define rename(from, to)                  win_rename(from, to)
-#define unlink(path)                      win_unlink(path)
+#define lstat(path, ret_stat)           stat(path, ret_stat)
+#define fstat(fd, ret_stat)             win_fstat(fd, ret_stat)
+#define open(...)                       win_open(__VA_ARGS__)
+#define close(fd)                       win_close(fd)
+#define fcntl(fd, duplicate, least)     win_dup(fd)
+#define read(fd, bytes, length)         win_read(fd, bytes, length, -1)
+#define write(fd, bytes, length)        win_write(fd, bytes, length, -1)
+#define pread(...)                      win_read(__VA_ARGS__)
+#define pwrite(...)                     win_write(__VA_ARGS__)
+#define lseek(...)                      win_lseek(__VA_ARGS__)
+#define ftruncate(fd, size)             win_ftruncate(fd, size)
+#define posix_fallocate(fd, zero, size) (win_ftruncate(fd, size) == 0 ? 0 : errno) /* NTFS allocates what it extends */
+#define fsync(fd)                       win_fsync(fd)
+#define poll(input, one, timeout_ms)    win_poll(input, timeout_ms)
+#define mkdir(path, mode)               win_mkdir(path)
+#define rename(from, to)                win_rename(from, to)
+#define unlink(path)                    win_unlink(path)
 #define faccessat(at, path, write, flags) win_check_writable(path)
 #define realpath(path, ret_path)          win_realpath(path, ret_path)
 #define getcwd(null, zero)                win_realpath(".", NULL)

@@ -370,7 +370,7 @@ static sluice_status call_path(const qy_procedure *self, qy_graph *graph, const 
 
 #define EACH_NODE(output, type)                                                                                        \
     QY_INPUTS({"options", "MAP"}), QY_OUTPUTS({"node", "NODE"}, {output, type}), .optional_count = 1,                  \
-                                                                                 .call = call_each_node
+        .call = call_each_node
 
 const qy_procedure qy_algorithms[] = {
     [PAGE_RANK] = {"algo.pageRank", EACH_NODE("score", "FLOAT"),

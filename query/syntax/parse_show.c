@@ -22,10 +22,7 @@ static const struct {
              [QY_SHOW_FUNCTIONS] = {"FUNCTION", "FUNCTIONS", "name category description"}};
 
 enum { EITHER, NODES, RELATIONSHIPS };
-#define CLASSES(nodes, relationships)                                                                                  \
-    {                                                                                                                  \
-        " " nodes " " relationships " ", " " nodes " ", " " relationships " "                                          \
-    }
+#define CLASSES(nodes, relationships) {" " nodes " " relationships " ", " " nodes " ", " " relationships " "}
 
 static const struct filter {
     qy_shown shown;

@@ -126,7 +126,12 @@ static sluice_status round_number(const qy_call *call, qy_value *ret)
     double scaled = places == 0 || !isfinite(x) ? fabs(x) : shift_point(fabs(x), places < 400 ? places : 400);
     if (scaled < 0x1p52) { /* otherwise it has no fraction */
         double whole = floor(scaled), rest = scaled - whole;
-        const bool away[] = {rest > 0, false, rest > 0 && x > 0, rest > 0 && x<0, rest >= 0.5, rest> 0.5,
+        const bool away[] = {rest > 0,
+                             false,
+                             rest > 0 && x > 0,
+                             rest > 0 && x < 0,
+                             rest >= 0.5,
+                             rest > 0.5,
                              rest > 0.5 || (rest == 0.5 && fmod(whole, 2) == 1)};
         whole += away[mode];
         x = whole == 0 ? 0 : copysign(places ? shift_point(whole, places < 400 ? -places : -400) : whole, x);

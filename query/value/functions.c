@@ -7,10 +7,7 @@
 #include "store/format/utf8.h"
 #include <stdio.h>
 
-#define TABLE(category, rows)                                                                                          \
-    {                                                                                                                  \
-        category, (const qy_function *)(rows), sizeof *(rows)                                                          \
-    }
+#define TABLE(category, rows) {category, (const qy_function *)(rows), sizeof *(rows)}
 
 static const struct table {
     const char *category;

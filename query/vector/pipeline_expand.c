@@ -444,8 +444,9 @@ static sluice_status subtract_hop(qy_flow *flow, const qy_stage *stage, qy_ref n
                                   uint64_t *weight);
 
 /* The weight of one of the node's hops. A branch can use the same relationship by turning back, or if that is a loop. */
-static inline __attribute__((always_inline)) sluice_status
-weigh_branches(qy_flow *flow, const qy_stage *parent, qy_ref node, const qy_hop *hop, uint64_t *ret_weight)
+static inline __attribute__((always_inline)) sluice_status weigh_branches(qy_flow *flow, const qy_stage *parent,
+                                                                          qy_ref node, const qy_hop *hop,
+                                                                          uint64_t *ret_weight)
 {
     const st_direction direction = parent->expand->step.direction;
     uint64_t product = 1, weight;

@@ -75,9 +75,9 @@ typedef struct st_field {
     .kind = (as), .offset = offsetof(type, member), .size = ST_SIZE_(ST_MEMBER_(type, member)),                        \
     .name_length = sizeof(ST_FIRST_(__VA_ARGS__, 0)) - 1, .name = __VA_ARGS__
 /* Does not compile if the member has another type. */
-#define ST_TYPED_(as, wanted, type, member) _Generic(ST_MEMBER_(type, member), wanted : (as))
+#define ST_TYPED_(as, wanted, type, member) _Generic(ST_MEMBER_(type, member), wanted: (as))
 #define ST_ITEMS_(type, member)             .item_size = ST_SIZE_(ST_MEMBER_(type, member)[0])
-#define ST_COUNTER_(type, count)            .count_offset = offsetof(type, count), .count_size = ST_SIZE_(ST_MEMBER_(type, count))
+#define ST_COUNTER_(type, count) .count_offset = offsetof(type, count), .count_size = ST_SIZE_(ST_MEMBER_(type, count))
 
 /* clang-format off */
 /* Each takes the struct, the member, the JSON name and options. Integers and enums have any width and are unsigned. */

@@ -13,7 +13,7 @@
 typedef struct name_table { /* open addressing, at most half full */
     struct name_slot {
         uint32_t hash, name; /* offset in the pool + 1; 0: free */
-    } * slots;
+    } *slots;
     size_t count, capacity;
 } name_table;
 

@@ -332,10 +332,7 @@ static int64_t weigh_neon(const uint8_t *codes, const int16_t *weights, uint32_t
 
 /* On arm64 the compiler's vector types are NEON already. */
 #define KERNELS(set, test, floats)                                                                                     \
-    {                                                                                                                  \
-#set, test, rotate_##floats, quantize_##floats, product_##floats, sum_signs_##set, screen_##floats,            \
-            weigh_##set                                                                                                \
-    }
+    {#set, test, rotate_##floats, quantize_##floats, product_##floats, sum_signs_##set, screen_##floats, weigh_##set}
 const st_vector_kernels st_all_vector_kernels[] = {
 #if defined(__x86_64__)
     KERNELS(avx512, has_avx512, avx2),

@@ -25,9 +25,9 @@ static const struct {
 
 static kind kind_of_type(st_type type)
 {
-    static const kind kinds[ST_KINDS] = {
-        [ST_BOOL] = K_BOOL,          [ST_STRING] = K_STRING, [ST_BYTES] = K_BYTES, [ST_DATE] = K_DATE,
-        [ST_TIMESTAMP] = K_DATETIME, [ST_JSON] = K_JSON,     [ST_LIST] = K_LIST,   [ST_VECTOR] = K_LIST};
+    static const kind kinds[ST_KINDS] = {[ST_BOOL] = K_BOOL, [ST_STRING] = K_STRING,      [ST_BYTES] = K_BYTES,
+                                         [ST_DATE] = K_DATE, [ST_TIMESTAMP] = K_DATETIME, [ST_JSON] = K_JSON,
+                                         [ST_LIST] = K_LIST, [ST_VECTOR] = K_LIST};
     return kinds[st_type_kind(type)] ? kinds[st_type_kind(type)] : K_NUMBER;
 }
 

@@ -73,7 +73,7 @@ static bool keep_places(const st_searcher *searcher, uint32_t fragment, uint64_t
     bool more = st_row_set_read(searcher->places, first, &place, 1) > 0;
     for (size_t i = 0; i < words; i++) {
         uint64_t wanted = 0;
-        for (; more && place - first<64 * (i + 1); more = st_row_set_read(searcher->places, place + 1, &place, 1)> 0)
+        for (; more && place - first < 64 * (i + 1); more = st_row_set_read(searcher->places, place + 1, &place, 1) > 0)
             wanted |= UINT64_C(1) << place % 64;
         any |= bits[i] &= wanted;
     }

@@ -16,7 +16,7 @@ typedef struct st_gone {
         char name[64];
         uint64_t at; /* the newest step that has to do with it: a fragment leaves, or comes in */
         bool leaves;
-    } * items; /* ascending, each once, when all edits are seen */
+    } *items; /* ascending, each once, when all edits are seen */
     uint32_t count;
     size_t capacity;
     uint64_t steps;

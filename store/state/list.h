@@ -13,8 +13,8 @@
 #include "store/state/page.h"
 
 #define ST_LIST_ITEMS_MAX 32u /* fragments in a page of level 0 */
-#define ST_LIST_FAN       8u /* pages in a page of a higher level, and roots of one level beyond which they are gathered */
-#define ST_LIST_DEAD_MAX  256u /* deleted positions that a page lists itself; more go to a deletion file */
+#define ST_LIST_FAN 8u /* pages in a page of a higher level, and roots of one level beyond which they are gathered */
+#define ST_LIST_DEAD_MAX 256u /* deleted positions that a page lists itself; more go to a deletion file */
 
 typedef struct st_item { /* a fragment that stands in the list */
     st_edit_add add;     /* bound; dead: the file that holds the positions, while `dead` is not loaded or unchanged */

@@ -21,11 +21,11 @@
 #include "platform/array.h"
 #include "store/state/apply.h"
 
-#define ST_NOTES_TABLE    (UINT64_C(1) << 42) /* above the ids of types and of rules */
-#define ST_NOTES_FORMAT   "sluice-notes/1"
-#define ST_NOTE_DECIMALS  "decimals" /* the key under which a load renews the guess of a number (store/schema/guess.h) */
-#define ST_NOTE_LINK      "link"     /* the key under which an import records the edges of a column */
-#define ST_NOTE_COLUMNS   "columns-"              /* begins the keys under which a load lists the columns of a file */
+#define ST_NOTES_TABLE   (UINT64_C(1) << 42) /* above the ids of types and of rules */
+#define ST_NOTES_FORMAT  "sluice-notes/1"
+#define ST_NOTE_DECIMALS "decimals" /* the key under which a load renews the guess of a number (store/schema/guess.h) */
+#define ST_NOTE_LINK     "link"     /* the key under which an import records the edges of a column */
+#define ST_NOTE_COLUMNS  "columns-" /* begins the keys under which a load lists the columns of a file */
 #define ST_NOTE_LAST_SYNC ST_NOTE_COLUMNS "last-" /* likewise, of all files of a type's last sync */
 
 typedef struct st_note {

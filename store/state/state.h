@@ -112,7 +112,7 @@ typedef struct st_change {
         uint64_t table; /* where the run lies (an edge table for ENDPOINT_USED) */
         st_run_ref run;
         st_fragment_info fragment; /* to confirm a hash on the key itself */
-    } * runs;
+    } *runs;
     uint32_t run_count;
 } st_change;
 typedef struct st_changes {
@@ -429,7 +429,7 @@ typedef struct st_delta {
         bool staged;      /* else attached */
         char file[72];    /* staged: its file below tables/<id>/lists/ */
         pf_sha256 digest; /* of the encoded edit */
-    } * edits;
+    } *edits;
     uint32_t edit_count;
     st_changes changes;
     pf_buffer trailer; /* store/state/trailer.h; empty: none */

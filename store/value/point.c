@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SYSTEMS      4
-#define UNKNOWN_CRS  "the crs must be cartesian, cartesian-3d, wgs-84 or wgs-84-3d, or the srid 7203, 9157, 4326 or 4979"
+#define SYSTEMS     4
+#define UNKNOWN_CRS "the crs must be cartesian, cartesian-3d, wgs-84 or wgs-84-3d, or the srid 7203, 9157, 4326 or 4979"
 #define INVALID_TEXT "the text of a point is like SRID=4326;POINT(12.5 55.7) or {longitude: 12.5, latitude: 55.7}"
 
 /* At 2 * geographic + (dimensions == 3). */
@@ -80,7 +80,7 @@ static bool accept_word(cursor *text, const char *word)
 static size_t take_token(cursor *text, const char **ret_token)
 {
     *ret_token = text->at;
-    while (text->at<text->end && * text->at> ')' && *text->at != ',' && *text->at != ':' && *text->at != ';' &&
+    while (text->at < text->end && *text->at > ')' && *text->at != ',' && *text->at != ':' && *text->at != ';' &&
            *text->at != '}')
         text->at++;
     const size_t length = (size_t)(text->at - *ret_token);

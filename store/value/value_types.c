@@ -147,9 +147,9 @@ static sluice_status decode_json(st_type type, st_text_style style, const char *
 /* ---- the table ---- */
 
 #define FIXED(name) .parse = parse_##name, .format = format_##name, .compare = compare_##name
-#define ITEMS       .decode = st_items_parse, .encode = st_items_text, .compare = st_items_compare, .json = ST_NODE_ARRAY
-#define NUMBER      .json = ST_NODE_NUMBER
-#define TEXT        .json = ST_NODE_STRING, .quoted = true
+#define ITEMS  .decode = st_items_parse, .encode = st_items_text, .compare = st_items_compare, .json = ST_NODE_ARRAY
+#define NUMBER .json = ST_NODE_NUMBER
+#define TEXT   .json = ST_NODE_STRING, .quoted = true
 #define FLOAT_HINT                                                                                                     \
     "write a number with a decimal point and no spaces or thousands separators, such as -1.5 or 2e10 (or NaN, "        \
     "Infinity)"

@@ -14,7 +14,7 @@
 
 static st_column_spec spec_of(st_type type)
 {
-    return (st_column_spec){.name = (char *)(uintptr_t) "c", .type = type, .nullable = true, .property = 7};
+    return (st_column_spec){.name = (char *)(uintptr_t)"c", .type = type, .nullable = true, .property = 7};
 }
 
 static st_column_builder *builder_of(st_type type)

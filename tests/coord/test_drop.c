@@ -859,7 +859,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_branch_that_only_receives_merges_expires, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_gc_that_nobody_asked_for_expires_nothing, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_spared_branch_keeps_a_parent_without_commits, make_disk, free_disk),
-        cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)
-    };
+        cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -174,7 +174,7 @@ static void nodes_take_the_bits_that_their_keys_need(void **state)
         ASSERT_OK(graph_write(&g, dir.volume, NAME, &info, &err));
         assert_true(info.bytes < EDGES / 8 * (ENTRY_BITS + bits + 2) + 1024);
         ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &info, ST_ADJACENCY_OUT, &adjacency, &err));
-        for (uint64_t i = 0; i<EDGES; i += bits> 4 ? 1000 : EDGES)
+        for (uint64_t i = 0; i < EDGES; i += bits > 4 ? 1000 : EDGES)
             expect_edges(&g, adjacency, g.near[i]);
         ASSERT_OK(st_adjacency_verify(adjacency, &err));
         st_adjacency_close(adjacency);

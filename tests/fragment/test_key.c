@@ -12,7 +12,7 @@
 static st_column_builder *builder_of(st_type type)
 {
     sluice_error err = {0};
-    st_column_spec spec = {.name = (char *)(uintptr_t) "k", .type = type, .nullable = true};
+    st_column_spec spec = {.name = (char *)(uintptr_t)"k", .type = type, .nullable = true};
     st_column_builder *builder;
     ASSERT_OK(st_column_builder_new(&spec, &builder, &err));
     return builder;
@@ -234,10 +234,9 @@ static void a_struct_is_its_members_in_a_row(void **state)
 {
     (void)state;
     sluice_error err = {0};
-    st_column_spec members[2] = {{.name = (char *)(uintptr_t) "A", .type = ST_INT64},
-                                 {.name = (char *)(uintptr_t) "B", .type = ST_STRING}};
-    st_column_spec spec = {
-        .name = (char *)(uintptr_t) "from", .type = ST_STRUCT, .children = members, .child_count = 2};
+    st_column_spec members[2] = {{.name = (char *)(uintptr_t)"A", .type = ST_INT64},
+                                 {.name = (char *)(uintptr_t)"B", .type = ST_STRING}};
+    st_column_spec spec = {.name = (char *)(uintptr_t)"from", .type = ST_STRUCT, .children = members, .child_count = 2};
     st_column_builder *ends, *a = builder_of(ST_INT64), *b = builder_of(ST_STRING);
     ASSERT_OK(st_column_builder_new(&spec, &ends, &err));
     for (int i = 0; i < 70; i++) {

@@ -9,9 +9,9 @@
 
 static void the_manual_prints_the_table(void **state)
 {
-    static const char *const words[128] = {
-        [WK_REFUSED] = "no",    [WK_EXACT] = "exact", [WK_CHECKED] = "checked", [WK_NEAREST] = "nearest",
-        [WK_PARSED] = "parsed", [WK_ITEMS] = "items", [WK_NULLS] = "nulls"};
+    static const char *const words[128] = {[WK_REFUSED] = "no",      [WK_EXACT] = "exact",   [WK_CHECKED] = "checked",
+                                           [WK_NEAREST] = "nearest", [WK_PARSED] = "parsed", [WK_ITEMS] = "items",
+                                           [WK_NULLS] = "nulls"};
     static char page[32768];
     pf_buffer table = {0};
     sluice_error err = {0};

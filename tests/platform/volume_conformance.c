@@ -572,10 +572,7 @@ static void the_root_knows_itself(const conformance_place *place)
     pf_volume_close(volume);
 }
 
-#define CASE(name)                                                                                                     \
-    {                                                                                                                  \
-#name, name                                                                                                    \
-    }
+#define CASE(name) {#name, name}
 const conformance_case conformance_cases[] = {
     CASE(a_name_is_created_once),
     CASE(what_is_not_there_is_not_found),

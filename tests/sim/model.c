@@ -50,8 +50,8 @@ static void detach(sim_state *state, int key)
 {
     state->e[key] = state->l[key] = 0;
     for (unsigned i = 0; i < SIM_KEYS; i++) {
-        state->e[i] &= (uint16_t) ~(1u << key);
-        state->l[i] &= (uint16_t) ~(1u << key);
+        state->e[i] &= (uint16_t)~(1u << key);
+        state->l[i] &= (uint16_t)~(1u << key);
     }
 }
 
@@ -96,7 +96,7 @@ static bool apply_step(sim_state *state, const sim_step *step)
     }
     case SIM_UNEDGE: {
         bool there = has(state->e[step->a], step->b);
-        state->e[step->a] &= (uint16_t) ~(1u << step->b);
+        state->e[step->a] &= (uint16_t)~(1u << step->b);
         return there;
     }
     case SIM_ABSENT:

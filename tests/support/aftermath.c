@@ -126,7 +126,7 @@ typedef struct walk {
         pf_sim_choices choices; /* as the disk completed them */
         uint32_t free;          /* the first one that may still differ */
         uint32_t differ;
-    } * nodes;
+    } *nodes;
     uint32_t head, count, room;
     uint64_t start; /* disks tried before */
 } walk;

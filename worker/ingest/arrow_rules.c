@@ -103,10 +103,10 @@ const char *wk_arrow_value_cure(const st_arrow_field *field)
 
 wk_conversion wk_arrow_conversion(const st_arrow_field *field, st_type type)
 {
-    static const uint8_t columns[ST_KINDS] = {
-        [ST_BOOL] = 0,    [ST_INT32] = 1,     [ST_INT64] = 1,   [ST_UINT64] = 1, [ST_ROW_ID] = 1,
-        [ST_FLOAT32] = 2, [ST_FLOAT64] = 2,   [ST_DECIMAL] = 3, [ST_STRING] = 4, [ST_BYTES] = 5,
-        [ST_DATE] = 6,    [ST_TIMESTAMP] = 7, [ST_JSON] = 8,    [ST_LIST] = 9,   [ST_VECTOR] = 9};
+    static const uint8_t columns[ST_KINDS] = {[ST_BOOL] = 0,   [ST_INT32] = 1,   [ST_INT64] = 1,   [ST_UINT64] = 1,
+                                              [ST_ROW_ID] = 1, [ST_FLOAT32] = 2, [ST_FLOAT64] = 2, [ST_DECIMAL] = 3,
+                                              [ST_STRING] = 4, [ST_BYTES] = 5,   [ST_DATE] = 6,    [ST_TIMESTAMP] = 7,
+                                              [ST_JSON] = 8,   [ST_LIST] = 9,    [ST_VECTOR] = 9};
     const wk_arrow_rule *rule = wk_arrow_rule_of(field);
 
     PF_ASSERT(st_type_kind(type) < ST_KINDS && type != ST_COMMIT_ID);

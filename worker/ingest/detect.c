@@ -177,7 +177,7 @@ static reading try_delimiter(const char *text, const wk_dialect *d, char delimit
     for (uint32_t skipped = 0; *text && skipped <= TITLE_MAX; skipped++) {
         reading here = {text, read_row(text, d, delimiter), 0};
         uint32_t rows = 0, numbers = 0;
-        for (row r = {.next = text}; *r.next && rows<ROWS; rows += r.filled> 0) {
+        for (row r = {.next = text}; *r.next && rows < ROWS; rows += r.filled > 0) {
             const char *start = r.next;
             if (!counted && !widest && here.agreeing * 2 > ROWS)
                 break;

@@ -7,7 +7,7 @@
 
 #include "worker/ingest/header.h"
 
-#define WK_HINT_UNCLOSED      "close the quote; to include a quote in a value, quote the value and write the quote twice"
+#define WK_HINT_UNCLOSED "close the quote; to include a quote in a value, quote the value and write the quote twice"
 #define WK_HINT_DECIMAL_COMMA "--decimal-comma applies to this file: write numbers as 1,5 or 1.234,5, or omit the flag"
 
 /* Sets the hint of a fault; what it shows of the input must be printable already (wk_shown). */

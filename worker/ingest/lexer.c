@@ -24,7 +24,7 @@ static void fill_all(uint16_t row[WK_CLASS_COUNT], unsigned value)
 
 static void fill_table(wk_lexer *lexer)
 {
-    uint16_t(*step)[WK_CLASS_COUNT] = lexer->step;
+    uint16_t (*step)[WK_CLASS_COUNT] = lexer->step;
 
     fill_plain(step[WK_LEX_RECORD_START], WK_LEX_BEGIN);
     step[WK_LEX_RECORD_START][WK_CLASS_QUOTE] = WK_LEX_QUOTED | WK_LEX_BEGIN | WK_LEX_OPEN;

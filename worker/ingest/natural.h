@@ -27,9 +27,9 @@ typedef enum wk_change {
 #define WK_INFERRED (1u << WK_CHANGES) /* no value may be unlike those of the sample */
 #define WK_NO_ROUNDING                                                                                                 \
     (WK_INFERRED << 1) /* no integer that a float does not hold exactly, even if it is the shortest text of one */
-#define WK_NO_CODES       (WK_INFERRED << 2) /* no number with a leading zero, such as 007, unless its heading has a type */
-#define WK_NO_WORDS       (WK_INFERRED << 3) /* no text that is one of wk_remap.null_words */
-#define WK_DECIMALS_SHIFT 32u /* from this bit on, the only wk_nature.decimals that are allowed; 0: any */
+#define WK_NO_CODES (WK_INFERRED << 2) /* no number with a leading zero, such as 007, unless its heading has a type */
+#define WK_NO_WORDS (WK_INFERRED << 3) /* no text that is one of wk_remap.null_words */
+#define WK_DECIMALS_SHIFT 32u          /* from this bit on, the only wk_nature.decimals that are allowed; 0: any */
 
 typedef struct wk_nature { /* of a list: of all its items */
     unsigned natural;      /* bits by st_type */

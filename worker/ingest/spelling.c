@@ -272,10 +272,7 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
 /* ---- the usual formats of dates ---- */
 
 #define ADD_FORMAT(format) "if it is a date, add --date-format '" format "'"
-#define FORMAT(format)                                                                                                 \
-    {                                                                                                                  \
-        format, ADD_FORMAT(format), NULL                                                                               \
-    }
+#define FORMAT(format)     {format, ADD_FORMAT(format), NULL}
 #define EITHER(day_first, month_first)                                                                                 \
     {day_first, ADD_FORMAT(day_first),                                                                                 \
      "the order of day and month is ambiguous: add --date-format '" day_first "' or --date-format '" month_first "'"}, \

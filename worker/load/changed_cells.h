@@ -12,7 +12,7 @@ typedef struct wk_changed_cells {
     struct wk_changed_property {
         st_row_set *places; /* NULL: none */
         uint64_t added;     /* by wk_changed_cells_add */
-    } * properties;
+    } *properties;
     uint32_t count;
     uint64_t limit;
 } wk_changed_cells;

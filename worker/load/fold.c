@@ -100,7 +100,7 @@ static void fold_column(folding *f, uint64_t position, uint32_t column, const wk
 
     if (!wk_gives(&(wk_given){f->absent, .members = &f->members}, &property)) {
         f->cells[column] = given;
-        f->absent[column / 8] &= (uint8_t) ~(1u << column % 8);
+        f->absent[column / 8] &= (uint8_t)~(1u << column % 8);
         f->gains = true;
     } else if (property.name[0] != '_' && !st_value_same(given.column, given.row, later->column, later->row)) {
         note_conflict(f, position);

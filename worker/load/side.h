@@ -24,7 +24,7 @@ typedef struct wk_catalogue {
     struct wk_hidden {     /* rows of the base that items replace, as wk_row_code has them */
         uint64_t table;
         st_row_set *rows;
-    } * hidden;
+    } *hidden;
     uint32_t hidden_count;
     /* The rows of a thin item come from any of these items. Its file of order has the wk_row_code of each.
      * NULL: it has their records, like that of any other item. */

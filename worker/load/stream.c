@@ -24,7 +24,7 @@ struct wk_stream {
     struct head { /* a source that has an entry, and the hash of that */
         uint64_t hash;
         uint32_t source;
-    } * heap; /* the least first */
+    } *heap; /* the least first */
     uint32_t heap_count;
 };
 

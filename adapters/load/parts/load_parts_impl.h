@@ -129,7 +129,7 @@ typedef struct load_gathered { /* the inputs of all parts, on the driver's machi
         uint64_t offset, size, records;
         pf_scratch *range;
         bool is_omitted;
-    } * inputs; /* in the order of the commit's spec */
+    } *inputs; /* in the order of the commit's spec */
     PF_ARRAY(load_skipped_row) skipped;
     pf_arena arena;
 } load_gathered;

@@ -28,8 +28,8 @@ typedef struct bind_node_claim { /* its names follow. Texts are numbered among t
     uint32_t labels;             /* those that the row lists, together with the input's; 0: it lists none */
     uint32_t key;                /* the declared key that a new node would have, if another input may need it; else 0 */
     uint32_t name_count : 24;
-    bool
-        is_second_choice : 1; /* a later property of --identify-by has found it, which counts only if no other row names that node */
+    bool is_second_choice
+        : 1; /* a later property of --identify-by has found it, which counts only if no other row names that node */
     bool has_id : 1; /* the row gives `stored.key` as its `_id` */
     bool must_exist : 1;
 } bind_node_claim;

@@ -61,9 +61,9 @@ static sluice_status set_cell(json_reader *r, const char *name, wk_cell cell, sl
 
 static wk_cell cell_of(imp_table *table, const st_token *value, const char *end)
 {
-    static const wk_cell_kind kinds[] = {
-        [ST_TOKEN_OBJECT] = WK_CELL_OBJECT, [ST_TOKEN_ARRAY] = WK_CELL_LIST, [ST_TOKEN_NUMBER] = WK_CELL_NUMBER,
-        [ST_TOKEN_TRUE] = WK_CELL_BOOL,     [ST_TOKEN_FALSE] = WK_CELL_BOOL, [ST_TOKEN_NULL] = WK_CELL_NULL};
+    static const wk_cell_kind kinds[] = {[ST_TOKEN_OBJECT] = WK_CELL_OBJECT, [ST_TOKEN_ARRAY] = WK_CELL_LIST,
+                                         [ST_TOKEN_NUMBER] = WK_CELL_NUMBER, [ST_TOKEN_TRUE] = WK_CELL_BOOL,
+                                         [ST_TOKEN_FALSE] = WK_CELL_BOOL,    [ST_TOKEN_NULL] = WK_CELL_NULL};
 
     if (value->kind != ST_TOKEN_STRING)
         return (wk_cell){kinds[value->kind], value->text,

@@ -89,7 +89,7 @@ static uint32_t entity_character(const char *name, size_t length)
     }
     for (const char *at = names; *at; at = strchr(at, ' ') + 1, number++)
         if (strncmp(at, name, length) == 0 && at[length] == ' ' && !memchr(name, ' ', length))
-            return number < 5 ? (uint8_t) "\"&'<>"[number] : 0xA0 + number - 5;
+            return number < 5 ? (uint8_t)"\"&'<>"[number] : 0xA0 + number - 5;
     return 0;
 }
 

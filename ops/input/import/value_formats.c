@@ -208,8 +208,8 @@ void imp_mark_guesses(imp_job *job)
 
 /* ---- spellings ---- */
 
-const wk_spelling imp_spellings_of_marks[IMP_MARKS] = {
-    [IMP_DECIMAL_COMMA] = {.decimal_comma = true}, [IMP_THOUSANDS_COMMA] = {.thousands = true}};
+const wk_spelling imp_spellings_of_marks[IMP_MARKS] = {[IMP_DECIMAL_COMMA] = {.decimal_comma = true},
+                                                       [IMP_THOUSANDS_COMMA] = {.thousands = true}};
 
 /* A year of two digits does not tell its century, or even which part it is. */
 static imp_spelling find_date_format(imp_job *job, const imp_values *values)

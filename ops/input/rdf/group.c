@@ -11,7 +11,7 @@
 #define BLOCK_BYTES   ((size_t)256 << 10)
 #define PENDING_BYTES ((size_t)4 << 20) /* of all streams together */
 #define FEW_VALUES    24u               /* are sorted by insertion */
-#define SCOPE_SUM     (UINT64_C(1) << 63) /* plus a file: the digest of its blank nodes. Other sums count a term's shape */
+#define SCOPE_SUM (UINT64_C(1) << 63) /* plus a file: the digest of its blank nodes. Other sums count a term's shape */
 /* Plus a hash of a blank node's label and its file's series: in how many parts it occurs, is a subject, and is an object. */
 #define LABEL_SUM  (UINT64_C(1) << 62)
 #define COUNT_BITS 21u /* of each of those numbers */

@@ -230,10 +230,7 @@ static bool read_duration(wk_name text, uint64_t *room, rdf_value *value)
 
 /* ---- literals ---- */
 
-#define DATATYPE(name, read)                                                                                           \
-    {                                                                                                                  \
-        name, sizeof name - 1, read                                                                                    \
-    }
+#define DATATYPE(name, read) {name, sizeof name - 1, read}
 static const struct datatype {
     const char *name;
     size_t length;

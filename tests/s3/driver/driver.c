@@ -42,7 +42,7 @@ static sluice_status add_entry(void *context, const pf_object_entry *entry, slui
 static sluice_status fill(pf_objects *objects, const char *prefix, size_t count, sluice_error *err)
 {
     pf_object_request *requests = calloc(count, sizeof *requests);
-    char(*keys)[64] = calloc(count, sizeof *keys);
+    char (*keys)[64] = calloc(count, sizeof *keys);
     for (size_t i = 0; i < count; i++) {
         size_t length = (size_t)snprintf(keys[i], sizeof keys[i], "%s%05zu", prefix, i);
         requests[i] = (pf_object_request){.verb = PF_OBJECT_PUT, .key = keys[i], .bytes = keys[i], .length = length};
