@@ -1,8 +1,14 @@
 # Sluice: one static library per folder of the architecture, dependencies downward only; one program; the tests.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sluice VERSION 0.7.0 LANGUAGES C)
 
-set(CMAKE_C_STANDARD 17)
+set(least_version_GNU 16)
+set(least_version_Clang 22)
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${least_version_${CMAKE_C_COMPILER_ID}}")
+  message(FATAL_ERROR "Sluice needs GCC ${least_version_GNU} or Clang ${least_version_Clang}, but ${CMAKE_C_COMPILER} has version "
+    "${CMAKE_C_COMPILER_VERSION}. Name another compiler in CC, and remove the build directory")
+endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)

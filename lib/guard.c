@@ -6,7 +6,7 @@
 
 enum { IN_CALL = 1, IN_CLOSE = 2, OCCUPANT = IN_CALL | IN_CLOSE };
 
-static _Thread_local char this_thread; /* its address identifies the thread */
+static thread_local char this_thread; /* its address identifies the thread */
 
 static bool is_inside(lib_guard *guard)
 {

@@ -8,7 +8,7 @@
 #include "store/labels/element_text.h"
 #include <stdlib.h>
 
-_Static_assert(SLUICE_CURSOR_TEXT == ST_CURSOR_TEXT, "a cursor as text");
+static_assert(SLUICE_CURSOR_TEXT == ST_CURSOR_TEXT, "a cursor as text");
 
 typedef struct change_walk {
     lib_guard *guard, *other_guard;

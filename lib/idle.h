@@ -9,7 +9,6 @@
 
 #include <sluice/sluice.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct lib_idle {

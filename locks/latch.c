@@ -12,7 +12,7 @@
 #include <linux/futex.h>
 #include <string.h>
 
-_Static_assert(sizeof(lk_latch) % 64 == 0, "a latch fills whole cache lines");
+static_assert(sizeof(lk_latch) % 64 == 0, "a latch fills whole cache lines");
 
 void lk_latch_init(lk_latch *latch)
 {
@@ -67,7 +67,7 @@ lk_latch_result lk_latch_take_slow(lk_latch *latch, int error_number, pf_deadlin
  * bits are the owner's thread id. It is exact at every instruction, which a separate word of our own could not be. */
 int32_t lk_latch_owner(const lk_latch *latch)
 {
-    _Static_assert(sizeof(_Atomic uint32_t) == sizeof(uint32_t), "an atomic word is a plain word");
+    static_assert(sizeof(_Atomic uint32_t) == sizeof(uint32_t), "an atomic word is a plain word");
     const _Atomic uint32_t *word = (const _Atomic uint32_t *)(const void *)&latch->mutex;
     uint32_t value = atomic_load(word);
     return (value & FUTEX_OWNER_DIED) != 0 ? 0 : (int32_t)(value & FUTEX_TID_MASK);

@@ -23,7 +23,6 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include <pthread.h>
-#include <stdalign.h>
 #include <stdatomic.h>
 
 typedef enum lk_latch_result {

@@ -20,8 +20,8 @@ typedef struct held {
     uint64_t detail;
 } held;
 
-static _Thread_local held list[HELD_MAX];
-static _Thread_local unsigned count, unlisted;
+static thread_local held list[HELD_MAX];
+static thread_local unsigned count, unlisted;
 
 static void abort_on_disorder(lk_rank have, lk_rank wanted)
 {

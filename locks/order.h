@@ -13,7 +13,6 @@
 #ifndef LOCKS_ORDER_H
 #define LOCKS_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef enum lk_rank {

@@ -321,7 +321,7 @@ void lk_forget_tests(lk_lockfile *lockfile)
 
 bool lk_is_calm(lk_lockfile *lockfile)
 {
-    _Static_assert(LK_RESERVATIONS < LK_FOLDER && LK_FOLDER < LK_TURNSTILE, "one range covers them all");
+    static_assert(LK_RESERVATIONS < LK_FOLDER && LK_FOLDER < LK_TURNSTILE, "one range covers them all");
     bool vacant = false;
     const sluice_status status =
         pf_lock_is_free(lockfile->file, LK_RESERVATIONS, INT64_MAX - LK_RESERVATIONS, &vacant, NULL);

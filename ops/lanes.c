@@ -2,7 +2,6 @@
  * Giving out columns (see ops/lanes.h).
  */
 #include "ops/lanes.h"
-#include <stdbool.h>
 
 /* The column that waits for it, else the first free one, which then does. */
 static uint32_t column_for(co_lanes *lanes, const pf_id *commit)

@@ -68,7 +68,7 @@ static void *spill(size_t size)
 void *pf_malloc(size_t size)
 {
     if (by_program())
-        return take(size, _Alignof(max_align_t));
+        return take(size, alignof(max_align_t));
     void *block = spill(size);
     return block ? block : malloc(size);
 }

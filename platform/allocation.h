@@ -12,7 +12,6 @@
 
 #include <sluice/hooks.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

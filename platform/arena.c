@@ -15,7 +15,7 @@
 #define RED_ZONE                                   0
 #endif
 
-#define ALIGNMENT      _Alignof(max_align_t)
+#define ALIGNMENT      alignof(max_align_t)
 #define SMALLEST_BLOCK ((size_t)4000)
 #define LARGEST_BLOCK  ((size_t)1 << 20) /* unless one allocation needs more */
 #define KEPT_BLOCK     ((size_t)64 << 10)
@@ -25,7 +25,7 @@ typedef struct pf_arena_block {
     struct pf_arena_block *previous;
     size_t size;
     bool mapped;
-    _Alignas(max_align_t) char data[];
+    alignas(max_align_t) char data[];
 } pf_arena_block;
 
 static bool spills(const pf_arena *arena)

@@ -30,7 +30,7 @@ char *pf_arena_format(pf_arena *arena, const char *fmt, ...) PF_PRINTF(2, 3);
 char *pf_arena_vformat(pf_arena *arena, const char *fmt, va_list args) PF_PRINTF(2, 0);
 /* Sets `pointer` to `count` zeroed items, or fails with RESOURCE_LIMIT. */
 #define PF_ARENA_NEW(arena, pointer, count, err)                                                                       \
-    (((pointer) = pf_arena_alloc((arena), (count), sizeof(__typeof__(*(pointer))))) ? SLUICE_OK : pf_fail_memory(err))
+    (((pointer) = pf_arena_alloc((arena), (count), sizeof(typeof(*(pointer))))) ? SLUICE_OK : pf_fail_memory(err))
 
 /* PF_ARRAY_RESERVE for an array whose items only this macro allocates. They are not zeroed. The memory that a large array
  * outgrows is released at once. */

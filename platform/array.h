@@ -34,7 +34,7 @@ sluice_status pf_items_grow(void *items, size_t *capacity, size_t count, size_t 
 void pf_items_sort(void *first, size_t count, size_t size, pf_compare_fn *compare);
 size_t pf_items_lower_bound(const void *first, size_t count, size_t size, const void *key, pf_compare_fn *compare);
 
-#define PF_ITEM_SIZE(pointer) sizeof(__typeof__(*(pointer)))
+#define PF_ITEM_SIZE(pointer) sizeof(typeof(*(pointer)))
 
 /* Makes room for `more` items after the last one. */
 #define PF_ARRAY_RESERVE(array, more, err)                                                                             \

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "stored integers are copied without swapping bytes");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "stored integers are copied without swapping bytes");
 
 static inline uint16_t pf_get_u16(const uint8_t *bytes)
 {

@@ -8,11 +8,10 @@
 #ifndef PLATFORM_CHECK_H
 #define PLATFORM_CHECK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-_Noreturn void pf_assertion_failed(const char *expression, const char *file, int line);
+[[noreturn]] void pf_assertion_failed(const char *expression, const char *file, int line);
 
 #define PF_ALWAYS(expression) ((expression) ? (void)0 : pf_assertion_failed(#expression, __FILE__, __LINE__))
 /* Reached only when `what`, which was to be there, is not: behind a switch over what cannot be anything else. */

@@ -4,7 +4,6 @@
 #ifndef PLATFORM_CRC32C_H
 #define PLATFORM_CRC32C_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

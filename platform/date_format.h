@@ -4,8 +4,6 @@
 #ifndef PLATFORM_DATE_FORMAT_H
 #define PLATFORM_DATE_FORMAT_H
 
-#include <stdbool.h>
-
 typedef struct pf_date {
     int year, month, day, hour, minute, second;
     int zone; /* hours times 100 plus minutes, east of UTC */

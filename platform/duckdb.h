@@ -10,7 +10,6 @@
 
 #include "platform/buffer.h"
 #include <sluice/arrow.h>
-#include <stdbool.h>
 
 typedef struct duck_result {
     uint64_t counts[3];

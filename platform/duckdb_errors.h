@@ -5,7 +5,6 @@
 #ifndef PLATFORM_DUCKDB_ERRORS_H
 #define PLATFORM_DUCKDB_ERRORS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef enum pf_duck_cause {

@@ -10,7 +10,6 @@
 
 #include "platform/ids.h"
 #include <sluice/hooks.h>
-#include <stdbool.h>
 
 #define PF_NOTE_FIELDS 12u
 

@@ -9,7 +9,6 @@
 #define PLATFORM_FAIL_H
 
 #include <sluice/error.h>
-#include <stdbool.h>
 
 #define PF_PRINTF(fmt, args) __attribute__((format(printf, fmt, args)))
 

@@ -5,8 +5,6 @@
 #ifndef PLATFORM_FLUSH_BAN_H
 #define PLATFORM_FLUSH_BAN_H
 
-#include <stdbool.h>
-
 extern bool pf_flushes_are_banned; /* changed only by pf_ban_flushes, in a process without threads */
 
 bool pf_ban_flushes(bool banned); /* returns the former value */

@@ -5,7 +5,6 @@
 #ifndef PLATFORM_HEX_H
 #define PLATFORM_HEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef PLATFORM_IDS_H
 #define PLATFORM_IDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct pf_id {

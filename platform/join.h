@@ -2,7 +2,6 @@
 #ifndef PLATFORM_JOIN_H
 #define PLATFORM_JOIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -41,7 +41,7 @@ static const struct rule {
     [PF_FOR_INDEXES] = {.name = "built_indexes", .shift = 2, .lasts = true},
 };
 
-static _Thread_local pf_ledger *current;
+static thread_local pf_ledger *current;
 
 const char *pf_consumer_name(pf_consumer consumer)
 {

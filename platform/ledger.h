@@ -19,7 +19,6 @@
 #ifndef PLATFORM_LEDGER_H
 #define PLATFORM_LEDGER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

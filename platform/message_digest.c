@@ -1,7 +1,6 @@
 /* See message_digest.h. As in digest.c, libcrypto is not called through EVP, which would read its configuration file. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "platform/message_digest.h"
-#include <stdbool.h>
 
 static const uint8_t lengths[] = {16, 20, 32, 48, 64};
 

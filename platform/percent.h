@@ -6,7 +6,6 @@
 #define PLATFORM_PERCENT_H
 
 #include "platform/buffer.h"
-#include <stdbool.h>
 
 enum {
     PF_PERCENT_PLUS_IS_SPACE = 1, /* as in an HTML form */

@@ -11,7 +11,7 @@ static const char *const names[] = {
 };
 
 #define COUNT (sizeof names / sizeof *names)
-_Static_assert(COUNT <= SCHAR_MAX, "a reason is kept in a char");
+static_assert(COUNT <= SCHAR_MAX, "a reason is kept in a char");
 
 void pf_set_reason(sluice_error *err, pf_reason reason)
 {

@@ -7,8 +7,6 @@
 #ifndef PLATFORM_SABOTAGE_H
 #define PLATFORM_SABOTAGE_H
 
-#include <stdbool.h>
-
 #ifdef SLUICE_SABOTAGE
 bool pf_sabotage(const char *name); /* tests/sabotage/sabotage.c */
 #define PF_SABOTAGE(name) pf_sabotage(#name)

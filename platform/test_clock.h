@@ -15,7 +15,6 @@
 #define PLATFORM_TEST_CLOCK_H
 
 #include "platform/clock.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 int64_t pf_test_clock_from_real(int64_t real_us);      /* adds the skips that were made up to that time */

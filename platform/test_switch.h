@@ -4,7 +4,6 @@
 #ifndef PLATFORM_TEST_SWITCH_H
 #define PLATFORM_TEST_SWITCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

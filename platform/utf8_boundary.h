@@ -5,7 +5,6 @@
 #ifndef PLATFORM_UTF8_BOUNDARY_H
 #define PLATFORM_UTF8_BOUNDARY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 # The native part of the Python package, built by scikit-build-core (pyproject.toml): the library and the command, side
 # by side in the package's directory. SLUICE_LIBRARY in the environment names a library that is already built.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sluice_python LANGUAGES NONE)
 
 set(cytoscape ${PROJECT_SOURCE_DIR}/../build/cytoscape)

@@ -192,7 +192,7 @@ typedef struct shm_holder {
     shm_word held[]; /* gate * 2 + exclusive; holds_per_worker of them */
 } shm_holder;
 
-#define SHM_WHOLE_LINES(type) _Static_assert(sizeof(type) % SHM_LINE == 0, #type " fills whole lines")
+#define SHM_WHOLE_LINES(type) static_assert(sizeof(type) % SHM_LINE == 0, #type " fills whole lines")
 SHM_WHOLE_LINES(shm_header);
 SHM_WHOLE_LINES(shm_failpoints);
 SHM_WHOLE_LINES(shm_slot);
@@ -205,11 +205,11 @@ SHM_WHOLE_LINES(shm_tasks);
 SHM_WHOLE_LINES(shm_gate);
 SHM_WHOLE_LINES(shm_gates);
 SHM_WHOLE_LINES(shm_holder);
-_Static_assert(sizeof(shm_word) == 8 && alignof(shm_word) == 8, "a shared word is eight bytes");
-_Static_assert(ATOMIC_LLONG_LOCK_FREE == 2 && ATOMIC_INT_LOCK_FREE == 2, "shared words need no lock");
-_Static_assert(offsetof(shm_slot, stage) == SHM_LINE, "supervisor and worker write different lines of a slot");
-_Static_assert(offsetof(shm_header, cancelled) - offsetof(shm_header, state) == SHM_LINE, "one writer a line");
-_Static_assert(sizeof(shm_gate) / SHM_LINE == 2, "a gate is two lines");
+static_assert(sizeof(shm_word) == 8 && alignof(shm_word) == 8, "a shared word is eight bytes");
+static_assert(ATOMIC_LLONG_LOCK_FREE == 2 && ATOMIC_INT_LOCK_FREE == 2, "shared words need no lock");
+static_assert(offsetof(shm_slot, stage) == SHM_LINE, "supervisor and worker write different lines of a slot");
+static_assert(offsetof(shm_header, cancelled) - offsetof(shm_header, state) == SHM_LINE, "one writer a line");
+static_assert(sizeof(shm_gate) / SHM_LINE == 2, "a gate is two lines");
 
 /* A hash of the sizes and offsets above. Builds that disagree on it must not share a region. */
 uint64_t shm_layout_hash(void);

@@ -183,7 +183,7 @@ bool shm_region_is_cancelled(const shm_region *region)
 /* The kernel reads a futex as a plain word, which has the size and address of the atomic one. */
 static const uint32_t *futex_word(const _Atomic uint32_t *sequence)
 {
-    _Static_assert(sizeof(_Atomic uint32_t) == sizeof(uint32_t), "an atomic word is a plain word");
+    static_assert(sizeof(_Atomic uint32_t) == sizeof(uint32_t), "an atomic word is a plain word");
     const void *address = sequence;
     return address;
 }

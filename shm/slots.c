@@ -5,7 +5,7 @@
 #include "platform/check.h"
 #include <string.h>
 
-_Static_assert(SHM_WORKERS_MAX <= UINT16_MAX + 1, "a slot fits the low 16 bits of an owner");
+static_assert(SHM_WORKERS_MAX <= UINT16_MAX + 1, "a slot fits the low 16 bits of an owner");
 
 shm_token shm_slot_assign(shm_region *region, uint32_t slot)
 {

@@ -12,8 +12,8 @@
 #include "worker/pool_worker.h"
 #include <string.h>
 
-_Static_assert(WK_RESULT_MAX == SHM_RESULT_MAX, "a job's result fits its cell");
-_Static_assert(WK_PHASES_MAX == SHM_PHASES_MAX, "the region remembers as many phases as a job may have");
+static_assert(WK_RESULT_MAX == SHM_RESULT_MAX, "a job's result fits its cell");
+static_assert(WK_PHASES_MAX == SHM_PHASES_MAX, "the region remembers as many phases as a job may have");
 
 bool wk_is_active(wk_worker *worker)
 {
@@ -74,7 +74,7 @@ static sluice_status call_leader(wk_worker *worker, void *result, sluice_error *
 
 static void lead_job(wk_worker *worker)
 {
-    static _Alignas(max_align_t) uint8_t result[WK_RESULT_MAX];
+    static alignas(max_align_t) uint8_t result[WK_RESULT_MAX];
     sluice_error err;
     pf_error_clear(&err);
     memset(result, 0, sizeof result);

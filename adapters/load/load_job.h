@@ -161,7 +161,7 @@ typedef struct load_answer {
     char respelled[CO_LOAD_RESPELLED_BYTES];
     co_load_doubt doubt;
 } load_answer;
-_Static_assert(sizeof(load_answer) <= WK_RESULT_MAX, "it is the result of a job");
+static_assert(sizeof(load_answer) <= WK_RESULT_MAX, "it is the result of a job");
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
 
 /* load_job.c */

@@ -284,7 +284,7 @@ static pf_id step_id(const purge *job, uint8_t step)
         uint8_t step;
     } name = {job->options->operation, job->options->if_head, job->digest, step};
     pf_id id = {0};
-    _Static_assert(sizeof name == 2 * sizeof(pf_id) + sizeof(pf_sha256) + 1, "no padding is hashed");
+    static_assert(sizeof name == 2 * sizeof(pf_id) + sizeof(pf_sha256) + 1, "no padding is hashed");
     if (job->round > 0 || pf_id_is_nil(&name.operation) || pf_id_is_nil(&name.if_head))
         return id;
     memcpy(id.bytes, pf_sha256_of(&name, sizeof name).bytes, sizeof id.bytes);

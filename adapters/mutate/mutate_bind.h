@@ -225,7 +225,7 @@ typedef struct mut_key_columns { /* a packed key as columns of one row; it must 
     const st_column *columns[ST_KEY_MEMBERS_MAX];
     uint32_t count;
     st_column storage[ST_KEY_MEMBERS_MAX];
-    _Alignas(16) uint8_t fixed[ST_KEY_MEMBERS_MAX][16];
+    alignas(16) uint8_t fixed[ST_KEY_MEMBERS_MAX][16];
     int32_t offsets[ST_KEY_MEMBERS_MAX][2];
 } mut_key_columns;
 void mut_key_view(const st_type_def *type, st_datum key, mut_key_columns *ret_view);

@@ -32,7 +32,7 @@ typedef struct note {
     uint64_t complete; /* it has no rows and no warnings */
     qy_changes changes;
 } note;
-_Static_assert(sizeof(note) <= CO_NOTE_MAX, "a note crosses the queue");
+static_assert(sizeof(note) <= CO_NOTE_MAX, "a note crosses the queue");
 
 static sluice_status run_statement(ad_writer *writer, qy_graph *graph, const pf_id *seed, sluice_error *err)
 {

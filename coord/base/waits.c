@@ -1,7 +1,7 @@
 /* See coord/base/waits.h. */
 #include "coord/base/waits.h"
 
-static _Thread_local co_wait_receiver current;
+static thread_local co_wait_receiver current;
 
 co_wait_receiver co_wait_receiver_swap(co_wait_receiver receiver)
 {

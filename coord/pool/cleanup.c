@@ -19,10 +19,9 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
-_Static_assert(WK_TASK_TRIES <= SHM_TASK_CRASHES_MAX && CO_DEATHS_MAX <= SHM_TASK_TRIES_MAX,
-               "a task's counters reach the limits before they saturate");
-_Static_assert(CO_STUCK_LATCH_MS + CO_TICK_MS < SHM_WORKER_LATCH_MS,
-               "a stuck holder is killed before waiters time out");
+static_assert(WK_TASK_TRIES <= SHM_TASK_CRASHES_MAX && CO_DEATHS_MAX <= SHM_TASK_TRIES_MAX,
+              "a task's counters reach the limits before they saturate");
+static_assert(CO_STUCK_LATCH_MS + CO_TICK_MS < SHM_WORKER_LATCH_MS, "a stuck holder is killed before waiters time out");
 
 static const shm_limits limits = {.crashes = WK_TASK_TRIES, .relapses = CO_RELAPSES_MAX, .deaths = CO_DEATHS_MAX};
 

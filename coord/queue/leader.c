@@ -23,7 +23,7 @@
 #define SWAP_PLAN_MS        500
 #define IMPATIENT_ROUNDS    8u
 
-_Static_assert(CO_QUEUE_SLOTS <= CO_GROUP_MAX, "a full queue fits one generation");
+static_assert(CO_QUEUE_SLOTS <= CO_GROUP_MAX, "a full queue fits one generation");
 
 static co_guest *guest_at(const co_combiner *combiner, uint32_t index)
 {

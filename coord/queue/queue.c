@@ -20,7 +20,7 @@ typedef struct sealed_note {
 } sealed_note;
 #define NOTE_AT(slot) (BLOCK * (CO_QUEUE_SLOTS + 1) + (slot) * sizeof(sealed_note))
 
-_Static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) <= BLOCK, "each fits its block");
+static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) <= BLOCK, "each fits its block");
 
 static sluice_status try_byte(co_queue *queue, uint64_t byte, bool *ret_taken, sluice_error *err)
 {

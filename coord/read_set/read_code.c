@@ -21,7 +21,7 @@ static const char *const kind_names[] = {
     [CO_READ_FRAGMENTS] = "fragments",
     [CO_READ_WHOLE_TABLE] = "whole-table",
 };
-_Static_assert(sizeof kind_names / sizeof *kind_names == CO_READ_KIND_COUNT, "each kind of read has a name");
+static_assert(sizeof kind_names / sizeof *kind_names == CO_READ_KIND_COUNT, "each kind of read has a name");
 
 const char *co_read_kind_name(co_read_kind kind)
 {

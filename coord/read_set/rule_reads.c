@@ -4,7 +4,7 @@
 #include "store/read/schema_search.h"
 #include "store/schema/grow.h"
 
-_Static_assert(CO_RULE_TABLE_FIRST >= 2 * ST_DERIVED_ID_FIRST, "no type has the table id of a rule");
+static_assert(CO_RULE_TABLE_FIRST >= 2 * ST_DERIVED_ID_FIRST, "no type has the table id of a rule");
 
 static uint64_t table_of(const st_rule *rule)
 {

@@ -22,7 +22,7 @@ enum { KIND_EDIT = ST_SPACE_COUNT, KIND_SCHEMA, KIND_COMMIT, KIND_NEW_ROWS, KIND
 #define ANY_TABLE   0u
 #define INTENDED    1u
 #define TABLE_SHIFT 5
-_Static_assert(KIND_COUNT << 1 <= 1 << TABLE_SHIFT, "a kind fits below the table");
+static_assert(KIND_COUNT << 1 <= 1 << TABLE_SHIFT, "a kind fits below the table");
 
 static uint64_t scope_of(uint64_t table, unsigned kind)
 {

@@ -9,7 +9,7 @@
 #include "store/read/schema_search.h"
 #include "store/rules/rule_check.h"
 
-_Static_assert(offsetof(co_run, write) == 0, "a write is the start of its run");
+static_assert(offsetof(co_run, write) == 0, "a write is the start of its run");
 
 void co_write_set_schema(co_write *write, st_schema *schema)
 {

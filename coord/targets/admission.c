@@ -31,7 +31,7 @@
 /* ---- the holder ---- */
 
 /* Random, because process ids repeat among containers. 0: this thread has never kept admission. */
-static _Thread_local uint64_t thread_token;
+static thread_local uint64_t thread_token;
 
 static uint64_t thread_byte(void)
 {

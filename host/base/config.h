@@ -9,7 +9,6 @@
 
 #include "platform/digest.h"
 #include "store/format/tree.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

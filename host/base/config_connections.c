@@ -11,7 +11,7 @@
 #define GATEWAYS_MOST  12288u /* each connection also has a thread */
 #define GATEWAY_LEAST  256u
 
-_Static_assert(SOCKET_CLIENTS + GATEWAYS_MOST <= HOST_CONNECTIONS_MAX, "the defaults are valid settings");
+static_assert(SOCKET_CLIENTS + GATEWAYS_MOST <= HOST_CONNECTIONS_MAX, "the defaults are valid settings");
 
 static void choose_limit(host_api_config *gateway, uint32_t share)
 {

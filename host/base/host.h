@@ -77,7 +77,7 @@
 #define HOST_TOKEN_USER         UINT32_MAX /* the user of a job that a token submitted */
 #define HOST_GATEWAYS           4u         /* the current one, and replaced ones that are finishing their requests */
 
-_Static_assert(PF_TALLY_PLACES == HOST_RUNNERS_MAX, "a runner's number is its place in the tallies");
+static_assert(PF_TALLY_PLACES == HOST_RUNNERS_MAX, "a runner's number is its place in the tallies");
 
 typedef struct host_server host_server;
 
@@ -125,7 +125,7 @@ typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t replies;           /* and after those, for its companions */
     uint32_t kept_kib, kept_ms; /* the memory of the runner's open transactions, and the time of their statements */
 } host_answer;
-_Static_assert(sizeof(host_answer) == 304, "no padding is sent");
+static_assert(sizeof(host_answer) == 304, "no padding is sent");
 
 struct host_waiter { /* a request that is answered when its job ends */
     host_waiter *next;

@@ -11,8 +11,6 @@
 #ifndef HOST_BASE_LIFECYCLE_H
 #define HOST_BASE_LIFECYCLE_H
 
-#include <stdbool.h>
-
 typedef enum host_graph_state {
     HOST_GRAPH_CLOSED,   /* not opened yet, or not usable: its `problem` says why */
     HOST_GRAPH_CREATING, /* a job is creating it */

@@ -26,7 +26,7 @@
     X(start_daemon);                                                                                                   \
     X(stop_daemon);                                                                                                    \
     X(suspend_connection)
-#define HOST_MHD_DECLARE(name) __typeof__(MHD_##name) *(name)
+#define HOST_MHD_DECLARE(name) typeof(MHD_##name) *(name)
 
 typedef struct host_mhd {
     HOST_MHD_FUNCTIONS(HOST_MHD_DECLARE);

@@ -31,7 +31,7 @@
     X(SSL_read);                                                                                                       \
     X(SSL_write_ex);                                                                                                   \
     X(SSL_get_error)
-#define DECLARE(name) __typeof__(name) *(name)
+#define DECLARE(name) typeof(name) *(name)
 #define FIND(name)    PF_TRY(pf_library_find(LIBRARY, #name, &ssl.name, err))
 
 static struct {

@@ -28,8 +28,8 @@ static host_api_config *config_of(host_server *host, host_protocol protocol)
     return protocol == HOST_BOLT ? &host->config.bolt : &host->config.api;
 }
 
-static _Noreturn void become_gateway(host_server *host, host_protocol protocol, const host_api_config *api,
-                                     int listener, int channel)
+[[noreturn]] static void become_gateway(host_server *host, host_protocol protocol, const host_api_config *api,
+                                        int listener, int channel)
 {
     const int keep[] = {listener, channel};
     sluice_error error = {0};

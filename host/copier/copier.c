@@ -351,7 +351,7 @@ sluice_status host_copier_configure(const host_server *host, host_config *ret_co
     return SLUICE_OK;
 }
 
-static _Noreturn void become_copier(host_server *host, int channel)
+[[noreturn]] static void become_copier(host_server *host, int channel)
 {
     copier_state *state = calloc(1, sizeof *state);
     host_config config;

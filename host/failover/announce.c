@@ -14,7 +14,7 @@ static sluice_status confirm_silence(const host_transfer *transfer, sluice_error
                : pf_fail(err, SLUICE_CANCELLED, "a primary has been heard since the promotion began");
 }
 
-static _Noreturn void send_heartbeats(const host_archive *archive)
+[[noreturn]] static void send_heartbeats(const host_archive *archive)
 {
     host_contact contact = {.path = archive->path, .access = PF_WRITE};
     const host_heartbeat beat = {.state = HOST_BEAT_PROMOTING, .interval_ms = archive->own_heartbeat_ms};

@@ -44,8 +44,8 @@ static void report_failure(host_transfer *transfer, const char *key, sluice_erro
     host_document_free(&entry);
 }
 
-static _Noreturn void work(const host_transfer *parent, const pf_buffer *keys, shared_work *shared,
-                           worker_result *result)
+[[noreturn]] static void work(const host_transfer *parent, const pf_buffer *keys, shared_work *shared,
+                              worker_result *result)
 {
     host_link link = {0};
     host_transfer transfer = {

@@ -284,7 +284,7 @@ static int64_t run_round(sentinel *self)
            (self->report.promote_after_ms && found->interval_ms && check_ms < interval_ms ? check_ms : interval_ms);
 }
 
-static _Noreturn void take_leave(sentinel *self)
+[[noreturn]] static void take_leave(sentinel *self)
 {
     host_standing standing;
     unsigned repeats = 2;
@@ -320,7 +320,7 @@ static bool is_supervisor_alive(const sentinel *self)
     return now_ms() - self->reported_ms < (self->report.is_starting ? START_MS : HUNG_MS) && !pf_parent_is_stopped();
 }
 
-_Noreturn void host_sentinel_run(const host_config *config, const host_sentinel_report *first, int channel)
+[[noreturn]] void host_sentinel_run(const host_config *config, const host_sentinel_report *first, int channel)
 {
     sentinel self = {.config = config,
                      .channel = channel,

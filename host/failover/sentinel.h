@@ -46,6 +46,6 @@ typedef struct host_findings {
     bool yields;      /* to a standby that lacks fewer graphs */
 } host_findings;
 
-_Noreturn void host_sentinel_run(const host_config *config, const host_sentinel_report *first, int channel);
+[[noreturn]] void host_sentinel_run(const host_config *config, const host_sentinel_report *first, int channel);
 
 #endif

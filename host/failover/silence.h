@@ -16,7 +16,6 @@
 #ifndef HOST_FAILOVER_SILENCE_H
 #define HOST_FAILOVER_SILENCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define HOST_MISSED_BEATS 3 /* a sender counts as silent after so many intervals, at the earliest */

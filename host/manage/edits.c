@@ -45,7 +45,7 @@ static bool send_bytes(int channel, const void *bytes, size_t length)
     return pf_socket_send(channel, bytes, length, NULL, 0, &done, NULL) == SLUICE_OK;
 }
 
-static _Noreturn void become_editor(host_managing *request, int channel)
+[[noreturn]] static void become_editor(host_managing *request, int channel)
 {
     host_server *host = request->host;
     const host_stored *stored = &request->stored;

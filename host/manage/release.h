@@ -3,7 +3,6 @@
 #define HOST_MANAGE_RELEASE_H
 
 #include "platform/fail.h"
-#include <stdbool.h>
 
 /* `hint` is the socket in the graph's cache/host, or NULL. LIVE_WRITER_CONTENTION while a host serves the graph.
  * *ret_released is false if the graph had neither. */

@@ -201,7 +201,7 @@ static void put_restarts(pf_buffer *page, const host_server *host)
 #define CODE_OF(code, exit, retryable, action) SLUICE_##code,
 static const sluice_status codes[] = {SLUICE_CODES(CODE_OF)};
 #define CODES (sizeof codes / sizeof codes[0])
-_Static_assert(CODES < PF_TALLY_CODES, "every code has a tally");
+static_assert(CODES < PF_TALLY_CODES, "every code has a tally");
 
 /* Conflicts are there from the start, so that the first one is seen as an increase; other failures once they came. */
 static void put_failures(pf_buffer *page, const host_server *host, const char *name, const char *help, bool conflicts)

@@ -204,7 +204,7 @@ static void hint_at_parts(const op_call *call, sluice_error *err)
 {
     static const char hint[] = "another distributed load is open, and its staged parts count until it ends or expires. "
                                "Otherwise " PF_QUOTA_HINT;
-    _Static_assert(sizeof hint <= sizeof err->hint, "the hint is not truncated");
+    static_assert(sizeof hint <= sizeof err->hint, "the hint is not truncated");
     const uint32_t own = call->op == &op_parts_stage_def || call->op == &op_parts_commit_def;
     pf_volume *volume = NULL;
     uint32_t loads = 0;

@@ -35,7 +35,7 @@ typedef struct host_order {
     bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 208, "no padding is sent");
+static_assert(sizeof(host_order) == 208, "no padding is sent");
 
 typedef struct host_companion_order { /* before its request */
     uint64_t length;

@@ -16,7 +16,7 @@
 #define KEPT_PART      8u    /* of the host's memory, for the open transactions in idle runners */
 
 /* In the child. Never returns: what the supervisor has on its stack is not the runner's. */
-static _Noreturn void become_runner(host_server *host, const host_runner *runner, const int far[3])
+[[noreturn]] static void become_runner(host_server *host, const host_runner *runner, const int far[3])
 {
     const int keep[] = {far[0]};
     const host_place place = {.run_words = host->run_words,

@@ -27,7 +27,7 @@ const op_def *op_query_def_for(const char *text)
                                                 [QY_DELETES] = &op_query_write_def,
                                                 [QY_WRITES] = &op_query_write_def,
                                                 [QY_DEFINES] = &op_query_schema_def};
-    static _Thread_local struct { /* parsing takes longer than a lookup */
+    static thread_local struct { /* parsing takes longer than a lookup */
         uint64_t hash;
         qy_access access;
     } known[KNOWN_TEXTS];

@@ -21,7 +21,7 @@ typedef struct tar_header {
     char name[100], mode[8], user[8], group[8], size[12], time[12], checksum[8], type, link[100], magic[6], version[2];
     char user_name[32], group_name[32], major[8], minor[8], prefix[155], padding[12];
 } tar_header;
-_Static_assert(sizeof(tar_header) == BLOCK_BYTES, "a header is one block");
+static_assert(sizeof(tar_header) == BLOCK_BYTES, "a header is one block");
 
 typedef struct tar_writer {
     op_call *call;

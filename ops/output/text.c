@@ -2,7 +2,6 @@
 #include "platform/files/terminal_text.h"
 #include "store/format/utf8.h"
 #include "store/value/calendar.h"
-#include <stdbool.h>
 #include <stdio.h>
 
 void op_time_text(int64_t microseconds, char ret_text[OP_TIME_TEXT])

@@ -5,7 +5,6 @@
 #ifndef OPS_SQL_SQL_TEXT_H
 #define OPS_SQL_SQL_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef struct sql_token {

@@ -12,7 +12,6 @@
 #define PLATFORM_FILES_DECODE_H
 
 #include "platform/buffer.h"
-#include <stdbool.h>
 #include <string.h>
 
 #define PF_UTF8_MARK "\xEF\xBB\xBF"

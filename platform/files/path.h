@@ -6,7 +6,6 @@
 #define PLATFORM_FILES_PATH_H
 
 #include "platform/fail.h"
-#include <stdbool.h>
 
 typedef struct pf_path_syntax {
     const char *separators;

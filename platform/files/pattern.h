@@ -10,8 +10,6 @@
 #ifndef PLATFORM_FILES_PATTERN_H
 #define PLATFORM_FILES_PATTERN_H
 
-#include <stdbool.h>
-
 #define PF_WILDCARDS "*?["
 
 /* Each of these looks at the first component of its arguments. */

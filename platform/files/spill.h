@@ -10,7 +10,6 @@
 #define PLATFORM_FILES_SPILL_H
 
 #include <sluice/error.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define PF_SPILL_LEAST ((size_t)64 << 10) /* smaller blocks never spill */

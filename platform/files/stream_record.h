@@ -14,7 +14,6 @@
 #ifndef PLATFORM_FILES_STREAM_RECORD_H
 #define PLATFORM_FILES_STREAM_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

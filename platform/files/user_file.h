@@ -10,7 +10,6 @@
 
 #include "platform/buffer.h"
 #include "platform/fail.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

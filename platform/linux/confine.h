@@ -9,7 +9,6 @@
 #define PLATFORM_LINUX_CONFINE_H
 
 #include "platform/fail.h"
-#include <stdbool.h>
 
 typedef struct pf_confinement { /* what came to be held back */
     bool files; /* nothing can be opened below other folders, but /proc, /sys, iconv modules and time zones, to read */

@@ -92,7 +92,7 @@ const char *pf_errno_text(int error_number)
     const char *text = strerrordesc_np(error_number); /* never translated, never allocated */
     return text ? text : "unknown system error";
 #else
-    static _Thread_local char unknown[32];
+    static thread_local char unknown[32];
     return strerror_r(error_number, unknown, sizeof unknown);
 #endif
 }

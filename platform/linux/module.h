@@ -5,7 +5,6 @@
 #define PLATFORM_LINUX_MODULE_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 /* The path of `name` in its directory. False if that is unknown, or too long. */
 bool pf_beside_module(const char *name, char ret_path[PATH_MAX]);

@@ -6,7 +6,6 @@
 #ifndef PLATFORM_LINUX_MOUNTINFO_H
 #define PLATFORM_LINUX_MOUNTINFO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef struct pf_slice {

@@ -34,7 +34,7 @@
     X(slist_free_all)
 
 typedef struct pf_curl {
-#define PF_CURL_DECLARE(name) __typeof__(curl_##name) *(name)
+#define PF_CURL_DECLARE(name) typeof(curl_##name) *(name)
     PF_CURL_FUNCTIONS(PF_CURL_DECLARE);
 } pf_curl;
 

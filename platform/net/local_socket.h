@@ -11,7 +11,6 @@
 #define PLATFORM_NET_LOCAL_SOCKET_H
 
 #include "platform/fail.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

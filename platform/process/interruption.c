@@ -3,7 +3,7 @@
 
 static bool (*source)(void *context);
 static void *source_context;
-static _Thread_local pf_cancel_source of_thread;
+static thread_local pf_cancel_source of_thread;
 
 void pf_interruption_source(bool (*is_interrupted)(void *context), void *context)
 {

@@ -4,8 +4,6 @@
 #ifndef PLATFORM_PROCESS_INTERRUPTION_H
 #define PLATFORM_PROCESS_INTERRUPTION_H
 
-#include <stdbool.h>
-
 /* Replaces the source of the answer; NULL, as at the start, means never. For a process of one thread. */
 void pf_interruption_source(bool (*is_interrupted)(void *context), void *context);
 

@@ -9,7 +9,6 @@
 #define PLATFORM_PROCESS_LINE_EDITOR_H
 
 #include "platform/buffer.h"
-#include <stdbool.h>
 
 typedef struct pf_editor pf_editor;
 

@@ -9,7 +9,6 @@
 #include "platform/linux/cgroup.h"
 #include "platform/process/heap.h"
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,7 +33,7 @@
 #define PROMPT_BELOW (UINT64_C(256) << 20) /* bounds below it: free pages are given back at once */
 
 static uint64_t share = PF_MEMORY_UNBOUND;
-static _Thread_local uint64_t advised = PF_MEMORY_UNBOUND;
+static thread_local uint64_t advised = PF_MEMORY_UNBOUND;
 
 /* ---- what there is ---- */
 

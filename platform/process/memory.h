@@ -8,7 +8,6 @@
 #ifndef PLATFORM_PROCESS_MEMORY_H
 #define PLATFORM_PROCESS_MEMORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PF_MEMORY_UNBOUND UINT64_MAX

@@ -8,7 +8,6 @@
 
 #include "platform/clock.h"
 #include "platform/fail.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

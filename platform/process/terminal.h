@@ -4,8 +4,6 @@
 #ifndef PLATFORM_PROCESS_TERMINAL_H
 #define PLATFORM_PROCESS_TERMINAL_H
 
-#include <stdbool.h>
-
 /* Call first in a program. A standard descriptor that is closed is opened in the wrong direction on the null device, so
  * that its number is never given to a file of ours and using it is an error, not silence. A broken pipe becomes an
  * error of write. */

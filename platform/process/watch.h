@@ -94,6 +94,6 @@ void pf_notify_manager(const char *state);
 /* How often the service manager wants to hear "WATCHDOG=1" (half of its bound), in milliseconds; 0: never. */
 int64_t pf_watchdog_ms(void);
 /* Ends this process without running what the parent registered for its own end. */
-_Noreturn void pf_leave(int status);
+[[noreturn]] void pf_leave(int status);
 
 #endif

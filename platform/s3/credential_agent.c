@@ -40,7 +40,7 @@ static struct {
     bool stale;
 } agent;
 
-static _Noreturn void serve(mailbox *box, const char *profile)
+[[noreturn]] static void serve(mailbox *box, const char *profile)
 {
     pf_close_other_descriptors(NULL, 0);
     for (int descriptor = 0; descriptor <= STDERR_FILENO; descriptor++) /* their reader may wait for their end */

@@ -14,7 +14,6 @@
 #define PLATFORM_VOLUME_ALLOWANCE_H
 
 #include "platform/fail.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct pf_disk_count { /* in memory that the processes share; zero at first */

@@ -6,7 +6,6 @@
 #ifndef PLATFORM_VOLUME_DISCARDED_H
 #define PLATFORM_VOLUME_DISCARDED_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #define PF_DISCARDED_PREFIX "trash/discarded-"

@@ -4,7 +4,6 @@
 #ifndef PLATFORM_VOLUME_DISK_USAGE_H
 #define PLATFORM_VOLUME_DISK_USAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 uint64_t pf_folder_bytes(const char *path);

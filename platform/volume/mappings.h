@@ -11,7 +11,6 @@
 #ifndef PLATFORM_VOLUME_MAPPINGS_H
 #define PLATFORM_VOLUME_MAPPINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Less than a fifth of the default vm.max_map_count. */

@@ -19,7 +19,6 @@
 
 #include "platform/fail.h"
 #include "platform/volume/volume.h"
-#include <stdbool.h>
 
 typedef struct pf_filesystem {
     char class_name[16];   /* "ext4", "xfs", ...: safe to log */

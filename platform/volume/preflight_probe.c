@@ -276,7 +276,7 @@ static sluice_status sync_file(probe *p)
 }
 
 /* In the child: locks on a description of its own, then waits to be killed. */
-_Noreturn static void hold_locks(const probe *p, int tell)
+[[noreturn]] static void hold_locks(const probe *p, int tell)
 {
     int fd = open_in(p, "one", O_RDWR);
     char done = (char)(fd >= 0 && lock_byte(fd, F_WRLCK, 0) == 0 && lock_byte(fd, F_RDLCK, 1) == 0);

@@ -23,7 +23,6 @@
 
 #include "platform/clock.h"
 #include "platform/fail.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

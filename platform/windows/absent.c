@@ -119,7 +119,7 @@ NEEDS_CHILD(pid_t pf_parent_pid(void))
 NEEDS_CHILD(void pf_close_other_descriptors(const int *keep, uint32_t count))
 NEEDS_CHILD(void pf_forbid_core(void))
 NEEDS_CHILD(sluice_status pf_shared_memory_withhold(const pf_shared_memory *memory, sluice_error *err))
-NEEDS_CHILD(_Noreturn void pf_leave(int status))
+NEEDS_CHILD([[noreturn]] void pf_leave(int status))
 
 void pf_volume_leave_to_parent(pf_volume *volume)
 {

@@ -77,7 +77,7 @@ static int compare_for_runtime(void *context, const void *a, const void *b)
 
 void qsort_r(void *items, size_t count, size_t size, int (*compare)(const void *, const void *, void *), void *context)
 {
-    _Alignas(max_align_t) char small[1024];
+    alignas(max_align_t) char small[1024];
     const size_t half = count / 2 * size;
     sorting how = {size, compare, context, half <= sizeof small ? small : win_allocate(half, 1)};
     if (how.spare)

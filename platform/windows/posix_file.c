@@ -206,7 +206,7 @@ int win_fstat(int fd, struct stat *ret_stat)
     HANDLE file = win_handle(fd);
     win_facts facts;
     if (GetFileType(file) != FILE_TYPE_DISK) { /* pipes differ by their names */
-        _Alignas(FILE_NAME_INFO) uint8_t name[1024] = {0};
+        alignas(FILE_NAME_INFO) uint8_t name[1024] = {0};
         (void)GetFileInformationByHandleEx(file, FileNameInfo, name, sizeof name);
         *ret_stat = (struct stat){.st_mode = WIN_IFIFO, .st_ino = pf_crc32c(0, name, sizeof name)};
         return 0;
@@ -322,6 +322,6 @@ const char *pf_default_scratch_directory(void)
 
 const char *pf_default_zone_directory(void)
 {
-    static _Thread_local char path[PATH_MAX];
+    static thread_local char path[PATH_MAX];
     return win_beside_module("zoneinfo", path) ? path : "zoneinfo";
 }

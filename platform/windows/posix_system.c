@@ -18,7 +18,7 @@
 typedef struct block_head { /* directly before the block */
     size_t size, offset;    /* from the start of the heap's own block */
 } block_head;
-_Static_assert(sizeof(block_head) == MEMORY_ALLOCATION_ALIGNMENT, "a head keeps the heap's alignment");
+static_assert(sizeof(block_head) == MEMORY_ALLOCATION_ALIGNMENT, "a head keeps the heap's alignment");
 
 static void *place_block(char *start, size_t size, size_t alignment)
 {

@@ -80,7 +80,7 @@ static int errno_of(NTSTATUS status)
 
 const char *pf_errno_text(int error_number)
 {
-    static _Thread_local char text[160];
+    static thread_local char text[160];
     if (error_number < WIN_ERRNO)
         return error_number == EDQUOT                        ? "Disk quota exceeded"
                : strerror_s(text, sizeof text, error_number) ? "?"
@@ -289,7 +289,7 @@ int win_flush_directory(HANDLE base, const char *path)
 
 int win_make_private_directory(const char *path)
 {
-    _Alignas(TOKEN_USER) char user[sizeof(TOKEN_USER) + SECURITY_MAX_SID_SIZE];
+    alignas(TOKEN_USER) char user[sizeof(TOKEN_USER) + SECURITY_MAX_SID_SIZE];
     char rules[256], *sid = NULL;
     SECURITY_ATTRIBUTES security = {.nLength = sizeof security};
     wchar_t *wide = win_path(path);
@@ -398,7 +398,7 @@ static int by_name(const void *a, const void *b)
 
 int win_list(HANDLE base, const char *path, win_listing *ret_listing)
 {
-    _Alignas(8) char block[16384];
+    alignas(8) char block[16384];
     HANDLE directory;
     IO_STATUS_BLOCK io;
     *ret_listing = (win_listing){0};

@@ -6,7 +6,7 @@
 
 #define CATALOG_BYTES ((size_t)4 << 20) /* beyond which it starts again */
 
-_Static_assert(ST_SCHEMA_TYPES_MAX < QY_ANY_TYPE, "a pair holds any two types");
+static_assert(ST_SCHEMA_TYPES_MAX < QY_ANY_TYPE, "a pair holds any two types");
 
 struct qy_answer {
     PF_ARRAY(uint64_t) indexes; /* ascending */

@@ -46,7 +46,7 @@
 /* Reverses the items of an array from index `first` on. */
 #define QY_REVERSE(array, first)                                                                                       \
     for (size_t low_ = (first), high_ = (array)->count; low_ + 1 < high_; low_++) {                                    \
-        const __typeof__(*(array)->items) item_ = (array)->items[low_];                                                \
+        const typeof(*(array)->items) item_ = (array)->items[low_];                                                    \
         (array)->items[low_] = (array)->items[--high_];                                                                \
         (array)->items[high_] = item_;                                                                                 \
     }
@@ -148,7 +148,7 @@ typedef struct qy_key { /* one row of key columns. Set `count` to 0 to start; do
     const st_column *columns[ST_KEY_LEAVES_MAX];
     st_column members[ST_KEY_LEAVES_MAX];
     union {
-        _Alignas(16) uint8_t fixed[16];
+        alignas(16) uint8_t fixed[16];
         int32_t offsets[2];
     } cells[ST_KEY_LEAVES_MAX];
 } qy_key;

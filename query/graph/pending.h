@@ -22,7 +22,7 @@
 #define QY_NEW_ROW     (UINT64_C(1) << 63)
 #define QY_BLOCK_ROWS  16u
 #define QY_SINGLE_ROWS 32u /* that have blocks of their own */
-_Static_assert(QY_SINGLE_ROWS % QY_BLOCK_ROWS == 0, "a full block begins at a multiple of its size");
+static_assert(QY_SINGLE_ROWS % QY_BLOCK_ROWS == 0, "a full block begins at a multiple of its size");
 
 typedef struct qy_pending {
     uint64_t id; /* a stored row's place, or QY_NEW_ROW | number */

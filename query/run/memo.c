@@ -172,7 +172,7 @@ qy_memo_entry *qy_memo_find(const qy_memo *memo, const qy_memo_key *key, uint64_
 
 static void grow_notes(qy_memo *memo)
 {
-    const __typeof__(memo->notes) old = memo->notes;
+    const typeof(memo->notes) old = memo->notes;
     const size_t count = old.count ? 4 * old.count : LEAST_NOTES;
     count_bytes(memo, (count - old.count) * sizeof(note));
     if (!qy_memo_can_keep(memo))

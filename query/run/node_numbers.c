@@ -4,7 +4,7 @@
 
 #define LEAST_SLOTS 64
 
-_Static_assert(QY_MAX_PATTERN <= UINT16_MAX, "a key holds the number of any section");
+static_assert(QY_MAX_PATTERN <= UINT16_MAX, "a key holds the number of any section");
 
 /* The slot with the key's number, or the free one where that belongs. */
 static inline uint32_t *find_slot(const qy_node_numbers *numbers, qy_node_key key)

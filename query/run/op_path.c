@@ -194,7 +194,7 @@ static sluice_status note_cycle(qy_run *run, const qy_op *op, qy_state *s, const
         return SLUICE_OK;
     PF_TRY(qy_may_take(run, op, s, hop, &closes));
     if (closes)
-        x->cycle = (__typeof__(x->cycle)){true, length, from, to, hop->relationship};
+        x->cycle = (typeof(x->cycle)){true, length, from, to, hop->relationship};
     return SLUICE_OK;
 }
 

@@ -22,7 +22,7 @@
 bool qy_grow(pf_arena *arena, void *items, size_t *capacity, size_t size);
 #define QY_NEW(owner, pointer) PF_ARENA_NEW((owner)->arena, pointer, 1, (owner)->err)
 #define QY_EACH(item, array)                                                                                           \
-    for (__typeof__(*(array).items) *item = (array).items; item && item < (array).items + (array).count; item++)
+    for (typeof(*(array).items) *item = (array).items; item && item < (array).items + (array).count; item++)
 
 typedef struct qy_expr qy_expr;
 typedef struct qy_query qy_query;

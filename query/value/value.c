@@ -83,7 +83,7 @@ static int compare_entries(const void *a, const void *b)
 
 sluice_status qy_map(qy_context *cx, qy_entry *entries, size_t count, qy_value *ret)
 {
-    _Static_assert(sizeof(qy_value) == 16 && sizeof(qy_entry) == 32, "entries are keys and values in turn");
+    static_assert(sizeof(qy_value) == 16 && sizeof(qy_entry) == 32, "entries are keys and values in turn");
     size_t kept = 1;
     while (kept < count && qy_compare_text(entries[kept - 1].key, entries[kept].key) < 0)
         kept++;

@@ -15,7 +15,6 @@
 #include "platform/arena.h"
 #include "platform/buffer.h"
 #include "query/error.h"
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

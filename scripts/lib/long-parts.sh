@@ -20,7 +20,7 @@ long_forms() ( # NAME...
 clang_tests() { # scripts spend their time outside the compiled code
   local tests
   tests=$(printf '%s\n' tests/*/test_*.c tests/cypher/test_*.py | sed -E 's#tests/(.*)/(.*)\..*#\1.\2#' | paste -sd'|')
-  CC=clang build clang && run_tests clang -R "$(any_of "$tests")"
+  CC=clang-22 build clang && run_tests clang -R "$(any_of "$tests")"
 }
 
 sanitized_tests() { # QUARTER: 1 to 4

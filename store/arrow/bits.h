@@ -4,7 +4,6 @@
 #ifndef STORE_ARROW_BITS_H
 #define STORE_ARROW_BITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

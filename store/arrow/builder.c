@@ -451,7 +451,7 @@ void st_builder_truncate(st_column_builder *builder, uint64_t length)
 
 static void view_flat(const st_column_builder *builder, st_column *ret_column)
 {
-    static const _Alignas(ST_COLUMN_ALIGNMENT) int32_t no_offsets[16];
+    static const alignas(ST_COLUMN_ALIGNMENT) int32_t no_offsets[16];
 
     *ret_column = (st_column){
         .type = builder->type,

@@ -156,7 +156,7 @@ static sluice_status fill_array(struct ArrowArray *array, uint64_t length, uint6
 
 static void set_buffers(struct ArrowArray *array, const st_column *view)
 {
-    static const _Alignas(ST_COLUMN_ALIGNMENT) uint8_t nothing[ST_COLUMN_ALIGNMENT];
+    static const alignas(ST_COLUMN_ALIGNMENT) uint8_t nothing[ST_COLUMN_ALIGNMENT];
     bool text = st_type_has_offsets(view->type);
 
     array->length = (int64_t)view->length;

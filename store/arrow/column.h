@@ -12,7 +12,6 @@
 #include "platform/check.h"
 #include "platform/fail.h"
 #include "store/arrow/type.h"
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

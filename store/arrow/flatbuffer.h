@@ -10,7 +10,6 @@
 #define STORE_ARROW_FLATBUFFER_H
 
 #include "platform/buffer.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -206,7 +206,7 @@ static sluice_status read_text(reader *in, st_column *column, sluice_error *err)
 {
     plain offsets, data;
     uint64_t size = (column->length + 1) * sizeof(int32_t);
-    static const _Alignas(ST_COLUMN_ALIGNMENT) int32_t none[16];
+    static const alignas(ST_COLUMN_ALIGNMENT) int32_t none[16];
 
     /* Of no rows there may be no offsets. */
     PF_TRY(next_buffer(in, column->length ? size : 0, size + ST_COLUMN_ALIGNMENT, &offsets, err));

@@ -126,7 +126,7 @@ static st_fb_ref put_schema(st_fb_builder *fb, const st_arrow_schema *schema)
 
 static st_fb_ref put_batch(st_fb_builder *fb, const st_arrow_batch *batch)
 {
-    _Static_assert(sizeof(st_arrow_node) == 16 && sizeof(st_arrow_buffer) == 16, "the structs of Message.fbs");
+    static_assert(sizeof(st_arrow_node) == 16 && sizeof(st_arrow_buffer) == 16, "the structs of Message.fbs");
     st_fb_ref compression = 0;
 
     if (batch->codec != ST_ARROW_PLAIN) {
@@ -179,7 +179,7 @@ sluice_status st_arrow_encode_batch(const st_arrow_batch *batch, uint64_t body_l
 
 static st_fb_ref put_blocks(st_fb_builder *fb, const st_arrow_block *blocks, uint32_t count)
 {
-    _Static_assert(sizeof(st_arrow_block) == 24, "the struct Block of File.fbs");
+    static_assert(sizeof(st_arrow_block) == 24, "the struct Block of File.fbs");
     st_arrow_block *copies = calloc(count ? count : 1, sizeof *copies);
 
     if (!copies) {

@@ -16,7 +16,6 @@
 #ifndef STORE_ARROW_TYPE_H
 #define STORE_ARROW_TYPE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

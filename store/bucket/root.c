@@ -22,7 +22,7 @@
 #define IDLE_MAX      (512u * 1024u) /* of an image that an idle follower keeps in memory */
 #define NODE_NUMBERS  8u
 
-_Static_assert(sizeof(bk_header) == (6 + BK_NONCES) * sizeof(uint64_t), "the header is stored as it is in memory");
+static_assert(sizeof(bk_header) == (6 + BK_NONCES) * sizeof(uint64_t), "the header is stored as it is in memory");
 
 static sluice_status damaged(const char *key, sluice_error *err)
 {

@@ -14,7 +14,7 @@
 #define MAGIC      "SLUICET1"
 #define FILE_EDGES (UINT32_C(1) << 21) /* fewer are built in a tenth of a second */
 
-_Static_assert(sizeof(tp_header) == 40, "the header is stored as it is");
+static_assert(sizeof(tp_header) == 40, "the header is stored as it is");
 
 /* Rows in the log may have no footer. */
 pf_xxh128 tp_digest(pf_xxh128 before, const st_edit_add *add)

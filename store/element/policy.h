@@ -9,8 +9,6 @@
 #ifndef STORE_ELEMENT_POLICY_H
 #define STORE_ELEMENT_POLICY_H
 
-#include <stdbool.h>
-
 typedef enum st_writer { ST_STATEMENT, ST_LOAD, ST_MUTATION, ST_WRITER_COUNT } st_writer;
 
 /* Which empty, inferred string columns take the type of their first value. */

@@ -9,7 +9,6 @@
 #define STORE_FEED_CURSOR_H
 
 #include "platform/ids.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 #define ST_CURSOR_TEXT 68 /* with the zero byte */

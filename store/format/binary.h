@@ -8,7 +8,6 @@
 
 #include "platform/buffer.h"
 #include "store/format/varint.h"
-#include <stdbool.h>
 #include <string.h>
 
 typedef struct st_binary_writer {

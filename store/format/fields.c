@@ -12,7 +12,7 @@ static const char hex_digits[] = "0123456789abcdef";
 
 /* ---- members ---- */
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "an integer's low bytes come first");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "an integer's low bytes come first");
 
 static uint64_t load(const char *member, uint32_t size)
 {

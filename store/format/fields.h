@@ -70,7 +70,7 @@ typedef struct st_field {
 
 #define ST_FIRST_(first, ...)    first
 #define ST_MEMBER_(type, member) (((type *)0)->member)
-#define ST_SIZE_(expression)     sizeof(__typeof__(expression))
+#define ST_SIZE_(expression)     sizeof(typeof(expression))
 #define ST_ROW_(as, type, member, ...)                                                                                 \
     .kind = (as), .offset = offsetof(type, member), .size = ST_SIZE_(ST_MEMBER_(type, member)),                        \
     .name_length = sizeof(ST_FIRST_(__VA_ARGS__, 0)) - 1, .name = __VA_ARGS__

@@ -14,7 +14,6 @@
 #include "platform/ids.h"
 #include "store/format/utf8.h"
 #include <cjson/cJSON.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define ST_JSON_DEPTH 32

@@ -14,7 +14,7 @@
 #define EXACT_INTEGER 9007199254740992.0 /* 2^53: up to here a double holds every integer */
 #define FEW_NAMES     32                 /* compared pairwise; more are sorted */
 
-_Static_assert(ST_JSON_DEPTH == ST_TOKENS_DEPTH, "the tokenizer bounds the depth");
+static_assert(ST_JSON_DEPTH == ST_TOKENS_DEPTH, "the tokenizer bounds the depth");
 
 static int compare_names(const void *a, const void *b)
 {

@@ -8,7 +8,7 @@
 #include "store/format/utf8.h"
 #include <string.h>
 
-_Static_assert(ST_TOKENS_DEPTH < 64, "one bit per level");
+static_assert(ST_TOKENS_DEPTH < 64, "one bit per level");
 
 /* What may come next. */
 enum {

@@ -10,7 +10,6 @@
 #define STORE_FORMAT_TOKENS_H
 
 #include "platform/buffer.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

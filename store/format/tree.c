@@ -18,7 +18,7 @@
 typedef struct block {
     struct block *next;
     size_t used, size;
-    _Alignas(16) uint8_t bytes[];
+    alignas(16) uint8_t bytes[];
 } block;
 
 struct st_tree {

@@ -6,7 +6,6 @@
 #define STORE_FORMAT_TREE_H
 
 #include "platform/buffer.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

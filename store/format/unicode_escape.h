@@ -4,7 +4,6 @@
 #ifndef STORE_FORMAT_UNICODE_ESCAPE_H
 #define STORE_FORMAT_UNICODE_ESCAPE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef STORE_FORMAT_UTF8_H
 #define STORE_FORMAT_UTF8_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #define STORE_FORMAT_VARINT_H
 
 #include "platform/buffer.h"
-#include <stdbool.h>
 
 #define ST_VARINT_BYTES   10u /* the most that 64 bits need */
 #define ST_VARINT32_BYTES 5u

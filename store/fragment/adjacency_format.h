@@ -50,7 +50,7 @@ typedef struct st_adjacency_footer {
     uint64_t blocks, fences;
     st_adjacency_packing packing;
 } st_adjacency_footer;
-_Static_assert(sizeof(st_adjacency_footer) == 112 && sizeof(st_adjacency_cover) == 72, "their layout is the format");
+static_assert(sizeof(st_adjacency_footer) == 112 && sizeof(st_adjacency_cover) == 72, "their layout is the format");
 
 static inline unsigned st_adjacency_entry_bits(const st_adjacency_packing *packing)
 {

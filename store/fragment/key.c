@@ -33,7 +33,7 @@ typedef struct leaf {
 static inline uint64_t count_forced_hashes(void)
 {
 #if SLUICE_FAILPOINTS
-    static _Thread_local uint64_t count = UINT64_MAX;
+    static thread_local uint64_t count = UINT64_MAX;
     if (count == UINT64_MAX)
         count = (uint64_t)pf_test_switch("SLUICE_TEST_EQUAL_HASHES", 0);
     return count;

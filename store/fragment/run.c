@@ -570,7 +570,7 @@ st_sought_hash st_sought_hash_of(uint64_t hash)
 {
     uint32_t bits[RUN_FILTER_WORDS] = {0};
     st_sought_hash sought = {.hash = hash};
-    _Static_assert(sizeof sought.bits == RUN_FILTER_BLOCK, "a block is four words");
+    static_assert(sizeof sought.bits == RUN_FILTER_BLOCK, "a block is four words");
     run_filter_add(bits, hash);
     memcpy(sought.bits, bits, sizeof bits);
     return sought;

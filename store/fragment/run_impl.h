@@ -31,7 +31,7 @@ typedef struct run_footer {
     uint64_t position_bits; /* not in version 1 */
 } run_footer;
 #define RUN_FOOTER_PLAIN 80u
-_Static_assert(sizeof(run_footer) == 88, "the footer's layout is the format");
+static_assert(sizeof(run_footer) == 88, "the footer's layout is the format");
 
 /* ---- the filter: one cache line per look-up ---- */
 

@@ -5,7 +5,6 @@
 #define STORE_FRAGMENT_SAME_BYTES_H
 
 #include "platform/bytes.h"
-#include <stdbool.h>
 #include <string.h>
 
 static inline bool st_same_bytes(const uint8_t *a, const uint8_t *b, size_t length)

@@ -12,7 +12,7 @@
 #include "platform/buffer.h"
 #include "platform/volume/volume.h"
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "sealed files are mapped as they are: little-endian");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "sealed files are mapped as they are: little-endian");
 
 #define ST_PATH_MAX 160u /* "tables/<id>/<folder>/<name>", with the terminating zero */
 

@@ -8,7 +8,7 @@
 #define BUDGET_MAX  (UINT64_C(1) << 30)
 
 static atomic_uint_fast64_t unpacked_bytes, memory_limit;
-static _Thread_local uint64_t restricted_from, growth_allowed; /* the latter is 0 without a restriction */
+static thread_local uint64_t restricted_from, growth_allowed; /* the latter is 0 without a restriction */
 
 void st_unpacked_restrict(bool restricts)
 {

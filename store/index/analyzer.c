@@ -32,7 +32,7 @@ struct st_analyzer {
     X(sb_stemmer_list) X(sb_stemmer_new) X(sb_stemmer_delete) X(sb_stemmer_stem) X(sb_stemmer_length)
 
 static struct {
-#define DECLARE(name) __typeof__(name) *name; /* NOLINT(bugprone-macro-parentheses) */
+#define DECLARE(name) typeof(name) *name; /* NOLINT(bugprone-macro-parentheses) */
     STEMMER_FUNCTIONS(DECLARE)
 #undef DECLARE
     bool loaded;
@@ -432,7 +432,7 @@ uint64_t st_analyzer_fingerprint(const char *language)
                                  "internal generously häuser haeuser lehrerinnen systeme mogelijkheden "
                                  "lichamelijk aiguë jaloux canciones educacion divano ações ştiinţă știință "
                                  "kirjoissa friheten husets ёлками книгами kitapları ελληνικά";
-    static _Thread_local struct {
+    static thread_local struct {
         const char *language;
         uint64_t hash;
     } last;

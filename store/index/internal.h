@@ -29,7 +29,7 @@ typedef struct ix_trailer {
     pf_sha256 fragment;
     pf_xxh128 checksum;
 } ix_trailer;
-_Static_assert(sizeof(ix_trailer) == 88, "the trailer is stored as it is");
+static_assert(sizeof(ix_trailer) == 88, "the trailer is stored as it is");
 
 struct st_index_file {
     st_ranged map;

@@ -7,7 +7,6 @@
 #ifndef STORE_INDEX_VECTOR_KERNELS_H
 #define STORE_INDEX_VECTOR_KERNELS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -36,7 +36,7 @@ typedef struct st_nearby {
     pf_cache evictable; /* registered while it has notes */
 } st_nearby;
 
-_Static_assert(ST_ADJACENCY_OUT == 0 && ST_ADJACENCY_IN == 1, "a direction is the number of its near end");
+static_assert(ST_ADJACENCY_OUT == 0 && ST_ADJACENCY_IN == 1, "a direction is the number of its near end");
 
 static bool indexes_are_off(void)
 {

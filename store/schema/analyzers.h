@@ -5,8 +5,6 @@
 #ifndef STORE_SCHEMA_ANALYZERS_H
 #define STORE_SCHEMA_ANALYZERS_H
 
-#include <stdbool.h>
-
 #define ST_FOLDING "-folding" /* the suffix of those that remove accents */
 
 extern const char *const st_analyzer_names[];      /* the default first; NULL ends them */

@@ -43,7 +43,7 @@ static st_datum content_of(st_datum value)
 
 unsigned st_canonical_kind(st_datum value)
 {
-    _Static_assert(KINDS <= 16, "equality.h promises that");
+    static_assert(KINDS <= 16, "equality.h promises that");
     return kind_of(value);
 }
 

@@ -22,7 +22,6 @@
 
 #include "platform/digest.h"
 #include "store/format/mix.h"
-#include <stdbool.h>
 
 #define ST_PROPERTY_TWINS "_twins" /* hidden, list<int64>?: the rows that merges have fused with this one */
 

@@ -15,7 +15,7 @@
 #define COLUMNS          1000u
 #define SHARED_COLUMNS   32u /* each costs space in every row; properties with a rule may have as many again */
 
-_Static_assert((PAIRED_TYPES + 1) * (PAIRED_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "their pairs fit");
+static_assert((PAIRED_TYPES + 1) * (PAIRED_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "their pairs fit");
 
 static uint32_t budget(uint32_t usual)
 {
@@ -187,7 +187,7 @@ const st_type_def *st_edge_type_for(const st_schema *schema, const char *label, 
 sluice_status st_pair_index_find(st_pair_index *index, const st_schema *schema, const char *label, uint64_t from,
                                  uint64_t to, const st_type_def **ret_type, sluice_error *err)
 {
-    _Static_assert(ST_SCHEMA_TYPES_MAX <= UINT16_MAX, "a chain holds any position");
+    static_assert(ST_SCHEMA_TYPES_MAX <= UINT16_MAX, "a chain holds any position");
     if (!index->first) {
         PF_TRY(PF_NEW(index->first, (size_t)2 * ST_SCHEMA_TYPES_MAX, err));
         index->next = index->first + ST_SCHEMA_TYPES_MAX;

@@ -114,7 +114,7 @@ static sluice_status derive_index(const st_rule *rule, st_type_def *type, const 
 static sluice_status derive_tuple(const st_rule *rule, st_type_def *type, const uint32_t *columns, uint64_t *needed,
                                   sluice_error *err)
 {
-    _Static_assert(ST_SCHEMA_UNIQUES_MAX <= 64, "a bit for each tuple");
+    static_assert(ST_SCHEMA_UNIQUES_MAX <= 64, "a bit for each tuple");
     const st_unique *unique = st_rule_tuple(rule, type);
     if (st_rule_is_key(rule, type) || (!unique && type->unique_count == ST_SCHEMA_UNIQUES_MAX))
         return SLUICE_OK;

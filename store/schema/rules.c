@@ -206,7 +206,7 @@ static st_rule *draft_tuple(draft *room, const st_schema *schema, const st_type_
 static st_rule *draft_index(draft *room, const st_schema *schema, const st_type_def *type, const st_index_def *def)
 {
     static const st_rule_kind implied[ST_INDEX_KINDS] = {ST_RULE_SORTED, ST_RULE_TEXT, ST_RULE_VECTOR};
-    _Static_assert(sizeof def->labels / 2 <= ST_RULE_LABELS_MAX, "a draft holds the labels of any index");
+    static_assert(sizeof def->labels / 2 <= ST_RULE_LABELS_MAX, "a draft holds the labels of any index");
     st_rule *rule = draft_tuple(room, schema, type, def->strings ? ST_RULE_STRING : implied[def->kind], def->properties,
                                 def->count);
     uint32_t count = 0;

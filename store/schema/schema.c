@@ -111,7 +111,7 @@ void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *nex
  * last seen in any schema. It is always checked, so code that edits a schema has no index to maintain. */
 static atomic_uint *hint_of(uint64_t hash, uint32_t tag, uint32_t type_count)
 {
-    _Static_assert(ST_SCHEMA_TYPES_MAX <= UINT16_MAX, "a hint holds any position");
+    static_assert(ST_SCHEMA_TYPES_MAX <= UINT16_MAX, "a hint holds any position");
     static atomic_uint hints[HINTS];
     const uint64_t home = type_count < HINTS / 32 ? hash % (HINTS / 8) : hash % HINTS; /* few pages for few types */
     for (uint32_t way = 0; way < HINT_WAYS; way++) {

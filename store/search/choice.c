@@ -170,7 +170,7 @@ static sluice_status add_property(st_search_run *run, const char *name, sluice_e
 }
 
 /* The names stay in run->names until the next call. */
-static sluice_status each_name(st_search_run *run, const char *names, __typeof__(add_index) *add, sluice_error *err)
+static sluice_status each_name(st_search_run *run, const char *names, typeof(add_index) *add, sluice_error *err)
 {
     run->names.length = 0;
     if (names)

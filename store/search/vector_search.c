@@ -271,7 +271,7 @@ static bool allows_any_length(const st_search_run *run, const st_rule *rule)
 static void warn_of_unindexed(const st_search_run *run, const st_rule *index)
 {
     st_skipped *skipped = run->request->skipped;
-    _Static_assert(sizeof skipped->warning >= ST_UNINDEXED_WARNING_BYTES, "the warning fits");
+    static_assert(sizeof skipped->warning >= ST_UNINDEXED_WARNING_BYTES, "the warning fits");
     if (index && skipped && !skipped->warning[0])
         st_describe_unindexed(index, false, skipped->warning);
 }

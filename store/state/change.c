@@ -16,7 +16,7 @@ static const char *const spaces[] = {
     [ST_SPACE_UNIQUE_FREED] = "unique-freed",   [ST_SPACE_ROW_UPDATED] = "row-updated",
     [ST_SPACE_WHOLE_TABLE] = "whole-table",
 };
-_Static_assert(sizeof(spaces) / sizeof(spaces[0]) == ST_SPACE_COUNT, "every space has a name");
+static_assert(sizeof(spaces) / sizeof(spaces[0]) == ST_SPACE_COUNT, "every space has a name");
 
 static sluice_status damaged(const char *what, sluice_error *err)
 {

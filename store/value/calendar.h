@@ -7,7 +7,6 @@
 #ifndef STORE_VALUE_CALENDAR_H
 #define STORE_VALUE_CALENDAR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define ST_ERA_MONTHS 4800

@@ -6,7 +6,6 @@
 #ifndef STORE_VALUE_QUANTITY_H
 #define STORE_VALUE_QUANTITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define ST_SPAN_MAX_MS UINT64_C(1000000000000000) /* longer than any graph is old; as microseconds, it fits int64_t */

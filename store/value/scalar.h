@@ -11,7 +11,6 @@
 #ifndef STORE_VALUE_SCALAR_H
 #define STORE_VALUE_SCALAR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

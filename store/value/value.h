@@ -23,7 +23,7 @@ typedef struct st_text_style {
 
 /* Holds the bytes of a parsed value. Zero `buffer` first and free it afterwards; it may be reused in between. */
 typedef struct st_datum_room {
-    _Alignas(16) uint8_t fixed[16];
+    alignas(16) uint8_t fixed[16];
     pf_buffer buffer;
 } st_datum_room;
 

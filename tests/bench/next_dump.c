@@ -5,7 +5,6 @@
  * with five edges each, and those that the night before added are gone. The nodes below NODES always exist.
  */
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

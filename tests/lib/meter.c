@@ -80,7 +80,7 @@ static void *reallocate(void *context, void *block, size_t size)
 {
     size_t before;
     memcpy(&before, (char *)block - sizeof before, sizeof before);
-    return memcpy(allocate(context, size, _Alignof(max_align_t)), block, before < size ? before : size);
+    return memcpy(allocate(context, size, alignof(max_align_t)), block, before < size ? before : size);
 }
 
 static void release(void *context, void *block)

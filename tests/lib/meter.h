@@ -8,7 +8,6 @@
 #ifndef TESTS_LIB_METER_H
 #define TESTS_LIB_METER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct meter_counts {

@@ -54,10 +54,10 @@ static void check(sluice_status status)
     require(status == SLUICE_OK, failure.text);
 }
 
-__typeof__(pf_preflight_classify) real_classify __asm__("__real_pf_preflight_classify");
-__typeof__(pf_preflight_classify) classify_unmetered __asm__("__wrap_pf_preflight_classify");
-__typeof__(pf_preflight_probe) real_probe __asm__("__real_pf_preflight_probe");
-__typeof__(pf_preflight_probe) probe_unmetered __asm__("__wrap_pf_preflight_probe");
+typeof(pf_preflight_classify) real_classify __asm__("__real_pf_preflight_classify");
+typeof(pf_preflight_classify) classify_unmetered __asm__("__wrap_pf_preflight_classify");
+typeof(pf_preflight_probe) real_probe __asm__("__real_pf_preflight_probe");
+typeof(pf_preflight_probe) probe_unmetered __asm__("__wrap_pf_preflight_probe");
 
 sluice_status classify_unmetered(const char *path, pf_access access, pf_filesystem *ret_filesystem, sluice_error *err)
 {
@@ -76,8 +76,8 @@ sluice_status probe_unmetered(const char *parent, const char *evidence_folder, s
 }
 
 /* The counts must not depend on the processor, so all hashing is left to the shared library. */
-__typeof__(pf_xxh64_of) hash64_unmetered __asm__("__wrap_pf_xxh64_avx2");
-__typeof__(pf_xxh128_of) hash128_unmetered __asm__("__wrap_pf_xxh128_avx2");
+typeof(pf_xxh64_of) hash64_unmetered __asm__("__wrap_pf_xxh64_avx2");
+typeof(pf_xxh128_of) hash128_unmetered __asm__("__wrap_pf_xxh128_avx2");
 
 uint64_t hash64_unmetered(const void *bytes, size_t length)
 {

@@ -51,7 +51,7 @@ static void an_arena_gives_zeroed_aligned_memory_also_after_a_reset(void **state
         for (size_t length = 0; length < 3000; length += 7) {
             uint8_t *bytes = pf_arena_alloc(&arena, length, 1);
             assert_non_null(bytes);
-            assert_int_equal((uintptr_t)bytes % _Alignof(max_align_t), 0);
+            assert_int_equal((uintptr_t)bytes % alignof(max_align_t), 0);
             for (size_t i = 0; i < length; i++) {
                 assert_int_equal(bytes[i], 0);
                 bytes[i] = 0xff;

@@ -6,7 +6,6 @@
 #define TESTS_SUPPORT_SAMPLE_H
 
 #include "tests/support/seeds.h"
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 

@@ -6,7 +6,6 @@
 
 #include "platform/fail.h"
 #include "worker/ingest/spelling.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct wk_dialect {

@@ -9,7 +9,6 @@
 #define WORKER_INGEST_FAULT_H
 
 #include "platform/fail.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -155,7 +155,7 @@ done:
 
 /* The reader of a chunk that ended inside a compressed batch. The thread's next chunk goes on with it, and so does not
  * decompress the batch from its start. */
-static _Thread_local arrow_reader *kept;
+static thread_local arrow_reader *kept;
 
 static void free_reader(arrow_reader *r)
 {

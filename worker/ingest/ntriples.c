@@ -10,7 +10,7 @@
 
 #define HINT_TURTLE "if this is Turtle, " WK_HINT_UNPACK WK_HINT_RDF("turtle")
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte of a vector is the lowest of its first word");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte of a vector is the lowest of its first word");
 
 typedef signed char bytes16 __attribute__((vector_size(16)));
 

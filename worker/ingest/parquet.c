@@ -11,7 +11,7 @@
 
 #define PIECES_PER_CHUNK 4u /* of a large row group, so that the chunks get similar shares */
 
-static _Thread_local wk_parquet_layout *layouts;
+static thread_local wk_parquet_layout *layouts;
 
 /* Adds the directory that ends at `end` in the file's path, after its parents. */
 static sluice_status add_partition(wk_parquet *file, const char *end, sluice_error *err)

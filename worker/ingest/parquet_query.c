@@ -8,8 +8,8 @@
 
 #define ROW_VALUES 3
 
-static _Thread_local pf_duck database;
-static _Thread_local unsigned users;
+static thread_local pf_duck database;
+static thread_local unsigned users;
 
 sluice_status wk_parquet_database_use(sluice_error *err)
 {

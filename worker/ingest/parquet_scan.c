@@ -34,7 +34,7 @@ typedef struct wk_parquet_scan {
     sluice_error inexact;
 } scan;
 
-static _Thread_local scan *kept;
+static thread_local scan *kept;
 
 static void close_scan(scan **s)
 {

@@ -16,7 +16,7 @@
 #define DIGITS     8u  /* that are read at once */
 #define DIGITS_MAX 15u /* any number of so many is a double */
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "eight digits are read as one number");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "eight digits are read as one number");
 
 /* The flags that a field may have whose text is a value of this type as it stands. */
 static unsigned flags_of(st_type type)

@@ -297,7 +297,7 @@ static const struct date_format {
                ORDERS("/", "%Y %I:%M %p"), ORDERS("/", "%Y %I:%M:%S %p")};
 
 #define FORMAT_COUNT (sizeof formats / sizeof *formats)
-_Static_assert(FORMAT_COUNT <= 64, "each format needs a bit");
+static_assert(FORMAT_COUNT <= 64, "each format needs a bit");
 
 /* Versions and codes such as 2.9.10, 1-2-3 and 2024.1.5 would pass for dates. */
 static bool is_written_like_date(const char *format, const char *text)

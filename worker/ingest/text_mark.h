@@ -8,7 +8,6 @@
 #ifndef WORKER_INGEST_TEXT_MARK_H
 #define WORKER_INGEST_TEXT_MARK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define WK_TEXT_MARK '\''

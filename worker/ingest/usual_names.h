@@ -4,7 +4,6 @@
 #ifndef WORKER_INGEST_USUAL_NAMES_H
 #define WORKER_INGEST_USUAL_NAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Is the text such a name, like "City", or a short phrase with one of the most telling ones, like "Player Name" or "userId"? */

@@ -37,7 +37,7 @@ static void name_file(wk_scatter scatter, uint32_t number, char ret_name[WK_SPOO
 #define CACHE_LINE    64u   /* the buckets are an odd number of these apart, so that they do not evict each other */
 #define RECENT        4096u /* records that are remembered, so that a frequent key is written once per segment */
 
-_Static_assert(SEGMENT_LEAST / BUCKETS >= HEADER + ST_KEY_BYTES_MAX, "a bucket has room for any key");
+static_assert(SEGMENT_LEAST / BUCKETS >= HEADER + ST_KEY_BYTES_MAX, "a bucket has room for any key");
 
 typedef struct writer {
     wk_spool_file file;

@@ -17,7 +17,7 @@
 #define ROOM_MIN (UINT64_C(1) << 20)
 #define ROOM_MAX (UINT64_C(64) << 20)
 
-_Static_assert(WK_SIDE_KEPT <= ST_READER_KEPT, "keys of the base lie in the reader's fragments");
+static_assert(WK_SIDE_KEPT <= ST_READER_KEPT, "keys of the base lie in the reader's fragments");
 
 typedef struct open_fragment {
     st_fragment *fragment;    /* a staged one, or the plain copy of a compressed one; NULL: neither */

@@ -11,7 +11,6 @@
 #include "platform/buffer.h"
 #include "platform/ids.h"
 #include "platform/volume/volume.h"
-#include <stdbool.h>
 
 #define WK_SPOOL_NAME 64u        /* room for a name */
 #define WK_SPOOL_PATH 160u       /* room for "attempts/<id>/<name>" */

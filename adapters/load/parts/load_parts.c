@@ -147,7 +147,7 @@ void load_ticket_upgrade(char *text)
     static const char stored[] = "{\"format\":\"" TICKET_FORMAT_1 "\"";
     static const char current[] = "{\"format\":\"" TICKET_FORMAT "\"";
 
-    _Static_assert(sizeof stored == sizeof current, "the tag is replaced in place");
+    static_assert(sizeof stored == sizeof current, "the tag is replaced in place");
     if (strncmp(text, stored, sizeof stored - 1) == 0)
         memcpy(text, current, sizeof current - 1);
 }

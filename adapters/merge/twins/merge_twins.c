@@ -654,7 +654,7 @@ static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *
 /* Call free_twins in any case. */
 static sluice_status begin_twins(mrg_job *job, mrg_twins *all, sluice_error *err)
 {
-    _Static_assert(MRG_ANCESTORS + MRG_ANCESTORS_MAX <= 64, "a bit for each side");
+    static_assert(MRG_ANCESTORS + MRG_ANCESTORS_MAX <= 64, "a bit for each side");
     *all = (mrg_twins){
         .job = job, .schema = mrg_schema(job), .side_count = MRG_ANCESTORS + job->ancestor_count, .room = {.job = job}};
     const size_t count = (size_t)all->schema->type_count * all->side_count;

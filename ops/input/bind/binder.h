@@ -29,7 +29,7 @@
 
 #define BIND_NO_TYPE UINT16_MAX /* instead of a position in the schema */
 #define BIND_NO_RULE 0xFFFFFu   /* likewise; the largest that an entry holds */
-_Static_assert(ST_SCHEMA_TYPES_MAX <= BIND_NO_TYPE, "an entry holds the position of any type");
+static_assert(ST_SCHEMA_TYPES_MAX <= BIND_NO_TYPE, "an entry holds the position of any type");
 
 typedef struct bind_request { /* made by the owner; workers inherit it and only read it */
     load_binder binder;

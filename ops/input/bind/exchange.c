@@ -15,7 +15,7 @@
 #define CACHE_LINE        64u
 #define AHEAD_ENTRIES     ((size_t)16)
 
-_Static_assert(sizeof(bind_entry) == 32, "an entry has no padding");
+static_assert(sizeof(bind_entry) == 32, "an entry has no padding");
 
 /* ---- files ---- */
 

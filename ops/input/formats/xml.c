@@ -26,8 +26,8 @@
 #define DIRECTION   (IMP_WEIGHT << 1) /* for imp_sink_implies */
 #define PIECE       (1u << 20)
 
-_Static_assert(OP_GRAPHML_KEYS_MAX == IMP_COLUMNS_MAX && OP_GRAPHML_ELEMENT_MAX == IMP_ELEMENT_MAX,
-               "an export warns of these limits");
+static_assert(OP_GRAPHML_KEYS_MAX == IMP_COLUMNS_MAX && OP_GRAPHML_ELEMENT_MAX == IMP_ELEMENT_MAX,
+              "an export warns of these limits");
 
 typedef enum tag {
     NODE,
