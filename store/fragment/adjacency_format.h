@@ -28,8 +28,8 @@
 #define ST_ADJACENCY_TAIL       16u
 #define ST_ADJACENCY_COVERS_MAX (1u << 20)
 
-static const char st_adjacency_magic[8] = "SLUICEA1", st_adjacency_footer_magic[8] = "SLUICEAF",
-                  st_adjacency_end_magic[8] = "SLUICEAE";
+[[gnu::nonstring]] static const char st_adjacency_magic[8] = "SLUICEA1", st_adjacency_footer_magic[8] = "SLUICEAF",
+                                     st_adjacency_end_magic[8] = "SLUICEAE";
 
 typedef struct st_adjacency_packing {
     uint64_t least;

@@ -21,7 +21,7 @@
 #define PART         16u
 #define HEADER_CHECK 56u
 
-static const char magic[8] = "SLUICED1";
+[[gnu::nonstring]] static const char magic[8] = "SLUICED1";
 
 /* ---- reading a bitmap in the portable format ---- */
 
