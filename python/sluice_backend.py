@@ -3,12 +3,11 @@
 Elsewhere the wheel is pure Python, a client of hosts. The choice is made beforehand, so a failed build stays an error.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from scikit_build_core import build
 

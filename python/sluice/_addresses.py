@@ -7,8 +7,6 @@ No timeout can tell a frozen host from a long job. So while requests are slow, a
 connections once another host is the primary. With a single address there is no survey, thread or retry.
 """
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import math
@@ -20,7 +18,7 @@ import ssl
 import threading
 import time
 import urllib.parse
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from ._cancel import requested
 from ._values import Path

@@ -3,14 +3,13 @@
 Each follows a field: a column of the result, or else a property of that name. Nothing here is HTML.
 """
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import json
 import math
 import re
-from typing import Any, Iterable, NamedTuple, Sequence
+from collections.abc import Iterable, Sequence
+from typing import Any, NamedTuple
 
 from .elements import Node
 

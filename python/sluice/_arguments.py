@@ -1,8 +1,7 @@
 """The types of keyword arguments that several methods share, so that a type checker finds misspellings."""
 
-from __future__ import annotations
-
-from typing import Any, Iterable, Literal, Mapping, Sequence, TypedDict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Literal, TypedDict
 
 Direction = Literal["out", "in", "both"]
 LoadMode = Literal["insert", "upsert", "overwrite", "delete", "sync"]

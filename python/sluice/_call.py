@@ -9,14 +9,15 @@ Interrupts. While C runs, Python can raise KeyboardInterrupt only inside a callb
 every callback of the call answer "stop", and is raised again when C returns.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import contextlib
 import os
 import threading
 import uuid
 import weakref
-from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
 from ._library import ffi, lib
 from ._values import Path
@@ -25,8 +26,6 @@ from .errors import from_c
 if TYPE_CHECKING:
     from ._statements import Session
 
-_T = TypeVar("_T")
-_Closable = TypeVar("_Closable", bound="Handle | Session")
 _locks: weakref.WeakSet[Lock] = weakref.WeakSet()
 
 
@@ -81,14 +80,14 @@ class Handle:
         return pointer
 
 
-class Pool(Generic[_Closable]):
+class Pool[Closable: Handle | Session]:
     """Idle handles, or their owners. They are closed explicitly, since a traceback may still refer to one."""
 
     def __init__(self) -> None:
-        self.idle: list[_Closable] = []
+        self.idle: list[Closable] = []
         self._closed = False
 
-    def put(self, item: _Closable) -> None:
+    def put(self, item: Closable) -> None:
         self.idle.append(item)
         if self._closed:
             self.close()
@@ -124,7 +123,7 @@ class Call:
         # interrupt.
         self._failure: Any = Exception()
 
-    def keep(self, memory: _T) -> _T:
+    def keep[T](self, memory: T) -> T:
         self._kept.append(memory)
         return memory
 
@@ -171,10 +170,10 @@ def _call_locked(mutexes: list[threading.RLock], function: Any, arguments: tuple
         return _call_locked(mutexes[1:], function, arguments)
 
 
-def collect(signature: str, convert: Callable[..., _T], function: Any, *arguments: Any) -> list[_T]:
+def collect[T](signature: str, convert: Callable[..., T], function: Any, *arguments: Any) -> list[T]:
     """Calls function(*arguments, each, context, err) and lists what `each` receives."""
     call = Call()
-    items: list[_T] = []
+    items: list[T] = []
 
     def add(*item: Any) -> bool:
         items.append(convert(*item))

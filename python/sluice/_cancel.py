@@ -4,17 +4,14 @@ The library polls `requested`. A request to a host blocks instead, so its transp
 A cancelled call raises SluiceError. A write that is already armed completes.
 """
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import threading
 import time
-from typing import Callable, Iterator, TypeVar
+from collections.abc import Callable, Iterator
 
 from .errors import SluiceError, refusal
 
-_T = TypeVar("_T")
 _REPEAT_SECONDS = 0.1
 _current: contextvars.ContextVar[Cancellation | None] = contextvars.ContextVar("cancellation", default=None)
 
@@ -25,7 +22,7 @@ class Cancellation:
         self.aborts: list[Callable[[], object]] = []
         self.lock = threading.Lock()  # so that no abort runs after its request has ended
 
-    def run(self, function: Callable[[], _T]) -> _T:
+    def run[T](self, function: Callable[[], T]) -> T:
         token = _current.set(self)
         try:
             return function()

@@ -4,13 +4,14 @@ The library turns rows into batches that keep every value (sluice/query.h). A co
 never becomes Python objects. Any other does, and they decide its type. Both ways give the same type and values.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import contextlib
 import datetime
 import json
 import re
-from typing import TYPE_CHECKING, Any, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any
 
 from ._library import ffi, lib
 from .elements import DateTime, Temporal, Time, parse_lines, plain

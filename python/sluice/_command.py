@@ -1,7 +1,5 @@
 """Runs an operation in the `sluice` command, which unlike the library may fork workers. See cli/delegate.h."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json
@@ -11,7 +9,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from typing import IO, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from typing import IO
 
 from . import _library
 from ._operation import Operation

@@ -1,9 +1,10 @@
 """Scans as lazy Dask frames: each split is a partition, which the worker that needs it reads from the graph."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import dataclasses
-from typing import TYPE_CHECKING, Any, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from ._location import Location, locate
 from ._values import Place

@@ -9,15 +9,14 @@ which also makes every error. Both ways write the same bytes. Each row is writte
 generator may reuse its dict or array.
 """
 
-from __future__ import annotations
-
 import collections
 import decimal
 import functools
 import itertools
 import json
 import struct
-from typing import Any, Callable, Iterable, Iterator, Mapping, Union
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any
 
 from . import _frames
 from ._quick_json import MANY_FLOATS, Floats, make_writer, pack_floats
@@ -25,7 +24,7 @@ from ._values import JSON_FORMS, Document, as_json, to_json
 from .elements import _ESCAPED, TAGGED_FORMS, _tag
 from .errors import SluiceError, refusal
 
-Target = Union[str, Mapping[str, Any], None]  # a property type, the targets of members by name, or unknown
+Target = str | Mapping[str, Any] | None  # a property type, the targets of members by name, or unknown
 
 _HEAD_ROWS = 10000
 _LONG_LINE = 10 * MANY_FLOATS  # the characters of a short vector

@@ -4,14 +4,13 @@ The drawing has no script, link or id, so it loads nothing and any number can sh
 only through _text. Points are complex numbers.
 """
 
-from __future__ import annotations
-
 import cmath
 import collections
 import html
 import itertools
 import math
-from typing import Any, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
 
 from ._appearance import COLORS, GREY, Key, color_by, default_caption, is_number, records, size_by
 from .display import _cell

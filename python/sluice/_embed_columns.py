@@ -5,12 +5,13 @@ fit exactly. It also turns an empty vector<N>, as a vector index adds it, into a
 value, so embed goes on with a warning if it cannot run.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import json
 import logging
 import re
-from typing import TYPE_CHECKING, Iterable, Iterator
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
 
 from ._dicts import _properties
 from ._values import Document

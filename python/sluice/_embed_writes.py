@@ -9,7 +9,7 @@ sent as a mutation, which takes several times as long for each vector. A batch i
 fewer than about 12,000 numbers (_LOAD_COST). open_columns and commit_batch decide.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import array
 import dataclasses
@@ -18,7 +18,8 @@ import json
 import os
 import tempfile
 import time
-from typing import TYPE_CHECKING, Any, Iterable, Iterator
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Any
 
 from ._command import scratch_directory
 from ._dicts import Encoder, _properties

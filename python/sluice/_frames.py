@@ -4,7 +4,7 @@ Typed columns pass as they are. For a column of Python objects pyarrow would cho
 force the others into it, so the type is chosen here, from all of them.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import datetime
 import decimal
@@ -14,7 +14,8 @@ import json
 import math
 import sys
 import uuid
-from typing import TYPE_CHECKING, Any, Iterable, Mapping
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any
 
 from ._values import to_json
 from .errors import refusal

@@ -1,7 +1,5 @@
 """What the transports to a host share: _http.py and _socket.py."""
 
-from __future__ import annotations
-
 import abc
 import contextlib
 import json
@@ -9,7 +7,8 @@ import os
 import shutil
 import stat
 import tempfile
-from typing import IO, Callable, Generator, NamedTuple
+from collections.abc import Callable, Generator
+from typing import IO, NamedTuple
 
 from . import _command, _paths
 from ._local import rows_in_files
@@ -152,7 +151,7 @@ class Host(abc.ABC):
         with rows_in_files(operation), contextlib.ExitStack() as files:
             return (yield from self._exchange(operation, files))
 
-    def stream(self, operation: Operation) -> Generator[bytes, None, None]:
+    def stream(self, operation: Operation) -> Generator[bytes]:
         """The output in pieces. Closing the generator early cancels a read."""
         if operation.request.get("workers") == 0:
             del operation.request["workers"]

@@ -3,8 +3,6 @@
 The ticket is the host's reply to `parts_begin`, and a result is an id. Neither grants anything without a token.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging
@@ -12,7 +10,8 @@ import math
 import os
 import threading
 import weakref
-from typing import Any, Callable, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from ._host import Spooled, open_input
 from ._local import rows_in_files

@@ -1,7 +1,5 @@
 """Runs operations on a host over HTTP (docs/clients/http.md), on a pool of persistent connections."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import http.client
@@ -12,7 +10,8 @@ import socket
 import ssl
 import urllib.parse
 import uuid
-from typing import IO, Generator, Sequence, Union
+from collections.abc import Generator, Sequence
+from typing import IO
 
 from ._addresses import Address, Addresses, Attempts
 from ._cancel import aborted_by
@@ -26,7 +25,7 @@ _EVENTS = "application/vnd.sluice.events"
 _GRAPHS = "/v1/graphs/"
 _BOOKMARKS = 100  # in a request, so that its header fits a proxy's limit
 _BLOCK = 1 << 20
-_Body = list[Union[bytes, IO[bytes]]]
+_Body = list[bytes | IO[bytes]]
 
 
 def _encode(operation: Operation, files: contextlib.ExitStack) -> tuple[Document, str, _Body]:
@@ -163,7 +162,7 @@ class HttpHost(Host):
                 self.run(Operation("cancel", {"job": job["job"]}))
 
     def _attempt(self, address: Address, operation: Operation, query: Document, content_type: str,
-                 body: _Body) -> Generator[bytes, None, None]:
+                 body: _Body) -> Generator[bytes]:
         target = f"{self._paths[address.url]}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"
         headers, bookmarks = {**self._headers, "Content-Type": content_type}, sorted(self._bookmarks.copy())
         if bookmarks:

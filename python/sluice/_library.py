@@ -4,8 +4,6 @@ A client of a host needs neither the library nor cffi. Without them `ffi` and `l
 raise ImportError when they are called. So no module calls one while it is imported.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Any, NoReturn
 

@@ -8,7 +8,7 @@ In the single and queued modes, an open transaction holds up other threads and w
 depend on neither: it writes on a handle of its own, and without workers.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import contextlib
 import functools
@@ -17,7 +17,8 @@ import json
 import os
 import tempfile
 import warnings
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, TypeVar
+from collections.abc import Callable, Iterable, Iterator
+from typing import TYPE_CHECKING, Any
 
 from . import _command
 from ._call import Call, Handle, Pool, c_text
@@ -39,7 +40,6 @@ if TYPE_CHECKING:
 # With these options, the library reads rows into their tables, whose columns convert text and take no tags.
 _READ_AS_TABLES = ("if_same", "key", "edge_key", "endpoints", "label", "link", "positions", "create_nodes",
                    "omit_dangling", "drop_duplicates")
-_T = TypeVar("_T")
 POOL_BYTES = 16 << 20  # of inputs or stored rows, from which starting the command pays off
 _SMALL_BYTES = 14336  # of a mutation that fits the commit queue
 _SHORT_READS = ("branch_list", "checkpoint_list", "imports_show", "log", "search")
@@ -237,7 +237,7 @@ class Local:
             raise
         self._for_sql.put(handle)
 
-    def run_alone(self, work: Callable[[], _T]) -> _T:
+    def run_alone[T](self, work: Callable[[], T]) -> T:
         """Runs work that uses `writer`, while no mutation runs on another handle."""
         return self._writers.run_alone(work) if self._writers and self._pid == os.getpid() else work()
 

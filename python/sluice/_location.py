@@ -1,8 +1,7 @@
 """Where the workers of a distributed load or read find its graph."""
 
-from __future__ import annotations
-
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from ._host import Host
 from .graph import Graph

@@ -1,7 +1,5 @@
 """optimize and index on a cluster: a scheduler's workers run the tasks, and the calling thread plans and commits."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from typing import Any

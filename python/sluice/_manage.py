@@ -1,13 +1,11 @@
 """The transports of tenants.py. Each takes a method, its HTTP verb and path, and its parameters on the socket."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json
 import socket
 import urllib.parse
-from typing import Callable, Sequence
+from collections.abc import Callable, Sequence
 
 from ._addresses import Address, Addresses, Attempts
 from ._http import authorization

@@ -1,7 +1,5 @@
 """One operation of the library's table, independent of what runs it: a request, its events and its result."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import logging
@@ -9,7 +7,8 @@ import re
 import time
 import uuid
 import warnings
-from typing import IO, Any, Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import IO, Any
 
 from ._paths import log
 from ._sources import Input

@@ -4,8 +4,6 @@ The rules are those of platform/files/expand.c and ops/input/import/inputs.c, wh
 tests/python/test_paths.py requires the same files, order and warnings of both.
 """
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import dataclasses
@@ -18,7 +16,7 @@ import re
 import stat
 import string
 import zlib
-from typing import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 
 from .errors import refusal
 
@@ -245,7 +243,7 @@ def _unpack_zstd(path: str) -> Iterator[bytes]:
     raise EOFError(path)
 
 
-def _unpack(path: str, suffix: str) -> Generator[bytes, None, None]:
+def _unpack(path: str, suffix: str) -> Generator[bytes]:
     """Pieces that are not empty. A truncated file gives all that it has, and then raises EOFError."""
     if suffix == ".zst":
         yield from _unpack_zstd(path)

@@ -3,24 +3,21 @@
 A cluster easily sends more requests at once than a graph's queue holds, and Dask does not repeat a task that fails.
 """
 
-from __future__ import annotations
-
 import math
 import random
 import time
-from typing import Callable, TypeVar
+from collections.abc import Callable
 
 from ._cancel import requested
 from .errors import SluiceError, attempt_has_failed
 
-_T = TypeVar("_T")
 BUSY_SECONDS = 900.0
 ABSENT_SECONDS = 60.0
 _FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS = 0.05, 5.0
 _LOSSES = 3  # of a request that was sent, which may be what a proxy refuses
 
 
-def repeat(request: Callable[[], _T], limit_seconds: float = math.inf) -> _T:
+def repeat[T](request: Callable[[], T], limit_seconds: float = math.inf) -> T:
     """`request` must be safe to repeat. The last error also covers an earlier attempt whose outcome is unknown."""
     pause, losses = _FIRST_PAUSE_SECONDS, 0
     since: dict[bool, float] = {}  # when the host was first found busy (True) or absent (False)

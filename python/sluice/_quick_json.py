@@ -3,14 +3,13 @@
 The text must stay the same to the byte, because its digest identifies a retry.
 """
 
-from __future__ import annotations
-
 import array
 import json
 import math
 import sys
 import uuid
-from typing import Any, Callable, Iterable
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from . import _library
 from ._library import ffi, lib

@@ -3,8 +3,6 @@
 The write is committed, so only a program that reads those rows gets an error.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from ._values import from_microseconds

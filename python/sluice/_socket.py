@@ -1,7 +1,5 @@
 """Runs operations on a host through its control socket (docs/guides/hosting.md), each on a connection of its own."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import functools
@@ -10,7 +8,8 @@ import os
 import shutil
 import socket
 import struct
-from typing import IO, Generator
+from collections.abc import Generator
+from typing import IO
 
 from ._cancel import aborted_by
 from ._host import Host, inputs_of_plan, lost, open_input, scratch_file

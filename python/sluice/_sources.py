@@ -1,10 +1,11 @@
 """Turns what a user wants to load (files, directories, globs, frames, dicts) into paths and Arrow streams."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import itertools
 import os
-from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, NamedTuple, Union
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _frames
 from ._dicts import Encoder, located
@@ -15,8 +16,8 @@ from .errors import SluiceError
 if TYPE_CHECKING:
     import pyarrow
 
-Source = Union[Path, Any]
-Sources = Union[Mapping[str, Source], Iterable[tuple[str, Source]]]
+Source = Path | Any
+Sources = Mapping[str, Source] | Iterable[tuple[str, Source]]
 
 _BATCH_ROWS = 65536
 OPEN_INPUTS = 128  # files that an upload keeps open

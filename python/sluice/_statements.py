@@ -5,13 +5,12 @@ idle handle keeps its compiled statements and open indexes. A lookup by key take
 bypasses _call.Call and allocates nothing in cffi.
 """
 
-from __future__ import annotations
-
 import functools
 import re
 import threading
 import weakref
-from typing import Any, Callable, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from ._call import Call, Handle, Pool, c_text
 from ._cancel import requested

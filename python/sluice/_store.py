@@ -9,8 +9,6 @@ The graph holds no U+0000, no unpaired surrogate and no long key. Such text is s
 property `originals` has the real values as JSON. Keys and rows are real at this interface, except in statements.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools
@@ -21,7 +19,8 @@ import random
 import re
 import threading
 import time
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterable, Iterator, Mapping, TypeVar
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
+from typing import Any
 
 from ._values import Document
 from .errors import SluiceError, refusal
@@ -30,11 +29,6 @@ from .remote import connect
 from .result import Row
 from .snapshot import Snapshot
 
-if TYPE_CHECKING:
-    from typing import ParamSpec
-
-    P = ParamSpec("P")
-T = TypeVar("T")
 Key = tuple[str, ...]
 
 _KEYS_PER_STATEMENT = 128  # of the longest keys, fit a host's limit on parameters
@@ -77,7 +71,7 @@ def _stored_row(identity: Document, values: Document) -> Document:
     return {**row, "originals": json.dumps(originals) if originals else None}
 
 
-def threaded(function: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+def threaded[**P, T](function: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
     """Makes a coroutine function that runs `function` outside the event loop."""
     @functools.wraps(function)
     async def run(*arguments: P.args, **options: P.kwargs) -> T:
@@ -90,7 +84,7 @@ def is_hosted(address: str) -> bool:
     return address.startswith(("http://", "https://"))
 
 
-def _retried(attempt: Callable[[], T]) -> T:
+def _retried[T](attempt: Callable[[], T]) -> T:
     deadline, pause = time.monotonic() + _RETRY_SECONDS, 0.001
     while True:
         try:

@@ -9,8 +9,6 @@ A forked child shares the claim, but never removes the directory. Nothing is an 
 through NFS or a virtual machine's shared folder, the claims of the machine that has the disk are invisible.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os
@@ -18,12 +16,11 @@ import re
 import shutil
 import stat
 import sys
-from typing import Callable, TypeVar
+from collections.abc import Callable
 
 from ._local import Local
 from .errors import SluiceError, refusal
 
-_T = TypeVar("_T")
 _PREFIX = "sluice-temporary-"
 _NAME = re.compile(_PREFIX + "[0-9a-f]{32}")
 _SHARED = ("/tmp", "/var/tmp")
@@ -122,7 +119,7 @@ def _make_directory(parent: str) -> Directory:
     raise failure
 
 
-def create(create_graph: Callable[[str], _T]) -> tuple[_T, Directory]:
+def create[T](create_graph: Callable[[str], T]) -> tuple[T, Directory]:
     """Calls `create_graph` with a new path in each usual directory, until one supports a graph."""
     causes = []
     for parent in dict.fromkeys(os.path.realpath(each) for each in _parents() if each):

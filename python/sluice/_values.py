@@ -1,7 +1,5 @@
 """Python values as the library takes them, and back."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import decimal
@@ -11,20 +9,20 @@ import operator
 import os
 import sys
 import uuid
-from typing import Any, Callable, Collection, Iterable, Iterator, KeysView, Mapping, Union, ValuesView
+from collections.abc import Callable, Collection, Iterable, Iterator, KeysView, Mapping, ValuesView
+from typing import Any
 
 from ._quick_json import Floats
 from .point import Point
 
-Path = Union[str, "os.PathLike[str]"]
-Place = Union[str, int, datetime.date]
-Schema = Union[Path, Mapping[str, Any]]
+Path = str | os.PathLike[str]
+Place = str | int | datetime.date
+Schema = Path | Mapping[str, Any]
 Document = dict[str, Any]
 
 _PLAIN_DIGITS = 20  # so that a decimal of 38 digits also holds any int64 that it is compared with
-_UTC = datetime.timezone.utc
 _TWO_DIGITS = [f"{number:02}" for number in range(60)]
-EPOCH = datetime.datetime(1970, 1, 1, tzinfo=_UTC)
+EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 
 def _as_base64(value: Any) -> str:
@@ -34,7 +32,7 @@ def _as_base64(value: Any) -> str:
 def format_datetime(value: datetime.datetime) -> str:
     """value.isoformat(), which takes up to three times as long."""
     zone = value.tzinfo
-    if type(value) is not datetime.datetime or value.year < 1000 or (zone is not None and zone is not _UTC):
+    if type(value) is not datetime.datetime or value.year < 1000 or (zone is not None and zone is not datetime.UTC):
         return value.isoformat()
     two, fraction = _TWO_DIGITS, f".{value.microsecond:06}" if value.microsecond else ""
     return (f"{value.year}-{two[value.month]}-{two[value.day]}T{two[value.hour]}:{two[value.minute]}:"
@@ -170,7 +168,7 @@ def from_json(value: Any, type_name: str) -> Any:
 def place(at: Place | None) -> str | None:
     if isinstance(at, datetime.datetime):  # without a zone it is local time; combine makes pandas' Timestamp agree
         moment = datetime.datetime.combine(at.date(), at.timetz())
-        return (moment if moment.utcoffset() is not None else moment.astimezone(datetime.timezone.utc)).isoformat()
+        return (moment if moment.utcoffset() is not None else moment.astimezone(datetime.UTC)).isoformat()
     if isinstance(at, datetime.date):
         return at.isoformat()
     if isinstance(at, float) or hasattr(at, "commit"):

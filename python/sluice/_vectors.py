@@ -1,12 +1,13 @@
 """A model's vectors as an Arrow column or as JSON, without NumPy. Only JSON imports the slow pyarrow.compute."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import array
 import contextlib
 import math
 import struct
-from typing import TYPE_CHECKING, Any, Sequence
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     import pyarrow

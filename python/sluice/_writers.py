@@ -7,15 +7,12 @@ Locks are taken only by `with` on the lock itself. Ctrl-C can interrupt a Condit
 written in Python, while it holds its lock.
 """
 
-from __future__ import annotations
-
 import threading
-from typing import Callable, TypeVar
+from collections.abc import Callable
 
 from ._call import Handle, Pool
 from .errors import SluiceError
 
-_T = TypeVar("_T")
 _LOST = ("WRITE_CONFLICT", "READ_SET_CHANGED", "LIVE_WRITER_CONTENTION")
 
 
@@ -32,7 +29,7 @@ class Writers:
     def close(self) -> None:
         self._spares.close()
 
-    def run_alone(self, work: Callable[[], _T]) -> _T:
+    def run_alone[T](self, work: Callable[[], T]) -> T:
         if threading.get_ident() in self._running:  # a signal handler, which must not wait for its own thread
             return work()
         with self._entrance:

@@ -4,13 +4,12 @@ Labels and properties are named as in Cognee's default database, so that its ope
 Each write is one commit, together with the source references that Cognee needs to forget a document.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os
 import shutil
-from typing import Any, Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
 
 import networkx
 from cognee.infrastructure.databases import provenance

@@ -1,8 +1,7 @@
 """Backup and salvage, which work on directories of this machine."""
 
-from __future__ import annotations
-
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from ._call import Call, Handle, c_text
 from ._library import ffi, lib, string

@@ -1,7 +1,5 @@
 """Loads on a Dask cluster: its workers stage, check and index the partitions, and this process commits them all."""
 
-from __future__ import annotations
-
 import ast
 import concurrent.futures
 import functools
@@ -10,7 +8,8 @@ import logging
 import multiprocessing.pool
 import os
 import re
-from typing import Any, Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
 
 import dask
 

@@ -3,14 +3,15 @@
 Every name and value passes through _cell, and in HTML through _tag, so that it stays text.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import html
 import itertools
 import numbers
 import sys
 import weakref
-from typing import TYPE_CHECKING, Any, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     import pyarrow

@@ -1,7 +1,5 @@
 """The values of openCypher results and parameters that Python lacks, and their JSON (docs/guides/cypher.md)."""
 
-from __future__ import annotations
-
 import base64
 import dataclasses
 import datetime
@@ -11,7 +9,8 @@ import math
 import re
 import sys
 import uuid
-from typing import Any, Callable, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from ._quick_json import Floats, make_encoder, make_writer, pack_floats
 from ._values import Document, as_list, format_datetime
@@ -231,7 +230,7 @@ def _tag_date(value: datetime.date) -> Document:
 
 def _tag_datetime(value: datetime.datetime) -> Document:
     zone, text = value.tzinfo, format_datetime(value)
-    if zone is datetime.timezone.utc:
+    if zone is datetime.UTC:
         return {"$datetime": text}
     if value.utcoffset() is None:
         return {"$localdatetime": text}

@@ -6,13 +6,14 @@ and the next run does exactly the rows whose hash differs. _embed_writes.py make
 _embed_columns.py moves the vectors that earlier runs have left outside their column.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import contextlib
 import hashlib
 import itertools
 import json
-from typing import TYPE_CHECKING, Any, Callable, Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from ._embed_columns import check_lengths, find_lengths, move_stored
 from ._embed_writes import (

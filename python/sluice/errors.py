@@ -1,11 +1,12 @@
 """Exceptions, made from the library's errors or from the error documents of the command."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import errno
 import json
 import re
-from typing import TYPE_CHECKING, Any, Iterator
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
 
 from ._library import ffi, lib, missing, string
 from ._values import Document

@@ -4,12 +4,13 @@ A feed has a lock of its own, taken before the graph's, so that it can wait with
 through a buffer, so that an interrupted read skips none.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import json
 import math
 import time
-from typing import TYPE_CHECKING, Any, Iterator
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
 
 from ._call import Call, Handle, Lock, c_text
 from ._library import ffi, lib, string

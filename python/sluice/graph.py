@@ -1,6 +1,6 @@
 """Graphs. Rows are read through `snapshot`; other methods, but for `changes` and `backup`, are requests to `_run`."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import codecs
 import contextlib
@@ -9,7 +9,8 @@ import json
 import logging
 import os
 import weakref
-from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence, get_args
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any, Unpack, get_args
 
 from . import _command, copies, search
 from ._arguments import Direction, LoadMode, OnError, PathOptions, ScanOptions, SearchOptions, WriteMode
@@ -37,7 +38,6 @@ if TYPE_CHECKING:
     import pandas
     import polars
     import pyarrow
-    from typing_extensions import Unpack
 
     from .parts import Map
 

@@ -2,8 +2,6 @@
 
 Runs one of LightRAG's or Cognee's own programs with Sluice as its graph store."""
 
-from __future__ import annotations
-
 import importlib
 import importlib.metadata
 import importlib.util

@@ -7,8 +7,6 @@ So the storage remembers what each asyncio task has read, and merges the task's 
 If another has deleted an entity that the task saw, the task's relations to it are dropped, as if written just before.
 """
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import heapq
@@ -17,7 +15,8 @@ import math
 import os
 import secrets
 import weakref
-from typing import Any, Iterable, Mapping
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from lightrag import kg
 from lightrag.base import BaseGraphStorage

@@ -4,8 +4,6 @@ The tool `query` runs at a pinned commit, where the engine refuses every write; 
 the tool `write` can commit. It exists only if the server has a branch to write, and takes no other.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import functools
@@ -13,7 +11,8 @@ import inspect
 import json
 import os
 import sys
-from typing import Any, Callable, Iterable, Optional, Sequence, Union
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
 from mcp.server.mcpserver import MCPServer
 from mcp.server.mcpserver.exceptions import ToolError
@@ -39,7 +38,7 @@ _WIDE_NUMBER_HINT = "openCypher cannot compute with this value: return the whole
 _EXITS = {"USAGE": 2, "INVALID_NAME": 2, "PERMISSION": 2, "CORRUPT": 6, "UNSUPPORTED_FILESYSTEM": 7,
           "UNSUPPORTED_FORMAT": 7, "NOT_FOUND": 8}  # as in the command, for what can fail at the start
 
-_Place = Union[str, StrictInt, None]  # strict, so that true is not generation 1
+_Place = str | StrictInt | None  # strict, so that true is not generation 1
 
 
 def _text(value: Any) -> str:
@@ -144,7 +143,7 @@ class _Tools:
                      "this server is read-only: its owner can allow writes with `sluice mcp --write BRANCH`")
             raise ValueError(f"{error.code}: the statement writes, but {cause}") from error
 
-    def schema(self, type: Optional[str] = None, branch: Optional[str] = None, at: _Place = None) -> Document:
+    def schema(self, type: str | None = None, branch: str | None = None, at: _Place = None) -> Document:
         """Lists the node and edge types with their properties, keys, indexes and row counts, or only `type`.
 
         A type's name is its label, unless it lists `labels` or a `label`. A property type that ends in ? is nullable.
@@ -165,7 +164,7 @@ class _Tools:
             stored = self._bounded("types", rows, remedy, len(_text(labels).encode()))
             return {**head, **labels, **stored, "truncated": labels.get("truncated") or stored["truncated"]}
 
-    def query(self, statement: str, parameters: Optional[Document] = None, branch: Optional[str] = None,
+    def query(self, statement: str, parameters: Document | None = None, branch: str | None = None,
               at: _Place = None) -> Document:
         """Runs one openCypher statement that only reads. Pass values in `parameters`, and use them as $name.
 
@@ -180,9 +179,9 @@ class _Tools:
             return {"commit": snapshot.commit, "columns": result.columns, **rows,
                     "warnings": [] if rows["truncated"] else result.warnings}  # they follow the last row
 
-    def search(self, type: str, text: Optional[str] = None, vector: Optional[list[float]] = None,
-               on: Optional[list[str]] = None, where: Optional[str] = None, parameters: Optional[Document] = None,
-               columns: Optional[list[str]] = None, limit: int = 10, branch: Optional[str] = None,
+    def search(self, type: str, text: str | None = None, vector: list[float] | None = None,
+               on: list[str] | None = None, where: str | None = None, parameters: Document | None = None,
+               columns: list[str] | None = None, limit: int = 10, branch: str | None = None,
                at: _Place = None) -> Document:
         """Ranks the nodes or edges of `type` by the words in `text`, by nearness to `vector`, or by both.
 
@@ -217,7 +216,7 @@ class _Tools:
                 return str(each["from"]["generation"])
         raise ValueError(f"{branch} was not forked from another branch: give `old`, such as an earlier commit")
 
-    def diff(self, old: _Place = None, new: _Place = None, branch: Optional[str] = None) -> Document:
+    def diff(self, old: _Place = None, new: _Place = None, branch: str | None = None) -> Document:
         """Counts and lists the rows that differ between two states; by default, the changes of `branch` since its fork.
 
         Each is a commit, generation number, time or checkpoint of `branch`, or else a branch's name, for its head.
@@ -245,8 +244,8 @@ class _Tools:
         return {**types, **self._bounded("changes", changes, "the counts are complete; query both states for the rest",
                                          len(_text(types).encode()))}
 
-    def write(self, statement: str, parameters: Optional[Document] = None, message: Optional[str] = None,
-              branch: Optional[str] = None) -> Document:
+    def write(self, statement: str, parameters: Document | None = None, message: str | None = None,
+              branch: str | None = None) -> Document:
         """Runs one openCypher statement that may write, as one commit on the server's branch, with `message`.
 
         Pass values in `parameters`, and use them as $name. A statement that fails changes nothing.

@@ -6,12 +6,11 @@ with sluice.DistributedLoad(graph, len(files)) as load:                       # 
     load.commit(results, map=pool.map)
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json
-from typing import Any, Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
 from . import _hosted_parts
 from ._arguments import LoadMode, OnError

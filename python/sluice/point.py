@@ -1,7 +1,5 @@
 """Points in a plane, in space or on the earth (docs/guides/points.md)."""
 
-from __future__ import annotations
-
 import dataclasses
 import decimal
 import math

@@ -1,6 +1,6 @@
 """Graphs on a host. Each method of Graph, Snapshot and Feed that needs a C handle is replaced by a request."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import contextlib
 import copy
@@ -10,7 +10,8 @@ import json
 import os
 import tempfile
 import time
-from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any
 
 from . import _command
 from ._call import Lock

@@ -1,12 +1,13 @@
 """Results of openCypher statements, read from the format "typed" whatever runs them."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import functools
 import itertools
 import json
 import logging
-from typing import TYPE_CHECKING, Any, Callable, Generator, Iterator, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _library
 from ._columns import ArrowColumn, batches_of, chunks_of, in_groups, series
@@ -27,7 +28,7 @@ EXPLAIN_SECONDS = 5  # on a host, EXPLAIN may wait behind the statement that it 
 _FEW_ROWS = 128  # a smaller batch is made faster from rows
 
 # Yields complete lines. If it is sent True, it may yield a batch of columns instead.
-Pieces = Generator[Any, Optional[bool], None]
+Pieces = Generator[Any, bool | None]
 
 
 @functools.lru_cache(maxsize=1024)  # so that a statement in a loop logs its warning once
@@ -379,7 +380,7 @@ class Result:
         return pandas.DataFrame({name: series(values) for name, values in self._by_column().items()})
 
 
-def from_pieces(pieces: Generator[bytes, None, None]) -> Result:
+def from_pieces(pieces: Generator[bytes]) -> Result:
     """The result of output that is split anywhere."""
     def lines() -> Pieces:
         held: list[bytes] = []

@@ -1,10 +1,11 @@
 """Text and vector search: the request of the operation `search`, and its result."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import array
 import base64
-from typing import TYPE_CHECKING, Any, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from ._operation import Operation
 from ._values import Document, filter_parameters, to_json

@@ -1,6 +1,6 @@
 """Snapshots: reads of one pinned state."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import copy
 import datetime
@@ -9,7 +9,8 @@ import math
 import mmap
 import tempfile
 import weakref
-from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any, Unpack
 
 from . import search
 from ._arguments import Direction, ScanOptions, SearchOptions
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
     import pandas
     import polars
     import pyarrow
-    from typing_extensions import Unpack
 
     from .graph import Graph
 

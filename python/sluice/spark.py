@@ -8,17 +8,16 @@ that lives until its commit, and a session to run the commit's tasks. So both ca
 `_Driver`, in the process that called `register`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import functools
 import json
 import os
 import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from multiprocessing import AuthenticationError
 from multiprocessing.connection import Client, Connection, Listener, answer_challenge, deliver_challenge
-from typing import Any, Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 import pyarrow
 from pyspark import TaskContext

@@ -1,11 +1,12 @@
 """A type's rows for other libraries, without copying them first."""
 
-from __future__ import annotations
+from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
 import collections
 import json
 import re
-from typing import TYPE_CHECKING, Any, Iterator
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
 
 from .display import ROWS, Preview, of_arrow
 from .elements import parse_lines

@@ -1,12 +1,11 @@
 """An operator's handle on a running host: its graphs, their settings and tokens, and its backups."""
 
-from __future__ import annotations
-
 import datetime
 import hashlib
 import os
 import time
-from typing import Any, Callable, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from ._values import Document, Path
 from .errors import SluiceError, advise, from_document, refusal
@@ -32,7 +31,7 @@ _ROUTES = {
 def _when(value: str | datetime.datetime | datetime.timedelta | None) -> str | None:
     if isinstance(value, datetime.timedelta):
         return f"{int(value.total_seconds())}s"
-    return value.astimezone(datetime.timezone.utc).isoformat() if isinstance(value, datetime.datetime) else value
+    return value.astimezone(datetime.UTC).isoformat() if isinstance(value, datetime.datetime) else value
 
 
 def _patterns(value: str | Sequence[str] | None) -> list[str] | None:

@@ -4,15 +4,14 @@ Sluice goes from an open handle to a frame of keys and results. A peer already h
 algorithm needs, and leaves the result in its own object. Every answer is checked, outside the measured time.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import random
 import statistics
 import subprocess
 import sys
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 import numpy as np
 

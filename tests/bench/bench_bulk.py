@@ -3,8 +3,6 @@
 It runs in the part's directory, and prints one JSON line for each measure.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import statistics

@@ -5,8 +5,6 @@ The upsert changes every row. RUNNER is "workers" or "driver": where the commit'
 of its own, and the workers reach S3 at ENDPOINT. CPU times are those of the calls, without Python's start.
 """
 
-from __future__ import annotations
-
 import concurrent.futures
 import functools
 import glob
@@ -16,7 +14,8 @@ import os
 import sys
 import tempfile
 import time
-from typing import Any, Callable, Iterable
+from collections.abc import Callable, Iterable
+from typing import Any
 
 import sluice
 

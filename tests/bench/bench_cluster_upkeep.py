@@ -5,8 +5,6 @@ One worker is killed after more than SPARED tasks. The driver is a process of it
 ENDPOINT. Its CPU time is that of the call, with Dask's client. That of the workers counts only while they run tasks.
 """
 
-from __future__ import annotations
-
 import concurrent.futures
 import json
 import multiprocessing

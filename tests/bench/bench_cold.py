@@ -5,8 +5,6 @@
 TARGET is the type Doc, or the label :Doc of an open graph. Row n has the name "doc n", and the rows are in no order.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 

@@ -5,8 +5,6 @@ edges for each node, or "strings". Reads are timed in processor seconds, with th
 read includes opening the graph. Later reads follow a round of others of their kind.
 """
 
-from __future__ import annotations
-
 import importlib
 import json
 import os

@@ -4,8 +4,6 @@ bench_cypher.py read ENGINE DATABASE NODES            measures reads, and prints
 bench_cypher.py write HOW GRAPH WRITERS SECONDS ROWS  measures upserts by "sluice, query" or by "sluice, mutate"
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import importlib
@@ -14,7 +12,8 @@ import multiprocessing
 import statistics
 import sys
 import time
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from bench_reads import Engine, checksum, measure, timed
 from peers.python_peer import show, some_ids

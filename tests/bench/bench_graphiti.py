@@ -7,8 +7,6 @@ the Neo4j of scripts/bench. Each process warms the server with a few episodes fi
 proportional set sizes of the server's processes. Use a release build: assertions add 50 KiB to each thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json
@@ -21,8 +19,9 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 WRITERS, WARMING, DIMENSIONS = 4, 5, 1024

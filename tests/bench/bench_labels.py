@@ -6,8 +6,6 @@
     bench_labels.py sets GRAPH NODES CONSTRAINT_IS_LAST SHARES_TYPES
 """
 
-from __future__ import annotations
-
 import os
 import random
 import resource

@@ -6,8 +6,6 @@
 The graph has as many edges as nodes, and a few hubs. A document has 30 entities, half of them new, and 30 relations.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

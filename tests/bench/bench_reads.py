@@ -7,8 +7,6 @@ then runs once with each. A measure "NAME; STATE" is that of the subject in anot
 With "cpu", it is processor time.
 """
 
-from __future__ import annotations
-
 import functools
 import importlib
 import json
@@ -17,7 +15,8 @@ import statistics
 import sys
 import tempfile
 import time
-from typing import Any, Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
 from peers.python_peer import show
 

@@ -4,8 +4,6 @@ An append has 1,000 nodes with 100 random bytes each. An insert has 2,000 nodes,
 An upsert writes 2,000 of 20,000 nodes. Except for upserts, DIRECTORY-once then gets the same rows in one load.
 """
 
-from __future__ import annotations
-
 import json
 import statistics
 import sys

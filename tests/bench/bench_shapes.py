@@ -7,8 +7,6 @@
 Both work in the directory `shapes`.
 """
 
-from __future__ import annotations
-
 import importlib
 import json
 import os

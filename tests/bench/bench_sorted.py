@@ -4,15 +4,14 @@
     bench_sorted.py sluice|lancedb|sqlite FOLDER ROWS
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random
 import statistics
 import sys
 import time
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 import pyarrow
 

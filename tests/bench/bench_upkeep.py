@@ -3,8 +3,6 @@
 Sluice checks and indexes the key, and syncs each commit. Lance has no key, and does not sync.
 """
 
-from __future__ import annotations
-
 import datetime
 import importlib
 import json

@@ -5,8 +5,6 @@ Dask's workers, and the host with its gateway and runners. Lookups run beside a 
 add nothing to that time.
 """
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import json

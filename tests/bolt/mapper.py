@@ -20,7 +20,7 @@ class Person(nm.StructuredNode):  # type: ignore[misc]
 
 
 def main(url: str, token: str) -> None:
-    check, now = unittest.TestCase(), datetime.datetime(2026, 1, 31, 12, tzinfo=datetime.timezone.utc)
+    check, now = unittest.TestCase(), datetime.datetime(2026, 1, 31, 12, tzinfo=datetime.UTC)
     nm.db.set_connection(driver=neo4j.GraphDatabase.driver(url, auth=("neo4j", token), telemetry_disabled=True))
     for _ in range(2):
         nm.db.install_labels(Person)

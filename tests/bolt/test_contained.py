@@ -50,7 +50,7 @@ class Contained(ProgramTest):
         self.addCleanup(self.kill, self.server)
         self.served: dict[str, Any] = json.loads(self.server.stdout.readline())
 
-    def kill(self, server: "subprocess.Popen[bytes]") -> None:
+    def kill(self, server: subprocess.Popen[bytes]) -> None:
         if server.returncode is None:
             server.kill()
             server.communicate(timeout=TIMEOUT)

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """gc frees old control records and, on request, the metadata of commits: in a graph and in its backup."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import shutil

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """An operation id that the caller has chosen is never applied twice, however late its retry comes."""
 
-from __future__ import annotations
-
 import glob
 import os
 import pathlib

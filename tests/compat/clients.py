@@ -3,8 +3,6 @@
 freeze.py stores the data and records the observations in clients.json; test_clients.py repeats them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

@@ -1,7 +1,5 @@
 """The machines of a recorded continuous copy, for freeze_copies.py, freeze_failover.py and test_copies.py."""
 
-from __future__ import annotations
-
 import json
 import pathlib
 import sys

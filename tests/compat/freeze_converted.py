@@ -8,8 +8,6 @@ By itself, with a NAME such as format-5, it records a new format version. graphs
     converted   a graph of 0.1.0 after one write to main; the log of its branch "side" has not switched
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

@@ -12,8 +12,6 @@ copy, removes the tenant "removed", creates "late", and is killed too. For each 
 copies.json has the tokens, the rows that each must read, and the copy's last term.
 """
 
-from __future__ import annotations
-
 import json
 import pathlib
 import shutil

@@ -12,8 +12,6 @@ The tenant "rewound" has a retention and the row 1. Its row 2 never reached the 
 failover.json has the tokens, and the settings, uncopied commits and last heartbeat as the release reported them.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

@@ -4,8 +4,6 @@
 The later files would be read otherwise, or refused, without those members of the record.
 """
 
-from __future__ import annotations
-
 import json
 import pathlib
 import sys

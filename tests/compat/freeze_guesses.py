@@ -4,8 +4,6 @@
 It is run like freeze.py. Without those, each later load would have another outcome.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

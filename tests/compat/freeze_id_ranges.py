@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Records a fragment that lists the ranges of its row ids in releases/NAME. It is run like freeze.py."""
 
-from __future__ import annotations
-
 import json
 import pathlib
 import sys

@@ -7,8 +7,6 @@ receipts.jsonl has the answers to their retries. commands.jsonl continues the im
 As in freeze_receipts.py, the character # stands for 1 in the first attempt, and for 2 in other content.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import pathlib

@@ -4,8 +4,6 @@
 The later import is read correctly only if the recovery has published those notes.
 """
 
-from __future__ import annotations
-
 import json
 import pathlib
 import signal

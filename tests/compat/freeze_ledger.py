@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Records a graph with a ledger and unrecorded operation ids in releases/NAME. It is run like freeze.py."""
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

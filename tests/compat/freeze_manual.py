@@ -5,8 +5,6 @@ The archive has examples/, and of each page only the blocks that run and its men
 Those make tests/docs/test_transcripts.py start that host, on free ports.
 """
 
-from __future__ import annotations
-
 import io
 import pathlib
 import re

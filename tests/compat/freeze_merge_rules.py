@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Records graphs with stored merge rules in releases/NAME. It is run like freeze.py."""
 
-from __future__ import annotations
-
 import json
 import sys
 import tarfile

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Records a graph that remembers each kind of an import's decisions in releases/NAME. It is run like freeze.py."""
 
-from __future__ import annotations
-
 import json
 import pathlib
 import sys

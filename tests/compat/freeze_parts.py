@@ -4,8 +4,6 @@
 parts.tar.xz has the open graph G, with the receipt of the load "first", whose two parts were Ann and Bo.
 """
 
-from __future__ import annotations
-
 import pathlib
 import sys
 

@@ -4,8 +4,6 @@
 It is run like freeze.py.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tarfile

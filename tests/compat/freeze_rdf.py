@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Records the names of RDF terms and the keys of blank nodes in releases/NAME. It is run like freeze.py."""
 
-from __future__ import annotations
-
 import json
 import pathlib
 import sys

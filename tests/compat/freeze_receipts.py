@@ -3,8 +3,6 @@
 The character # in a request or an input stands for 1 in the first attempt, and for 2 in a retry with other content.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import pathlib

@@ -5,8 +5,6 @@ The host keeps the files of "kept", and has purged those of "purged". removals.t
 removals.json has the token of "kept", and the time until which it can be restored.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Records commits with replay data, and the answers to their retries, in releases/NAME. It is run like freeze.py."""
 
-from __future__ import annotations
-
 import pathlib
 import sys
 

@@ -4,8 +4,6 @@
 It is run like freeze.py. Without those members, each later import would have another outcome.
 """
 
-from __future__ import annotations
-
 import json
 import pathlib
 import sys

@@ -9,8 +9,6 @@ The tenant "frozen" is read-only, and "fitted" fits its history to its quota. te
 tenants.json has each tenant's token, settings and rows, and a time at which "fitted" had only its first row.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import os

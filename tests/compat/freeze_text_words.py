@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Records a graph whose text index has words beside their stems in releases/NAME. It is run like freeze.py."""
 
-from __future__ import annotations
-
 import json
 import sys
 import unittest

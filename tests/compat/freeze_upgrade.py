@@ -12,8 +12,6 @@ Each host has the tenant "t", and a primary also has the removed tenant "gone". 
 each configuration, the token of "t" and its commits.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

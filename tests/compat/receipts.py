@@ -4,8 +4,6 @@ A request that starts with "sluice" is a command, which may end with "< FILE". A
 which each of GRAPHS that the recording has is an open handle, and `op` is the operation id.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shlex

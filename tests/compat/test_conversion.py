@@ -12,8 +12,6 @@ Only a host may write a guarded copy or a standby's graph, so the class Hosts ta
 The conversion is killed at each of its steps on a sample of the graphs, and with SLUICE_LONG=1 on all of them.
 """
 
-from __future__ import annotations
-
 import bisect
 import json
 import os

@@ -4,8 +4,6 @@
 freeze_copies.py, freeze_failover.py, freeze_removals.py and freeze_tenants.py describe the recordings.
 """
 
-from __future__ import annotations
-
 import json
 import pathlib
 import shutil

@@ -10,8 +10,6 @@ Wording is not compared. A command must succeed, or fail with the same code, and
 A page is skipped if a later manual, or today's, has a page that begins with the same examples.
 """
 
-from __future__ import annotations
-
 import collections
 import json
 import pathlib

@@ -5,8 +5,6 @@ objects.tar.xz has a graph on S3 with a merged fragment, and the lease of a load
 graphs.tar.xz has a copy of that, and a graph with fingerprints and forgotten branches beside two old backups.
 """
 
-from __future__ import annotations
-
 import os
 import pathlib
 

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """The text index files of 0.6.0 have stems but no words. They serve until `index` or a pattern replaces them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from compat.recording import RELEASES, Session

@@ -4,8 +4,6 @@
 freeze_upgrade.py describes the recorded hosts.
 """
 
-from __future__ import annotations
-
 import json
 import pathlib
 import shutil

@@ -19,7 +19,7 @@ import sluice._statements
 import test_exactness
 
 ROME, UTC = zoneinfo.ZoneInfo("Europe/Rome"), zoneinfo.ZoneInfo("UTC")
-ZONES = (ROME, UTC, datetime.timezone.utc, datetime.timezone(datetime.timedelta(hours=-5)))
+ZONES = (ROME, UTC, datetime.UTC, datetime.timezone(datetime.timedelta(hours=-5)))
 OPERATORS = {"=": eq, "<>": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 
 

@@ -4,12 +4,10 @@ The changes of a write depend only on the day's seed, the actor and the step's n
 successor of a killed actor repeats the step under the same operation id, and the model can compute it again.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import random
-from typing import Callable
+from collections.abc import Callable
 
 import numpy
 import pyarrow.csv

@@ -9,8 +9,6 @@ actors in the middle of steps, and starts successors that repeat those steps. Af
 a model (model.py). The day ends when every actor has done its rounds and had its kills, so no outcome depends on time.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import dataclasses

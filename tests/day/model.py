@@ -4,8 +4,6 @@ Every type is keyed by one integer: a node's id, or the source of an edge, whose
 list of changes. The same list is sent to the graph, and applied here in the order of the commits.
 """
 
-from __future__ import annotations
-
 import bisect
 import dataclasses
 from collections import Counter

@@ -3,8 +3,6 @@
 Other packages count as untyped, because reading their types takes ten times as long.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

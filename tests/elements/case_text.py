@@ -39,7 +39,7 @@ and # starts a line of comment. Whatever a case does not list must still be equa
 import dataclasses
 import json
 import re
-from typing import Any, Optional
+from typing import Any
 
 from cypher.notation import parse
 
@@ -51,7 +51,7 @@ EXPECTATIONS = ("=>", "changes", "error", "warning", "emptied", "rejects")
 class Input:
     name: str
     columns: list[str]
-    format: Optional[str] = None  # of a file, whose rows are lines of text
+    format: str | None = None  # of a file, whose rows are lines of text
     rows: list[Any] = dataclasses.field(default_factory=list)
 
 

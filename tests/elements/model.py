@@ -6,7 +6,7 @@ A node is known by its first label and its key. Relationships have no key, so th
 import collections
 import copy
 import dataclasses
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 KEYS = {"P": "name", "Q": "id"}
 ENDPOINTS = {"K": ("P", "Q"), "L": ("P", "P")}
@@ -56,7 +56,7 @@ def without_nulls(row: Row) -> Row:
     return {name: value for name, value in row.items() if value is not None}
 
 
-def without(row: Row, *names: Optional[str]) -> Row:
+def without(row: Row, *names: str | None) -> Row:
     return {name: value for name, value in row.items() if name not in names}
 
 

@@ -3,7 +3,8 @@
 import itertools
 import random
 from collections.abc import Iterable
-from typing import Callable, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from elements.case_text import Case
 

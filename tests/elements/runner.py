@@ -6,7 +6,7 @@ import logging
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 from unittest import mock
 from warnings import catch_warnings, simplefilter
 
@@ -28,7 +28,7 @@ OPTIONS_OF_BOTH = ("mode", "on_error", "max_errors", "compress", "strict")  # of
 class Outcome:
     """What a step did, in a form that does not depend on the mode."""
 
-    error: Optional[str] = None
+    error: str | None = None
     changes: dict[str, int] = dataclasses.field(default_factory=dict)
     emptied: list[str] = dataclasses.field(default_factory=list)
     rejects: list[str] = dataclasses.field(default_factory=list)
@@ -141,7 +141,7 @@ class Run:
 
         self.graph.embed(self.name_of(label), vector, source=source, using=using, model="m", branch=self.branch)
 
-    def drop_or_rename(self, name: str, new_name: Optional[str] = None) -> None:
+    def drop_or_rename(self, name: str, new_name: str | None = None) -> None:
         schema = self.graph.schema(branch=self.branch)
         for definition in [*schema["nodes"].values(), *schema.get("edges", {}).values()]:
             declared = definition.get("properties", {}).pop(name, None)
@@ -250,7 +250,7 @@ def check_outcome(step: Step, outcome: Outcome) -> None:
 
 def failures(graphs: Graphs, case: Case, modes: Iterable[Mode]) -> Iterator[Failure]:
     """The first failing step of each mode. The first mode that passes is the reference for the later ones."""
-    reference: Optional[tuple[Mode, list[Outcome]]] = None
+    reference: tuple[Mode, list[Outcome]] | None = None
     for mode in modes:
         outcomes, place = [], "preparing the graph"
         try:

@@ -1,7 +1,5 @@
 """Graphiti with stand-ins for its models, for the tests and the benchmark."""
 
-from __future__ import annotations
-
 import datetime
 import re
 from typing import Any
@@ -48,5 +46,5 @@ async def connect(url: str, token: str, dimensions: int = stand_ins.DIMENSIONS) 
 
 
 async def add(graphiti: Any, text: str, group: str) -> Any:
-    now = datetime.datetime.now(datetime.timezone.utc)
+    now = datetime.datetime.now(datetime.UTC)
     return await graphiti.add_episode(text, text, "a test", now, group_id=group)

@@ -1,8 +1,6 @@
 """Runs a framework's own server through sluice.launch. In place of listening, it answers one request in this process,
 and the result is printed as JSON."""
 
-from __future__ import annotations
-
 import json
 import os
 import runpy

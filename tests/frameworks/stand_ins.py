@@ -3,8 +3,6 @@
 A document consists of sentences such as "Ada knows Bob.", which the stand-in for the language model turns into edges.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

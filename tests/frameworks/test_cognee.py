@@ -3,8 +3,6 @@
 Cognee reads its settings when it is imported, so each use of it is a process of its own.
 """
 
-from __future__ import annotations
-
 import asyncio
 import glob
 import importlib

@@ -1,7 +1,5 @@
 """LightRAG on Sluice gives what it gives on its default storage, and several processes lose nothing of each other."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

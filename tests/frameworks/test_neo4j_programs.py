@@ -1,7 +1,5 @@
 """Four frameworks that are written for Neo4j run unchanged on `sluice serve GRAPH`, with stand-ins for the models."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import types

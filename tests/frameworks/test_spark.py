@@ -39,10 +39,10 @@ VALUES = {  # by the property's type: its type in Spark, and a value
     "string": ("string", "Zürich"),
     "bytes": ("binary", b"\0\xff"),
     "date": ("date", datetime.date(1500, 2, 28)),
-    "timestamp": ("timestamp", datetime.datetime(2026, 3, 29, 1, 30, 0, 1, datetime.timezone.utc)),
+    "timestamp": ("timestamp", datetime.datetime(2026, 3, 29, 1, 30, 0, 1, datetime.UTC)),
     "decimal(38,2)": ("decimal(38,2)", decimal.Decimal("1" * 36 + ".25")),
     "list<uint64>": ("array<decimal(20,0)>", [2**64 - 1, None]),
-    "list<timestamp>": ("array<timestamp>", [datetime.datetime(2026, 1, 1, tzinfo=datetime.timezone.utc)]),
+    "list<timestamp>": ("array<timestamp>", [datetime.datetime(2026, 1, 1, tzinfo=datetime.UTC)]),
     "vector<2>": ("array<float>", [0.25, -1.0]),
     "json": ("string", {"a": [1, None]}),
 }

@@ -1,7 +1,5 @@
 """What the tests of indexes share: a graph in this process, whose fragments all get index files of several parts."""
 
-from __future__ import annotations
-
 import os
 import unittest.mock
 from pathlib import Path

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """After updates by column, every reader answers as after a fresh load, and other index files stay."""
 
-from __future__ import annotations
-
 import os
 import random
 import shutil

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Definitions of indexes: in schema files and statements, and through changes, merges, reverts, exports and backups."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

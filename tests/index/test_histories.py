@@ -1,14 +1,13 @@
 #!/usr/bin/env python3
 """Seeded histories of writes, merges, kills and damage: index files never change an answer or a score."""
 
-from __future__ import annotations
-
 import json
 import os
 import random
 import shutil
 import signal
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from indexed import IndexTest, schema_with
 from support.program import SAMPLED, main

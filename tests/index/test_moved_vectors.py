@@ -1,9 +1,8 @@
 """Vectors that are stored before their index or column: the move, what stays, and the remedies of the warnings."""
 
-from __future__ import annotations
-
 import os
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 from unittest import mock
 
 import pyarrow

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Bounds, memos and indexes find the rows that a plain comparison does, and read few others."""
 
-from __future__ import annotations
-
 import datetime
 import decimal
 import math
@@ -19,7 +17,7 @@ from support.program import main
 import sluice
 
 ROWS = 1027  # of a fragment: enough for bounds, and no multiple of 8
-NOON = datetime.datetime(1970, 1, 1, 12, tzinfo=datetime.timezone.utc)
+NOON = datetime.datetime(1970, 1, 1, 12, tzinfo=datetime.UTC)
 COLUMNS: dict[str, tuple[str, Any]] = {
     "small": ("int32?", lambda n: n),
     "falling": ("int64?", lambda n: -n << 40),

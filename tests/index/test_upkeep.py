@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Who builds, reports, checks and removes index files, also when the build fails or is killed."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

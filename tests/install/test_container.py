@@ -85,7 +85,7 @@ def parse_run(words: list[str]) -> argparse.Namespace:
 class Container:
     id: str
     run: list[str]  # the words that run a command in it
-    process: "subprocess.Popen[str]"
+    process: subprocess.Popen[str]
 
 
 class Image(ProgramTest):

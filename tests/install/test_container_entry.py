@@ -11,7 +11,7 @@ ENTRY = Path(__file__).resolve().parents[2] / "packaging/sluice-container"
 
 
 class Entry(ProgramTest):
-    def run_entry(self, *words: str, **variables: str) -> "subprocess.CompletedProcess[str]":
+    def run_entry(self, *words: str, **variables: str) -> subprocess.CompletedProcess[str]:
         path = os.path.dirname(self.program) + os.pathsep + os.environ["PATH"]
         return subprocess.run([ENTRY, *words], cwd=self.folder, env={**self.environment, "PATH": path, **variables},
                               capture_output=True, text=True, timeout=TIMEOUT, check=False)

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """export --format cypher: its script restores an equal graph in Sluice and, in the long form, in a real Neo4j."""
 
-from __future__ import annotations
-
 import json
 import math
 import os

@@ -1,7 +1,8 @@
 """A small load beside a table of many fragments probes their runs in batches, and refuses exactly the bad rows."""
 
 import random
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 from unittest import mock
 
 import pyarrow

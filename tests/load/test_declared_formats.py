@@ -19,7 +19,7 @@ class Format(NamedTuple):
 
 
 DAYS = [datetime.date(2020, 3, 4), datetime.date(2020, 4, 3), datetime.date(2020, 5, 6)]
-TIMES = [datetime.datetime(day.year, day.month, day.day, 8, 15, tzinfo=datetime.timezone.utc) for day in DAYS]
+TIMES = [datetime.datetime(day.year, day.month, day.day, 8, 15, tzinfo=datetime.UTC) for day in DAYS]
 
 
 def dated(type: str, values: list[Any], format: str) -> Format:

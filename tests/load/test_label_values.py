@@ -46,7 +46,7 @@ class OwnTypes(ProgramTest):
         self.assertCountEqual(self.ask("MATCH (p {v: 1}) RETURN p.name"), ["02134", 2134, 7])
 
     def test_json(self) -> None:
-        day, time = datetime.date(2021, 1, 1), datetime.datetime(2021, 1, 1, 5, tzinfo=datetime.timezone.utc)
+        day, time = datetime.date(2021, 1, 1), datetime.datetime(2021, 1, 1, 5, tzinfo=datetime.UTC)
         rows: list[dict[str, Any]] = [
             {"b": "true", "d": "2021-01-01", "f": 3, "i": "007", "l": [1], "name": "2021-01-02", "s": ["2021-01-01"]},
             {"b": b"x", "d": day, "f": 3.0, "i": time, "l": [day], "name": day, "t": time},

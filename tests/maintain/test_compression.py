@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """A type keeps its compression through every writer, optimize never grows a table, and readers stay within bounds."""
 
-from __future__ import annotations
-
 import pathlib
 import random
 import re

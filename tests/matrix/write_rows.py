@@ -16,7 +16,7 @@ def script(lines: Sequence[Sequence[str]]) -> str:
     return "{%s}" % ", ".join([*map(words, lines), "NULL"])
 
 
-def file(name: str, content: "str | bytes") -> str:
+def file(name: str, content: str | bytes) -> str:
     data = content.encode() if isinstance(content, str) else content
     return '{"%s", (const uint8_t[]){%s}, %d}' % (name, ",".join(map(str, data)), len(data))
 

@@ -133,7 +133,7 @@ class State(NamedTuple):
 
 
 class Commit:
-    def __init__(self, name: str, state: State, serial: int, *parents: "Commit") -> None:
+    def __init__(self, name: str, state: State, serial: int, *parents: Commit) -> None:
         self.name, self.state, self.serial, self.parents = name, state, serial, parents
         self.generation: int = parents[0].generation + 1 if parents else 1
         self.ancestors: set[Commit] = {self}.union(*(parent.ancestors for parent in parents))

@@ -1,7 +1,5 @@
 """Rows of release 0.6.0 may have values that their declared columns cannot hold."""
 
-from __future__ import annotations
-
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
 

@@ -1,13 +1,12 @@
 """Dicts and parameters are written fast, and with the bytes by whose digest a retry is recognized."""
 
-from __future__ import annotations
-
 import datetime
 import decimal
 import json
 import random
 import uuid
-from typing import Any, Callable, Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 from unittest import mock
 
 import support.package  # noqa: F401
@@ -20,7 +19,7 @@ from sluice import _dicts, _library
 from sluice._dicts import Encoder
 from sluice.elements import parameters_text
 
-NOON = datetime.datetime(2026, 1, 2, 12, 3, 4, tzinfo=datetime.timezone.utc)
+NOON = datetime.datetime(2026, 1, 2, 12, 3, 4, tzinfo=datetime.UTC)
 TYPES = ["int64", "float32", "decimal(9,2)", "string", "bytes", "date", "timestamp", "json", "list<date>", "vector<20>"]
 NODES = {"T": {"key": "c0", "properties": {f"c{i}": type for i, type in enumerate(TYPES)}}}
 VECTOR = numpy.arange(20, dtype="float32") / 7000

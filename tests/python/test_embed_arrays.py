@@ -1,14 +1,13 @@
 """Graph.embed with batches that go as arrays, its single commit, and the conditional upsert behind both."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import math
 import os
 import unittest
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 from unittest import mock
 
 import numpy

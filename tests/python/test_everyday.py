@@ -266,7 +266,7 @@ class Frames(Case):
         self.assertEqual(self.rows("n", "s"), [(1, None, "a"), (2, 5, str(name))])
 
     def test_values_in_mutations_and_back(self):
-        moment = datetime.datetime(2026, 1, 31, 12, 0, 0, 500000, datetime.timezone.utc)
+        moment = datetime.datetime(2026, 1, 31, 12, 0, 0, 500000, datetime.UTC)
         self.graph.mutate(insert(1, n=pandas.NA, t=pandas.NaT) + insert(2, t=pandas.Timestamp(moment)))
         self.assertEqual(self.graph.get("P", 1, typed=True), {"id": 1, "n": None, "s": None, "t": None})
         self.assertEqual(self.graph.get("P", 2, typed=True)["t"], moment)

@@ -1,7 +1,5 @@
 """The shortcuts for float32 and for lists of floats give the results of the general routes."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import os

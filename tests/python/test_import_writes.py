@@ -5,7 +5,8 @@ import os
 import pathlib
 import signal
 import subprocess
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from support.program import main
 

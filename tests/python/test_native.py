@@ -105,7 +105,7 @@ class Native(ApiTest):
     def test_a_time_without_a_zone_is_local(self):
         graph = self.make()
         between = graph.log()[0].time
-        while datetime.datetime.now(datetime.timezone.utc) <= between:
+        while datetime.datetime.now(datetime.UTC) <= between:
             pass
         graph.mutate([{"op": "insert", "node": "P", "set": {"id": 100}}])
         self.addCleanup(time.tzset)

@@ -1,7 +1,5 @@
 """open_or_create refuses an existing graph that lacks a type or key of its schema."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import support.package  # noqa: F401

@@ -238,7 +238,7 @@ class Local(Labels, ProgramTest):
         values = {
             "int64": -2**63, "uint64": 2**63 - 1, "float32": 0.1, "float64": "NaN", "bool": True,
             "string": 'a\n"\\é', "bytes": b"\0\xff", "date": datetime.date(1, 2, 3), "json": {"a": [1, "x", None]},
-            "timestamp": datetime.datetime(2026, 1, 2, 3, 4, 5, 6, datetime.timezone.utc), "list<string>": ["", "x"],
+            "timestamp": datetime.datetime(2026, 1, 2, 3, 4, 5, 6, datetime.UTC), "list<string>": ["", "x"],
             "decimal(20,4)": decimal.Decimal("1234567.5"), "vector<2>": [0.1, -2.5],
         }
         properties = {f"p{i}": kind + "?" for i, kind in enumerate(values)}

@@ -1,7 +1,5 @@
 """The command that runs a program's workers ends with that program, unless its write is armed."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

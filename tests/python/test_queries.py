@@ -140,7 +140,7 @@ class Differential(ProgramTest):
 
     def test_parameters_keep_their_python_types(self):
         values = [b"\0\xff", '"quoted"', "[1]", 2**64 - 1, float("inf"), decimal.Decimal("-1.50"), None, ["a", None],
-                  datetime.date(2024, 2, 29), datetime.datetime(2024, 2, 29, 1, tzinfo=datetime.timezone.utc),
+                  datetime.date(2024, 2, 29), datetime.datetime(2024, 2, 29, 1, tzinfo=datetime.UTC),
                   [b"a"], [datetime.date(1969, 1, 1), None], [decimal.Decimal("1.5"), decimal.Decimal("0.25")]]
         with sluice.Graph.create(self.path("g"), SCHEMA) as graph:
             result = graph.sql("SELECT " + ", ".join("?" * len(values)), values)

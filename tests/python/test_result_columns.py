@@ -1,8 +1,7 @@
 """Frames of large results are built from columns, and equal those that are built from the rows."""
 
-from __future__ import annotations
-
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 from unittest import mock
 
 import support.package  # noqa: F401

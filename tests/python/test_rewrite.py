@@ -5,8 +5,9 @@ import random
 import tempfile
 import unittest
 from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 
 from support.program import main, seed_of_run
 

@@ -22,7 +22,7 @@ VALUES = {
     "string": lambda n: f"w{n % 5000}é " * (n % 4) if n % 4999 else "long " * 30000,
     "bytes": lambda n: n.to_bytes(4, "big") * (n % 5),
     "date": lambda n: datetime.date.fromordinal(700000 + n % 50000),
-    "timestamp": lambda n: datetime.datetime.fromtimestamp(n, datetime.timezone.utc),
+    "timestamp": lambda n: datetime.datetime.fromtimestamp(n, datetime.UTC),
     "decimal(12,2)": lambda n: decimal.Decimal(n).scaleb(-2),
     "json": lambda n: '{"a":%d}' % n,
     "list<int64>": lambda n: [n] * (n % 3),

@@ -76,7 +76,7 @@ class SqlValues(ProgramTest):
                 "here": "2024-06-01T14:00:00.500", "heres": ["1969-01-01T00:00:00"],
                 "gap": "-00:00:00.000001", "clock": "10:00:00+02",
                 "huge": str(2**128 - 1), "bits": "101", "nested": {"HUGEINT": [{"s": big}]}, "n_1": 1}
-        typed = {**text, "utc": datetime.datetime(2024, 6, 1, 12, 0, 0, 500000, datetime.timezone.utc),
+        typed = {**text, "utc": datetime.datetime(2024, 6, 1, 12, 0, 0, 500000, datetime.UTC),
                  "here": datetime.datetime(2024, 6, 1, 14, 0, 0, 500000), "heres": [datetime.datetime(1969, 1, 1)]}
         self.assertEqual(self.row(query), text)
         cells, = csv.DictReader(io.StringIO(self.output(query, "csv").decode()))

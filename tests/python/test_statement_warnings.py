@@ -1,7 +1,5 @@
 """A statement's warnings are logged once, and follow each snapshot's schema. tests/cypher/cases has their rules."""
 
-from __future__ import annotations
-
 import datetime
 
 import support.package  # noqa: F401

@@ -1,7 +1,5 @@
 """Graph.query and Graph.transaction: rows, values, frames, streaming, threads and bad input."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import datetime
 import decimal

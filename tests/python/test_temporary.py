@@ -1,7 +1,5 @@
 """Temporary graphs: where they are, who can reach them, and when they are removed."""
 
-from __future__ import annotations
-
 import fcntl
 import gc
 import os

@@ -1,7 +1,5 @@
 """Rows with more properties than a type has columns, whose columns are found by hash tables."""
 
-from __future__ import annotations
-
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
 

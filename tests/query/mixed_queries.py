@@ -3,8 +3,6 @@
 They read the label P, which has ROWS, and the label Q, whose property v has the INTEGERS.
 """
 
-from __future__ import annotations
-
 import operator
 import random
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """A bare name means its label in an open graph, and its type in a closed one. See also test_names_generated.py."""
 
-from __future__ import annotations
-
 import warnings
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Dumps in the forms that APOC and Memgraph write: whole, truncated, and with invalid statements."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

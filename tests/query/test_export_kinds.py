@@ -1,7 +1,5 @@
 """An export has each value in its column, and loads back with its kind."""
 
-from __future__ import annotations
-
 import csv
 import itertools
 import json

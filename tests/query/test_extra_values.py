@@ -1,7 +1,5 @@
 """A property's column and its member of _extra are one value; labels and removed types across merges and reverts."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from support.program import ProgramTest, main

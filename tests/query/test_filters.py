@@ -8,8 +8,9 @@ import os
 import random
 import tempfile
 import unittest
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 
 from support.program import ProgramTest, main, seed_of_run
 

@@ -1,7 +1,5 @@
 """A restore joins consecutive batches into large commits, with the graph and errors of single statements."""
 
-from __future__ import annotations
-
 import os
 import random
 import subprocess

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """neighbors and path take labels, relationship types and unique values, whichever types hold the rows."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 from unittest import mock

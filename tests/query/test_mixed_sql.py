@@ -12,8 +12,6 @@ It runs cases/mixed_values.txt, and generated queries whose answers a model comp
     refused               it is refused, because it would use a mixed value as JSON text
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

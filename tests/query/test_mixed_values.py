@@ -1,7 +1,5 @@
 """SQL, schema changes, loads and exports treat a value alike, whether or not it fits its column."""
 
-from __future__ import annotations
-
 import ctypes
 import json
 import os

@@ -1,7 +1,5 @@
 """In random open graphs, every reader finds under a name what a statement finds under that label."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

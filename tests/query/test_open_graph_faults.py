@@ -1,7 +1,5 @@
 """Open graphs: merging properties whose type a statement decided, loaded hidden properties, and what errors name."""
 
-from __future__ import annotations
-
 import itertools
 import os
 from typing import Any

@@ -1,7 +1,5 @@
 """Every other command on graphs whose types statements have added, and the labels that import keeps."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

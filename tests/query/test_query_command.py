@@ -1,7 +1,5 @@
 """sluice query: formats, parameters, places, retries, limits and bad input."""
 
-from __future__ import annotations
-
 import io
 import signal
 import subprocess

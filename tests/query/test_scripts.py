@@ -1,7 +1,5 @@
 """LOAD CSV, and scripts that were written for cypher-shell."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import lzma

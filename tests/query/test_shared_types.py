@@ -1,7 +1,5 @@
 """The option shared_types of a new graph, and the warning that leads to it."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

@@ -1,7 +1,5 @@
 """sluice shell, on a pseudo-terminal and with a script."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

@@ -1,14 +1,13 @@
 """Readers take labels, relationship types and unique values, and see one value per property, in any placement."""
 
-from __future__ import annotations
-
 import datetime
 import decimal
 import itertools
 import operator
 import os
 import warnings
-from typing import Any, Iterator
+from collections.abc import Iterator
+from typing import Any
 from unittest import mock
 
 import support.package  # noqa: F401

@@ -1,7 +1,5 @@
 """Values that do not fit their column are found as selectively as others, and readers do not depend on columns."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import warnings

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """A cold read of a range of an ordered column downloads only the batch that has it."""
 
-from __future__ import annotations
-
 import shutil
 
 from support.program import main

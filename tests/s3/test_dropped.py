@@ -1,7 +1,5 @@
 """Dropped segments leave a graph on an object store, a continuous copy and a standby."""
 
-from __future__ import annotations
-
 import os
 
 from s3 import test_follower

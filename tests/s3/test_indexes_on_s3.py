@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Index files on an object store: one PUT each, found by one listing, checked by verify and removed by gc."""
 
-from __future__ import annotations
-
 import shutil
 
 from support.program import main

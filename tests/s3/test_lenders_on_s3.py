@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """A cold read of thin fragments downloads only the lenders, columns and batches that it needs."""
 
-from __future__ import annotations
-
 import shutil
 
 from support.program import main

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """An update by column deletes its staged rows, and the lease of a killed write is reported as a holder."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import time

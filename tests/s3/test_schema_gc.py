@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """gc on an object store removes open schemas, but a writer whose schema it removes still commits."""
 
-from __future__ import annotations
-
 import os
 import signal
 

@@ -1,7 +1,5 @@
 """Statements and transactions on a graph in an object store."""
 
-from __future__ import annotations
-
 import os
 from unittest import mock
 

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """On an object store too, gc frees what optimize replaced, and adjacency is built in pieces."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Patterns over the index files of a stemmer find the rows that a model finds, with the scores of unindexed rows."""
 
-from __future__ import annotations
-
 import fnmatch
 import functools
 import os

@@ -4,8 +4,6 @@ Clients of one tenant have disjoint keys and branch names, so each predicts its 
 {branch: {key: value}}, or None while the client's token opens no tenant.
 """
 
-from __future__ import annotations
-
 import copy
 import http.client
 import json

@@ -1,7 +1,5 @@
 """Python names rows with generated keys by captions, outside its tuples, and alike in a directory and on a host."""
 
-from __future__ import annotations
-
 import pickle
 from typing import Any
 

@@ -36,7 +36,7 @@ class DegradedTenants(MachinesTest):
         b.boot("--standby")
         b.until("it follows", lambda: b.names() == ["sound", "t"])
         b.end()
-        self.before = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        self.before = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         a.command("optimize", a.path("tenants/" + self.key))  # moves rows out of ROOT
         write_until_copied(a, self.token, 2)
 

@@ -1,7 +1,5 @@
 """Graph.embed through a host, within a token's role and a tenant's quota."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest import mock
 

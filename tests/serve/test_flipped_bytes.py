@@ -9,7 +9,7 @@ import os
 import random
 import re
 import shutil
-from datetime import datetime, timezone
+from datetime import datetime, UTC
 from pathlib import Path
 from typing import Any
 
@@ -38,7 +38,7 @@ class FlippedBytes(MachinesTest):
         host.boot()
         token = host.tenant("t", *range(3000))
         host.operator.backup()
-        self.time = datetime.now(timezone.utc).isoformat()
+        self.time = datetime.now(UTC).isoformat()
         self.key = host.operator.show("t")["entry"]
         host.ok("POST", "branch_create", name="side", graph="t", token=token)
         host.ok("POST", "mutate", insert(-1), graph="t", token=token)

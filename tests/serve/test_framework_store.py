@@ -1,7 +1,5 @@
 """The store under the adapters for frameworks: it creates its graph, and loses no update. Needs no framework."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import os
 from typing import Any

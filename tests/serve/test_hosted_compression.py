@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """A host's maintenance compresses where that pays, unless its configuration or the type says otherwise."""
 
-from __future__ import annotations
-
 import pathlib
 
 from serve.serving import ServeTest

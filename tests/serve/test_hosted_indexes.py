@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Indexes on a host: who may declare them, the quota, and building by maintenance."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

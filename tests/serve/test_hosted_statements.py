@@ -1,7 +1,5 @@
 """The operation query on a host: over HTTP, through the socket, from the command and from Python."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

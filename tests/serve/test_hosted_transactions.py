@@ -1,7 +1,5 @@
 """Transactions through a host, which the client keeps."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from typing import Any

@@ -31,7 +31,7 @@ CREATE, READ = "CREATE (p:P {id: $id, v: $v}) RETURN p.v", "MATCH (p:P) RETURN p
 
 
 class Tenant:
-    def __init__(self, test: "Isolation", name: str, owner: str) -> None:
+    def __init__(self, test: Isolation, name: str, owner: str) -> None:
         """`owner` is in its marks, and differs between two tenants that have had one name."""
         self.name, self.owner, self.token = name, owner, test.tenant(name)
         self.rows = {0: self.mark(0)}
@@ -44,7 +44,7 @@ class Tenant:
 class Client:
     """A method that begins with `send_` makes a request of self.tenant, and returns whether self.row is then stored."""
 
-    def __init__(self, test: "Isolation", number: int) -> None:
+    def __init__(self, test: Isolation, number: int) -> None:
         self.test, self.dice = test, random.Random(f"{seed_of_run()}/{number}")
         self.number = number
         self.http, self.control = test.http(), test.connect()

@@ -1,7 +1,5 @@
 """A removed tenant can be restored for a week, also after a failover, unless it was erased."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import os

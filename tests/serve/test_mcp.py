@@ -1,7 +1,5 @@
 """The MCP server, through the client of the official SDK: as a command, in this process, and for a hosted graph."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """The MCP server's default diff, its wide numbers, its limits at the start, and calls that the client cancels."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import io

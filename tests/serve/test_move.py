@@ -41,7 +41,7 @@ def commands_of(heading: str) -> str:
 class Writer(threading.Thread):
     """Appends 0, 1, 2 and so on to its own node. It repeats each write until the host that it is sent to answers."""
 
-    def __init__(self, test: "MoveTest", key: int, interface: str) -> None:
+    def __init__(self, test: MoveTest, key: int, interface: str) -> None:
         super().__init__(daemon=True)
         self.test, self.key, self.interface = test, key, interface
         self.acknowledged: list[Machine] = []

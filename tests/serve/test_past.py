@@ -20,7 +20,7 @@ SEEDS = range(4) if os.environ.get("SLUICE_LONG") else ()
 
 
 def now():
-    return datetime.datetime.now(datetime.timezone.utc).isoformat()
+    return datetime.datetime.now(datetime.UTC).isoformat()
 
 
 def files(root):

@@ -1,7 +1,5 @@
 """No commit of the role `write` removes or weakens a constraint or changes a merge rule, by any operation."""
 
-from __future__ import annotations
-
 import os
 import signal
 from typing import Any

@@ -1,7 +1,5 @@
 """A restore brings back no graph that was removed and no token that was revoked, and backups go on after it."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

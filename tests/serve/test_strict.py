@@ -4,7 +4,8 @@ import gzip
 import json
 import os
 import pickle
-from typing import Any, Callable, NamedTuple
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 import support.package  # noqa: F401
 import sluice

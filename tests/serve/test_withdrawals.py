@@ -1,13 +1,11 @@
 """Access that was withdrawn stays withdrawn: after the loss of the disk, and in every restored copy of the tenant."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os
 import shutil
 import signal
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timedelta, UTC
 from typing import Any
 
 from gateway import entry
@@ -258,7 +256,7 @@ class Withdrawals(ManagedTest):
         self.assertEqual(listed["a"], copied)
         record = f"bk/records/{self.operator.show('a')['entry']}.json"
         self.end()
-        stored = datetime.fromtimestamp(0, timezone.utc) + timedelta(
+        stored = datetime.fromtimestamp(0, UTC) + timedelta(
             microseconds=int(json.loads(self.read(record))["copy_time"])
         )
         self.assertEqual(stored, datetime.fromisoformat(copied.replace("Z", "+00:00")))

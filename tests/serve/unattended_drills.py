@@ -13,8 +13,6 @@ one more failover and fails nothing. After a series, the hosts' graphs and the c
 With SLUICE_LONG, the store fails 5% of the requests throughout, and stalls a few.
 """
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import http.client

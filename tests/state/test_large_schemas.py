@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """The stored forms of large schemas (store/schema/large.h), and the collection of open schemas."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import random

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Open graphs with many tables: wide commits, crowded schemas, and the directories that a failed write leaves."""
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Changes of open schemas with many types or rules, in a process that keeps its readers."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import pathlib

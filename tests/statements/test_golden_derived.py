@@ -4,8 +4,6 @@
 `test_golden_derived.py --write DIRECTORY` makes such a graph. A change of format needs a new version and fixture.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

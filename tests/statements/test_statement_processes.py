@@ -6,7 +6,7 @@ import os
 import pathlib
 import tempfile
 import unittest
-from typing import Callable
+from collections.abc import Callable
 
 import support.package  # noqa: F401
 

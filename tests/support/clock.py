@@ -61,7 +61,7 @@ class Clock:
 
     def now(self) -> str:
         """The time as `--at` takes it."""
-        moment = datetime.datetime.fromtimestamp(self.time_ns() / 1e9, datetime.timezone.utc)
+        moment = datetime.datetime.fromtimestamp(self.time_ns() / 1e9, datetime.UTC)
         return moment.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 

@@ -1,12 +1,11 @@
 """A Dask cluster of processes on loopback, and a way to kill one of its workers."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal
 import tempfile
-from typing import Any, Iterator
+from collections.abc import Iterator
+from typing import Any
 
 import dask
 import distributed

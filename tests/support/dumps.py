@@ -4,8 +4,6 @@ A dump is its own model: rows() gives what a graph must hold, without reading an
 generator that the caller passes. A way changes how a table is written, and never its rows.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import gzip
 import json

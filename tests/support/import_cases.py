@@ -12,8 +12,6 @@ The expectations of the former are left to their own test. The latter has these 
     ok COMMAND, bad COMMAND     runs a command that must succeed, or fail
 """
 
-from __future__ import annotations
-
 import collections
 import dataclasses
 import gzip

@@ -1,7 +1,5 @@
 """A TCP relay on loopback that delays or fails HTTP requests. It parses nothing, so it costs little CPU time."""
 
-from __future__ import annotations
-
 import asyncio
 import collections
 import multiprocessing

@@ -3,8 +3,6 @@
 A row comes from one run of one part, and names the commit that was measured.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any, NamedTuple

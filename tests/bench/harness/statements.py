@@ -1,11 +1,10 @@
 """What the openCypher parts share: a case's files and databases, and runs whose answers must agree."""
 
-from __future__ import annotations
-
 import functools
 import json
 import os
-from typing import Any, Iterable
+from collections.abc import Iterable
+from typing import Any
 
 from harness import measure
 from harness.bench import ROOT, SOURCES

@@ -3,8 +3,6 @@
 A change is timed from opening the database until it is durable and closed. Then the checksum sum(id * score) is read.
 """
 
-from __future__ import annotations
-
 import importlib
 import json
 import os

@@ -1,7 +1,5 @@
 """The procedures algo.* on one thread, beside igraph and NetworKit on a graph that they hold (bench_algorithms.py)."""
 
-from __future__ import annotations
-
 import functools
 from typing import Any
 

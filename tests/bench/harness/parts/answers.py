@@ -1,7 +1,5 @@
 """Reads with a small answer, on two graphs of which one has ten times the rows of the other."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from harness.bars import Bar

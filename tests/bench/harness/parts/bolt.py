@@ -1,7 +1,5 @@
 """Bolt: lookups, writes and busy tenants through the Python driver, beside Neo4j. Both are warmed first."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -1,7 +1,5 @@
 """Patterns on the largest graph, with and without a memory limit that is smaller than its adjacency."""
 
-from __future__ import annotations
-
 import functools
 from typing import Any
 

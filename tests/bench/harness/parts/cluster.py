@@ -4,8 +4,6 @@ On S3 the driver and the workers use separate proxies, which count their downloa
 that the workers return. Inputs are local files, and count for nobody.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

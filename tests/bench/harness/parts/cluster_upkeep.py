@@ -4,8 +4,6 @@ The driver and the workers use separate proxies, which count their downloads. Th
 The graph is a copy of a local one, which gets the same two commands and must end with the same rows.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

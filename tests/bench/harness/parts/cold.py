@@ -1,7 +1,5 @@
 """One value and a one-row SET among wide rows on S3, with an empty cache and 25 ms added to each request."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from typing import Any

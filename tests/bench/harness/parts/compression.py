@@ -1,7 +1,5 @@
 """URL keys and repeated strings after optimize: disk beside Ladybug, and reads beside plain files."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Iterator

@@ -11,8 +11,6 @@ The speedup is the processor time with one worker, divided by that. It ignores w
 memory bandwidth.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import heapq
 import os

@@ -1,7 +1,5 @@
 """openCypher: reads between commits beside Ladybug and SQL, on a uniform random graph; writes beside mutate."""
 
-from __future__ import annotations
-
 import functools
 import random
 from typing import Any

@@ -9,8 +9,6 @@
 Utilization is CPU time as a share of what the workers could have used.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

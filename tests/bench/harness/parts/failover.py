@@ -7,8 +7,6 @@ A worker compacts far more often during its first 256 commits, and each compacti
 therefore compared both just after a start and later. The samples of the lag cover both periods.
 """
 
-from __future__ import annotations
-
 import collections
 import concurrent.futures
 import contextlib

@@ -1,7 +1,5 @@
 """Four Graphiti processes ingest into one graph at once, over Bolt: the time and the server's memory, beside Neo4j."""
 
-from __future__ import annotations
-
 import functools
 import os
 from typing import Any

@@ -7,8 +7,6 @@ Two imports are also compared with a load of the same nodes and edges. If SLUICE
 build, such as the last release, that runs each import too, on graphs of its own.
 """
 
-from __future__ import annotations
-
 import functools
 import gzip
 import itertools

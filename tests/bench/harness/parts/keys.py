@@ -5,8 +5,6 @@
 - A load, `optimize` and `verify` under --memory 1G, at the first size and at ten times that size.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Open graphs with many labels, relationship types and indexes, against the same work with few (bench_labels.py)."""
 
-from __future__ import annotations
-
 import functools
 import os
 from typing import Any

@@ -1,7 +1,5 @@
 """LightRAG's calls to its graph storage while it adds documents to a large graph: Sluice and the default, NetworkX."""
 
-from __future__ import annotations
-
 import functools
 import os
 from typing import Any

@@ -3,8 +3,6 @@
 It needs scripts/setup --long.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import subprocess

@@ -4,8 +4,6 @@ The data and the wording are our own, so these are not LSQB results. The graph h
 pattern can use an edge twice within a clause, so the engines agree although Ladybug would allow that.
 """
 
-from __future__ import annotations
-
 import random
 import re
 from typing import Any

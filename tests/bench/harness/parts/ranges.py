@@ -1,7 +1,5 @@
 """A range of 0.1% of an ordered column that has no index: beside DuckDB and Ladybug, and cold from S3."""
 
-from __future__ import annotations
-
 import contextlib
 from typing import Any
 

@@ -1,7 +1,5 @@
 """1,000 equal loads that keep their history: the last one's processor time against the 30th's, and their disk."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Iterator

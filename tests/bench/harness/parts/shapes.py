@@ -2,8 +2,6 @@
 documents with vectors in one Parquet row group. Sluice is timed as a command, and the peers from opening their
 database."""
 
-from __future__ import annotations
-
 import functools
 import json
 import os

@@ -4,8 +4,6 @@ Each is asked as one would naturally write it, of Sluice and of Ladybug, and of 
 the hubs by hand. All answers must agree. No answer depends on using an edge twice, which only Ladybug would allow.
 """
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A sorted index on random integers, through Python: its build and an equality, beside LanceDB and SQLite."""
 
-from __future__ import annotations
-
 import functools
 import os
 from typing import Any

@@ -1,7 +1,5 @@
 """Sizes and costs after ten times the operations, as ratios, in a development build, which has the test clock."""
 
-from __future__ import annotations
-
 import functools
 import os
 import subprocess

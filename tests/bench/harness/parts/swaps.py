@@ -4,8 +4,6 @@ Each subject writes a new graph, for long enough to include incremental compacti
 its commits reads and replaces the root object.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

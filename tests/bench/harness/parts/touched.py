@@ -8,8 +8,6 @@ Each change runs on a new branch of the same commit, so that the runs do not aff
 outgoing edges, and no two edges have the same endpoints.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import itertools

@@ -1,7 +1,5 @@
 """One graph from N-Triples and from CSV, both imported with bounded memory."""
 
-from __future__ import annotations
-
 import functools
 import os
 import random

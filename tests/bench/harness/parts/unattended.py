@@ -13,8 +13,6 @@ It first copies the commits that a kill would lose.
 Then the first host is killed again, while the store answers 5% of the requests with 503.
 """
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import itertools

@@ -8,8 +8,6 @@ embed       Graph.embed without a model, beside upserts of the same batches
 Each database is loaded once. Every result is compared with a checksum that the maker of the inputs has computed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import itertools
@@ -19,8 +17,9 @@ import os
 import shutil
 import subprocess
 import time
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, Callable, Iterator, Sequence
+from typing import Any
 
 from harness import measure
 from harness.bars import Bar

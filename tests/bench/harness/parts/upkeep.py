@@ -1,7 +1,5 @@
 """240 small loads with optimize and gc after every tenth, beside pylance: time, bytes written and disk."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A Dask load through a host beside a direct one, and another tenant's lookups meanwhile."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Statements on an open graph that only statements wrote, at two sizes. Ladybug gets the same rows by COPY."""
 
-from __future__ import annotations
-
 import functools
 import random
 from typing import Any
