@@ -8,10 +8,13 @@
  *
  * An entry is made row by row, which is several times slower than a pipeline. So that takes *credit*, which is earned by
  * the steps of listings without an entry, and faster by those that entries save.
+ *
+ * An EXISTS abandons a listing at its first match. Such listings count as one pass once they add up to the hub's degree.
  */
 #include "query/run/memo.h"
 
 #include "platform/check.h"
+#include "query/graph/graph_statistics.h"
 
 #define LOOKUP_STEPS   16 /* with the further parts of the listing */
 #define LEAST_PASSES   3
@@ -25,6 +28,7 @@ typedef struct qy_hub {
     uint64_t visits, changes[QY_MAX_MEMO_KEYS], last_hashes[QY_MAX_MEMO_KEYS];
     int64_t credit;
     uint64_t first_step, hops; /* of the run at the first hub; listed without an entry */
+    uint64_t abandoned;        /* hops of abandoned listings that no pass has counted yet */
 
     /* The current listing. */
     qy_ref node;
@@ -173,14 +177,41 @@ static sluice_status try_key(qy_run *run, qy_memo *memo, qy_key_set steady)
     return SLUICE_OK;
 }
 
+static void note_pass(qy_memo *memo)
+{
+    for (size_t i = 0; i < memo->hub->missed_count; i++)
+        qy_memo_note(memo, memo->hub->missed[i]);
+}
+
+/* For the last listing, of which the consumer has taken only a part. */
+static sluice_status count_abandoned(qy_run *run, const qy_op *op, qy_memo *memo)
+{
+    hub_state *hub = memo->hub;
+    uint64_t degree = 0;
+    if (hub->kept.entry || (hub->listed <= QY_FIRST_HOPS && !memo->plan->is_eager))
+        return SLUICE_OK;
+    hub->hops += hub->listed;
+    hub->credit += (int64_t)hub->listed;
+    hub->abandoned += hub->listed;
+    PF_TRY(qy_graph_add_degree(run->graph, hub->node, &op->step, hub->abandoned, &degree, run->cx.err));
+    if (degree > hub->abandoned)
+        return SLUICE_OK;
+    hub->abandoned -= degree;
+    note_pass(memo);
+    return SLUICE_OK;
+}
+
 sluice_status qy_memo_first_hops(qy_run *run, qy_op *op, qy_expansion *cursor, size_t limit, qy_hops *hops)
 {
-    qy_memo *memo;
+    qy_memo *memo = run->states[op->id].memo;
+    const bool was_abandoned = memo && memo->is_open;
     PF_TRY(qy_memo_open(run, op->memo, &memo));
     if (!memo->hub) {
         PF_TRY(PF_NEW(memo->hub, 1, run->cx.err));
         memo->hub->first_step = run->steps;
     }
+    if (was_abandoned)
+        PF_TRY(count_abandoned(run, op, memo));
     hub_state *hub = memo->hub;
     hub->node = qy_ref_of(run->frame[op->from]);
     hub->cursor = *cursor;
@@ -206,8 +237,7 @@ static void end_listing(const qy_run *run, qy_memo *memo)
         hub->hops += hub->listed;
     hub->credit += (int64_t)(run->steps - hub->start);
     if (!hub->kept.entry || hub->listed >= QY_FOLLOWED_HOPS || memo->plan->is_eager)
-        for (size_t i = 0; i < hub->missed_count; i++)
-            qy_memo_note(memo, hub->missed[i]);
+        note_pass(memo);
     qy_memo_close(memo);
 }
 

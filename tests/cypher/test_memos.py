@@ -89,6 +89,10 @@ class Memos(Case):
     def test_a_hub_is_filtered_once(self) -> None:
         self.check(PAIRS // 3, HOPS)
 
+    def test_listings_that_end_at_their_first_match_add_up(self) -> None:
+        exists = "EXISTS { (a)-[:USES]->()<-[:USES]-(b) WHERE b.id + 0 > 900 AND b.frozen + 0 = 1 }"
+        self.check(PAIRS // 10, [f"MATCH (a:Account) RETURN a.id, {exists}"])
+
     def test_one_search_serves_an_end_that_repeats(self) -> None:
         self.check_reads(60_000, SEARCHES)
 
