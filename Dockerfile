@@ -6,6 +6,7 @@ ARG BASE=debian:12-slim
 FROM ${BASE} AS tools
 WORKDIR /source
 COPY scripts scripts
+COPY .python-version .
 RUN scripts/setup --build
 
 FROM tools AS build

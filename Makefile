@@ -2,6 +2,7 @@
 # to the debugging information.
 PREFIX ?= /usr/local
 DEBUG_INFO ?= OFF
+export PATH := $(CURDIR)/build/toolchain/bin:$(PATH)
 
 all:
 	cmake --preset release -DCMAKE_INSTALL_PREFIX=$(PREFIX) -DSLUICE_DEBUG_INFO=$(DEBUG_INFO) >/dev/null

@@ -7,9 +7,13 @@ import os
 import shutil
 import sys
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 from scikit_build_core import build
+
+# scripts/setup installs a compiler and CMake there if the system's are too old.
+os.environ["PATH"] = os.pathsep.join([str(Path(__file__).parents[1] / "build/toolchain/bin"), *os.get_exec_path()])
 
 
 def native() -> bool:
