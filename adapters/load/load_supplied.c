@@ -107,11 +107,14 @@ sluice_status co_load_find_presumed(uint64_t origin, const char *label, const st
     const st_note like = name_note(type, LAST_SYNC, label, key), *last = st_notes_find(notes, &like);
     uint32_t files = 0;
 
-    if (last)
-        return co_load_list_noted(last, type, arena, names, err);
     for (size_t i = 0; i < notes->count; i++)
         files += is_note_of_file(&notes->items[i], type->table);
-    for (size_t i = 0; (origin == CO_LOAD_FROM_PARTS || files >= limit_files(type)) && i < notes->count; i++)
+    const bool is_full = files >= limit_files(type);
+    if (origin > CO_LOAD_FROM_PARTS && !is_full) /* no note has made room, so this file has supplied nothing */
+        return SLUICE_OK;
+    if (last)
+        return co_load_list_noted(last, type, arena, names, err);
+    for (size_t i = 0; (origin == CO_LOAD_FROM_PARTS || is_full) && i < notes->count; i++)
         if (is_note_of_file(&notes->items[i], type->table))
             PF_TRY(co_load_list_noted(&notes->items[i], type, arena, names, err));
     return SLUICE_OK;

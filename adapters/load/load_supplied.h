@@ -8,8 +8,8 @@
  *   | a sync or an overwrite of all rows                       | lists the properties anew                    |
  *   | any other                                                | is created, or gains the properties          |
  *
- * An input without a note may be a dump under a new name, or its note has made room for another. So the type's last sync of all rows
- * has a note too, whatever its inputs were, and a sync compares such an input with that.
+ * An input without a note may still have supplied properties if it has no name, or if its note has made room for another. So the type's
+ * last sync of all rows has a note too, whatever its inputs were, and a sync compares such an input with that.
  *
  * Nothing shows that two inputs without a name have the same source. So they are noted only if they give all rows of the type: they
  * replace those, or are the first.

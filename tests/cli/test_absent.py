@@ -55,8 +55,10 @@ class Syncs(Base):
             self.put("Shop.csv", "id,city", "1,Oslo", f"2,Rome{number}")
             self.sync(name)
             self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", f"Rome{number},5"])
+        self.load(":Shop=" + self.put("other.csv", "id", "1", "2"), "--mode", "sync")
+        self.assertEqual(self.ask("MATCH (s:Vip) RETURN s.city, s.rating"), ["Oslo,5", "Rome2,5"])
 
-    def test_an_input_of_a_new_name_follows_the_last_sync_and_no_other_load(self) -> None:
+    def test_a_first_pipe_follows_the_last_sync_and_no_other_load(self) -> None:
         self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?",
                                                                              "b": "string?", "own": "int64?"}}}})
         self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
@@ -66,10 +68,9 @@ class Syncs(Base):
             words = f"{name}=" + self.put("tuesday.csv", "id,a", "1,z"), "--mode", "sync"
             with open(self.path("tuesday.csv")) as file:
                 piped = self.run_program("load", "G", f"{name}=-", "--mode", "sync", stdin=file).err
-            for refusal in self.refusal("load", *words), piped:
-                self.assertIn(f"lacks {label}.b,", refusal)
-                self.assertNotIn(".own", refusal)
-            self.load(*words, "--keep", "b")
+            self.assertIn(f"lacks {label}.b,", piped)
+            self.assertNotIn(".own", piped)
+            self.load(*words)  # this file has never supplied b
             for day in "abcdefghij":
                 self.load(f"{name}=" + self.put(f"{day}.csv", "id,a", f"1,{day}"), "--mode", "sync")
             self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.a, n.b, n.own"), ["j,y,5"])
@@ -285,6 +286,7 @@ class Syncs(Base):
             words = [f"{name}=" + self.put("dump-2026-03-03.csv", "id,a", "1,w"), "--mode", "sync"]
             for command in "load", "import":
                 self.assertRegex(self.refusal(command, *words), rf"lacks {label}\.b,")
+            self.load(f"{name}=" + self.put("other.csv", "id", "1"), "--mode", "sync")
             self.load(*words, "--keep", "b")
             self.load(*words)
             self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.a, n.b, n.own"), ["w,z,1"])

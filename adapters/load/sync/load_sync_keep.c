@@ -41,7 +41,8 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
             PF_TRY(co_load_find_supplied(origin, label, type, notes, arena, &names, &is_noted, err));
             if (origin != 0 && names.count == known && (!last_label || strcmp(last_label, label) != 0)) {
                 PF_TRY(co_load_find_presumed(origin, label, type, notes, arena, &names, err));
-                last_label = label;
+                if (names.count > known)
+                    last_label = label;
             }
         }
         ret_keep->is_sparse |= load_is_sparse(job, i);
