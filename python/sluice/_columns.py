@@ -202,8 +202,7 @@ def _series_of_array(array: Any) -> Any:
         return pandas.Series(masked().__from_arrow__(array))
     items = array.to_numpy(zero_copy_only=False)
     if pyarrow.types.is_timestamp(array.type):
-        usual = pandas.to_datetime([datetime.datetime(2000, 1, 1)]).unit  # it depends on the version of pandas
-        items = pandas.to_datetime(items, utc=bool(array.type.tz)).as_unit("ns" if array.type.unit == "ns" else usual)
+        items = pandas.to_datetime(items, utc=bool(array.type.tz)).as_unit("ns" if array.type.unit == "ns" else "us")
     return pandas.Series(items)
 
 

@@ -20,7 +20,7 @@ from typing import Any
 
 from . import _frames
 from ._quick_json import MANY_FLOATS, Floats, make_writer, pack_floats
-from ._values import JSON_FORMS, Document, as_json, to_json
+from ._values import JSON_FORMS, Document, as_json, class_of, to_json
 from .elements import _ESCAPED, TAGGED_FORMS, _tag
 from .errors import SluiceError, refusal
 
@@ -126,7 +126,7 @@ def _choose_conversion(value: Any, target: Target) -> Callable[[Any], Any] | Non
     kind, own = _kind(value), type(value)
     if own in (list, tuple):
         return pack_floats if type(pack_floats(value)) is Floats else None
-    if own is _frames._class("numpy", "ndarray"):
+    if own is class_of("numpy", "ndarray"):
         return _convert_array
     if isinstance(value, (str, int, float)):
         return None

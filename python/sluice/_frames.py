@@ -17,7 +17,7 @@ import uuid
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from ._values import to_json
+from ._values import class_of, is_a, to_json
 from .errors import refusal
 from .point import Point
 
@@ -29,27 +29,18 @@ _POINTS = "sluice:points"  # in the metadata of a JSON column that was made from
 _ENDPOINTS = ("from", "to")  # their dicts are composite keys
 
 
-def _is_a(value: Any, module: str, name: str) -> bool:
-    return isinstance(value, _class(module, name))
-
-
-def _class(module: str, name: str) -> Any:
-    """A class of an optional package, which is not imported: another thread may be importing it just now."""
-    return getattr(sys.modules.get(module), name, ())
-
-
 def to_table(source: Any) -> Any:
     """A frame, record batch or dict of columns as a pyarrow.Table. Anything else is returned as it is."""
     import pyarrow
 
-    if _is_a(source, "polars", "LazyFrame"):
+    if is_a(source, "polars", "LazyFrame"):
         source = source.collect()
     if isinstance(source, pyarrow.RecordBatch):
         return pyarrow.Table.from_batches([source])
-    if _is_a(source, "pandas", "DataFrame"):
+    if is_a(source, "pandas", "DataFrame"):
         named = [name for name in source.index.names if name is not None and name not in source.columns]
         return _table([*(source.reset_index(named) if named else source).items(), *_unnamed_levels(source.index)])
-    if _is_a(source, "polars", "DataFrame"):
+    if is_a(source, "polars", "DataFrame"):
         return _table((column.name, column) for column in source.get_columns())
     return _table(source.items()) if isinstance(source, dict) else source
 
@@ -83,14 +74,14 @@ def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
     """An array, and the metadata of its field."""
     import pyarrow
 
-    from_pandas = _is_a(column, "pandas", "Series")
+    from_pandas = is_a(column, "pandas", "Series")
     if isinstance(column, (pyarrow.Array, pyarrow.ChunkedArray)):
         return column, None
-    if isinstance(column, (str, bytes, Mapping)) or not isinstance(column, Iterable):
+    if isinstance(column, (str, bytes, Mapping)) or not issubclass(type(column), Iterable):
         raise TypeError(f"a dict is read as columns, and {column!r:.60} is no column; pass one row as [row]")
-    if _is_a(column, "polars", "Series"):
+    if is_a(column, "polars", "Series"):
         kind = str(column.dtype)
-        if "Struct" in kind or "Array" in kind:  # polars exports a slice of these with a wrong offset
+        if "Struct" in kind or "Array" in kind:  # polars 1, which pip may leave in place, exports their slices wrongly
             column = column.gather(sys.modules["polars"].int_range(len(column), eager=True))
         if kind not in ("Object", "Int128", "UInt128"):  # Arrow has none of these
             return pyarrow.table(column.to_frame()).column(0), None
@@ -113,16 +104,16 @@ def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
 def family_of(kind: type) -> str:
     """The kind of a class's values. Those of one kind share an Arrow type without loss."""
     families: dict[str, Any] = {
-        "bool": (bool, _class("numpy", "bool_")),
-        "int": (int, _class("numpy", "integer")),
-        "float": (float, _class("numpy", "floating")),
+        "bool": (bool, class_of("numpy", "bool_")),
+        "int": (int, class_of("numpy", "integer")),
+        "float": (float, class_of("numpy", "floating")),
         "str": str,
         "bytes": (bytes, bytearray, memoryview),
         "datetime": datetime.datetime,
         "date": datetime.date,
         "UUID": uuid.UUID,
         "dict": Mapping,
-        "list": (list, tuple, set, frozenset, _class("numpy", "ndarray")),
+        "list": (list, tuple, set, frozenset, class_of("numpy", "ndarray")),
     }
     return next((name for name, classes in families.items() if issubclass(kind, classes)), kind.__name__)
 
@@ -134,7 +125,7 @@ def _families(values: Iterable[Any]) -> set[str]:
 
 def _items(lists: list[Any]) -> list[Any]:
     """One item stands for all of a typed NumPy array."""
-    array = _class("numpy", "ndarray")
+    array = class_of("numpy", "ndarray")
     return list(
         itertools.chain.from_iterable(
             each[:1] if isinstance(each, array) and each.dtype != object else each for each in lists if each is not None
@@ -214,9 +205,9 @@ def _json(value: Any, from_pandas: bool) -> str:
     """As the library writes a nested Arrow value: a decimal is a number, and NaN is null only in pandas."""
     if isinstance(value, Mapping):
         return "{%s}" % ",".join(to_json({key: 0})[1:-2] + _json(item, from_pandas) for key, item in value.items())
-    if isinstance(value, (list, tuple, _class("numpy", "ndarray"))):
+    if isinstance(value, (list, tuple, class_of("numpy", "ndarray"))):
         return "[%s]" % ",".join(_json(item, from_pandas) for item in value)
-    if isinstance(value, (float, decimal.Decimal, _class("numpy", "floating"))):
+    if isinstance(value, (float, decimal.Decimal, class_of("numpy", "floating"))):
         if not math.isfinite(value):
             return "null" if from_pandas and math.isnan(value) else f'"{json.dumps(float(value))}"'
         return str(value)

@@ -9,7 +9,6 @@ import contextlib
 import dataclasses
 import errno
 import gzip
-import io
 import logging
 import os
 import re
@@ -17,6 +16,8 @@ import stat
 import string
 import zlib
 from collections.abc import Callable, Generator, Iterable, Iterator
+from compression import zstd
+from typing import Any
 
 from .errors import refusal
 
@@ -35,6 +36,7 @@ _CLASSES = {
 }  # fmt: skip
 _UNSEEN = 0x2 | 0x4  # the attributes HIDDEN and SYSTEM of Explorer's own files
 _PIECE = 1 << 16  # bytes that are compared at a time
+_OPENERS: dict[str, Callable[..., Any]] = {".gz": gzip.open, ".zst": zstd.open}
 _LINE_ENDS = b"\r\n"
 MARK = "/./"  # the directories named COLUMN=VALUE after it fill properties
 
@@ -213,42 +215,9 @@ def _skip_leftovers(files: list[File], warn: Callable[[str], None]) -> None:
             warn(Overlap(f"{file.path}: read, although it may be a backup or temporary file"))
 
 
-class _PackedFile(io.FileIO):
-    """Notes a read at its end. A failure after that is a truncation, for which pyarrow has no error of its own."""
-
-    exhausted = False
-
-    def read(self, size: int | None = -1) -> bytes:
-        data = super().read(size)
-        self.exhausted = not data
-        return data
-
-
-def _unpack_zstd(path: str) -> Iterator[bytes]:
-    import pyarrow
-
-    complete = 0
-    for size in _PIECE, 1:  # a read that meets a truncation loses its bytes, so those are read again one by one
-        with _PackedFile(path) as file, pyarrow.input_stream(file, compression="zstd") as stream:
-            for _ in range(complete):
-                stream.read(_PIECE)
-            try:
-                while piece := stream.read(size):
-                    complete += 1
-                    yield piece
-                return
-            except OSError:
-                if not file.exhausted:
-                    raise
-    raise EOFError(path)
-
-
 def _unpack(path: str, suffix: str) -> Generator[bytes]:
     """Pieces that are not empty. A truncated file gives all that it has, and then raises EOFError."""
-    if suffix == ".zst":
-        yield from _unpack_zstd(path)
-        return
-    with gzip.open(path) if suffix == ".gz" else open(path, "rb") as file:
+    with _OPENERS.get(suffix, open)(path, "rb") as file:
         while piece := file.read1(_PIECE):
             yield piece
 
@@ -280,7 +249,7 @@ def _kind_of_copy(file: File, original: File, original_suffix: str) -> str | Non
     try:
         with contextlib.closing(left), contextlib.closing(right):
             return _compare(left, right)
-    except (OSError, EOFError, zlib.error):
+    except (OSError, EOFError, zlib.error, zstd.ZstdError):
         return None
 
 

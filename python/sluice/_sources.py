@@ -89,7 +89,7 @@ def frame(source: Any) -> tuple[pyarrow.RecordBatchReader, int]:
         return source, 0
     if hasattr(source, "__arrow_c_stream__"):
         return pyarrow.RecordBatchReader.from_stream(source), 0
-    for method in ("to_arrow_reader", "fetch_record_batch"):  # a cursor of DuckDB 2, or of DuckDB 1 or ADBC
+    for method in ("to_arrow_reader", "fetch_record_batch"):  # a cursor of DuckDB or of ADBC
         if hasattr(source, method):
             return getattr(source, method)(), 0
     cure = "; sluice.dask.load takes it" if hasattr(type(source), "to_delayed") else ""

@@ -25,6 +25,15 @@ _TWO_DIGITS = [f"{number:02}" for number in range(60)]
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 
+def is_a(value: Any, module: str, name: str) -> bool:
+    return isinstance(value, class_of(module, name))
+
+
+def class_of(module: str, name: str) -> Any:
+    """A class of an optional package, which is not imported: another thread may be importing it just now."""
+    return getattr(sys.modules.get(module), name, ())
+
+
 def _as_base64(value: Any) -> str:
     return base64.b64encode(value).decode("ascii")
 
@@ -143,13 +152,8 @@ def from_microseconds(microseconds: int) -> datetime.datetime:
     return EPOCH + datetime.timedelta(microseconds=microseconds)
 
 
-def from_timestamp(text: str) -> datetime.datetime:
-    seconds, _, fraction = text.rstrip("Z").partition(".")
-    return datetime.datetime.fromisoformat(f"{seconds}.{fraction:0<6}+00:00")
-
-
 _FROM_TEXT: dict[str, Callable[[str], Any]] = {
-    "timestamp": from_timestamp, "date": datetime.date.fromisoformat, "bytes": base64.b64decode,
+    "timestamp": datetime.datetime.fromisoformat, "date": datetime.date.fromisoformat, "bytes": base64.b64decode,
     "decimal": decimal.Decimal, "float32": float, "float64": float,
 }
 

@@ -4,6 +4,7 @@ import base64
 import dataclasses
 import datetime
 import decimal
+import functools
 import json
 import math
 import re
@@ -13,7 +14,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ._quick_json import Floats, make_encoder, make_writer, pack_floats
-from ._values import Document, as_list, format_datetime
+from ._values import Document, as_list, format_datetime, is_a
 from .point import Point
 
 
@@ -182,8 +183,7 @@ _TAGS: dict[str, Callable[[Any], Any]] = {
     "$point": _untag_point,
     "$float": float,
     "$bytes": base64.b64decode,
-    **{"$" + kind: lambda text, kind=kind: temporal(kind, text)  # type: ignore[misc]
-       for kind in (*_INSTANTS, "duration")},
+    **{"$" + kind: functools.partial(temporal, kind) for kind in (*_INSTANTS, "duration")},
 }
 
 
@@ -205,21 +205,20 @@ def _untag_from_top(value: Any) -> Any:
     return members if literal else _untag(members)
 
 
-_parse_plain = json.JSONDecoder().scan_once  # type: ignore[attr-defined]
-_parse_tagged = json.JSONDecoder(object_hook=_untag).scan_once  # type: ignore[attr-defined]
+_Scanner = Callable[[str, int], tuple[list[Any], int]]
+_parse_plain: _Scanner = json.JSONDecoder().scan_once  # type: ignore[attr-defined]
+_parse_tagged: _Scanner = json.JSONDecoder(object_hook=_untag).scan_once  # type: ignore[attr-defined]
 
 
 def parse_lines(lines: bytes) -> list[Any]:
     """The values of complete lines of tagged JSON."""
     text = "[" + lines.decode()[:-1].replace("\n", ",") + "]"
-    values: list[Any]
     if '{"$' not in text:
-        values = _parse_plain(text, 0)[0]
-    elif '{"$map"' not in text:
-        values = _parse_tagged(text, 0)[0]
-    else:  # a hook works from the inside, so it would take the escaped map for a tag
-        values = _untag_from_top(_parse_plain(text, 0)[0])
-    return values
+        return _parse_plain(text, 0)[0]
+    if '{"$map"' not in text:
+        return _parse_tagged(text, 0)[0]
+    # A hook works from the inside, so it would take the escaped map for a tag.
+    return [_untag_from_top(value) for value in _parse_plain(text, 0)[0]]
 
 
 # ---- to tagged JSON ----
@@ -262,16 +261,16 @@ def _tag_temporal(value: Any) -> Document:
     return {"$localtime" if value.utcoffset() is None else "$time": value.isoformat()}
 
 
-def _collection(value: Any, pandas: Any) -> Any:
+def _collection(value: Any) -> Any:
     """A frame as a list of dicts, another collection as a list, and anything else as it is."""
-    if isinstance(value, getattr(pandas, "DataFrame", ())):
+    if is_a(value, "pandas", "DataFrame"):
         named = [name for name in value.index.names if name is not None and name not in value.columns]
         frame = value.reset_index(named) if named else value
         if not frame.columns.is_unique:
             raise ValueError("a frame with two columns of one name cannot be a parameter: rename one")
-        columns = {name: _collection(column, pandas) for name, column in frame.items()}
+        columns = {name: _collection(column) for name, column in frame.items()}
         return [{name: column[row] for name, column in columns.items()} for row in range(len(frame))]
-    if isinstance(value, (getattr(pandas, "Series", ()), getattr(pandas, "Index", ()))):  # NaN marks a missing value
+    if is_a(value, "pandas", "Series") or is_a(value, "pandas", "Index"):  # NaN marks a missing value
         return [None if isinstance(item, float) and math.isnan(item) else item for item in value.to_list()]
     return value.to_dicts() if hasattr(value, "to_dicts") else as_list(value)
 
@@ -306,7 +305,7 @@ def _tag(value: Any, escaped: frozenset[str] = _ESCAPED) -> Any:
         return floats
     if isinstance(value, (list, tuple)):
         return [_tag(item, escaped) for item in value]
-    pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")  # another thread may still be importing them
+    pandas = sys.modules.get("pandas")  # another thread may still be importing it
     if value is getattr(pandas, "NA", None) or value is getattr(pandas, "NaT", None):
         return None
     if isinstance(value, (Temporal, datetime.date, datetime.time, datetime.timedelta)):
@@ -319,10 +318,10 @@ def _tag(value: Any, escaped: frozenset[str] = _ESCAPED) -> Any:
         return str(value)
     if isinstance(value, decimal.Decimal):
         return _tag_decimal(value)
-    if numpy and isinstance(value, (getattr(numpy, "ndarray", ()), getattr(numpy, "generic", ()))):
+    if is_a(value, "numpy", "ndarray") or is_a(value, "numpy", "generic"):
         unit = {"M": "datetime64[us]", "m": "timedelta64[us]"}.get(value.dtype.kind)  # finer ones would be integers
         return _tag((value.astype(unit) if unit and "n" in str(value.dtype) else value).tolist(), escaped)
-    if isinstance(items := _collection(value, pandas), list):
+    if isinstance(items := _collection(value), list):
         return _tag(items, escaped)
     hint = "; pass its id, and match it with elementId()" if isinstance(value, _Element) else ""
     raise TypeError(f"a value of type {type(value).__name__} cannot be a parameter{hint}")

@@ -150,7 +150,7 @@ def _find_stale(
 
 
 def _run_model(target: Target, using: Embedder, rows: Iterator[Row], batch_size: int) -> Iterator[list[Row]]:
-    while batch := list(itertools.islice(rows, batch_size)):
+    for batch in map(list, itertools.batched(rows, batch_size, strict=False)):
         texts = list(dict.fromkeys(row.text for row in batch if row.text))
         made = list(map(copy_vector, using(texts))) if texts else []
         if len(made) != len(texts) or any(each is None for each in made):

@@ -10,6 +10,7 @@ import logging
 import os
 import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from datetime import datetime
 from typing import IO, TYPE_CHECKING, Any, Unpack, get_args
 
 from . import _command, copies, search
@@ -22,8 +23,7 @@ from ._operation import Operation, Progress, names_field, strict_fields
 from ._retries import LostResult, receipt_without_rows
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction, has_uncommitted_writes
-from ._values import (Document, Path, Place, Schema, choice, filter_parameters, from_timestamp, place, schema_text,
-                      to_json)
+from ._values import Document, Path, Place, Schema, choice, filter_parameters, place, schema_text, to_json
 from .embed import Embedder, embed
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
@@ -612,8 +612,9 @@ class Graph:
     def log(self, branch: str | None = None, *, limit: int | None = None) -> list[Commit]:
         """The commits of a branch, newest first."""
         return [Commit(each["commit"], tuple(each["parents"]), each["operation_id"], each["generation"], each["index"],
-                       from_timestamp(each["time"]), each["kind"], each["actor"], each["message"], each["inserted"],
-                       each["updated"], each["deleted"]) for each in self._run("log", branch=branch, limit=limit).lines]
+                       datetime.fromisoformat(each["time"]), each["kind"], each["actor"], each["message"],
+                       each["inserted"], each["updated"], each["deleted"])
+                for each in self._run("log", branch=branch, limit=limit).lines]
 
     def diff(self, a: Place, b: Place, *, branch: str | None = None, memory: int | str | None = None,
              progress: Progress | None = None, since_fork: bool = False,
@@ -686,7 +687,7 @@ class Graph:
     def branches(self) -> list[Branch]:
         """All branches."""
         return [Branch(each["branch"], None, 0, None) if each["damaged"] else
-                Branch(each["branch"], each["head"], each["generation"], from_timestamp(each["time"]))
+                Branch(each["branch"], each["head"], each["generation"], datetime.fromisoformat(each["time"]))
                 for each in self._run("branch_list").lines]
 
     def create_branch(self, name: str, start: str | None = None) -> None:
@@ -763,7 +764,7 @@ class Graph:
     def checkpoints(self) -> list[Checkpoint]:
         """All checkpoints."""
         return [Checkpoint(each["checkpoint"], each["commit"], each["generation"], each["index"],
-                           from_timestamp(each["time"])) for each in self._run("checkpoint_list").lines]
+                           datetime.fromisoformat(each["time"])) for each in self._run("checkpoint_list").lines]
 
     def create_checkpoint(self, name: str, *, branch: str | None = None, at: Place | None = None) -> None:
         """Names the head of a branch, or a place on it, and protects it from gc."""

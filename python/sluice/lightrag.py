@@ -51,9 +51,11 @@ SCHEMA: Document = {"nodes": {_NODE: {"key": "id", "properties": {"id": "string"
 
 
 def _fits(value: Any, kind: type | None) -> bool:
-    if type(value) is not kind:
-        return False
-    return kind is str or (-2**63 <= value < 2**63 if kind is int else math.isfinite(value))
+    if kind is int:
+        return type(value) is int and -2**63 <= value < 2**63
+    if kind is float:
+        return type(value) is float and math.isfinite(value)
+    return type(value) is kind
 
 
 def _row(type: str, attributes: Document) -> Document:

@@ -39,7 +39,7 @@ def to_parquet(reader: pyarrow.RecordBatchReader, path: Path, **options: Any) ->
 def _write_parquet(reader: pyarrow.RecordBatchReader, path: Any, options: Mapping[str, Any]) -> int:
     import pyarrow.parquet
 
-    # pyarrow cannot read a null fixed-size list back from Parquet, so nullable vectors are written as plain lists.
+    # Not every reader of Parquet takes a null fixed-size list, so nullable vectors are written as plain lists.
     schema = reader.schema
     vectors = [i for i, field in enumerate(schema) if field.nullable and pyarrow.types.is_fixed_size_list(field.type)]
     for i in vectors:

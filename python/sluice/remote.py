@@ -11,6 +11,7 @@ import os
 import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime
 from typing import IO, TYPE_CHECKING, Any
 
 from . import _command
@@ -22,7 +23,7 @@ from ._patience import repeat
 from ._retries import RowGuard
 from ._sources import OPEN_INPUTS, Sources, resolve
 from ._statements import Transaction
-from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, from_timestamp, place
+from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, place
 from .errors import SluiceError, advise, attempt_has_failed, refusal, withdraw_doubt
 from .feed import Feed, change_from_json
 from .graph import Graph, schema_at
@@ -220,7 +221,8 @@ class RemoteSnapshot(Snapshot):
         found = self._run("snapshot").document
         self._at = self.commit = found["commit"]
         self._branch = found.get("branch", self._branch)
-        self.generation, self.index, self.time = found["generation"], found["index"], from_timestamp(found["time"])
+        self.generation, self.index = found["generation"], found["index"]
+        self.time = datetime.fromisoformat(found["time"])
         return self
 
     def close(self) -> None:
@@ -415,8 +417,8 @@ class RemoteFeed(Feed):
                         if line["change"] == "commit":
                             self._buffer += [change_from_json(
                                 each, commit=each["commit"], generation=each["generation"], index=each["index"],
-                                time=from_timestamp(each["time"]), operation=each["operation_id"], kind=line["kind"],
-                                cursor=each["cursor"]) for each in lines]
+                                time=datetime.fromisoformat(each["time"]), operation=each["operation_id"],
+                                kind=line["kind"], cursor=each["cursor"]) for each in lines]
                             lines = []
                     if limit is not None and len(self._buffer) >= limit:
                         return

@@ -336,8 +336,7 @@ class Result:
     def _in_groups(self, rows: int) -> Iterator[Sequence[Sequence[Any]]]:
         """Streams the columns of `rows` rows at a time."""
         if self._rows or rows < _FEW_ROWS or _library.missing:
-            remaining = iter(self)
-            while group := list(itertools.islice(remaining, rows)):
+            for group in itertools.batched(self, rows, strict=False):
                 yield list(zip(*group))
         else:
             pieces = self._consume(as_columns=True) if self._summary is None else self._held

@@ -364,7 +364,7 @@ class Snapshot:
         import polars
 
         table = self.to_arrow(type, **choice)
-        for i, field in enumerate(table.schema):  # polars has no extension types: json becomes its text
+        for i, field in enumerate(table.schema):  # json becomes its text, so that string methods work
             table = table.set_column(i, field.name, table[i].cast(getattr(field.type, "storage_type", field.type)))
         frame = polars.from_arrow(table)
         assert isinstance(frame, polars.DataFrame)

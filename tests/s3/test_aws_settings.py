@@ -12,7 +12,7 @@ import re
 import subprocess
 from pathlib import Path
 from typing import Any
-from unittest import mock, skipIf
+from unittest import mock
 
 import botocore.exceptions
 import botocore.loaders
@@ -88,7 +88,6 @@ class Generator(random.Random):
         return "\n".join(lines).replace("\n", self.choice(("\n", "\r\n", "\r")))
 
 
-@skipIf([int(x) for x in botocore.__version__.split(".")[:2]] < [1, 45], "older versions lack some of these settings")
 class AwsSettings(ProgramTest):
     def setUp(self) -> None:
         super().setUp()
