@@ -113,7 +113,7 @@ def write(how: str, path: str, writers: str, seconds: str, rows: str) -> None:
         with sluice.Graph.open(path) as graph:
             show("batch", "s", timed(lambda: upsert(graph, how, range(written)))[0])
     else:
-        with multiprocessing.Pool(int(writers)) as pool:
+        with multiprocessing.get_context("fork").Pool(int(writers)) as pool:  # ready before the clock starts
             start = time.monotonic() + float(seconds) / 10  # for all writers
             commit = functools.partial(commit_for, how, path, start, float(seconds))
             counts, ends = zip(*pool.map(commit, range(int(writers)), chunksize=1))

@@ -10,8 +10,8 @@ PROGRAMS = os.path.join(HERE, "peers")
 
 # What scripts/bench --install asks for.
 DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib", "default-jdk-headless", "dataset-fashion-mnist")
-PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2",
-          "pylance==15.0.0", "deltalake==1.6.6", "graphforge==0.5.2", "tantivy==0.27.0", "igraph==1.0.0", "networkit==11.3")
+PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.24.1", "lancedb==0.42.1", "pyarrow==27.0.0", "matplotlib==3.11.2",
+          "pylance==15.0.0", "deltalake==1.8.0", "graphforge==0.5.2", "tantivy==0.27.0", "igraph==1.0.0", "networkit==11.3")
 NEO4J, NEO4J_JARS = "org.neo4j:neo4j:5.26.30", os.path.join(HERE, "../../build/peers/neo4j")
 
 
