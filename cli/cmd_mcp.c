@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #define REMEDY                                                                                                         \
-    "install the Python package with its extra: pip install '.[mcp]' in Sluice's sources, with Python 3.11 or "        \
+    "install the Python package with its extra: pip install '.[mcp]' in Sluice's sources, with Python 3.14 or "        \
     "later; SLUICE_PYTHON names that interpreter"
 
 enum { MCP_BRANCH, MCP_WRITE, MCP_MAX_ROWS, MCP_MAX_BYTES, MCP_MEMORY, MCP_TIMEOUT, MCP_OPTIONS };

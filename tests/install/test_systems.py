@@ -31,7 +31,7 @@ class Systems(ProgramTest):
         self.assertIn("unknown time zone", run())
         os.symlink(tzdata.__path__[0], self.path("tzdata"))
         self.assertEqual(run().split(), ["m", "60", "120", "120"])
-        self.assertIn('"tzdata"', (SOURCE / "pyproject.toml").read_text())
+        self.assertIn('"tzdata>=', (SOURCE / "pyproject.toml").read_text())
 
     def test_libedit_is_found_under_its_upstream_name(self) -> None:
         self.done("init", "G", "--open")
