@@ -12,12 +12,12 @@ import json
 import os
 import sys
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import Annotated, Any
 
 from mcp.server.mcpserver import MCPServer
 from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import CallToolResult, TextContent, Tool, ToolAnnotations
-from pydantic import StrictInt
+from pydantic import Strict
 
 from . import __version__
 from ._cancel import Cancellation
@@ -38,7 +38,7 @@ _WIDE_NUMBER_HINT = "openCypher cannot compute with this value: return the whole
 _EXITS = {"USAGE": 2, "INVALID_NAME": 2, "PERMISSION": 2, "CORRUPT": 6, "UNSUPPORTED_FILESYSTEM": 7,
           "UNSUPPORTED_FORMAT": 7, "NOT_FOUND": 8}  # as in the command, for what can fail at the start
 
-_Place = str | StrictInt | None  # strict, so that true is not generation 1
+_Place = str | Annotated[int, Strict()] | None  # strict, so that true is not generation 1
 
 
 def _text(value: Any) -> str:
