@@ -44,6 +44,18 @@ class Dialects(ProgramTest):
         with sluice.Graph.open(path) as graph:
             return [{k: v for k, v in row.items() if v is not None} for row in graph.to_arrow(name).to_pylist()]
 
+    def test_a_backslash_of_pajek_is_an_escape_only_if_all_in_the_file_are(self):
+        for written, expected in [
+            ([r'"a \"b\" c"', r'"C:\\new\\"', r'"\""'], ['a "b" c', "C:\\new\\", '"']),
+            ([r'"\\host\share"', r'"a\\b"'], [r"\\host\share", r"a\\b"]),
+            ([r'"dir\"', r'"a\\b"'], ["dir\\", r"a\\b"]),
+            ([r'"dir\" l "x"'], ["dir\\"]),
+            ([r"a\\b"], [r"a\\b"]),
+        ]:
+            with self.subTest(written):
+                text = f"*Vertices {len(written)}\n" + "\n".join(f"{i} {each}" for i, each in enumerate(written, 1))
+                self.assertEqual([row["label"] for row in self.read(text, "Node")], expected)
+
     def test_defaults_and_spellings(self):
         mixed = '<graphml><graph edgedefault="undirected">' + TWO + edges("", 'directed="1"') + "</graph></graphml>"
         lists = 'graph [ node [ id 1 v "[]" ] node [ id 2 v 1 v 2 ] ]'

@@ -38,6 +38,13 @@ def as_json(shape, **options):
     return lambda graph, path: Path(path).write_text(json.dumps(shape(graph, **options)), encoding="utf-8")
 
 
+def write_gexf(graph, path, **options):
+    """NetworkX refuses an attribute that mixes integers and floats."""
+    for *_, data in [*graph.nodes(data=True), *graph.edges(data=True)]:
+        data.update({name: float(data[name]) for name in ("weight", "ratio") if name in data})
+    nx.write_gexf(graph, path, **options)
+
+
 def random_graph(seed, of_nodes, of_edges, *, words=WORDS, share=0.7, tree=False):
     r = random.Random(seed)
     graph = nx.DiGraph() if tree else KINDS[seed % 4]()
@@ -97,8 +104,8 @@ class Writers(ProgramTest):
                 SCALARS,
                 {},
             ),
-            ("gexf", nx.write_gexf, SCALARS, SCALARS, {"weight": 1}),
-            ("1.gexf", partial(nx.write_gexf, version="1.1draft"), SCALARS, SCALARS, {"weight": 1}),
+            ("gexf", write_gexf, SCALARS, SCALARS, {"weight": 1}),
+            ("1.gexf", partial(write_gexf, version="1.1draft"), SCALARS, SCALARS, {"weight": 1}),
             ("gml", nx.write_gml, in_gml, in_gml, {"key": "label"}),
             ("net", nx.write_pajek, ["house"], ["house", "weight"], {"key": "label", "weight": 1}),
             ("edges.json", as_json(nx.node_link_data, edges="edges"), VALUES, VALUES, {}),

@@ -40,10 +40,12 @@ struct reader {
     uint64_t second_mode;      /* its first vertex; 0: the network has one mode */
     word relation, *relations; /* the current one; their names by number */
     pf_buffer color;           /* the last one that had three numbers */
+    pf_buffer unescaped;       /* the last string that had escapes */
     const char *style;         /* the shape and parameters of the last vertex that had any; NULL */
     uint32_t implied;          /* without *Vertices: the key set of the endpoints so far; else 0 */
     unsigned given;            /* of the open element: bits by field */
     bool directed, mixed, any_numbers, infomap;
+    bool escapes;    /* in strings, \" is a quote and \\ a backslash */
     bool aligned;    /* the last coordinates were in three padded columns, as Pajek itself writes them */
     bool wants_size; /* the next *Vertices belongs to a partition or the like */
     bool has_values; /* a section of vertices, edges or their values has begun */
@@ -58,7 +60,51 @@ static bool ends_word(char c)
     return strchr(" \t\r\n", c) != NULL;
 }
 
-/* The length of the string at `text`. Writers do not escape the quotes in it, as in "the "Bard" of Avon". */
+/* The length of the string at `text`, up to a quote or a backslash that is not escaped. */
+static size_t escaped_length(const char *text)
+{
+    size_t length = strcspn(text, "\"\\\r\n");
+
+    while (text[length] == '\\' && (text[length + 1] == '\\' || text[length + 1] == '"'))
+        length += 2 + strcspn(text + length + 2, "\"\\\r\n");
+    return length;
+}
+
+/* Does the file escape quotes and backslashes, as NetworkX does? It must have a backslash, and each must be part of
+ * an escape in a complete string. To most other writers a backslash is an ordinary character. */
+static bool uses_escapes(const char *at)
+{
+    if (!strchr(at, '\\'))
+        return false;
+    for (; *at; at += strspn(at, " \t\r\n")) {
+        if (*at == '"') {
+            at += 1 + escaped_length(at + 1);
+            if (*at++ != '"')
+                return false;
+        } else {
+            at += strcspn(at, "\\ \t\r\n");
+        }
+        if (!ends_word(*at))
+            return false;
+    }
+    return true;
+}
+
+/* Resolves the escapes in a string. The result is valid until the next call. */
+static sluice_status unescape(reader *r, wk_name *text)
+{
+    if (!r->escapes || !memchr(text->text, '\\', text->length))
+        return SLUICE_OK;
+    r->unescaped.length = 0;
+    for (size_t i = 0; i < text->length; i++) {
+        i += text->text[i] == '\\' && i + 1 < text->length;
+        PF_TRY(pf_buffer_append(&r->unescaped, text->text + i, 1, r->sink->err));
+    }
+    *text = (wk_name){(const char *)r->unescaped.data, r->unescaped.length};
+    return SLUICE_OK;
+}
+
+/* The length of the string at `text` in a file without escapes. It may hold quotes, as in "the "Bard" of Avon". */
 static size_t string_length(const char *text)
 {
     size_t first = strcspn(text, "\"\r\n"), quotes = 0;
@@ -75,7 +121,11 @@ static sluice_status advance(reader *r)
 {
     r->at += strspn(r->at, " \t");
     bool quoted = *r->at == '"';
-    size_t length = quoted ? string_length(r->at + 1) : *r->at == '[' ? 1 + strcspn(r->at + 1, "[]\r\n") : 0;
+    size_t length = 0;
+    if (quoted)
+        length = r->escapes ? escaped_length(r->at + 1) : string_length(r->at + 1);
+    else if (*r->at == '[')
+        length = 1 + strcspn(r->at + 1, "[]\r\n");
     if (quoted && r->at[1 + length] != '"')
         return REFUSE(r, NULL, "a quote opens here and is not closed on this line");
     if (!quoted) {
@@ -129,8 +179,10 @@ static sluice_status take_integer(reader *r, const char *what, uint64_t least, u
 
 static sluice_status put(reader *r, wk_name name, word value)
 {
+    PF_TRY(unescape(r, &name));
     PF_TRY(imp_element_name(r->sink, &r->element, name, NULL));
     if (value.quoted) {
+        PF_TRY(unescape(r, &value.text));
         PF_TRY(imp_resolve_entities(r->sink, &value.text));
         st_json_bytes_text(&r->element.json, value.text.text, value.text.length);
     } else {
@@ -590,6 +642,7 @@ sluice_status imp_read_pajek(imp_sink *sink)
     reader r = {.sink = sink,
                 .at = sink->text,
                 .relations = calloc(RELATIONS_MAX, sizeof(word)),
+                .escapes = uses_escapes(sink->text),
                 .mixed = strcasestr(sink->text, "*edges") &&
                          (strcasestr(sink->text, "*arcs") || strcasestr(sink->text, "*matrix"))};
     sluice_status status = r.relations ? read_lines(&r) : pf_fail_memory(sink->err);
@@ -597,6 +650,7 @@ sluice_status imp_read_pajek(imp_sink *sink)
     free(r.listed);
     free(r.relations);
     pf_buffer_free(&r.color);
+    pf_buffer_free(&r.unescaped);
     pf_buffer_free(&r.element.record);
     return status;
 }
