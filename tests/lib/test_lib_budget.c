@@ -26,7 +26,7 @@
 #define SECOND_NS   INT64_C(1000000000)
 
 /* Instructions depend on the compiler and its flags. Their budgets are for the preset `dev` on Debian 12. */
-#if defined(__x86_64__) && __GNUC__ == 12 && !defined(__clang__) && !defined(NDEBUG)
+#if defined(__x86_64__) && __GNUC__ == 16 && !defined(__clang__) && !defined(NDEBUG)
 #define COUNTS_INSTRUCTIONS true
 #else
 #define COUNTS_INSTRUCTIONS false
@@ -185,11 +185,11 @@ static const struct operation {
     void (*prepare)(void), (*run)(void);
     meter_counts budget; /* instructions (0: not counted, to save time), system calls, allocations */
 } operations[] = {
-    {"open, first snapshot and close", create_graph, open_and_close, {121263, 95, 84}},
+    {"open, first snapshot and close", create_graph, open_and_close, {113917, 95, 84}},
     {"lookup by sluice_rows_get", open_rows, get_row, {3060, 0, 0}},
-    {"lookup by sluice_get", get_json, get_json, {9000, 0, 9}},
+    {"lookup by sluice_get", get_json, get_json, {8523, 0, 9}},
     {"commit after a pause", close_rows, commit_after_pause, {0, 32, 70}},
-    {"commit of a busy handle", become_busy, commit_once, {82951, 24, 70}},
+    {"commit of a busy handle", become_busy, commit_once, {79325, 24, 70}},
     {"stream of commits", commit_once, commit_stream, {0, 30041, 96501}},
 };
 #define OPERATIONS (sizeof operations / sizeof *operations)
