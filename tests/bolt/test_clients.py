@@ -9,7 +9,7 @@ from bolting import CLIENTS, BoltTest
 from support.program import TIMEOUT, main
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-JAVA = ("java", "-XX:TieredStopAtLevel=1", "-cp", CLIENTS + "/java/*")
+JAVA = ("java", "-XX:TieredStopAtLevel=1", "-cp")
 long = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "needs SLUICE_LONG, and scripts/setup --long")
 
 
@@ -34,7 +34,7 @@ class Clients(BoltTest):
 
     @long
     def test_long_java_driver(self) -> None:
-        self.check(*JAVA, HERE + "/Client.java", server_agent="Neo4j/5.26.0")
+        self.check(*JAVA, CLIENTS + "/driver/*", HERE + "/Client.java", server_agent="Neo4j/5.26.0")
 
     @long
     def test_long_spring_data(self) -> None:
@@ -67,7 +67,7 @@ class Clients(BoltTest):
             MATCH (q:Q) DETACH DELETE q;
             MATCH (n) RETURN count(n) AS left;
         """
-        shell = (*JAVA, "-Duser.home=" + self.folder, "org.neo4j.shell.Main", "--format", "plain")
+        shell = (*JAVA, CLIENTS + "/java/*", "-Duser.home=" + self.folder, "org.neo4j.shell.Main", "--format", "plain")
         output = self.output_of(
             *shell, "-a", f"neo4j://127.0.0.1:{self.port}", "-u", "G", "-p", "G-admin", script=script
         )

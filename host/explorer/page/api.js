@@ -57,7 +57,7 @@ async function* readFrames(reader) {
   let head = "";
   let left = 0; // bytes of output
   for (let { value } = await reader.read(); value; { value } = await reader.read()) {
-    for (let at = 0; at < value.length; ) {
+    for (let at = 0; at < value.length;) {
       if (left > 0) {
         const piece = value.subarray(at, at + left);
         at += piece.length;
