@@ -42,8 +42,10 @@ static void insert(objects *list, size_t at, const object *item)
 {
     object copy = *item;
     copy.bytes = (pf_buffer){0};
-    list->items = realloc(list->items, (list->count + 1) * sizeof *item);
-    PF_ALWAYS(list->items && pf_buffer_append(&copy.bytes, item->bytes.data, item->bytes.length, NULL) == SLUICE_OK);
+    object *grown = realloc(list->items, (list->count + 1) * sizeof *item);
+    PF_ALWAYS(grown);
+    list->items = grown;
+    PF_ALWAYS(pf_buffer_append(&copy.bytes, item->bytes.data, item->bytes.length, NULL) == SLUICE_OK);
     memmove(list->items + at + 1, list->items + at, (list->count++ - at) * sizeof *item);
     list->items[at] = copy;
 }

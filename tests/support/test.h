@@ -22,4 +22,14 @@
 void test_status(sluice_status got, sluice_status want, const sluice_error *err, const char *call, const char *file,
                  int line);
 
+#ifdef __clang_analyzer__
+/* A failed assertion ends the test, which cmocka's header does not tell an analyzer. */
+#undef fail
+#undef assert_true
+#undef assert_non_null
+#define fail()                   __builtin_trap()
+#define assert_true(condition)   ((condition) ? (void)0 : fail())
+#define assert_non_null(pointer) assert_true((pointer) != NULL)
+#endif
+
 #endif

@@ -8,6 +8,7 @@
 #include "platform/s3/s3.h"
 #include "platform/s3/s3_impl.h"
 #include <cjson/cJSON.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,6 +62,8 @@ static sluice_status run_request(pf_objects *objects, char **words, cJSON *reply
     pf_object_request request = {.verb = PF_OBJECT_DELETE, .key = words[1], .stream = &stream};
     if (strcmp(words[0], "put") == 0) {
         file = open(words[2], O_RDONLY);
+        if (file < 0)
+            return pf_fail_errno(err, errno, "opening the file to put");
         request.verb = PF_OBJECT_PUT;
         request.length = (uint64_t)lseek(file, 0, SEEK_END);
         request.if_absent = words[3][0] == '*';
