@@ -2,6 +2,7 @@
 
 #include "platform/check.h"
 #include "store/arrow/bits.h"
+#include <math.h>
 
 uint32_t lib_key_width(const st_type_def *type)
 {
@@ -52,7 +53,7 @@ static bool word_of(st_type type, const sluice_value *value, uint64_t *ret_word)
     if (type == ST_FLOAT32) {
         float narrow = (float)value->real;
         memcpy(ret_word, &narrow, sizeof narrow);
-        return value->real != value->real || (double)narrow == value->real;
+        return isnan(value->real) || (double)narrow == value->real;
     }
     return true;
 }

@@ -52,13 +52,15 @@ static void machine_random_bytes(void *context, void *bytes, size_t length)
     uint8_t *next = bytes;
     while (length > 0) {
         ssize_t got = getrandom(next, length, 0);
-        if (got < 0 && errno != EINTR) { /* missing or filtered */
+        bool was_interrupted = got < 0 && errno == EINTR;
+        if (got < 0 && !was_interrupted) { /* missing or filtered */
             int fd = PF_DESCRIPTOR(open("/dev/urandom", O_RDONLY | O_CLOEXEC));
             PF_ALWAYS(fd >= 0);
             got = read(fd, next, length);
+            was_interrupted = got < 0 && errno == EINTR;
             (void)close(fd);
         }
-        if (got < 0 && errno == EINTR)
+        if (was_interrupted)
             continue;
         PF_ALWAYS(got > 0);
         next += got;

@@ -92,6 +92,7 @@ static sluice_status gather(table_edit *table, sluice_error *err)
         if (object->changed || (object->existed && !object->exists))
             table->gone[table->gone_count++] = object->row_id;
     }
+    PF_ASSERT(table->inserted_count <= type->object_count);
     sort_objects(table->inserted, table->inserted_count, by_record);
     table->inserts_ids = table->inserted_count > 0 && table->inserted[0]->row_id != 0;
     for (uint32_t i = 1; i < table->inserted_count; i++)
@@ -433,8 +434,10 @@ sluice_status mut_add_edits(mut_job *job, sluice_error *err)
         return pf_fail_memory(err);
     job->staged = 0;
     for (mut_type *type = NULL; mut_next_used(job, &type);)
-        if (has_effect(type))
+        if (has_effect(type)) {
+            PF_ASSERT(count < used);
             tables[count++] = (table_edit){.job = job, .type = type};
+        }
     sluice_status status = add_edits(job, tables, count, err);
     for (uint32_t i = 0; i < count; i++)
         free_table_edit(&tables[i]);

@@ -132,8 +132,8 @@ static bool has_free_slot(const host_graph *graph)
 static host_runner *find_idle(host_server *host, const host_graph *graph)
 {
     host_runner *best = graph->last_idle && is_idle(graph->last_idle, graph) ? graph->last_idle : NULL;
-    for (host_runner *each = host->runners; each < host->runners + HOST_RUNNERS_MAX && (!best || is_costly(best, 1));
-         each++) {
+    for (uint32_t i = 0; i < HOST_RUNNERS_MAX && (!best || is_costly(best, 1)); i++) {
+        host_runner *each = &host->runners[i];
         if (is_idle(each, graph) && (!best || !is_costly(each, 1) || each->kept_ms < best->kept_ms))
             best = each;
     }

@@ -116,7 +116,8 @@ static void *items_value(st_type type, st_datum packed)
     void **items = calloc(count + 1, sizeof *items), *list = NULL;
     if (!items)
         return NULL;
-    while (st_items_next(type, &packed, &item) && (items[made] = scalar_value(st_type_item(type), item, false)))
+    while (made < count && st_items_next(type, &packed, &item) &&
+           (items[made] = scalar_value(st_type_item(type), item, false)))
         made++;
     /* A list without values compares with a column of any type. */
     void *item_type = has_values ? sql_logical_type(&(st_column_spec){.type = st_type_item(type)})

@@ -59,9 +59,10 @@ int pf_directory_list(const char *path, pf_directory_entry_fn *each, void *conte
             break;
         }
         const char *name = entry->d_name;
-        const bool link = entry->d_type == DT_UNKNOWN
-                              ? fstatat(dirfd(directory), name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode)
-                              : entry->d_type == DT_LNK;
+        bool link = entry->d_type == DT_LNK;
+        if (entry->d_type == DT_UNKNOWN)
+            /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): an open directory has a descriptor */
+            link = fstatat(dirfd(directory), name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode);
         if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
             problem = each(context, name, link);
     }

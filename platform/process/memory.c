@@ -132,6 +132,7 @@ static bool read_sizes(int64_t pid, uint64_t *ret_anonymous, uint64_t *ret_data)
     FILE *file = fopen(path, "re");
     if (!file)
         return false;
+    /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the kernel's counts fit in 64 bits */
     int found = fscanf(file, "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, &size, &resident,
                        &shared, &text, &library, &data);
     (void)fclose(file);

@@ -146,6 +146,7 @@ bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
         --*budget;
         if (walk->depth == 1 && excluded && strcmp(entry->d_name, excluded) == 0)
             continue;
+        /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): an open directory has a descriptor */
         if (fstatat(dirfd(directory), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
             (S_ISDIR(st.st_mode) && st.st_dev != walk->device))
             continue;

@@ -67,6 +67,7 @@ static sluice_status copy_up(void *context, const char *name, pf_kind kind, slui
         status = pf_volume_fail(&local, errno, "copying up", path);
     else if (kind == PF_KIND_FOLDER)
         status = pf_list(in->volume, path, copy_up, &(walk){in->volume, path}, &local);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): pf_volume_fail never returns SLUICE_OK */
     if (status == SLUICE_OK && fsync(fd) != 0)
         status = pf_volume_fail(&local, errno, "syncing", path);
     if (fd >= 0)

@@ -182,6 +182,7 @@ static sluice_status fetch_unpacked(st_open_batch *batch, uint32_t number, uint6
             return damaged(err, "a batch has changed");
     }
     if (!buffer->window) {
+        PF_ASSERT(buffer->bytes); /* fetch asks only for bytes that the buffer has */
         *ret_bytes = buffer->bytes + from;
         return SLUICE_OK;
     }

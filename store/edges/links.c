@@ -256,6 +256,7 @@ static sluice_status drop_other_keys(const probe *at, sluice_error *err)
 /* Sets links->found. Only the runs can stop after the limit. */
 static sluice_status match(probe at, sluice_error *err)
 {
+    PF_ASSERT(at.end < 2);
     st_links *links = at.links;
     const st_reached node = {.hash = at.hash};
     const bool by_runs = at.limit < UINT64_MAX || (links->owner.writes && links->complete_lookups++ < WRITE_LOOKUPS);

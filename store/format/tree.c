@@ -207,6 +207,7 @@ static sluice_status read_nodes(st_tree *tree, st_tokens *tokens, const char **r
         }
         if (token.kind == ST_TOKEN_OBJECT_END || token.kind == ST_TOKEN_ARRAY_END) {
             bool twice;
+            PF_ASSERT(depth > 0); /* the tokenizer pairs the brackets */
             PF_TRY(check_names(stack[depth].parent, &twice, ret_line, err));
             if (twice) {
                 *ret_problem = "a name appears twice in one object";

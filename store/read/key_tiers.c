@@ -261,9 +261,11 @@ sluice_status st_key_tiers_probe(st_key_tiers *tiers, st_run_use use, uint32_t u
                                  void *context, sluice_error *err)
 {
     bool stop = false;
-    for (uint32_t t = 0; t < tiers->stored.count && !stop; t++)
+    for (uint32_t t = 0; t < tiers->stored.count && !stop; t++) {
+        PF_ASSERT(t < ST_TIERS_MAX);
         if (!tiers->bound[t].dropped)
             PF_TRY(probe_tier(tiers, t, use, unique, hash, each, context, &stop, err));
+    }
     return SLUICE_OK;
 }
 

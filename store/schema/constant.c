@@ -5,6 +5,7 @@
 #include "store/schema/constant.h"
 #include "store/arrow/list.h"
 #include "store/format/utf8.h"
+#include <math.h>
 #include <stdlib.h>
 
 st_value st_constant_view(st_type type, st_datum datum)
@@ -116,7 +117,9 @@ int st_constant_compare(const st_value *a, const st_value *b)
     PF_ASSERT(a->type == b->type && !a->is_null && !b->is_null);
     /* Nested values have no bounds, and their bytes are ordered even where they hold NaN. */
     int order = st_datum_compare(st_type_is_nested(a->type) ? ST_BYTES : a->type, DATUM(a), DATUM(b));
-    return order == ST_UNORDERED ? (a->f64 != a->f64) - (b->f64 != b->f64) : order;
+    if (order == ST_UNORDERED)
+        return (isnan(a->f64) != 0) - (isnan(b->f64) != 0);
+    return order;
 }
 
 sluice_status st_value_append(const st_value *value, st_column_builder *builder, sluice_error *err)

@@ -254,6 +254,7 @@ sluice_status st_type_columns(const st_schema *schema, const st_type_def *type, 
     }
     for (uint32_t i = 0; i < type->property_count; i++) {
         const st_property *property = &type->properties[i];
+        PF_ASSERT(count < wanted);
         PF_GOTO(status, failed,
                 set_spec(property->name, property->type, property->nullable, property->id, &specs[count++], err));
     }

@@ -152,8 +152,8 @@ void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines)
 void wk_staged_add_given(wk_staged *staged, uint32_t property)
 {
     PF_ASSERT(property < ST_SCHEMA_PROPERTIES_MAX);
-    for (uint32_t end = property / 4 + 1; end > 0 && !staged->given[end - 1]; end--)
-        staged->given[end - 1] = '@';
+    for (int at = (int)(property / 4); at >= 0 && !staged->given[at]; at--)
+        staged->given[at] = '@';
     staged->given[property / 4] |= (char)(1 << property % 4);
 }
 

@@ -3,6 +3,7 @@
  */
 #include "adapters/load/parts/load_parts_impl.h"
 #include "coord/files/lease.h"
+#include "platform/check.h"
 #include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -300,6 +301,7 @@ static sluice_status list_inputs(const load_parts *parts, pf_buffer *names, co_l
         for (const cJSON *input = st_json_field(parts->results[part], "inputs")->child; input; input = input->next) {
             const char *path = type + strlen(type) + 1;
             const bool was_sparse = cJSON_IsTrue(st_json_field(input, "sparse"));
+            PF_ASSERT(spec->input_count < count);
             spec->inputs[spec->input_count++] = (load_input){.type = type, .path = path, .was_sparse = was_sparse};
             type = path + strlen(path) + 1;
         }

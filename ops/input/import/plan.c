@@ -3,6 +3,7 @@
  */
 #include "ops/input/import/links.h"
 #include "ops/input/import/value_formats.h"
+#include "platform/check.h"
 #include "platform/files/decode.h"
 #include "platform/files/path.h"
 #include "store/schema/extra.h"
@@ -236,6 +237,7 @@ static const char *read_option(const st_node *node, wk_dialect *dialect)
     void *value = (char *)dialect + option->offset;
     if (!option->name)
         return "unknown option";
+    PF_ASSERT(option->kind < sizeof expected / sizeof *expected);
     if (option->kind == OPTION_TEXT && node->kind == ST_NODE_STRING)
         *(const char **)value = node->text;
     else if (option->kind == OPTION_BYTE && node->kind == ST_NODE_STRING && node->length == 1)

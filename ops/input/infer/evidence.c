@@ -41,7 +41,9 @@ bool imp_holds_dates(const imp_values *values)
 
 bool imp_starts_series(const imp_property *first, const imp_property *second)
 {
-    const char *a = first->name, *b = second->name, *c = second->next ? second->next->name : "";
+    if (!second->next)
+        return false;
+    const char *a = first->name, *b = second->name, *c = second->next->name;
     size_t at = 0;
 
     while (a[at] && a[at] == b[at])

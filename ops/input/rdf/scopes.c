@@ -32,6 +32,7 @@ static bool read_note(const st_note *note, uint64_t table, noted_file *ret_file)
 {
     *ret_file = (noted_file){0};
     return note->table == table && strncmp(note->key, KEY_HEAD, strlen(KEY_HEAD)) == 0 &&
+           /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): 16 digits cannot overflow */
            sscanf(note->text, "%16" SCNx64 " %16" SCNx64 " %16" SCNx64, &ret_file->scope, &ret_file->digest,
                   &ret_file->name) == 3;
 }
