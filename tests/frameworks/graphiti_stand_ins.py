@@ -7,8 +7,9 @@ from typing import Any
 import stand_ins
 from graphiti_core import Graphiti
 from graphiti_core.cross_encoder.client import CrossEncoderClient
+from graphiti_core.driver.neo4j_driver import Neo4jDriver
 from graphiti_core.embedder import EmbedderClient
-from graphiti_core.llm_client import LLMClient
+from graphiti_core.llm_client import LLMClient, LLMRuntime, LLMTransport
 
 
 class Model(LLMClient):
@@ -40,7 +41,8 @@ class Ranker(CrossEncoderClient):
 
 
 async def connect(url: str, token: str, dimensions: int = stand_ins.DIMENSIONS) -> Any:
-    graphiti = Graphiti(url, "neo4j", token, Model(None), Embedder(dimensions // stand_ins.DIMENSIONS), Ranker())
+    graphiti = Graphiti(Neo4jDriver(url, "neo4j", token), embedder=Embedder(dimensions // stand_ins.DIMENSIONS),
+                        cross_encoder=Ranker(), llm_runtime=LLMRuntime(LLMTransport(Model(None)).model("stand-in")))
     await graphiti.build_indices_and_constraints()
     return graphiti
 

@@ -68,10 +68,11 @@ class Programs(ProgramTest):
             for text in DOCUMENTS:
                 await add(graphiti, text, "ours")
             other = await add(graphiti, "Eve studies Logic.", "theirs")
-            self.assertEqual((await graphiti.search("Paris hosts", group_ids=["ours"]))[0].fact, "Paris hosts Louvre")
+            self.assertEqual((await graphiti.search("Paris hosts", group_ids=["ours"])).edges[0].fact,
+                             "Paris hosts Louvre")
             found = await edge_fulltext_search(graphiti.driver, "Logic", SearchFilters(), ["ours"])
             self.assertCountEqual([edge.fact for edge in found], ["Ada studies Logic", "Dee studies Logic"])
-            await graphiti.remove_episode(other.episode.uuid)
+            await graphiti.remove_episode(other.episode.uuid, "theirs")
             await graphiti.close()
 
         asyncio.run(scenario())
