@@ -54,13 +54,13 @@ async def embed(texts: list[str], **_options: Any) -> Any:
     return numpy.array([*map(stand_ins.embedding, texts)])
 
 
-MODELS = {"llm_model_func": model, "embedding_func": EmbeddingFunc(stand_ins.DIMENSIONS, embed),
+MODELS = {"llm_model_func": model, "embedding_func": EmbeddingFunc(stand_ins.DIMENSIONS, embed, model_name="stand-in"),
           "tokenizer": Tokenizer("text", Characters()), "entity_extract_max_gleaning": 0,
           "force_llm_summary_on_merge": 1000, "summary_max_tokens": 10**4, "summary_context_size": 10**4}
 
 
-async def started(directory: str, storage: str) -> Any:
-    rag = LightRAG(working_dir=directory, graph_storage=storage, **MODELS)
+async def started(directory: str, storage: str, **options: Any) -> Any:
+    rag = LightRAG(working_dir=directory, graph_storage=storage, **MODELS, **options)
     await rag.initialize_storages()
     return rag
 
@@ -102,7 +102,7 @@ async def use(storage: str) -> dict[str, Any]:
 
 async def ingest(writer: str) -> None:
     numbers = stand_ins.numbers_of(writer)
-    rag = await started(writer, "SluiceGraphStorage")
+    rag = await started(writer, "SluiceGraphStorage", rebuilding_vector_storage=True)  # the graph may be ahead of it
     for number in numbers:
         await rag.ainsert(stand_ins.document_of(writer, number), file_paths=f"{writer}{number}")
         print(f"{writer}{number}", flush=True)
@@ -278,7 +278,8 @@ class LightRag(stand_ins.FrameworkTest):
     def test_the_launcher_gives_its_own_server_the_graph(self) -> None:
         self.answer(self.child("example"))
         self.assertEqual(self.launched("lightrag", WORKING_DIR="rag", LLM_BINDING="openai", EMBEDDING_BINDING="openai",
-                                       EMBEDDING_DIM=str(stand_ins.DIMENSIONS)), ["Ada", "Bob"])
+                                       EMBEDDING_MODEL="stand-in", EMBEDDING_DIM=str(stand_ins.DIMENSIONS)),
+                         ["Ada", "Bob"])
 
 
 if __name__ == "__main__":
