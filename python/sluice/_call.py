@@ -11,9 +11,9 @@ every callback of the call answer "stop", and is raised again when C returns.
 
 from __future__ import annotations  # or inspect.signature() fails on the names under TYPE_CHECKING
 
+import _thread
 import contextlib
 import os
-import threading
 import uuid
 import weakref
 from collections.abc import Callable
@@ -29,17 +29,29 @@ if TYPE_CHECKING:
 _locks: weakref.WeakSet[Lock] = weakref.WeakSet()
 
 
+class Mutex(_thread.RLock):  # type: ignore[misc]  # final only in the stubs
+    """A reentrant lock that `with` releases even after Ctrl-C.
+
+    Python 3.14 runs signal handlers after a call of C, also between a plain lock's __enter__ and the protected block.
+    It runs none after unpacking an iterator, or on returning from Python. 3.15 needs no such care.
+    """
+
+    def __enter__(self) -> bool:  # type: ignore[override]
+        (acquired,) = map(_thread.RLock.acquire, (self,))
+        return acquired
+
+
 class Lock:
     """Holds a reentrant mutex. A forked child gets a fresh one, so that it reaches C's refusal instead of hanging."""
 
     def __init__(self) -> None:
-        self.mutex = threading.RLock()
+        self.mutex = Mutex()
         _locks.add(self)
 
 
 def _renew_locks() -> None:
     for lock in _locks:
-        lock.mutex = threading.RLock()
+        lock.mutex = Mutex()
 
 
 if hasattr(os, "register_at_fork"):
@@ -163,7 +175,7 @@ class Call:
             raise from_c(err)
 
 
-def _call_locked(mutexes: list[threading.RLock], function: Any, arguments: tuple[Any, ...]) -> Any:
+def _call_locked(mutexes: list[Mutex], function: Any, arguments: tuple[Any, ...]) -> Any:
     if not mutexes:
         return function(*[each.pointer() if type(each) is Handle else each for each in arguments])
     with mutexes[0]:  # unlike acquire and release, `with` cannot leak the lock at an interrupt

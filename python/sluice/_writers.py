@@ -10,7 +10,7 @@ written in Python, while it holds its lock.
 import threading
 from collections.abc import Callable
 
-from ._call import Handle, Pool
+from ._call import Handle, Mutex, Pool
 from .errors import SluiceError
 
 _LOST = ("WRITE_CONFLICT", "READ_SET_CHANGED", "LIVE_WRITER_CONTENTION")
@@ -22,8 +22,8 @@ class Writers:
     def __init__(self, main: Handle) -> None:
         self._main = main
         self._spares: Pool[Handle] = Pool()
-        self._entrance = threading.RLock()  # held by the operation that runs alone, or waits to
-        self._running: dict[int, threading.RLock] = {}  # by thread, a lock that it holds during its mutation
+        self._entrance = Mutex()  # held by the operation that runs alone, or waits to
+        self._running: dict[int, Mutex] = {}  # by thread, a lock that it holds during its mutation
         self._started = 0
 
     def close(self) -> None:
@@ -43,7 +43,7 @@ class Writers:
             self.run_alone(lambda: run(self._main))
 
     def _try_beside_others(self, run: Callable[[Handle], None], open_handle: Callable[[], Handle]) -> bool:
-        thread, running = threading.get_ident(), threading.RLock()
+        thread, running = threading.get_ident(), Mutex()
         with running:
             try:
                 with self._entrance:
