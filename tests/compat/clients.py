@@ -159,7 +159,7 @@ class Clients(Services):  # type: ignore[misc]
 
     def observe_constructors(self) -> dict[str, Any]:
         """Those of the classes that programs instantiate; interface.json has only methods."""
-        names = ("DistributedLoad", "Duration", "Node", "Operator", "Path", "Relationship", "Source", "Temporal")
+        names = ("DistributedLoad", "Duration", "Node", "Operator", "Path", "Relationship", "Temporal")
         return {name: interfaces.signature(value) for name, value in inspect.getmembers(sluice) if name in names}
 
 

@@ -27,7 +27,7 @@ def walk(node):
 def c_interface():
     """What a program sees after including sluice/sluice.h, and what the shared library exports."""
     source = "#include <sluice/sluice.h>\n#define ROW(c, e, r, a) @c e r a@\nSLUICE_CODES(ROW)\n"
-    text = output_of("cc", "-E", "-dD", f"-I{SOURCE}/include", "-x", "c", "-", text=source)
+    text = output_of("cc", "-std=c17", "-E", "-dD", f"-I{SOURCE}/include", "-x", "c", "-", text=source)
     parts = re.split(r'^# \d+ "([^"]*)".*\n', text, flags=re.MULTILINE)
     ours = "".join(body for name, body in zip(parts[1::2], parts[2::2]) if "/include/sluice/" in name)
     code = re.sub(r"^#.*", "", ours, flags=re.MULTILINE)

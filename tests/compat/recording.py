@@ -109,6 +109,8 @@ def without_unpromised(recorded):
         return shape(recorded)
     if recorded.keys() >= {"format", "features"}:
         recorded = {**recorded, "format": "<number>", "features": "<array>"}
+    if recorded.keys() >= {"Source", "Temporal"}:  # among the constructors: a type alias, which no program could call
+        recorded = {key: item for key, item in recorded.items() if key != "Source"}
     if recorded.get("if_same") == "<boolean>":  # of a snapshot: no manual showed it; clients detected older hosts by it
         recorded = {key: item for key, item in recorded.items() if key != "if_same"}
     return {key: without_unpromised(item) for key, item in recorded.items()}

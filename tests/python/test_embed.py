@@ -121,6 +121,7 @@ class Embedding(unittest.TestCase):
     @unittest.skipUnless(os.environ.get("SLUICE_LONG"), "slow")
     def test_a_real_model(self) -> None:
         os.environ["HF_HUB_DISABLE_TELEMETRY"] = "1"
+        os.environ["HF_HUB_ETAG_TIMEOUT"] = "300"  # the client overflows on an inherited value of many days
         sys.path.append(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "build/embedding"))  # from scripts/setup --long
         import huggingface_hub
         import numpy
