@@ -8,7 +8,7 @@ target_compile_options(sluice_options INTERFACE
   -Wall -Wextra $<$<BOOL:${SLUICE_WERROR}>:-Werror> -Wshadow -Wpointer-arith -Wcast-qual -Wwrite-strings -Wstrict-prototypes -Wmissing-prototypes
   -Wold-style-definition -Wundef -Wvla -Wformat=2 -Wconversion -Wno-sign-conversion -Wimplicit-fallthrough
   -Wswitch-enum -fno-common -fstack-protector-strong -fno-strict-aliasing
-  -fno-semantic-interposition $<$<BOOL:${SLUICE_DEBUG_INFO}>:-g2>)
+  $<$<PLATFORM_ID:Linux>:-fno-semantic-interposition> $<$<BOOL:${SLUICE_DEBUG_INFO}>:-g2>)
 target_include_directories(sluice_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 # Tests start thousands of processes, which need no relocation at fixed addresses. A release stays position-independent.
 if(SLUICE_SANITIZE OR (CMAKE_BUILD_TYPE STREQUAL Debug AND NOT WIN32))

@@ -18,13 +18,11 @@ configure_file(${third}/pcre2/src/pcre2.h.generic ${generated}/pcre2.h COPYONLY)
 configure_file(${third}/pcre2/src/config.h.generic ${generated}/pcre2/config.h COPYONLY)
 configure_file(${third}/pcre2/src/pcre2_chartables.c.dist ${generated}/pcre2/chartables.c COPYONLY)
 
-# GCC cannot align the stack of a Windows function to more than 16 bytes, but spills AVX registers as if it could.
-add_compile_options(-Wa,-muse-unaligned-vector-move)
+# Debian's linker relocates the offsets of native thread-local variables as if they were addresses.
+add_compile_options(-femulated-tls)
 add_compile_definitions(_WIN32_WINNT=0x0A00 _FILE_OFFSET_BITS=64 __USE_MINGW_ANSI_STDIO=1)
 add_link_options(-static -fstack-protector-strong -Wl,--stack,8388608,--no-insert-timestamp)
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
-
-target_compile_options(sluice_options INTERFACE -Wno-float-conversion) # MinGW's isnan and isinf cause it
 
 add_library(sluice_external INTERFACE)
 target_compile_definitions(sluice_external INTERFACE SLUICE_JEMALLOC=0 CJSON_HIDE_SYMBOLS PCRE2_STATIC UTF8PROC_STATIC XML_STATIC)

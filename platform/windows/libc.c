@@ -162,3 +162,19 @@ float strtof_l(char *text, char **ret_end, locale_t locale)
     (void)locale;
     return strtof(with_runtime_point(text), ret_end);
 }
+
+/* The runtime's _controlfp cannot set the precision on x86-64. */
+unsigned short win_widen_precision(void)
+{
+    constexpr unsigned short precision_64_bits = 0x300;
+    unsigned short before;
+    __asm__ volatile("fnstcw %0" : "=m"(before));
+    const unsigned short wide = before | precision_64_bits;
+    __asm__ volatile("fldcw %0" : : "m"(wide));
+    return before;
+}
+
+void win_restore_precision(const unsigned short *control_word)
+{
+    __asm__ volatile("fldcw %0" : : "m"(*control_word));
+}

@@ -8,9 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* For format attributes: to MinGW, "printf" means Microsoft's formats. Nothing in this build calls the function. */
-#define printf gnu_printf
-
 #define EDQUOT                                 200
 #define PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP PTHREAD_RECURSIVE_MUTEX_INITIALIZER
 
@@ -38,5 +35,9 @@ typedef const char *locale_t;
 #define freelocale(locale)          ((void)(locale))
 double strtod_l(char *text, char **ret_end, locale_t locale);
 float strtof_l(char *text, char **ret_end, locale_t locale);
+
+/* For platform/wide_float.h. The first returns the x87's previous control word, and the second restores that. */
+unsigned short win_widen_precision(void);
+void win_restore_precision(const unsigned short *control_word);
 
 #endif

@@ -239,7 +239,7 @@ static sluice_status read_medium(pf_file *file, uint64_t offset, void *bytes, si
                                  sluice_error *err)
 {
     HANDLE direct = NULL;
-    char *chunk = aligned_alloc(SECTOR_BYTES, CHUNK_BYTES);
+    char *chunk = pf_aligned_alloc(SECTOR_BYTES, CHUNK_BYTES);
     int problem =
         chunk ? win_create(handle_of(file), "", GENERIC_READ, FILE_OPEN, FILE_NO_INTERMEDIATE_BUFFERING, &direct)
               : ENOMEM;

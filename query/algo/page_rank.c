@@ -18,11 +18,12 @@ typedef struct ranking {
 /* Lists the links that a walk can take. The sums are wide, so that no finite weights overflow. */
 static sluice_status list_links(ranking *r)
 {
+    PF_USE_WIDE_FLOATS;
     const qy_network *net = r->k.net;
     const qy_csr sides[] = {net->in, net->out};
     const uint32_t capacity = net->in.starts[net->nodes] << net->undirected;
     qy_links own = {0};
-    pf_wide_float *sums = NULL;
+    long double *sums = NULL;
     uint32_t count = 0;
     PF_TRY(QY_KERNEL_NEW(&r->k, own.starts, net->nodes + 1));
     PF_TRY(QY_KERNEL_NEW(&r->k, own.far, capacity + AHEAD));
@@ -55,13 +56,14 @@ static sluice_status list_links(ranking *r)
 sluice_status qy_page_rank(const qy_network *net, const qy_page_rank_options *options, double *scores,
                            bool *ret_converged)
 {
+    PF_USE_WIDE_FLOATS;
     ranking r = {.k.net = net};
     double *offers, *restarts;
     PF_ASSERT(options->damping >= 0 && options->damping < 1);
     PF_TRY(list_links(&r));
     PF_TRY(QY_KERNEL_NEW(&r.k, offers, net->nodes));
     PF_TRY(QY_KERNEL_NEW(&r.k, restarts, net->nodes));
-    pf_wide_float shares = 0;
+    long double shares = 0;
     for (uint32_t v = 0; v < net->nodes; v++)
         shares += restarts[v] = options->restarts ? options->restarts[v] : 1;
     for (uint32_t v = 0; v < net->nodes; v++)

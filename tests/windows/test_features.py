@@ -35,6 +35,18 @@ class Features(Case):
         pathlib.Path("N.csv").write_text("id,exact,inexact\n1,0.30000000000000004,0.30000000000000001\n")
         self.assertEqual(sluice.infer_schema({"N": "N.csv"})["nodes"]["N"]["properties"]["exact"], "float64")
 
+    def test_wide_floats_have_their_precision_and_range(self) -> None:
+        graph = self.create(schema={"nodes": {"N": {"key": "id", "properties": {"id": "int64", "x": "float64"}}}})
+        pathlib.Path("N.csv").write_text(f"id,x\n1,{2**53 + 1}\n")
+        with self.assertRaises(sluice.SluiceError) as raised:
+            graph.load({"N": "N.csv"})
+        self.assertEqual(raised.exception.code, "CONSTRAINT_TYPE")
+        graph = self.enterContext(sluice.Graph.create("H"))
+        graph.query("CREATE (:A)<-[:R {huge: 1.5e308, one: 1.0}]-(:A)-[:R {huge: 1.5e308, one: 1.0}]->(:A)")
+        rank = "CALL algo.pageRank({weight: $weight}) YIELD score RETURN collect(score)"
+        huge, one = (graph.query(rank, {"weight": weight}).all()[0][0] for weight in ("huge", "one"))
+        self.assertEqual(huge, one)
+
     def test_time_zones_and_date_formats(self) -> None:
         graph = self.create(schema={"nodes": {"T": {"key": "id", "properties": {"id": "int64", "at": "timestamp"}}}})
         rome = "RETURN toString(datetime({year: 2020, month: 7, day: 1, timezone: $zone}))"
@@ -54,7 +66,7 @@ class Features(Case):
             input=b"id,at\n1,5 Mar 2001 1pm-0130\n",
         )
         self.assertEqual(self.documents("scan", "G", "T")[0]["at"][:19], "2001-03-05T14:30:00")
-        self.assertIn("tzdata", [need.split(";")[0] for need in importlib.metadata.requires("sluice-graph")])
+        self.assertIn("tzdata", [need.split(">=")[0] for need in importlib.metadata.requires("sluice-graph")])
         self.assertEqual(graph.to_arrow("T")["at"][0].as_py().isoformat(), "2001-03-05T14:30:00+00:00")
 
     def test_the_deepest_statements_fit_into_a_default_stack(self) -> None:

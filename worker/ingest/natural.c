@@ -67,8 +67,9 @@ static bool split_number(const char *text, size_t length, number *n)
 /* Does the nearest float64 differ from the number by more than half of its last significant digit? */
 static bool is_rounded(const number *n)
 {
+    PF_USE_WIDE_FLOATS;
     uint64_t digits = n->digits;
-    pf_wide_float scale = 1, square = 10;
+    long double scale = 1, square = 10;
 
     if (digits == 0 || (n->significant <= EXACT_DIGITS && n->power >= -SAFE_POWER))
         return false;
@@ -78,10 +79,10 @@ static bool is_rounded(const number *n)
         scale *= left % 2 ? square : 1;
         square *= square;
     }
-    pf_wide_float exact = n->power < 0 ? (pf_wide_float)digits / scale : (pf_wide_float)digits * scale;
+    long double exact = n->power < 0 ? (long double)digits / scale : (long double)digits * scale;
     while (digits % 10 == 0)
         digits /= 10;
-    pf_wide_float error = ((pf_wide_float)(double)exact - exact) / exact * (pf_wide_float)digits;
+    long double error = ((long double)(double)exact - exact) / exact * (long double)digits;
     return error > 0.55L || error < -0.55L; /* the margin covers the rounding of these steps */
 }
 
