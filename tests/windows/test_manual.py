@@ -19,7 +19,7 @@ import test_transcripts as manual  # noqa: E402
 
 class Manual(Case):
     def follow(self, document: str, least: int) -> None:
-        shutil.copytree(SOURCE / "examples", "examples")
+        shutil.copytree(SOURCE / "examples", "examples", copy_function=shutil.copy)  # Wine 8 lacks CopyFile2
         steps, _ = manual.script_of(document)
         self.assertGreaterEqual(len(steps), least)
         for _, command, shown in steps:
