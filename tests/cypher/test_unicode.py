@@ -1,5 +1,7 @@
 """Case mappings and normal forms agree with Python's, and =~ reads Java's patterns."""
 
+import ctypes
+import ctypes.util
 import sys
 import tempfile
 import unicodedata
@@ -46,8 +48,11 @@ class Unicode(unittest.TestCase):
         self.graph = self.enterContext(sluice.Graph.create(folder / "g"))
 
     def test_every_code_point(self) -> None:
-        # Python and utf8proc may have different versions of Unicode, and version 16 gave these two a capital.
-        points = [c for c in map(chr, range(sys.maxunicode // 5)) if c.isprintable() and c not in " ƛɤ"]
+        # Python may have a later version of Unicode than utf8proc, whose category for an unassigned code point is 0.
+        category = ctypes.CDLL(ctypes.util.find_library("utf8proc")).utf8proc_category
+        printable = [c for c in map(chr, range(sys.maxunicode // 5)) if c.isprintable() and c != " "]
+        points = [c for c in printable if all(category(ord(each)) for each in c + c.upper() + c.lower())]
+        self.assertGreater(len(points), 140_000)
         text = " ".join(points) + " ΟΔΟΣ ΑΣ'Α Α\u0301Σ. q\u0307\u0323 \u1112\u1161\u11ab"
         wanted = {"toUpper($t)": text.upper(), "toLower($t)": text.lower()}
         for form in ("NFC", "NFD", "NFKC", "NFKD"):

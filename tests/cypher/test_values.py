@@ -17,6 +17,7 @@ import sluice
 from notation import normal
 
 SEED = seed_of_run()
+zoneinfo.reset_tzpath(["/usr/share/zoneinfo"])  # which Sluice reads; a Python may bring other rules
 
 
 class Values(unittest.TestCase):
