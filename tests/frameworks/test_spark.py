@@ -177,7 +177,8 @@ class Spark(ApiTest):
         rejects = []
         sluice.spark.load(self.graph, {"P": self.people(10, 12, "3", tasks=4)}, on_error="skip", rejects=rejects)
         self.assertEqual((self.stored(), len(rejects)), ({9: 2, 10: 2, 11: 3}, 1))
-        self.assertEqual(sluice.spark.load(self.graph, {"P": self.people(0, 5).limit(0)}, mode="overwrite").deleted, 3)
+        empty = {"P": self.people(0, 5).limit(0)}
+        self.assertEqual(sluice.spark.load(self.graph, empty, mode="overwrite", max_deleted="100%").deleted, 3)
         self.assertEqual(len(self.graph.log()), before + 8)
 
     def test_a_write_by_label_is_repeated_in_another_order(self):
