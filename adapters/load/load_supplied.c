@@ -281,6 +281,16 @@ static bool has_source(const load_job *job, const st_type_def *type, uint32_t in
     return !shares_chunk && has_same_note(job, type, load_supplied_origin(job, input), input, source - 1);
 }
 
+static bool has_records(const load_job *job, const st_type_def *type, uint64_t origin)
+{
+    const wk_catalogue *chunks = &job->catalogue;
+
+    for (const wk_staged *chunk = chunks->items; chunk < chunks->items + chunks->count; chunk++)
+        if (chunk->table == type->table && chunk->records > 0 && is_from(job, chunk->argument, origin))
+            return true;
+    return false;
+}
+
 static sluice_status judge_file(noting *n, const st_type_def *type, uint32_t input, const char *property,
                                 uint32_t source, bool *ret_is_lacked, sluice_error *err)
 {
@@ -295,7 +305,8 @@ static sluice_status judge_file(noting *n, const st_type_def *type, uint32_t inp
     if (!(gave_before || has_source(job, type, input, source)) || !is_first_of_note(job, type, origin, input))
         return SLUICE_OK;
     PF_TRY(list_given(n, type, origin, input, err));
-    if (n->names.count == 0 || has_name(&n->names, property))
+    const bool has_only_endpoints = n->names.count == 0 && type->edge && has_records(job, type, origin);
+    if ((n->names.count == 0 && !has_only_endpoints) || has_name(&n->names, property))
         return SLUICE_OK;
     PF_TRY(list_given(n, type, LAST_SYNC, input, err)); /* some members of `_extra` are in no list */
     *ret_is_lacked = gave_before || has_name(&n->names, property);

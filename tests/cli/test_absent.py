@@ -106,6 +106,24 @@ class Syncs(Base):
             self.load(*words, "--keep", "a")
             self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.id, n.a"), ["1,1", "2,", "3,5"])
 
+    def test_a_member_of_one_json_file_is_not_null_in_another_for_edges_without_a_key(self) -> None:
+        edge = {"from": "T", "to": "T", "properties": {"w": "int64?", "v": "int64?"}}
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64"}}}, "edges": {"R": edge, "S": edge}})
+        self.load("T=" + self.put("T.csv", "id", "1", "2", "3"))
+        for name, other in ("R", {}), ("S", {"v": 7}):
+            words = f"{name}=north.jsonl", f"{name}=south.jsonl", "--mode", "sync"
+            values = f"MATCH (a)-[r:{name}]->(b) RETURN a.id, b.id, r.w"
+            self.put("north.jsonl", {"from": 1, "to": 2, "w": 1}, {"from": 1, "to": 3, "w": 2})
+            self.put("south.jsonl", {"from": 2, "to": 3, **other})
+            self.load(*words)
+            self.put("north.jsonl", {"from": 1, "to": 2, "w": 1}, {"from": 1, "to": 3})
+            self.load(*words)
+            self.assertEqual(self.ask(values), ["1,2,1", "1,3,", "2,3,"])
+            self.ask(f"MATCH (:T {{id: 2}})-[r:{name}]->() SET r.w = 5")
+            self.assertIn(f"lacks {name}.w,", self.refusal("load", *words))
+            self.load(*words, "--keep", "w")
+            self.assertEqual(self.ask(values), ["1,2,1", "1,3,", "2,3,5"])
+
     def test_a_ninth_file_is_remembered_if_the_last_sync_lacked_its_column(self) -> None:
         self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?", "b": "string?",
                                                                "c": "string?"}}}})

@@ -67,9 +67,10 @@ static inline sluice_status load_sync_fail_without_list(const char *name, sluice
 /* The list of a type's pairs, as events like those of the comparison. It is missing if there are none. */
 void load_sync_pairs_name(const load_job *job, const st_type_def *type, char ret_name[WK_SPOOL_NAME]);
 sluice_status load_sync_pair_edges(load_job *job, const load_sync_type *sync, sluice_error *err); /* writes it */
-/* Notes the properties that vanish with replaced rows, once the added ones are complete. */
+/* Notes the properties that vanish with replaced rows, once the added ones are complete. `nulled` gets those that are lost
+ * only if the file of the replacing row lacks them entirely. */
 sluice_status load_sync_note_replaced(load_job *job, const load_sync_type *sync, wk_emptied *emptied,
-                                      sluice_error *err);
+                                      wk_emptied *nulled, sluice_error *err);
 
 /* ---- load_sync_links.c ---- */
 

@@ -229,17 +229,19 @@ done:
 static sluice_status list_type(load_job *job, const load_sync_type *sync, load_emptied_lines *lines, sluice_error *err)
 {
     const st_type_def *type = sync->diff.type;
-    wk_emptied emptied = {0};
+    wk_emptied emptied = {0}, nulled = {0};
     wk_gone *gone = NULL;
     sluice_status status;
 
     PF_TRY(load_gone_get(job, type, &gone, err));
     PF_GOTO(status, done, add_lacked(job, type, &gone->emptied, &emptied, err));
     if (!wk_type_has_key(type) && st_row_set_count(sync->vanished) > 0)
-        PF_GOTO(status, done, load_sync_note_replaced(job, sync, &emptied, err));
+        PF_GOTO(status, done, load_sync_note_replaced(job, sync, &emptied, &nulled, err));
+    PF_GOTO(status, done, add_lacked(job, type, &nulled, &emptied, err));
     status = load_emptied_add(lines, type, &emptied, err);
 done:
     wk_emptied_free(&emptied);
+    wk_emptied_free(&nulled);
     return status;
 }
 

@@ -9,6 +9,9 @@
  *   | 1                                  | 1          | they are *paired*: the row updates it, as in a sync by label |
  *   | otherwise, and for nodes           |            | nothing tells which is which, so its values are reported |
  *
+ * In a sync of several files, the report also treats a row as a holder if a record may set its value to null by lacking it. That is
+ * right only if the added row's own file has the member, which the caller judges.
+ *
  * The leader does all of this, at a cost that follows the vanished and added rows. It leaves the pairs in a list for the workers.
  */
 #include "adapters/load/sync/load_sync.h"
@@ -17,9 +20,12 @@
 #include "store/schema/equality.h"
 #include <stdio.h>
 
+#define SEVERAL_INPUTS UINT32_MAX /* which is an unknown source to wk_emptied_set_input */
+
 typedef struct pair_rows {  /* the rows with the endpoints of a holder */
     uint64_t holder, added; /* the place of one of each */
     uint64_t stored_count, added_count;
+    uint32_t input; /* of the added rows */
 } pair_rows;
 
 typedef struct keyless {
@@ -28,11 +34,14 @@ typedef struct keyless {
     uint64_t records;
     st_properties stored;
     wk_emptied *emptied; /* NULL: nothing is noted */
+    wk_emptied *nulled;  /* likewise, for the values of holders that an absent member replaces */
     bool notes_kept;     /* values too, and not only cleared ones */
     wk_diff ends;        /* its fingerprints cover only the endpoints, and the label of a shared type */
     st_row_set *holders, *added, *chosen;
     PF_ARRAY(pair_rows) pairs;
-    pf_number_map positions; /* in `pairs`, by fingerprint */
+    pf_number_map positions;       /* in `pairs`, by fingerprint */
+    pf_number_map inputs;          /* of the rows that replace a chosen one, by its place; only with `nulled` */
+    const wk_catalogue *catalogue; /* of `added` */
 } keyless;
 
 static sluice_status open_keyless(load_job *job, keyless *k, sluice_error *err)
@@ -65,6 +74,7 @@ static void close_keyless(keyless *k)
     st_row_set_free(k->chosen);
     free(k->pairs.items);
     pf_number_map_free(&k->positions);
+    pf_number_map_free(&k->inputs);
 }
 
 /* ---- holders ---- */
@@ -100,8 +110,13 @@ static sluice_status judge_value(keyless *k, uint64_t place, const st_named *pro
     const bool is_kept = wk_keeps(k->sync->diff.keep, &k->stored, property, &k->by_all);
     const bool may_be_null = k->sync->keep.is_sparse || wk_replaces_member(&k->stored, property, &k->by_all);
     const bool is_cleared = !is_kept && !(may_be_null && wk_gives(&k->sync->diff.given, property));
-    if (is_kept && !k->notes_kept)
+    const bool is_nulled = !is_kept && !is_cleared && k->nulled;
+    if ((is_kept || is_nulled) && !k->notes_kept)
         return st_row_set_add(k->holders, place, err);
+    if (is_nulled) {
+        wk_emptied_set_input(k->nulled, (uint32_t)pf_number_map_find(&k->inputs, place));
+        return wk_emptied_note(k->nulled, &k->stored, property, err);
+    }
     if (!k->emptied || !(is_kept || is_cleared))
         return SLUICE_OK;
     return wk_emptied_note(k->emptied, &k->stored, property, err);
@@ -156,13 +171,16 @@ static sluice_status add_holder(void *context, const wk_diff_row *row, sluice_er
 
 static sluice_status count_added(void *context, const wk_diff_row *row, sluice_error *err)
 {
-    pair_rows *pair = find_pair(context, row);
+    const keyless *k = context;
+    pair_rows *pair = find_pair(k, row);
 
     (void)err;
-    if (pair) {
-        pair->added = row->place;
-        pair->added_count++;
-    }
+    if (!pair)
+        return SLUICE_OK;
+    const uint32_t input = k->catalogue->items[row->place >> 32].argument;
+    pair->input = pair->added_count == 0 || pair->input == input ? input : SEVERAL_INPUTS;
+    pair->added = row->place;
+    pair->added_count++;
     return SLUICE_OK;
 }
 
@@ -179,7 +197,13 @@ static sluice_status count_stored(void *context, const wk_diff_row *row, sluice_
 static sluice_status choose_replaced(void *context, const wk_diff_row *row, sluice_error *err)
 {
     keyless *k = context;
-    return find_pair(k, row)->added_count > 0 ? st_row_set_add(k->chosen, row->place, err) : SLUICE_OK;
+    const pair_rows *pair = find_pair(k, row);
+
+    if (pair->added_count == 0)
+        return SLUICE_OK;
+    if (k->nulled)
+        PF_TRY(pf_number_map_add(&k->inputs, row->place, pair->input, err));
+    return st_row_set_add(k->chosen, row->place, err);
 }
 
 /* Sets `chosen` to the holders that one of the `added` rows of this catalogue may replace. */
@@ -187,6 +211,7 @@ static sluice_status find_replaced(keyless *k, const wk_catalogue *catalogue, sl
 {
     st_table_reader *reader = k->sync->diff.reader;
 
+    k->catalogue = catalogue;
     PF_TRY(wk_diff_each_row(&k->ends, reader, NULL, k->holders, add_holder, k, err));
     PF_TRY(wk_diff_each_row(&k->ends, NULL, catalogue, k->added, count_added, k, err));
     return wk_diff_each_row(&k->ends, reader, NULL, k->holders, choose_replaced, k, err);
@@ -311,9 +336,10 @@ static sluice_status note_losses(load_job *job, keyless *k, sluice_error *err)
     return judge_rows(k, k->chosen, err);
 }
 
-sluice_status load_sync_note_replaced(load_job *job, const load_sync_type *sync, wk_emptied *emptied, sluice_error *err)
+sluice_status load_sync_note_replaced(load_job *job, const load_sync_type *sync, wk_emptied *emptied,
+                                      wk_emptied *nulled, sluice_error *err)
 {
-    keyless k = {.sync = sync, .emptied = emptied};
+    keyless k = {.sync = sync, .emptied = emptied, .nulled = job->spec->input_count > 1 ? nulled : NULL};
 
     const sluice_status status = note_losses(job, &k, err);
     close_keyless(&k);
