@@ -124,6 +124,16 @@ class Syncs(Base):
             self.load(*words, "--keep", "w")
             self.assertEqual(self.ask(values), ["1,2,1", "1,3,", "2,3,5"])
 
+    def test_changed_rows_without_a_key_are_judged_only_by_their_own_files(self) -> None:
+        self.init({"nodes": {"N": {"properties": {"x": "int64", "w": "int64?"}}}})
+        self.put("c.jsonl", {"x": 3})
+        for night in 1, 2:
+            self.put("a.jsonl", {"x": 1, "w": night})
+            self.put("b.jsonl", {"x": 2, "w": night})
+            self.put("d.csv", "x,w", f"4,{night}")
+            self.load("N=a.jsonl", "N=b.jsonl", "N=c.jsonl", "N=d.csv", "--mode", "sync")
+        self.assertEqual(self.ask("MATCH (n:N) RETURN n.x, n.w"), ["1,2", "2,2", "3,", "4,2"])
+
     def test_a_ninth_file_is_remembered_if_the_last_sync_lacked_its_column(self) -> None:
         self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?", "b": "string?",
                                                                "c": "string?"}}}})

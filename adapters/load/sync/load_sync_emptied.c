@@ -182,7 +182,7 @@ static bool is_null_by_absence(const load_job *job, const st_type_def *type, con
 
 /* `verdicts` has one for each property and file, since a file may have thousands of parts. */
 static sluice_status judge_entry(load_job *job, const st_type_def *type, const wk_emptied_entry *entry,
-                                 pf_number_map *verdicts, bool *ret_is_lacked, sluice_error *err)
+                                 bool is_replaced, pf_number_map *verdicts, bool *ret_is_lacked, sluice_error *err)
 {
     const load_sync_state *state = job->plan.state;
     uint64_t hash = pf_xxh64_of(entry->name.bytes, entry->name.length);
@@ -198,14 +198,15 @@ static sluice_status judge_entry(load_job *job, const st_type_def *type, const w
     const char *name = pf_arena_copy(&job->plan.arena, entry->name.bytes, entry->name.length);
     if (!name)
         return pf_fail_memory(err);
-    *ret_is_lacked = !is_null_by_absence(job, type, name);
+    /* A row without a key is noted even if its new version has the property. */
+    *ret_is_lacked = !is_replaced && !is_null_by_absence(job, type, name);
     if (!*ret_is_lacked)
         PF_TRY(load_supplied_is_lacked(job, &state->notes, type, name, entry->source, ret_is_lacked, err));
     return pf_number_map_add(verdicts, hash, *ret_is_lacked, err);
 }
 
-static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, wk_emptied *emptied,
-                                sluice_error *err)
+static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, bool is_replaced,
+                                wk_emptied *emptied, sluice_error *err)
 {
     pf_number_map verdicts = {0};
     sluice_status status = SLUICE_OK;
@@ -217,7 +218,7 @@ static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk
         PF_ALWAYS(is_complete);
         const st_datum bytes = {start, (size_t)((const char *)rest.bytes - (const char *)start)};
         bool is_lacked = false;
-        PF_GOTO(status, done, judge_entry(job, type, &entry, &verdicts, &is_lacked, err));
+        PF_GOTO(status, done, judge_entry(job, type, &entry, is_replaced, &verdicts, &is_lacked, err));
         if (is_lacked)
             PF_GOTO(status, done, wk_emptied_add(emptied, bytes, err));
     }
@@ -234,10 +235,10 @@ static sluice_status list_type(load_job *job, const load_sync_type *sync, load_e
     sluice_status status;
 
     PF_TRY(load_gone_get(job, type, &gone, err));
-    PF_GOTO(status, done, add_lacked(job, type, &gone->emptied, &emptied, err));
+    PF_GOTO(status, done, add_lacked(job, type, &gone->emptied, false, &emptied, err));
     if (!wk_type_has_key(type) && st_row_set_count(sync->vanished) > 0)
         PF_GOTO(status, done, load_sync_note_replaced(job, sync, &emptied, &nulled, err));
-    PF_GOTO(status, done, add_lacked(job, type, &nulled, &emptied, err));
+    PF_GOTO(status, done, add_lacked(job, type, &nulled, true, &emptied, err));
     status = load_emptied_add(lines, type, &emptied, err);
 done:
     wk_emptied_free(&emptied);

@@ -15,17 +15,21 @@
  * The leader does all of this, at a cost that follows the vanished and added rows. It leaves the pairs in a list for the workers.
  */
 #include "adapters/load/sync/load_sync.h"
+#include "platform/check.h"
 #include "store/read/row_cursor.h"
 #include "store/read/semi_join.h"
 #include "store/schema/equality.h"
 #include <stdio.h>
 
-#define SEVERAL_INPUTS UINT32_MAX /* which is an unknown source to wk_emptied_set_input */
+typedef struct input_link { /* in a list of the inputs that have added rows with some endpoints */
+    uint32_t input;
+    size_t next; /* 1 + its position, or 0 */
+} input_link;
 
 typedef struct pair_rows {  /* the rows with the endpoints of a holder */
     uint64_t holder, added; /* the place of one of each */
     uint64_t stored_count, added_count;
-    uint32_t input; /* of the added rows */
+    size_t inputs; /* the first link, as input_link.next */
 } pair_rows;
 
 typedef struct keyless {
@@ -39,8 +43,9 @@ typedef struct keyless {
     wk_diff ends;        /* its fingerprints cover only the endpoints, and the label of a shared type */
     st_row_set *holders, *added, *chosen;
     PF_ARRAY(pair_rows) pairs;
-    pf_number_map positions;       /* in `pairs`, by fingerprint */
-    pf_number_map inputs;          /* of the rows that replace a chosen one, by its place; only with `nulled` */
+    pf_number_map positions; /* in `pairs`, by fingerprint */
+    PF_ARRAY(input_link) links;
+    pf_number_map inputs;          /* pair_rows.inputs by the place of a chosen row; only with `nulled` */
     const wk_catalogue *catalogue; /* of `added` */
 } keyless;
 
@@ -73,6 +78,7 @@ static void close_keyless(keyless *k)
     st_row_set_free(k->added);
     st_row_set_free(k->chosen);
     free(k->pairs.items);
+    free(k->links.items);
     pf_number_map_free(&k->positions);
     pf_number_map_free(&k->inputs);
 }
@@ -101,6 +107,19 @@ static bool has_default(const st_properties *row, const st_named *property)
     return usual.bytes && st_canonical_equal(usual, st_column_datum(&row->columns[property->column], row->row));
 }
 
+/* Once for each input that may have the row's new version. */
+static sluice_status note_nulled(keyless *k, uint64_t place, const st_named *property, sluice_error *err)
+{
+    const size_t first = pf_number_map_find(&k->inputs, place);
+
+    PF_ALWAYS(first != PF_NO_POSITION);
+    for (size_t at = first; at > 0; at = k->links.items[at - 1].next) {
+        wk_emptied_set_input(k->nulled, k->links.items[at - 1].input);
+        PF_TRY(wk_emptied_note(k->nulled, &k->stored, property, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status judge_value(keyless *k, uint64_t place, const st_named *property, sluice_error *err)
 {
     const uint64_t as_member = wk_tally_records(&k->sync->members, property);
@@ -113,10 +132,8 @@ static sluice_status judge_value(keyless *k, uint64_t place, const st_named *pro
     const bool is_nulled = !is_kept && !is_cleared && k->nulled;
     if ((is_kept || is_nulled) && !k->notes_kept)
         return st_row_set_add(k->holders, place, err);
-    if (is_nulled) {
-        wk_emptied_set_input(k->nulled, (uint32_t)pf_number_map_find(&k->inputs, place));
-        return wk_emptied_note(k->nulled, &k->stored, property, err);
-    }
+    if (is_nulled)
+        return note_nulled(k, place, property, err);
     if (!k->emptied || !(is_kept || is_cleared))
         return SLUICE_OK;
     return wk_emptied_note(k->emptied, &k->stored, property, err);
@@ -171,16 +188,18 @@ static sluice_status add_holder(void *context, const wk_diff_row *row, sluice_er
 
 static sluice_status count_added(void *context, const wk_diff_row *row, sluice_error *err)
 {
-    const keyless *k = context;
+    keyless *k = context;
     pair_rows *pair = find_pair(k, row);
 
-    (void)err;
     if (!pair)
         return SLUICE_OK;
-    const uint32_t input = k->catalogue->items[row->place >> 32].argument;
-    pair->input = pair->added_count == 0 || pair->input == input ? input : SEVERAL_INPUTS;
     pair->added = row->place;
     pair->added_count++;
+    const uint32_t input = k->catalogue->items[row->place >> 32].argument;
+    if (!k->nulled || (pair->inputs > 0 && k->links.items[pair->inputs - 1].input == input))
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_PUSH(&k->links, err, (input_link){input, pair->inputs}));
+    pair->inputs = k->links.count;
     return SLUICE_OK;
 }
 
@@ -202,7 +221,7 @@ static sluice_status choose_replaced(void *context, const wk_diff_row *row, slui
     if (pair->added_count == 0)
         return SLUICE_OK;
     if (k->nulled)
-        PF_TRY(pf_number_map_add(&k->inputs, row->place, pair->input, err));
+        PF_TRY(pf_number_map_add(&k->inputs, row->place, pair->inputs, err));
     return st_row_set_add(k->chosen, row->place, err);
 }
 
