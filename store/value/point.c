@@ -108,6 +108,7 @@ static bool take_number(cursor *text, double *ret_number)
 size_t st_point_format(const st_point *point, char text[ST_POINT_TEXT_MAX])
 {
     const unsigned count = point->crs->dimensions;
+    PF_ASSERT(count <= sizeof point->coordinates / sizeof *point->coordinates);
     size_t length = (size_t)snprintf(text, ST_POINT_TEXT_MAX, ST_POINT_PREFIX "%u;POINT%s(", (unsigned)point->crs->srid,
                                      count == 3 ? " Z " : "");
     for (unsigned i = 0; i < count; i++) {
