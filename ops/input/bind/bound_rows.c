@@ -473,7 +473,7 @@ static sluice_status put_added(bind_state *binder, pf_buffer *out, sluice_error 
 {
     const bind_input *input = binder->input;
 
-    for (bind_added end = BIND_ADDED_FROM; end <= BIND_ADDED_TO; end++)
+    for (unsigned end = BIND_ADDED_FROM; end <= BIND_ADDED_TO; end++)
         PF_TRY(input->ends[end].source ? put_key(binder, out, end, &binder->ends[end], err)
                                        : put_tag(out, BIND_TAG_NULL, err));
     PF_TRY(put_own_key(binder, out, err));
