@@ -133,6 +133,9 @@ class Syncs(Base):
             self.put("d.csv", "x,w", f"4,{night}")
             self.load("N=a.jsonl", "N=b.jsonl", "N=c.jsonl", "N=d.csv", "--mode", "sync")
         self.assertEqual(self.ask("MATCH (n:N) RETURN n.x, n.w"), ["1,2", "2,2", "3,", "4,2"])
+        self.ask("MATCH (n:N {x: 3}) SET n.w = 5")
+        self.put("a.jsonl", {"x": 1, "w": 3})
+        self.assertIn("lacks N.w,", self.refusal("load", "N=a.jsonl", "N=c.jsonl", "N=b.jsonl", "--mode", "sync"))
 
     def test_a_ninth_file_is_remembered_if_the_last_sync_lacked_its_column(self) -> None:
         self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "string?", "b": "string?",

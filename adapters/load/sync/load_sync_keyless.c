@@ -16,6 +16,7 @@
  */
 #include "adapters/load/sync/load_sync.h"
 #include "platform/check.h"
+#include "platform/digest.h"
 #include "store/read/row_cursor.h"
 #include "store/read/semi_join.h"
 #include "store/schema/equality.h"
@@ -46,6 +47,7 @@ typedef struct keyless {
     pf_number_map positions; /* in `pairs`, by fingerprint */
     PF_ARRAY(input_link) links;
     pf_number_map inputs;          /* pair_rows.inputs by the place of a chosen row; only with `nulled` */
+    pf_number_map noted;           /* hashes of a list of several inputs, a property and labels */
     const wk_catalogue *catalogue; /* of `added` */
 } keyless;
 
@@ -81,6 +83,7 @@ static void close_keyless(keyless *k)
     free(k->links.items);
     pf_number_map_free(&k->positions);
     pf_number_map_free(&k->inputs);
+    pf_number_map_free(&k->noted);
 }
 
 /* ---- holders ---- */
@@ -112,7 +115,16 @@ static sluice_status note_nulled(keyless *k, uint64_t place, const st_named *pro
 {
     const size_t first = pf_number_map_find(&k->inputs, place);
 
-    PF_ALWAYS(first != PF_NO_POSITION);
+    PF_ALWAYS(first != PF_NO_POSITION && first > 0);
+    if (k->links.items[first - 1].next > 0) { /* all nodes share one list, which may have thousands of inputs */
+        const st_datum labels = st_properties_labels(&k->stored);
+        const uint64_t parts[] = {first, pf_xxh64_of(property->name, property->length),
+                                  labels.bytes ? pf_xxh64_of(labels.bytes, labels.length) : 0};
+        const uint64_t hash = pf_xxh64_of(parts, sizeof parts);
+        if (pf_number_map_find(&k->noted, hash) != PF_NO_POSITION)
+            return SLUICE_OK;
+        PF_TRY(pf_number_map_add(&k->noted, hash, 0, err));
+    }
     for (size_t at = first; at > 0; at = k->links.items[at - 1].next) {
         wk_emptied_set_input(k->nulled, k->links.items[at - 1].input);
         PF_TRY(wk_emptied_note(k->nulled, &k->stored, property, err));
