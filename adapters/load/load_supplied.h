@@ -44,10 +44,6 @@ sluice_status co_load_find_presumed(uint64_t origin, const char *label, const st
                                     pf_arena *arena, load_name_list *names, sluice_error *err);
 sluice_status co_load_list_noted(const st_note *note, const st_type_def *type, pf_arena *arena, load_name_list *names,
                                  sluice_error *err);
-/* A record of this source (worker/load/emptied.h) lacks a property that other records of the sync give. Does its entire file lack
- * it, or any file that has given it before? */
-sluice_status load_supplied_is_lacked(load_job *job, const st_notes *notes, const st_type_def *type,
-                                      const char *property, uint32_t source, bool *ret_is_lacked, sluice_error *err);
 /* The present name of the property that some file last gave under a name that the type now lacks; NULL. */
 const char *co_load_find_renamed(const st_type_def *type, const st_notes *notes, const char *former);
 /* Writes a note, and sorts the names. They and the key may come from an export, so they are checked. */

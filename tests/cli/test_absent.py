@@ -90,6 +90,42 @@ class Syncs(Base):
             self.load(*words)
             self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.id, n.a"), ["1,1", "2,", "3,"])
 
+    def test_a_part_that_loses_a_member_is_refused_unless_that_may_be_chance(self) -> None:
+        self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "int64?"}}}})
+        self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
+        cases = (1, 1, False), (2, 2, True), (4, 2, False), (5, 3, True), (40, 10, False), (40, 11, True)
+        for label, name, parts in ("T", "T", 2), ("L", ":L", 2), ("T", "T", 12), ("L", ":L", 12):
+            words = [*(f"{name}=dump-{i}.jsonl" for i in range(parts)), "--mode", "sync", "--max-deleted", "100%"]
+            for i in range(parts):
+                self.put(f"dump-{i}.jsonl", {"id": 100 + i, "a": 1})
+            for rows, valued, is_refused in cases:
+                with self.subTest(name=name, parts=parts, rows=rows, valued=valued):
+                    self.put("dump-1.jsonl", *({"id": i, "a": 1} if i < valued else {"id": i} for i in range(rows)))
+                    self.load(*words)
+                    self.put("dump-1.jsonl", *({"id": i} for i in range(rows)))
+                    for command in ("load", "import") if is_refused else ():
+                        self.assertIn(f"lacks {label}.a,", self.refusal(command, *words))
+                    self.load(*words, *(("--allow", "values-removed") if is_refused else ()))
+                    self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN count(n.a)"), [str(parts - 1)])
+
+    def test_each_of_many_small_json_files_is_judged_by_its_own_records(self) -> None:
+        edge = {"from": "T", "to": "T", "properties": {"a": "int64?"}}
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "int64?"}},
+                             "N": {"properties": {"id": "int64", "a": "int64?"}}}, "edges": {"R": edge}})
+        for name, pattern in ("T", "(n:T)"), ("N", "(n:N)"), ("R", "()-[n:R]->()"):
+            def put(letter: str, *values: dict[str, int], name: str = name) -> str:
+                first = 2 * ord(letter)
+                keys = [{"from": i, "to": i} if name == "R" else {"id": i} for i in (first, first + 1)]
+                return f"{name}=" + self.put(f"{letter}.jsonl", *map(dict.__or__, keys, values))
+
+            words = [*(put(letter, {"a": 1}, {"a": 2}) for letter in "abcdefghijk"), put("l", {}, {}), "--mode", "sync"]
+            self.load(*words)
+            put("e", {"a": 1}, {})
+            self.load(*words)
+            put("e", {}, {})
+            self.assertIn(f"lacks {name}.a,", self.refusal("load", *words))
+            self.assertEqual(self.ask(f"MATCH {pattern} RETURN count(n.a)"), ["21"])
+
     def test_a_member_of_one_json_file_is_not_null_in_another(self) -> None:
         self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "int64?"}}}})
         self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")

@@ -616,6 +616,8 @@ static sluice_status write_thin(borrowing *b, wk_staged *thin, sluice_error *err
         b->runs[i].plan = &b->plans[i];
         PF_TRY(open_run(b, &b->runs[i], err));
     }
+    /* Now, since writing completes each row again, which would count it twice. */
+    PF_TRY(wk_emptied_add(&b->gone->emptied, st_bytes_of(&b->overlay.upsert.emptied.entries), err));
     b->first = 0;
     for (uint32_t batch = 0; batch < st_fragment_batches(b->overlay.fragment); batch++, b->first += b->overlay.rows)
         PF_TRY(write_batch(b, batch, err));
@@ -625,7 +627,6 @@ static sluice_status write_thin(borrowing *b, wk_staged *thin, sluice_error *err
     PF_TRY(finish_runs(b, &thin->add, err));
     for (uint32_t i = 0; i < b->type->property_count; i++)
         b->gone->changed[i / 64] |= (uint64_t)b->column_changes[i] << i % 64;
-    PF_TRY(wk_emptied_add(&b->gone->emptied, st_bytes_of(&b->overlay.upsert.emptied.entries), err));
     return PF_FAILPOINT(LOAD_AFTER_FRAGMENT_SYNC, err);
 }
 

@@ -198,6 +198,8 @@ static sluice_status update_row(completing *c, const match *found, sluice_error 
     output *out = &c->updated;
     wk_upsert_change change;
 
+    if (!c->request->is_gathered)
+        wk_upsert_set_record(&c->upsert, c->staged, found->position);
     PF_TRY(wk_upsert_complete(&c->upsert, found->position, *place_of(c, found->position), &out->rows, &change, err));
     if (!change.any) {
         wk_upsert_drop_row(&out->rows);
@@ -275,8 +277,6 @@ static sluice_status open_inputs(completing *c, sluice_error *err)
     const wk_complete *request = c->request;
 
     c->upsert.keep = request->keep;
-    if (!request->is_gathered)
-        wk_emptied_set_input(&c->upsert.emptied, c->staged->argument);
     PF_TRY(wk_upsert_select(&c->upsert, request->absent, request->low, request->high, err));
     if (c->as_staged)
         return SLUICE_OK;

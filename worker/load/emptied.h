@@ -1,20 +1,18 @@
 /*
  * The properties of one type that a sync has emptied: they lost stored values because records lacked them. Each is noted with
  * the labels of such a row, so that it can be reported under the name that the load was given for that row.
- * It is also noted with the source of the record: 1 + the first input of its staged chunk, or 0 if that is unknown.
+ * It is also noted with the source of the record, which is 1 + its input, or 0 if that is unknown. Such rows are counted.
  */
 #ifndef WORKER_LOAD_EMPTIED_H
 #define WORKER_LOAD_EMPTIED_H
 
 #include "platform/number_map.h"
 #include "store/schema/row_properties.h"
-#include "worker/load/absent.h"
 
 typedef struct wk_emptied { /* zeroed: none */
     pf_buffer entries;      /* distinct; they can be copied to another process of the job */
     pf_number_map hashes;
-    uint32_t source;                    /* of the entries that are noted next */
-    uint8_t unlabeled[WK_ABSENT_BYTES]; /* the columns that are noted without labels, which spares most rows the hash */
+    uint32_t source; /* of the entries that are noted next */
 } wk_emptied;
 
 typedef struct wk_emptied_entry { /* borrowed */
@@ -22,11 +20,17 @@ typedef struct wk_emptied_entry { /* borrowed */
     st_datum name;
     st_datum labels; /* as st_properties_labels gives them */
     uint32_t source;
+    uint64_t rows;
 } wk_emptied_entry;
 
-void wk_emptied_set_input(wk_emptied *emptied, uint32_t input);
+static inline void wk_emptied_set_input(wk_emptied *emptied, uint32_t input)
+{
+    emptied->source = input + 1;
+}
+
 sluice_status wk_emptied_note(wk_emptied *emptied, const st_properties *stored, const st_named *property,
                               sluice_error *err);
+sluice_status wk_emptied_put(wk_emptied *emptied, const wk_emptied_entry *entry, sluice_error *err);
 /* Adds the `entries` of another one. CORRUPT if they are truncated. */
 sluice_status wk_emptied_add(wk_emptied *emptied, st_datum entries, sluice_error *err);
 /* Takes the first entry of `rest`. False if it has no complete one. */

@@ -43,6 +43,9 @@ typedef struct wk_keep { /* of one type; all is borrowed */
         supplied; /* the properties that earlier versions of the inputs gave, also as "[TYPE]NAME", and as ":A" their labels */
     size_t supplied_count;
     const wk_given *any; /* what any record gives; NULL: nothing is known to be given */
+    /* Which input has this staged row? Small files share a chunk. */
+    uint32_t (*find_input)(const void *load, const wk_staged *chunk, uint64_t position);
+    const void *load;
 } wk_keep;
 
 /* Each argument is PROPERTY or NAME.PROPERTY, with the name of a type, a label or a relationship type. They and the schema are

@@ -229,7 +229,7 @@ sluice_status wk_overlay_update(wk_overlay *overlay, uint64_t row, uint64_t code
 
     PF_ASSERT(row < overlay->rows);
     if (needs_rules(overlay, &staged, row)) {
-        wk_emptied_set_input(&overlay->upsert.emptied, overlay->staged->chunks.items[code >> 32].staged->argument);
+        wk_upsert_set_record(&overlay->upsert, overlay->staged->chunks.items[code >> 32].staged, (uint32_t)code);
         PF_TRY(apply_rules(overlay, &staged, row, err));
     }
     for (size_t k = 0; k < overlay->given.count; k++) {

@@ -185,6 +185,17 @@ sluice_status wk_catalogue_origin(const wk_catalogue *catalogue, uint32_t item, 
     return status;
 }
 
+sluice_status wk_origin_cursor_find(wk_origin_cursor *cursor, const wk_catalogue *catalogue, uint64_t code,
+                                    wk_origin *ret_origin, sluice_error *err)
+{
+    const wk_staged *item = &catalogue->items[code >> 32];
+
+    if (item != cursor->item)
+        pf_unmap(&cursor->order);
+    cursor->item = item;
+    return find_origin(catalogue, item, &cursor->order, (uint32_t)code, ret_origin, err);
+}
+
 sluice_status wk_side_origin(wk_side *side, uint32_t fragment, uint64_t position, wk_origin *ret_origin,
                              sluice_error *err)
 {

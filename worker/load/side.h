@@ -50,6 +50,14 @@ static inline bool wk_type_has_key(const st_type_def *type)
 sluice_status wk_catalogue_origin(const wk_catalogue *catalogue, uint32_t item, uint64_t position,
                                   wk_origin *ret_origin, sluice_error *err);
 
+typedef struct wk_origin_cursor { /* for many rows of one item after another. Zeroed at first; unmap `order` last */
+    const wk_staged *item;
+    pf_map order;
+} wk_origin_cursor;
+/* `code` is the wk_row_code of an item and a position. */
+sluice_status wk_origin_cursor_find(wk_origin_cursor *cursor, const wk_catalogue *catalogue, uint64_t code,
+                                    wk_origin *ret_origin, sluice_error *err);
+
 typedef struct wk_side wk_side;
 
 sluice_status wk_side_of_load(pf_volume *volume, const st_type_def *type, const wk_catalogue *catalogue,

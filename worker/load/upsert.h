@@ -69,6 +69,13 @@ sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t l
 uint32_t wk_upsert_missing(const wk_upsert *upsert, uint64_t position);
 void wk_upsert_fault_missing(const st_type_def *type, uint32_t property, wk_fault *ret_fault);
 
+/* Names the staged row that is completed next, so that a sync knows which input clears its values. */
+static inline void wk_upsert_set_record(wk_upsert *upsert, const wk_staged *chunk, uint64_t position)
+{
+    if (upsert->keep)
+        wk_emptied_set_input(&upsert->emptied, upsert->keep->find_input(upsert->keep->load, chunk, position));
+}
+
 /* Each begins a row of `out`: the staged row unchanged, as a new row, or completed from the stored row at `place`. */
 sluice_status wk_upsert_copy(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err);
 sluice_status wk_upsert_insert(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err);

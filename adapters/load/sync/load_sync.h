@@ -118,6 +118,17 @@ typedef enum load_lacking { LOAD_ALL_RECORDS, LOAD_SOME_RECORD } load_lacking;
 /* A bit for each column that so many records of the type lack. The plan owns them. */
 sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, load_lacking among,
                                      const uint8_t **ret_bits, sluice_error *err);
+typedef struct load_given_columns { /* of a type, for each input of the load; the plan owns them */
+    uint64_t *rows;
+    uint8_t *bits; /* of the columns that any of those rows gives */
+    size_t stride;
+} load_given_columns;
+sluice_status load_sync_find_given(load_job *job, const st_type_def *type, load_given_columns *ret_given,
+                                   sluice_error *err);
+static inline uint8_t *load_columns_of_input(const load_given_columns *given, uint32_t input)
+{
+    return given->bits + input * given->stride;
+}
 typedef struct load_synced {
     const st_type_def *type;
     const wk_member_tally *members; /* of its records; may be NULL */
@@ -127,6 +138,12 @@ sluice_status load_sync_find_unknown(const wk_keep_list *listed, const co_load_o
                                      const load_synced *types, size_t count, const char **ret_argument,
                                      sluice_error *err);
 sluice_status load_sync_check_keep(load_job *job, sluice_error *err);
+
+/* ---- load_sync_lacked.c ---- */
+
+/* Adds those of the `cleared` values whose absence does not mean null. `is_replaced`: they are of rows without a key. */
+sluice_status load_sync_add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, bool is_replaced,
+                                   wk_emptied *lacked, sluice_error *err);
 
 /* ---- load_sync_emptied.c ---- */
 

@@ -5,7 +5,6 @@
  * --keep takes each line as it is. The leader leaves the lines in a note, from which the owner of the job reads them.
  */
 #include "adapters/load/load_carried.h"
-#include "adapters/load/load_supplied.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/schema/equality.h"
 #include <stdio.h>
@@ -151,82 +150,6 @@ void load_emptied_free(load_emptied_lines *lines)
     pf_buffer_free(&lines->text);
 }
 
-/* Among records without a header, and in a given `_extra`, an absent member means null if another record of their file has it. That one may belong to
- * another type of the same name. */
-static bool is_null_by_absence(const load_job *job, const st_type_def *type, const char *name)
-{
-    const load_spec *spec = job->spec;
-    const st_properties own = st_properties_of(type);
-    const st_named lacked = st_properties_find(&own, name);
-    const bool is_member = wk_replaces_member(&own, &lacked, &load_sync_of(job, type)->diff.given);
-    const char *path = NULL;
-
-    for (uint32_t i = 0; i < spec->input_count; i++) {
-        if (job->files[i].columns.type != type)
-            continue;
-        if (!is_member && !load_is_sparse(job, i))
-            return false;
-        path = spec->inputs[i].path;
-    }
-    for (uint32_t i = 0; i < spec->input_count; i++) {
-        const st_type_def *other = job->files[i].columns.type;
-        const bool has_same_name = other != type && !load_commits_parts(job) && spec->options->inputs[i].given_name;
-        const st_properties layout = st_properties_of(other);
-        const st_named property = st_properties_find(&layout, name);
-        if ((other == type || (has_same_name && spec->inputs[i].path == path)) &&
-            wk_gives(&load_sync_of(job, other)->diff.given, &property))
-            return true;
-    }
-    return false;
-}
-
-/* `verdicts` has one for each property and file, since a file may have thousands of parts. */
-static sluice_status judge_entry(load_job *job, const st_type_def *type, const wk_emptied_entry *entry,
-                                 bool is_replaced, pf_number_map *verdicts, bool *ret_is_lacked, sluice_error *err)
-{
-    const load_sync_state *state = job->plan.state;
-    uint64_t hash = pf_xxh64_of(entry->name.bytes, entry->name.length);
-
-    if (entry->source > 0) {
-        const char *label = load_supplied_label(job, entry->source - 1);
-        hash += load_supplied_origin(job, entry->source - 1) + pf_xxh64_of(label, strlen(label));
-    }
-    const size_t verdict = pf_number_map_find(verdicts, hash);
-    *ret_is_lacked = verdict == true;
-    if (verdict != PF_NO_POSITION)
-        return SLUICE_OK;
-    const char *name = pf_arena_copy(&job->plan.arena, entry->name.bytes, entry->name.length);
-    if (!name)
-        return pf_fail_memory(err);
-    /* A row without a key is noted even if its new version has the property. */
-    *ret_is_lacked = !is_replaced && !is_null_by_absence(job, type, name);
-    if (!*ret_is_lacked)
-        PF_TRY(load_supplied_is_lacked(job, &state->notes, type, name, entry->source, ret_is_lacked, err));
-    return pf_number_map_add(verdicts, hash, *ret_is_lacked, err);
-}
-
-static sluice_status add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, bool is_replaced,
-                                wk_emptied *emptied, sluice_error *err)
-{
-    pf_number_map verdicts = {0};
-    sluice_status status = SLUICE_OK;
-    st_datum rest = st_bytes_of(&cleared->entries);
-
-    for (wk_emptied_entry entry; rest.length > 0;) {
-        const void *start = rest.bytes;
-        const bool is_complete = wk_emptied_next(&rest, &entry);
-        PF_ALWAYS(is_complete);
-        const st_datum bytes = {start, (size_t)((const char *)rest.bytes - (const char *)start)};
-        bool is_lacked = false;
-        PF_GOTO(status, done, judge_entry(job, type, &entry, is_replaced, &verdicts, &is_lacked, err));
-        if (is_lacked)
-            PF_GOTO(status, done, wk_emptied_add(emptied, bytes, err));
-    }
-done:
-    pf_number_map_free(&verdicts);
-    return status;
-}
-
 static sluice_status list_type(load_job *job, const load_sync_type *sync, load_emptied_lines *lines, sluice_error *err)
 {
     const st_type_def *type = sync->diff.type;
@@ -235,10 +158,10 @@ static sluice_status list_type(load_job *job, const load_sync_type *sync, load_e
     sluice_status status;
 
     PF_TRY(load_gone_get(job, type, &gone, err));
-    PF_GOTO(status, done, add_lacked(job, type, &gone->emptied, false, &emptied, err));
+    PF_GOTO(status, done, load_sync_add_lacked(job, type, &gone->emptied, false, &emptied, err));
     if (!wk_type_has_key(type) && st_row_set_count(sync->vanished) > 0)
         PF_GOTO(status, done, load_sync_note_replaced(job, sync, &emptied, &nulled, err));
-    PF_GOTO(status, done, add_lacked(job, type, &nulled, true, &emptied, err));
+    PF_GOTO(status, done, load_sync_add_lacked(job, type, &nulled, true, &emptied, err));
     status = load_emptied_add(lines, type, &emptied, err);
 done:
     wk_emptied_free(&emptied);

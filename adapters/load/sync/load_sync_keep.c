@@ -13,6 +13,11 @@
 
 const char co_load_labels_name[] = ST_PROPERTY_LABELS;
 
+static uint32_t find_input(const void *job, const wk_staged *chunk, uint64_t position)
+{
+    return load_origin_of(job, chunk, wk_staged_record(chunk, position)).input;
+}
+
 /* The commit of a load in parts has no record of imports, but only the loader's notes. */
 sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *listed, const st_notes *notes,
                                   const st_type_def *type, pf_arena *arena, wk_keep *ret_keep, sluice_error *err)
@@ -24,7 +29,8 @@ sluice_status load_sync_open_keep(const load_job *job, const wk_keep_list *liste
     load_name_list names = {0};
     bool is_noted = false;
 
-    *ret_keep = (wk_keep){listed, spec->options->overwrites, .knows_supplied = true};
+    *ret_keep =
+        (wk_keep){listed, spec->options->overwrites, .knows_supplied = true, .find_input = find_input, .load = job};
     for (uint32_t i = 0; i < spec->input_count; i++) {
         const co_load_supplied *supplied = load_commits_parts(job) ? &unknown : &spec->options->inputs[i].supplied;
         if (strcmp(spec->inputs[i].type, type->name) != 0)
@@ -71,7 +77,7 @@ sluice_status co_load_keeps(const co_load_options *options, const co_load_input 
                           input->supplied.is_known,
                           input->supplied.names,
                           input->supplied.count,
-                          NULL};
+                          .any = NULL};
     const sluice_status status = wk_keep_list_open(schema, options->keep, options->keep_count, &listed, err);
 
     memset(all, 0xff, sizeof all);
@@ -82,14 +88,14 @@ sluice_status co_load_keeps(const co_load_options *options, const co_load_input 
 
 /* ---- the columns that records lack ---- */
 
-sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, load_lacking among,
-                                     const uint8_t **ret_bits, sluice_error *err)
-{
-    const uint32_t columns = (type->edge ? 2 : 0) + type->property_count, bytes = (columns + 7) / 8;
-    uint8_t *lacking;
+/* Gets the columns that so many of the `rows` of one input in one chunk lack. */
+typedef void lacking_fn(void *context, uint32_t input, uint64_t rows, const uint8_t *bits);
 
-    PF_TRY(PF_ARENA_NEW(&job->plan.arena, lacking, (size_t)bytes + 1, err));
-    memset(lacking, among == LOAD_ALL_RECORDS ? 0xff : 0, bytes);
+static sluice_status each_span(load_job *job, const st_type_def *type, load_lacking among, lacking_fn *each,
+                               void *context, sluice_error *err)
+{
+    const uint32_t columns = (type->edge ? 2 : 0) + type->property_count;
+
     for (uint32_t item = 0; item < job->catalogue.count; item++) {
         const wk_staged *staged = &job->catalogue.items[item];
         uint8_t bits[WK_ABSENT_BYTES] = {0};
@@ -97,22 +103,68 @@ sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, loa
         if (staged->table != type->table || staged->add.fragment.rows == 0)
             continue;
         load_side_file(job, "absent", item, name);
-        /* Records are rows, or a bad one fails the sync. Each input counts as a chunk of its own. */
+        /* Records are rows, or a bad one fails the sync. */
         for (load_span span = {0}; load_span_next(job, staged, &span);) {
-            uint64_t end = span.end < staged->add.fragment.rows ? span.end : staged->add.fragment.rows;
+            const uint64_t end = span.end < staged->add.fragment.rows ? span.end : staged->add.fragment.rows;
             if (span.first >= end)
                 continue;
-            if (!load_is_sparse(job, span.input)) /* all its records lack the same */
-                end = span.first + 1;
+            const bool lack_the_same = !load_is_sparse(job, span.input);
             if (job->files[span.input].columns.lists_absent)
-                PF_TRY(wk_absent_columns(&job->runner.spool, name, columns, span.first, end, among == LOAD_SOME_RECORD,
-                                         bits, err));
-            for (uint32_t i = 0; i < bytes; i++)
-                lacking[i] = among == LOAD_ALL_RECORDS ? lacking[i] & bits[i] : lacking[i] | bits[i];
+                PF_TRY(wk_absent_columns(&job->runner.spool, name, columns, span.first,
+                                         lack_the_same ? span.first + 1 : end, among == LOAD_SOME_RECORD, bits, err));
+            each(context, span.input, end - span.first, bits);
         }
     }
-    *ret_bits = lacking;
     return SLUICE_OK;
+}
+
+static size_t count_column_bytes(const st_type_def *type)
+{
+    return ((type->edge ? 2u : 0u) + type->property_count + 7) / 8;
+}
+
+typedef struct lacking_sum {
+    load_lacking among;
+    uint8_t *bits;
+    size_t bytes;
+} lacking_sum;
+
+static void add_lacking(void *context, uint32_t, uint64_t, const uint8_t *bits)
+{
+    const lacking_sum *sum = context;
+
+    for (size_t i = 0; i < sum->bytes; i++)
+        sum->bits[i] = sum->among == LOAD_ALL_RECORDS ? sum->bits[i] & bits[i] : sum->bits[i] | bits[i];
+}
+
+sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, load_lacking among,
+                                     const uint8_t **ret_bits, sluice_error *err)
+{
+    lacking_sum sum = {among, .bytes = count_column_bytes(type)};
+
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, sum.bits, sum.bytes + 1, err));
+    memset(sum.bits, among == LOAD_ALL_RECORDS ? 0xff : 0, sum.bytes);
+    *ret_bits = sum.bits;
+    return each_span(job, type, among, add_lacking, &sum, err);
+}
+
+static void add_given(void *context, uint32_t input, uint64_t rows, const uint8_t *lacking)
+{
+    const load_given_columns *given = context;
+    uint8_t *bits = load_columns_of_input(given, input);
+
+    given->rows[input] += rows;
+    for (size_t i = 0; i < given->stride; i++)
+        bits[i] |= (uint8_t)~lacking[i];
+}
+
+sluice_status load_sync_find_given(load_job *job, const st_type_def *type, load_given_columns *ret_given,
+                                   sluice_error *err)
+{
+    ret_given->stride = count_column_bytes(type);
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, ret_given->rows, job->spec->input_count, err));
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, ret_given->bits, job->spec->input_count * ret_given->stride + 1, err));
+    return each_span(job, type, LOAD_ALL_RECORDS, add_given, ret_given, err);
 }
 
 sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err)

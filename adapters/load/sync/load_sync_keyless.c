@@ -34,6 +34,7 @@ typedef struct pair_rows {  /* the rows with the endpoints of a holder */
 } pair_rows;
 
 typedef struct keyless {
+    const load_job *job;
     const load_sync_type *sync;
     wk_given by_all; /* the columns that all records give */
     uint64_t records;
@@ -49,6 +50,7 @@ typedef struct keyless {
     pf_number_map inputs;          /* pair_rows.inputs by the place of a chosen row; only with `nulled` */
     pf_number_map noted;           /* hashes of a list of several inputs, a property and labels */
     const wk_catalogue *catalogue; /* of `added` */
+    wk_origin_cursor origins;      /* in it */
 } keyless;
 
 static sluice_status open_keyless(load_job *job, keyless *k, sluice_error *err)
@@ -58,6 +60,7 @@ static sluice_status open_keyless(load_job *job, keyless *k, sluice_error *err)
     const uint32_t ends = type->edge ? 2 : 0;
     st_extent *skipped;
 
+    k->job = job;
     k->records = diff->staged.starts[diff->staged.fragments];
     k->stored = st_properties_of(type);
     PF_TRY(load_sync_find_lacking(job, type, LOAD_SOME_RECORD, &k->by_all.absent, err));
@@ -84,6 +87,7 @@ static void close_keyless(keyless *k)
     pf_number_map_free(&k->positions);
     pf_number_map_free(&k->inputs);
     pf_number_map_free(&k->noted);
+    pf_unmap(&k->origins.order);
 }
 
 /* ---- holders ---- */
@@ -207,8 +211,12 @@ static sluice_status count_added(void *context, const wk_diff_row *row, sluice_e
         return SLUICE_OK;
     pair->added = row->place;
     pair->added_count++;
-    const uint32_t input = k->catalogue->items[row->place >> 32].argument;
-    if (!k->nulled || (pair->inputs > 0 && k->links.items[pair->inputs - 1].input == input))
+    if (!k->nulled)
+        return SLUICE_OK;
+    wk_origin origin;
+    PF_TRY(wk_origin_cursor_find(&k->origins, k->catalogue, row->place, &origin, err));
+    const uint32_t input = load_origin_of(k->job, origin.chunk, origin.record).input;
+    if (pair->inputs > 0 && k->links.items[pair->inputs - 1].input == input)
         return SLUICE_OK;
     PF_TRY(PF_ARRAY_PUSH(&k->links, err, (input_link){input, pair->inputs}));
     pair->inputs = k->links.count;

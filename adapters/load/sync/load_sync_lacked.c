@@ -1,0 +1,186 @@
+/*
+ * Decides which of the values that a sync clears are *lacked* by its input, and so refuse it. The others are meant as null.
+ *
+ * Among records without a header, an absent member means null if other records of the same source have it. A *file* is all inputs of
+ * one origin (load_supplied.h), and each of those inputs is a *part*. The first row that applies decides:
+ *
+ *   | the records that have the property        | a value that is cleared by a record of this part                       |
+ *   | none of the sync                          | is lacked                                                              |
+ *   | some of this part                         | is null                                                                |
+ *   | none of this file                         | is lacked                                                              |
+ *   | only those of other parts                 | is lacked if the part clears over 10, or several in over half its rows |
+ *
+ * The last row spares a small part of a rare member, which has only nulls by chance.
+ */
+#include "adapters/load/load_carried.h"
+#include "adapters/load/load_supplied.h"
+#include "adapters/load/sync/load_sync.h"
+#include "store/arrow/bits.h"
+#include "store/schema/equality.h"
+
+#define CHANCE_ROWS 10u /* that a part may clear by chance */
+
+typedef struct lack_judge {
+    load_job *job;
+    const st_type_def *type;
+    load_given_columns given; /* zeroed until it is needed */
+    /* Of the property at hand: */
+    st_named property;
+    pf_number_map giving_files; /* by hash_file */
+    bool has_lacking_file;
+} lack_judge;
+
+/* The record with the member may belong to another type of the same name. A given `_extra` counts as having no header. */
+static bool may_be_null(const load_job *job, const st_type_def *type, const char *name)
+{
+    const load_spec *spec = job->spec;
+    const st_properties own = st_properties_of(type);
+    const st_named lacked = st_properties_find(&own, name);
+    const bool is_member = wk_replaces_member(&own, &lacked, &load_sync_of(job, type)->diff.given);
+    const char *path = NULL;
+
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        if (job->files[i].columns.type != type)
+            continue;
+        if (!is_member && !load_is_sparse(job, i))
+            return false;
+        path = spec->inputs[i].path;
+    }
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        const st_type_def *other = job->files[i].columns.type;
+        const bool has_same_name = other != type && !load_commits_parts(job) && spec->options->inputs[i].given_name;
+        const st_properties layout = st_properties_of(other);
+        const st_named property = st_properties_find(&layout, name);
+        if ((other == type || (has_same_name && spec->inputs[i].path == path)) &&
+            wk_gives(&load_sync_of(job, other)->diff.given, &property))
+            return true;
+    }
+    return false;
+}
+
+/* ---- parts and files ---- */
+
+/* The members of `_extra` are known only where a survey has listed them. */
+static bool part_gives(const lack_judge *judge, uint32_t input)
+{
+    const st_named *property = &judge->property;
+
+    if (property->column >= 0 && st_bit(load_columns_of_input(&judge->given, input), (uint64_t)property->column))
+        return true;
+    if (load_commits_parts(judge->job))
+        return false;
+    const co_load_input *surveyed = &judge->job->spec->options->inputs[input];
+    for (uint32_t i = 0; i < surveyed->column_count; i++)
+        if (strcmp(surveyed->columns[i].property, property->name) == 0)
+            return true;
+    return false;
+}
+
+static uint64_t hash_file(const lack_judge *judge, uint32_t input)
+{
+    const char *label = judge->type->shared ? load_supplied_label(judge->job, input) : "";
+
+    return load_supplied_origin(judge->job, input) + pf_xxh64_of(label, strlen(label));
+}
+
+static bool file_gives(const lack_judge *judge, uint32_t input)
+{
+    return pf_number_map_find(&judge->giving_files, hash_file(judge, input)) != PF_NO_POSITION;
+}
+
+static sluice_status find_giving_files(lack_judge *judge, bool *ret_has_any, sluice_error *err)
+{
+    load_job *job = judge->job;
+
+    if (!judge->given.rows)
+        PF_TRY(load_sync_find_given(job, judge->type, &judge->given, err));
+    pf_number_map_free(&judge->giving_files);
+    judge->giving_files = (pf_number_map){0};
+    judge->has_lacking_file = *ret_has_any = false;
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        if (job->files[i].columns.type != judge->type || file_gives(judge, i) || !part_gives(judge, i))
+            continue;
+        PF_TRY(pf_number_map_add(&judge->giving_files, hash_file(judge, i), 0, err));
+        *ret_has_any = true;
+    }
+    for (uint32_t i = 0; i < job->spec->input_count; i++)
+        judge->has_lacking_file |= judge->given.rows[i] > 0 && load_supplied_origin(job, i) && !file_gives(judge, i);
+    return SLUICE_OK;
+}
+
+static bool is_lacked_by(const lack_judge *judge, uint32_t source, uint64_t cleared)
+{
+    if (source == 0) /* a concurrent commit has changed the row, so it may be in any file */
+        return judge->has_lacking_file;
+    const uint32_t input = source - 1;
+    if (!load_supplied_origin(judge->job, input) || part_gives(judge, input))
+        return false;
+    if (!file_gives(judge, input))
+        return true;
+    if (!judge->type->edge && !wk_type_has_key(judge->type)) /* nothing ties such a node to the part that replaces it */
+        return false;
+    return cleared > CHANCE_ROWS || (cleared > 1 && cleared > judge->given.rows[input] / 2);
+}
+
+/* ---- entries ---- */
+
+/* The entries have one name, and are in the order of their sources. */
+static sluice_status judge_property(lack_judge *judge, const wk_emptied_entry *entries, size_t count, bool is_replaced,
+                                    wk_emptied *lacked, sluice_error *err)
+{
+    load_job *job = judge->job;
+    const st_properties layout = st_properties_of(judge->type);
+    const char *name = pf_arena_copy(&job->plan.arena, entries->name.bytes, entries->name.length);
+    bool is_listed = false;
+
+    if (!name)
+        return pf_fail_memory(err);
+    judge->property = st_properties_find(&layout, name);
+    /* A row without a key is noted even if its new version has the property. */
+    const bool is_lacked_by_all = !is_replaced && !may_be_null(job, judge->type, name);
+    if (!is_lacked_by_all && job->spec->input_count > 1)
+        PF_TRY(find_giving_files(judge, &is_listed, err));
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        uint64_t cleared = 0;
+        for (; end < count && entries[end].source == entries[first].source; end++)
+            cleared += entries[end].rows;
+        if (!is_lacked_by_all && !(is_listed && is_lacked_by(judge, entries[first].source, cleared)))
+            continue;
+        for (size_t i = first; i < end; i++)
+            PF_TRY(wk_emptied_put(lacked, &entries[i], err));
+    }
+    return SLUICE_OK;
+}
+
+static int compare_names_and_sources(const void *left, const void *right)
+{
+    const wk_emptied_entry *a = left, *b = right;
+
+    if (a->name.length != b->name.length)
+        return a->name.length < b->name.length ? -1 : 1;
+    const int order = memcmp(a->name.bytes, b->name.bytes, a->name.length);
+    return order != 0 ? order : (a->source > b->source) - (a->source < b->source);
+}
+
+sluice_status load_sync_add_lacked(load_job *job, const st_type_def *type, const wk_emptied *cleared, bool is_replaced,
+                                   wk_emptied *lacked, sluice_error *err)
+{
+    lack_judge judge = {.job = job, .type = type};
+    PF_ARRAY(wk_emptied_entry) sorted = {0};
+    st_datum rest = st_bytes_of(&cleared->entries);
+    sluice_status status = SLUICE_OK;
+
+    for (wk_emptied_entry entry; wk_emptied_next(&rest, &entry);)
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&sorted, err, entry));
+    PF_ALWAYS(rest.length == 0);
+    PF_ARRAY_SORT(&sorted, compare_names_and_sources);
+    for (size_t first = 0, end = 0; first < sorted.count; first = end) {
+        while (end < sorted.count && st_canonical_equal(sorted.items[end].name, sorted.items[first].name))
+            end++;
+        PF_GOTO(status, done, judge_property(&judge, sorted.items + first, end - first, is_replaced, lacked, err));
+    }
+done:
+    free(sorted.items);
+    pf_number_map_free(&judge.giving_files);
+    return status;
+}
