@@ -19,7 +19,7 @@ void st_schema_copy_guesses(const st_schema *from, st_schema *to)
     }
 }
 
-static bool has_guess(const st_type_def *type)
+bool st_type_has_guess(const st_type_def *type)
 {
     for (uint32_t i = 0; i < type->property_count; i++)
         if (type->properties[i].guess)
@@ -30,7 +30,7 @@ static bool has_guess(const st_type_def *type)
 bool st_schema_has_guesses(const st_schema *schema)
 {
     for (uint32_t i = 0; i < schema->type_count; i++)
-        if (has_guess(&schema->types[i]))
+        if (st_type_has_guess(&schema->types[i]))
             return true;
     return false;
 }
@@ -42,7 +42,7 @@ sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_
     st_json_begin(&json, text);
     st_json_object(&json);
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
-        if (!has_guess(type))
+        if (!st_type_has_guess(type))
             continue;
         st_json_name(&json, type->name);
         st_json_object(&json);

@@ -34,6 +34,7 @@ static inline uint32_t st_guessed_decimals(st_guess guess)
     return guess & (ST_GUESS_ZEROS - 1);
 }
 
+bool st_type_has_guess(const st_type_def *type); /* in any property */
 /* Gives each property of `to` the guess of the one in `from` that has its name, its type and a guess. */
 void st_schema_copy_guesses(const st_schema *from, st_schema *to);
 

@@ -40,7 +40,8 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
             self.assertEqual(self.values(words[1]), [1200300, 1050, 400500])
 
     def test_the_serial_numbers_of_dates_are_refused(self) -> None:
-        cases = ("OrderDate", "45323", "int64", 45322), ("v", "2024-02-01", "string", "45322")
+        cases = ("OrderDate", "45323", "int64", 45322), ("created_at", "45323", "int64", 45322)
+        cases += (("v", "2024-02-01", "string", "45322"),)
         for name, second, kind, wanted in cases:
             for words in self.writes(f"id,{name}\n1,45322\n2,{second}\n"):
                 self.assertRegex(self.refused(4, *words).err, f"spreadsheet.*P.{name}={kind}")
@@ -48,6 +49,54 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
                 self.assertEqual(self.values(words[1], name)[0], wanted)
         for words in self.writes("id,update,date\n1,45322,20240131\n"):
             self.done(*words)
+
+    def test_amounts_with_a_unit_are_a_question_whose_answers_work(self) -> None:
+        cases = (('id,v\n1,"$1,250.50"\n2,-$7.00\n3,NA\n', "float64{unit:$,thousands:comma}", [1250.5, -7.0, None]),
+                 ("id;v\n1;1.250,5\u00a0€\n2;-7 €\n3;0\n", "float64{unit:€,decimal:comma}", [1250.5, -7.0, 0.0]),
+                 ("id,v\n1,12%\n2, 7 % \n", "int64{unit:%,thousands:comma}", [12, 7]))
+        for text, kind, numbers in cases:
+            for words in self.writes(text):
+                self.assertIn(f"add --type 'P.v={kind}'; --type 'P.v=string' keeps", self.refused(4, *words).err)
+                self.done(*words, "--type", f"P.v={kind}")
+                self.assertEqual(self.values(words[1]), numbers)
+        for words in self.writes("id,v\n1,$5\n2,$6\n", "--type", "P.v=string"):
+            self.done(*words)
+            self.assertEqual(self.values(words[1]), ["$5", "$6"])
+
+    def test_a_unit_is_remembered_and_no_other_is_dropped(self) -> None:
+        self.write("P.csv", "id,v\n1,5 kg\n2,6 kg\n")
+        self.refused(2, "import", "G", "P.csv", "--type", "P.v=int64{unit:kg}")  # it leaves the decimal mark open
+        self.done("import", "G", "P.csv", "--type", "P.v=int64{unit:kg,thousands:comma}")
+        for command, value in ("import", 7), ("load", 8):
+            self.write("P.csv", f"id,v\n1,{value} kg\n2,6\n")
+            self.done(command, "G", "P=P.csv", "--mode", "sync")
+            self.write("P.csv", "id,v\n1,9 lb\n2,6 lb\n")
+            self.refused(4, command, "G", "P=P.csv", "--mode", "sync")
+            self.assertEqual(self.values("G"), [value, 6])
+
+    def test_other_text_with_such_signs_stays_text(self) -> None:
+        for first, second in ("$5", "€5"), ("$5", "free"), ("$5-$9", "$7"), ("$", "$$"), ("5%", "$5%"):
+            for words in self.writes(f"id,v\n1,{first}\n2,{second}\n"):
+                self.done(*words)
+                self.assertEqual(self.values(words[1]), [first, second])
+
+    def test_a_load_reads_a_file_that_quotes_every_field_as_an_import_does(self) -> None:
+        self.write("P.csv", "id,v,n,w\n1,x,1,y\n2,,,\n")
+        self.done("import", "G", "P.csv", "--type", "P.w=string")
+        for key, name in (3, "P.csv"), (4, "other.csv"):
+            self.write(name, f'"id","v","n","w"\n"{key}","","NA",""\n')
+            self.done("load", "G", f"P={name}")
+        self.write("P.csv", '"id","v","n","w"\n5,"",5,""\n')
+        self.done("load", "G", "P=P.csv")
+        self.assertEqual([self.values("G", name)[2:] for name in "vnw"], [[None, None, ""], [None, None, 5], [""] * 3])
+
+    def test_a_load_does_not_take_the_quotes_of_an_earlier_file_for_its_own(self) -> None:
+        self.write("P.csv", '"id","v"\n"1","x"\n"2",""\n')
+        self.done("import", "G", "P.csv")
+        for text in '"id","v"\n"3",""\n', 'id,v\n4,""\n5,\n':
+            self.write("P.csv", text)
+            self.done("load", "G", "P=P.csv")
+        self.assertEqual(self.values("G"), ["x", None, None, "", None])
 
     def test_full_width_digits_are_digits(self) -> None:
         for words in self.writes("id,v,w,code\n1,１２,－１．５,０７\n2,13,2,8\n"):

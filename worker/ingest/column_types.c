@@ -2,10 +2,13 @@
 #include "worker/ingest/column_types.h"
 
 #include "platform/array.h"
+#include "store/schema/guess.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
 #include <stdio.h>
 #include <stdlib.h>
+
+#define QUOTED_ROWS 10000u /* that must have quotes around every field */
 
 /* ---- items ---- */
 
@@ -148,6 +151,85 @@ static void apply_item(const wk_dialect *dialect, const st_type_def *type, const
     wk_hint(fault, "change the property's type first");
 }
 
+/* Returns whether to go on. */
+typedef bool examine_fn(void *context, const wk_record *record);
+
+/* Reads the rows from the first on, which usually decides. A malformed one ends the search: the load reports that in its proper order. */
+static sluice_status examine_rows(const wk_input *input, uint32_t count, examine_fn *examine, void *context,
+                                  sluice_error *err)
+{
+    const wk_csv_start start = {
+        .offset = input->mark, .line = 1, .piece = 65536, .fields = count, .record_max = UINT64_C(1) << 20};
+    wk_record *record = NULL;
+    wk_csv *csv = NULL;
+
+    PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
+    for (uint64_t row = 0; wk_csv_next(csv, &record, NULL) == SLUICE_OK && record; row++) {
+        const bool is_header = row == 0 && !input->dialect->no_header && !input->dialect->header_first_only;
+        if (!is_header && !examine(context, record))
+            break;
+    }
+    wk_csv_close(csv);
+    return SLUICE_OK;
+}
+
+typedef struct quote_signs {
+    uint32_t fields, rows;
+    bool has_bare;
+} quote_signs;
+
+static bool note_quotes(void *context, const wk_record *record)
+{
+    quote_signs *signs = context;
+
+    if (record->count != signs->fields) /* a bad row, which may be skipped, shows nothing */
+        return ++signs->rows < QUOTED_ROWS;
+    for (uint32_t i = 0; i < record->kept; i++)
+        signs->has_bare |= !(record->fields[i].flags & WK_FIELD_QUOTED);
+    return ++signs->rows < QUOTED_ROWS && !signs->has_bare;
+}
+
+sluice_status wk_begins_with_quote(const wk_input *input, bool *ret_begins, sluice_error *err)
+{
+    char first = '\n'; /* titles and comments have become empty lines */
+
+    for (uint64_t at = input->mark; first == '\n' && at < input->source.size; at++)
+        PF_TRY(wk_source_read(&input->source, at, &first, 1, err));
+    *ret_begins = !input->dialect->no_quote && first == input->dialect->quote;
+    return SLUICE_OK;
+}
+
+sluice_status wk_quotes_every_field(const wk_input *input, uint32_t count, bool *ret_quotes, sluice_error *err)
+{
+    quote_signs signs = {.fields = count};
+
+    PF_TRY(wk_begins_with_quote(input, ret_quotes, err));
+    if (!*ret_quotes)
+        return SLUICE_OK;
+    PF_TRY(examine_rows(input, count, note_quotes, &signs, err));
+    *ret_quotes = signs.rows > 0 && !signs.has_bare;
+    return SLUICE_OK;
+}
+
+/* Text that nobody has guessed keeps its "", since a user may have declared it for that. */
+static sluice_status find_quoted_nulls(const wk_input *input, wk_columns *columns, sluice_error *err)
+{
+    wk_mapping *mapping = &columns->mapping;
+
+    if (!input->remap.finds_quoted_nulls || input->dialect->quoted_nulls || !st_type_has_guess(columns->type))
+        return SLUICE_OK;
+    PF_TRY(wk_quotes_every_field(input, mapping->field_count, &mapping->quoted_nulls, err));
+    for (uint32_t i = 0; mapping->quoted_nulls && i < mapping->field_count; i++) {
+        wk_target *target = &mapping->targets[i];
+        const st_property *property = find_property(columns, target);
+        if (!property)
+            target->keeps_quotes = true;
+        else if (!wk_is_spelled_type(property->type) && !target->null_words)
+            target->keeps_quotes |= !property->guess || target->is_typed;
+    }
+    return SLUICE_OK;
+}
+
 static wk_cell cell_of(const wk_record *record, uint32_t i)
 {
     return (wk_cell){WK_CELL_BARE, (const char *)record->text + record->fields[i].start, record->fields[i].length};
@@ -160,8 +242,9 @@ typedef struct point_signs { /* of a column of floats */
 } point_signs;
 
 /* Returns whether some column is still open. */
-static bool note_points(const wk_record *record, point_signs *signs)
+static bool note_points(void *context, const wk_record *record)
 {
+    point_signs *signs = context;
     bool is_open = false;
 
     for (uint32_t i = 0; i < record->kept; i++) {
@@ -177,24 +260,6 @@ static bool note_points(const wk_record *record, point_signs *signs)
         is_open |= signs[i].is_open;
     }
     return is_open;
-}
-
-/* Notes rows until no column is open, which is usually the first row. A malformed one ends the search: the load reports that in its proper order. */
-static sluice_status examine_rows(const wk_input *input, uint32_t count, point_signs *signs, sluice_error *err)
-{
-    const wk_csv_start start = {
-        .offset = input->mark, .line = 1, .piece = 65536, .fields = count, .record_max = UINT64_C(1) << 20};
-    wk_record *record = NULL;
-    wk_csv *csv = NULL;
-
-    PF_TRY(wk_csv_open(&input->lexer, &input->source, &start, &csv, err));
-    for (uint64_t row = 0; wk_csv_next(csv, &record, NULL) == SLUICE_OK && record; row++) {
-        const bool is_header = row == 0 && !input->dialect->no_header && !input->dialect->header_first_only;
-        if (!is_header && !note_points(record, signs))
-            break;
-    }
-    wk_csv_close(csv);
-    return SLUICE_OK;
 }
 
 /* Between semicolons, 1.251 is as likely an integer as a fraction. An import has settled that itself. */
@@ -215,7 +280,8 @@ static sluice_status check_points(const wk_input *input, const wk_columns *colum
                            !wk_find_column_type(input->dialect, columns->type->name, property->name).item.text;
         is_open |= signs[i].is_open;
     }
-    const sluice_status status = is_open ? examine_rows(input, mapping->field_count, signs, err) : SLUICE_OK;
+    const sluice_status status =
+        is_open ? examine_rows(input, mapping->field_count, note_points, signs, err) : SLUICE_OK;
     for (uint32_t i = 0; i < mapping->field_count && !fault->present; i++) {
         if (!signs[i].is_open || signs[i].line == 0)
             continue;
@@ -290,7 +356,8 @@ sluice_status wk_apply_column_types(const wk_input *input, wk_columns *columns, 
     }
     if (!fault->present)
         PF_TRY(check_points(input, columns, fault, err));
-    if (fault->present)
-        wk_mapping_free(&columns->mapping);
+    if (!fault->present)
+        return find_quoted_nulls(input, columns, err);
+    wk_mapping_free(&columns->mapping);
     return SLUICE_OK;
 }

@@ -40,6 +40,10 @@ bool wk_stated_type_fits(st_type stated, st_type stored);
  * are misread. Skipping it would hide that. */
 sluice_status wk_check_found_format(const wk_target *target, st_type type, wk_name value, sluice_error *err);
 
+sluice_status wk_begins_with_quote(const wk_input *input, bool *ret_begins, sluice_error *err); /* of CSV */
+/* Do the first rows of this CSV, of `count` columns, have quotes around every field? Such a file cannot write a bare null. */
+sluice_status wk_quotes_every_field(const wk_input *input, uint32_t count, bool *ret_quotes, sluice_error *err);
+
 /* For the members of JSON, to which no format that was found applies. Sets the fault if an item does not fit its property. */
 void wk_apply_stated_types(const wk_dialect *dialect, const wk_columns *columns, wk_mapping *mapping, wk_fault *fault);
 /* Applies the items to the mapping of a load of CSV. Sets the fault if one does not fit its property, or if the first rows leave

@@ -256,7 +256,7 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
         wk_header_watch_begin(&r->header, record);
         return SLUICE_OK;
     }
-    if (r->dialect->quoted_nulls)
+    if (r->dialect->quoted_nulls || record->mapping->quoted_nulls)
         unquote_nulls(r->dialect, record);
     if (wk_is_header_row(&r->header, record) || is_unexpected_blank(r, record))
         record->fields[0].flags |= WK_FIELD_HEADING;

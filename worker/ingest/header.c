@@ -196,6 +196,16 @@ static bool take_spelling(wk_target *target, const wk_name *key, const wk_name *
     return target->format && wk_date_format_is_valid(target->format);
 }
 
+/* A digit or a mark in it would take a part of the number along. */
+static bool take_unit(wk_spelling *spelling, const wk_name *value)
+{
+    if (value->length == 0 || value->length >= sizeof spelling->unit)
+        return false;
+    memcpy(spelling->unit, value->text, value->length);
+    spelling->unit[value->length] = '\0';
+    return !strpbrk(spelling->unit, "0123456789.+-");
+}
+
 /* Integers have no decimal mark, but the same spellings separate their thousands. */
 static bool spelling_fits(const wk_spelling *spelling, st_type type)
 {
@@ -224,11 +234,15 @@ const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target
                  text_is(&key, "thousands")) {
             if (!take_spelling(target, &key, &value) || !spelling_fits(&target->spelling, type))
                 return "has a format, epoch or decimal option that is invalid or does not fit its type";
+        } else if (text_is(&key, "unit")) {
+            if (!take_unit(&target->spelling, &value))
+                return "has a unit that is empty, has over 7 bytes, or has a digit, a point or a sign";
         } else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
-            return "has an option other than timezone, format, epoch, decimal, thousands, null, separator, label, "
-                   "id-type and "
-                   "empty:null";
+            return "has an option other than timezone, format, epoch, decimal, thousands, unit, null, separator, "
+                   "label, id-type and empty:null";
     }
+    if (target->spelling.unit[0] && !target->spelling.decimal_comma && !target->spelling.thousands)
+        return "has a unit, which needs the option thousands:comma or decimal:comma";
     if (target->style.zone && type != ST_TIMESTAMP && type != ST_LIST_OF(ST_TIMESTAMP))
         return "has a time zone, but is not a timestamp property";
     return NULL;

@@ -42,7 +42,7 @@ typedef struct wk_target {
     bool empty_is_null;
     bool is_typed;     /* its heading or --type states a type */
     bool null_words;   /* as in wk_dialect */
-    bool keeps_quotes; /* --type states plain text, to which wk_dialect.quoted_nulls does not apply */
+    bool keeps_quotes; /* it is declared or stated text, to which quoted_nulls does not apply */
     bool is_respelled; /* its name matches only by wk_is_loosely */
     bool unknown;      /* ignored because of WK_MAP_UNKNOWN */
     char *name;        /* as the header has it, for messages (owned) */
@@ -64,6 +64,7 @@ typedef struct wk_mapping {
     bool direct;                     /* all are filled, none by members, and there is no load-local name */
     bool loose;                      /* a name matches only without regard to case and punctuation */
     uint64_t unknown;                /* a hash of the names of the unknown targets; 0: there are none */
+    bool quoted_nulls;               /* as in wk_dialect, but found in the file */
     bool sparse; /* a record may lack a present column that is not in the key; see mark_absent in format.h */
 } wk_mapping;
 

@@ -204,14 +204,14 @@ static size_t translate(const wk_spelling *spelling, st_type type, char *text, s
     return wk_spelling_applies(spelling, type) ? by_marks(text, spelling->decimal_comma) : 0;
 }
 
-static bool is_spelled_type(st_type type)
+bool wk_is_spelled_type(st_type type)
 {
     return st_type_is_number(type) || type == ST_BOOL || type == ST_DATE || type == ST_TIMESTAMP;
 }
 
 static wk_name drop_padding(st_type type, const char *text, size_t length)
 {
-    if (!is_spelled_type(type) || !wk_is_padded(text, length))
+    if (!wk_is_spelled_type(type) || !wk_is_padded(text, length))
         return (wk_name){text, length};
     return wk_strip_padding((wk_name){text, length});
 }
@@ -231,17 +231,39 @@ static size_t copy_narrow(wk_name text, char *out)
     return length;
 }
 
+size_t wk_drop_unit(const char *unit, char *text, size_t length)
+{
+    const size_t size = strlen(unit), sign = text[0] == '-';
+    wk_name number = {text + sign, length - sign};
+
+    if (size == 0 || number.length <= size)
+        return length;
+    if (memcmp(number.text, unit, size) == 0)
+        number.text += size;
+    else if (memcmp(text + length - size, unit, size) != 0)
+        return length;
+    number = wk_strip_padding((wk_name){number.text, number.length - size});
+    memmove(text + sign, number.text, number.length);
+    text[sign + number.length] = '\0';
+    return sign + number.length;
+}
+
+static size_t copy_value(const wk_spelling *spelling, wk_name text, char *out)
+{
+    return wk_drop_unit(spelling->unit, out, copy_narrow(text, out));
+}
+
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX])
 {
     const wk_name bare = drop_padding(type, text, length);
 
     if (bare.length == 0 || bare.length >= WK_SPELLED_MAX || memchr(bare.text, 0, bare.length))
         return 0;
-    const size_t narrow = copy_narrow(bare, out), size = translate(spelling, type, out, narrow);
-    if (size > 0 || narrow == length || !is_spelled_type(type) ||
+    const size_t narrow = copy_value(spelling, bare, out), size = translate(spelling, type, out, narrow);
+    if (size > 0 || narrow == length || !wk_is_spelled_type(type) ||
         (has_fraction(type) && wk_spelling_applies(spelling, type)))
         return size;
-    return copy_narrow(bare, out);
+    return copy_value(spelling, bare, out);
 }
 
 /* A declared spelling goes first. Beside it, a number has no other form, and a date still has its standard one. */

@@ -347,6 +347,8 @@ static void doubt_new_text(const bind_state *binder, const bind_field *field, ui
         warn(binder, imp_doubt_words(binder->job, input->table, input->name, field->name, field->values.words & words));
     else if (!field->is_key)
         warn(binder, imp_doubt_only_words(binder->job, input->table, input->name, field->name, &field->values));
+    if (!field->is_key)
+        warn(binder, imp_doubt_unit(binder->job, input->table, input->name, field->name, &field->values));
 }
 
 void bind_doubt_values(const bind_state *binder)

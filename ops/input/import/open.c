@@ -79,7 +79,7 @@ static sluice_status warn_of_odd_row(imp_job *job, imp_table *table, sluice_erro
 static sluice_status examine_rows(imp_job *job, sluice_error *err)
 {
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        imp_find_quoted_nulls(job, table);
+        PF_TRY(imp_find_quoted_nulls(job, table, err));
         if (table->format == WK_FORMAT_CSV && !table->doubt && !job->repeats && !table->given.is_exported)
             PF_TRY(warn_of_odd_row(job, table, err));
     }

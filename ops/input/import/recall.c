@@ -282,6 +282,8 @@ static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_
     }
     if (job->as_loaded && !reading->has_stated_delimiter) /* a load detects it, and asks if it cannot */
         reading->dialect.delimiter = 0;
+    if (job->as_loaded && reading->has_guessed_quotes) /* the loader examines each file */
+        reading->dialect.quoted_nulls = false;
     const wk_dialect flags = imp_stated_dialect(job, input);
     imp_reading_override(reading, job, &flags, true);
     IMP_NEW(job, defaults, 1);

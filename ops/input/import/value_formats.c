@@ -7,8 +7,7 @@
 #include "store/labels/source.h"
 #include <ctype.h>
 
-#define BIT(n)        (1u << (n))
-#define EXAMINED_ROWS 10000u /* that must have quotes around every field */
+#define BIT(n) (1u << (n))
 
 /* ---- --type ---- */
 
@@ -140,6 +139,7 @@ void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
     input->remap.guards_formats = job->options.skip_bad_rows;
     input->remap.guards_floats = imp_guards_floats(job);
     input->remap.reads_guessed_nulls = !input->is_exported && !input->defaults;
+    input->remap.finds_quoted_nulls = !input->is_exported;
 }
 
 static const st_type_def *find_named_type(const imp_job *job, const char *name)
@@ -440,14 +440,18 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
                          as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
 }
 
-/* As in `date`, `start_date` and `OrderDate`, but not in `update`. */
-static bool is_named_date(const char *name)
+/* Has it such a word, as `start_date`, `OrderDate` and `created` do, but not `update`? */
+static bool is_named_like_date(const char *name)
 {
-    for (const char *at = name; (at = strcasestr(at, "date")); at++) {
-        const bool begins_word =
-            at == name || !isalpha((unsigned char)at[-1]) || (at[0] == 'D' && islower((unsigned char)at[-1]));
-        if (begins_word && !isalpha((unsigned char)at[4]))
+    static const char words[] = "date dob birthday birthdate created updated modified joined";
+
+    for (size_t start = 0, end = 1; name[start]; end++) {
+        const bool has_letters = isalpha((unsigned char)name[start]) && isalpha((unsigned char)name[end]);
+        if (has_letters && !(islower((unsigned char)name[end - 1]) && isupper((unsigned char)name[end])))
+            continue;
+        if (wk_is_one_of(name + start, end - start, words))
             return true;
+        start = end;
     }
     return false;
 }
@@ -458,7 +462,7 @@ imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const c
     const bool has_times = values->signs & IMP_SIGN_TIME;
 
     if (table->format != WK_FORMAT_CSV || values->has_word || (values->signs & ~IMP_SIGN_TIME) != IMP_SIGN_SERIAL ||
-        (!has_times && !is_named_date(column)))
+        (!has_times && !is_named_like_date(column)))
         return (imp_finding_note){0};
     return (imp_finding_note){OP_WARN_VALUE_UNFIT,
                               imp_format(job,
@@ -467,6 +471,34 @@ imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const c
                                          "the file again, or keep them with %s",
                                          table->given.path, column,
                                          imp_type_flag(job, type, column, st_type_name(imp_values_type(values))))};
+}
+
+imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                const imp_values *values)
+{
+    static const char *const options[IMP_MARKS] = {[IMP_DECIMAL_COMMA] = "decimal:comma",
+                                                   [IMP_THOUSANDS_COMMA] = "thousands:comma"};
+    const char *flags = NULL;
+
+    if (table->format != WK_FORMAT_CSV || values->has_word || __builtin_popcount(values->units) != 1)
+        return (imp_finding_note){0};
+    const char *unit = imp_units[__builtin_ctz(values->units)];
+    for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
+        if (!imp_marks_fit_amounts(values, marks) || (marks == IMP_DECIMAL_COMMA && table->dialect.delimiter == ','))
+            continue;
+        const st_type of = ~values->marked[marks].unnatural & BIT(ST_INT64) ? ST_INT64 : ST_FLOAT64;
+        const char *flag =
+            imp_type_flag(job, type, column, imp_format(job, "%s{unit:%s,%s}", st_type_name(of), unit, options[marks]));
+        flags = flags ? imp_format(job, "%s or %s", flags, flag) : flag;
+    }
+    if (!flags)
+        return (imp_finding_note){0};
+    return (imp_finding_note){OP_WARN_VALUE_UNFIT,
+                              imp_format(job,
+                                         "%s: column %s: amounts such as %s would be text, which neither sorts nor "
+                                         "adds up; for numbers without the %s, add %s; %s keeps the text",
+                                         table->given.path, column, values->untyped.shown, unit, flags,
+                                         imp_type_flag(job, type, column, "string"))};
 }
 
 imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table, const char *type, const char *column,
@@ -545,33 +577,15 @@ imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, c
 
 /* ---- files that quote every field ---- */
 
-static sluice_status find_bare_field(void *context, imp_table *table, sluice_error *err)
-{
-    bool *has_bare = context;
-
-    (void)err;
-    for (uint32_t i = 0; i < table->count && !table->fault; i++)
-        *has_bare |= table->cells[i].kind != WK_CELL_QUOTED;
-    table->stop = *has_bare;
-    return SLUICE_OK;
-}
-
-/* An error in these rows recurs when they are loaded, in its proper order among the others. */
-static bool quotes_every_field(imp_job *job, imp_table *table)
+/* APOC quotes all but some of its own columns. */
+static sluice_status find_quotes(const imp_table *table, bool *ret_quotes, sluice_error *err)
 {
     const bool is_from_apoc =
         imp_column_find(table, "_id", 0) != IMP_NONE && imp_column_find(table, "_labels", 0) != IMP_NONE;
-    const wk_source *source = &table->input.source;
-    bool has_bare = false;
-    char first = '\n'; /* titles and comments have become empty lines */
 
-    for (uint64_t at = table->input.mark; first == '\n'; at++)
-        if (at >= source->size || wk_source_read(source, at, &first, 1, NULL) != SLUICE_OK)
-            return false;
-    if (table->dialect.no_quote || first != table->dialect.quote)
-        return false;
-    const imp_scan scan = {job, table, EXAMINED_ROWS, find_bare_field, &has_bare, .with_malformed = true};
-    return is_from_apoc || (imp_scan_run(&scan, NULL) == SLUICE_OK && !has_bare && table->row > 0);
+    if (is_from_apoc)
+        return wk_begins_with_quote(&table->input, ret_quotes, err);
+    return wk_quotes_every_field(&table->input, table->count - table->partition_columns, ret_quotes, err);
 }
 
 /* Does the table fill types that are new? */
@@ -589,17 +603,18 @@ static bool has_undeclared_target(const imp_job *job, const imp_table *table)
     return table->given.type[0] || (layout.labels[0] == IMP_NONE && layout.labels[1] == IMP_NONE);
 }
 
-void imp_find_quoted_nulls(imp_job *job, imp_table *table)
+sluice_status imp_find_quoted_nulls(imp_job *job, imp_table *table, sluice_error *err)
 {
     const imp_reading *earlier = imp_recalled_reading(job, table);
     const bool is_stated =
         job->options.dialect.quoted_nulls || (table->dialect.quoted_nulls && !(earlier && earlier->has_guessed_quotes));
 
     if (table->format != WK_FORMAT_CSV || is_stated || job->entries || job->exported)
-        return;
-    table->dialect.quoted_nulls = false; /* the examination must see the quotes */
+        return SLUICE_OK;
+    table->dialect.quoted_nulls = false;
     if (job->base && !table->dialect.null_words && (job->schema_only || imp_is_label_name(table->given.type)))
-        table->quotes_every_field = job->base->open && quotes_every_field(job, table);
-    else if (table->dialect.null_words || has_undeclared_target(job, table))
-        table->dialect.quoted_nulls = quotes_every_field(job, table);
+        return job->base->open ? find_quotes(table, &table->quotes_every_field, err) : SLUICE_OK;
+    if (table->dialect.null_words || has_undeclared_target(job, table))
+        return find_quotes(table, &table->dialect.quoted_nulls, err);
+    return SLUICE_OK;
 }

@@ -7,6 +7,7 @@
  *   | fit several, and those give different values      | raises a question                           |
  *   | become floats that may unite different texts      | raises a doubt                              |
  *   | may be a spreadsheet's numbers for dates          | raises a doubt                              |
+ *   | are numbers with one unit, such as $ or %         | raises a doubt, since the unit would be lost |
  *   | are text, with a word that is null in other ones  | raises a doubt                              |
  *
  * None of this applies to a column whose type is stated. The callers never convert a key, or a property that holds text.
@@ -54,9 +55,18 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err);
 
 extern const wk_spelling imp_spellings_of_marks[IMP_MARKS];
 
-static inline bool imp_marks_fit(const imp_values *values, imp_marks marks)
+#define IMP_UNITS 6u
+extern const char *const imp_units[IMP_UNITS]; /* that a spreadsheet writes beside a number */
+
+/* Are all values with a digit numbers in these marks, apart from their units? */
+static inline bool imp_marks_fit_amounts(const imp_values *values, imp_marks marks)
 {
     return ~values->marked[marks].unnatural & (1u << ST_INT64 | 1u << ST_UINT64 | 1u << ST_FLOAT64);
+}
+
+static inline bool imp_marks_fit(const imp_values *values, imp_marks marks)
+{
+    return !values->units && imp_marks_fit_amounts(values, marks);
 }
 
 typedef struct imp_spelling {
@@ -104,6 +114,9 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
 /* Of a new property. */
 imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const char *type, const char *column,
                                    const imp_values *values);
+/* Likewise, unless it is a key. */
+imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                const imp_values *values);
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);
@@ -129,7 +142,7 @@ sluice_status imp_examine_worded_text(imp_job *job, sluice_error *err);
 
 /* Such a file cannot write a bare null, so this sets quoted_nulls, unless the graph has read such files otherwise. Under a label
  * the property decides that for each column, so it only sets table->quotes_every_field. */
-void imp_find_quoted_nulls(imp_job *job, imp_table *table);
+sluice_status imp_find_quoted_nulls(imp_job *job, imp_table *table, sluice_error *err);
 
 /* ---- infer/column_formats.c ---- */
 

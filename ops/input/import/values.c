@@ -6,6 +6,7 @@
 #include "ops/input/import/value_formats.h"
 #include "store/value/point.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/padding.h"
 #include <inttypes.h>
 
 #define BIT(n)       (1u << (n))
@@ -109,6 +110,26 @@ static unsigned find_signs(const wk_cell *cell, const wk_nature *nature)
     return IMP_SIGN_NO_TIME | IMP_SIGN_COMMAS | (is_amount ? IMP_SIGN_AMOUNT : 0);
 }
 
+const char *const imp_units[IMP_UNITS] = {"$", "€", "£", "¥", "₹", "%"};
+
+/* Notes a sign such as $, and returns the cell without it. */
+static wk_cell take_unit(imp_values *values, const wk_cell *cell, char room[WK_SPELLED_MAX])
+{
+    const wk_name bare = wk_strip_padding((wk_name){cell->text, cell->length});
+
+    if (bare.length >= WK_SPELLED_MAX)
+        return (wk_cell){WK_CELL_BARE, cell->text, cell->length};
+    memcpy(room, bare.text, bare.length);
+    for (unsigned i = 0; i < IMP_UNITS; i++) {
+        const size_t length = wk_drop_unit(imp_units[i], room, bare.length);
+        if (length < bare.length) {
+            values->units |= BIT(i);
+            return (wk_cell){WK_CELL_BARE, room, length};
+        }
+    }
+    return (wk_cell){WK_CELL_BARE, cell->text, cell->length};
+}
+
 /* Rules out the other spellings of numbers and dates that do not fit the cell. A word rules out none, so that a note can name
  * the one that fits the rest. */
 static void add_spellings(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell,
@@ -124,11 +145,14 @@ static void add_spellings(imp_job *job, imp_values *values, const imp_table *tab
     values->signs |= find_signs(cell, nature);
     values->lengths |= BIT(cell->length % 32);
     for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
-        if (!imp_marks_fit(values, marks))
+        if (!imp_marks_fit_amounts(values, marks))
             continue;
         wk_nature other = *nature;
-        if (!is_standard || (marks == IMP_DECIMAL_COMMA && !(nature->natural & INTEGERS)))
-            other = wk_nature_of(&imp_spellings_of_marks[marks], &(wk_cell){WK_CELL_BARE, cell->text, cell->length});
+        char room[WK_SPELLED_MAX];
+        if (!is_standard || (marks == IMP_DECIMAL_COMMA && !(nature->natural & INTEGERS))) {
+            const wk_cell number = take_unit(values, cell, room);
+            other = wk_nature_of(&imp_spellings_of_marks[marks], &number);
+        }
         values->marked[marks].unnatural |= ~other.natural;
         values->has_marks |= has_point || (!is_standard && other.decimals > 1);
         add_digits(job, values, &values->marked[marks].digits, table, cell, &other);
@@ -245,6 +269,7 @@ static void add_counts(imp_values *values, const imp_values *more)
     values->dates_differ |= more->dates_differ;
     values->unfit_dates |= more->unfit_dates;
     values->signs |= more->signs;
+    values->units |= more->units;
     values->lengths |= more->lengths;
     merge_digits(&values->digits, &more->digits);
     for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {

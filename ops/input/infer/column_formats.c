@@ -107,6 +107,8 @@ static sluice_status check_first_values(imp_inference *in, const imp_table *tabl
     PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, values), err));
     if (property->type != ST_STRING || is_key(job, type, property))
         return SLUICE_OK;
+    if (!is_linked(in, type, property))
+        PF_TRY(add_doubt(in, imp_doubt_unit(job, table, type->name, property->name, values), err));
     PF_TRY(add_doubt(in, imp_doubt_only_words(job, table, type->name, property->name, values), err));
     if (!job->as_loaded || imp_ends_in_id(property->name))
         return SLUICE_OK;
