@@ -55,6 +55,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(KEYS_RESPELLED, "keys-respelled", MISREAD, "Most new keys are stored keys in another spelling, or two keys differ only in their Unicode normalization.") \
     X(ROWS_MAY_REPEAT, "rows-may-repeat", MISREAD, "An import without --mode adds rows without a key, of which most are stored already.") \
     X(BLANK_NODES_SPLIT, "blank-nodes-split", MISREAD, "The triples of one blank node seem to lie in several numbered files.") \
+    X(NODES_UNITED, "nodes-united", UNITED, "An upsert makes one node of different rows, by a key that this import has chosen.") \
     X(EDGES_UNITED, "edges-united", UNITED, "An upsert makes one edge of different rows, because only their endpoints identify them.") \
     /* Stored rows */ \
     X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \

@@ -64,7 +64,7 @@ typedef struct co_load_input {
     const co_load_column *columns;
     uint32_t column_count;
     bool is_sparse;       /* each record names its own properties, although the loader gets them in another format */
-    bool has_guessed_key; /* nobody has stated that the endpoints alone identify its edges */
+    bool has_guessed_key; /* nobody has stated its key: the endpoints alone, or a column of a new node type */
     bool may_be_empty;    /* it stands for rows that a file no longer has (load_limit.h) */
     bool only_adds;       /* a sync or an overwrite covers no stored row of its type */
     bool is_derived;      /* its rows follow a column, whose loss is reported instead of theirs */
@@ -208,9 +208,10 @@ static inline bool load_has_links(const co_load_options *options)
 
 typedef enum co_load_doubt_kind {
     CO_LOAD_NO_DOUBT,
-    CO_LOAD_REPEATED,       /* most new rows without a key are stored already; the text is their type or label */
-    CO_LOAD_UNITED,         /* an upsert unites different rows by a guessed key; the text describes the first */
-    CO_LOAD_UNITED_BY_LABEL /* likewise */
+    CO_LOAD_REPEATED,        /* most new rows without a key are stored already; the text is their type or label */
+    CO_LOAD_UNITED,          /* an upsert unites different rows by a guessed key; the text describes the first */
+    CO_LOAD_UNITED_BY_LABEL, /* likewise */
+    CO_LOAD_UNITED_NODES     /* likewise */
 } co_load_doubt_kind;
 
 typedef struct co_load_doubt { /* about the rows of a plan */

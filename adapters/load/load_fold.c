@@ -213,10 +213,13 @@ static sluice_status describe_conflict(load_job *job, uint64_t row, sluice_error
     PF_TRY(load_fault_locate(job, item, &place, err));
     const co_load_input *input = &job->spec->options->inputs[place.argument];
     const char *path = load_locate(job->spec, place.argument, &place.line);
-    job->doubt.kind = input->route ? CO_LOAD_UNITED_BY_LABEL : CO_LOAD_UNITED;
+    const bool has_edges = job->files[place.argument].columns.type->edge;
+    job->doubt.kind = CO_LOAD_UNITED_NODES;
+    if (has_edges)
+        job->doubt.kind = input->route ? CO_LOAD_UNITED_BY_LABEL : CO_LOAD_UNITED;
     (void)snprintf(job->doubt.text, sizeof job->doubt.text,
-                   "%.150s:%" PRIu64 ": an earlier row of %.60s has the same endpoints and other values", path,
-                   place.line, input->given_name ? input->given_name : input->type);
+                   "%.150s:%" PRIu64 ": an earlier row of %.60s has the same %s and other values", path, place.line,
+                   input->given_name ? input->given_name : input->type, has_edges ? "endpoints" : "key");
     return SLUICE_OK;
 }
 

@@ -2,6 +2,7 @@
  * Loads and imports whose inputs may name labels instead of types (ops/input/bind/bind.h).
  */
 #include "coord/recovery/recovery.h"
+#include "ops/input/import/dated.h"
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
@@ -128,8 +129,12 @@ static void restore_names(const imp_job *job, co_load_result *result)
 sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
 {
     bind_need need;
+    bool has_dated_files;
 
     imp_warn_of_linked_edges(job);
+    PF_TRY(imp_has_dated_files(job, &has_dated_files, err));
+    if (has_dated_files) /* that compares them */
+        PF_TRY(imp_open_for_loader(job, err));
     if (job->as_loaded && imp_meets_worded_text(job)) {
         PF_TRY(imp_open_for_loader(job, err));
         PF_TRY(imp_examine_worded_text(job, err));

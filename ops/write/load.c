@@ -117,6 +117,11 @@ static void warn_of_rows(op_call *call, const co_load_doubt *doubt)
                 "newer dump, add: --mode sync; a label's nodes need a unique constraint for that; to add the rows "
                 "again, use --mode insert",
                 doubt->text);
+    else if (doubt->kind == CO_LOAD_UNITED_NODES)
+        op_warn(call, OP_WARN_NODES_UNITED,
+                "warning: %s, so the upsert makes one node of them; state the key with --key TYPE=COLUMNS: the same "
+                "column, so that the last row wins, or the columns that tell them apart",
+                doubt->text);
     else if (doubt->kind != CO_LOAD_NO_DOUBT)
         op_warn(call, OP_WARN_EDGES_UNITED, "warning: %s, so the upsert makes one edge of them; %s", doubt->text,
                 doubt->kind == CO_LOAD_UNITED_BY_LABEL

@@ -755,6 +755,15 @@ class Upserts(Base):
         self.imports(self.put("PAID.csv", "from,to,amount", "b,a,3", "b,a,4"), "--mode", "upsert")
         self.assertEqual(self.ask("MATCH ()-[r]->() RETURN r.amount"), ["10", "4"])
 
+    def test_a_key_that_this_upsert_chooses_unites_no_different_nodes(self) -> None:
+        self.put("T.csv", "id,year", "1,2020", "1,2021", "2,2020")
+        self.assertRegex(self.refusal("import", "T.csv", "--mode", "upsert"), "T.csv:3: .*--key.*nodes-united")
+        self.imports("T.csv", "--mode", "upsert", "--key", "T=id")
+        self.imports(self.put("T.csv", "id,year", "2,2021", "2,2022"), "--mode", "upsert")
+        self.assertEqual(self.ask("MATCH (n:T) RETURN n.id, n.year"), ["1,2021", "2,2022"])
+        self.imports(self.put("U.jsonl", {"id": 1, "a": 1}, {"id": 1, "b": 2}, {"id": 1, "a": 1}), "--mode", "upsert")
+        self.assertEqual(self.ask("MATCH (n:U) RETURN n.id, n.a, n.b"), ["1,1,2"])
+
     def test_endpoints_unite_no_different_relationships(self) -> None:
         self.imports(self.put("P.csv", "id,n", "a,1", "b,2"), "--open")
         self.put("paid.csv", "from,to,amount", "a,b,10", "a,b,20")
@@ -801,6 +810,20 @@ class Repeats(Base):
         self.assertEqual(self.ask("MATCH (p) RETURN p.id"), ["1", "2"])
         self.imports("P.csv", self.put("K.csv", "from,to", "1,2"), "--on-error", "skip")
         self.assertIn("file-empty", self.refusal("load", "P=" + self.put("P.csv", "id,n", "3"), "--on-error", "skip"))
+
+    def test_nor_does_the_dump_of_an_earlier_night(self) -> None:
+        self.sync(self.put("P.csv", "id", "a", "b", "c"), self.put("k.csv", "from,to", "a,b"))
+        for directory in "2026-01-01", "2026-01-02":
+            os.mkdir(self.path(directory))
+        for earlier, later in ("k-2026-01-01.csv", "k-2026-01-02.csv"), ("2026-01-01/k.csv", "2026-01-02/k.csv"):
+            words = f"k={later}", f"k={earlier}", "--mode", "sync"
+            self.put(earlier, "from,to", "a,b", "b,c", "a,a")
+            self.put(later, "to,from", "a,c", "c,b", "b,a")
+            for command in "import", "load":
+                self.assertRegex(self.refusal(command, *words), f"{earlier}: .*2026-01-02.*files-overlap")
+            self.put(later, "to,from", "a,c", "c,b", "b,b")
+            self.imports(*words)
+            self.assertEqual(self.ask("MATCH ()-[r:k]->() RETURN count(r)"), ["6"])
 
     def test_nor_nodes_without_a_key(self) -> None:
         self.put("Event.csv", "name,size", "a,1", "a,1", "b,2", "b,")

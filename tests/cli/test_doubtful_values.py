@@ -98,6 +98,22 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
             self.done("load", "G", "P=P.csv")
         self.assertEqual(self.values("G"), ["x", None, None, "", None])
 
+    def test_a_point_is_a_question_beside_a_decimal_comma_of_an_earlier_file(self) -> None:
+        self.write("P.tsv", "id\tv\tx\n1\t5\t1,5\n2\t999\t2,25\n")
+        self.done("import", "G", "P.tsv")
+        self.write("P.tsv", "id\tv\tx\n1\t5\t1\n2\t1.001\t2\n")
+        words = "import", "G", "P.tsv", "--mode", "sync", "--evolve"
+        self.assertIn("P.v=int64{decimal:comma}", self.refused(4, *words).err)
+        self.done(*words, "--type", "P.v=int64{decimal:comma}")
+        self.assertEqual(self.values("G"), [5, 1001])
+
+    def test_text_that_begins_like_a_code_is_refused_as_no_number(self) -> None:
+        self.write("P.csv", "id,v\n1,66740\n")
+        self.done("import", "G", "P.csv")
+        self.write("P.csv", "id,v\n1,0066740 |\n")
+        for command in "import", "load":
+            self.assertNotIn("leading zeros", self.refused(4, command, "G", "P=P.csv", "--mode", "sync").err)
+
     def test_full_width_digits_are_digits(self) -> None:
         for words in self.writes("id,v,w,code\n1,１２,－１．５,０７\n2,13,2,8\n"):
             self.done(*words)

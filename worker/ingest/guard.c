@@ -63,13 +63,28 @@ bool wk_guard_knows_float(const wk_guard *guard, const char *text, size_t length
     return decimals < 32 && guard->digits.decimals >> decimals & 1 && (guard->digits.has_zeros || !has_zero);
 }
 
+/* Any other text fails as a number, with an error that says so. */
+static bool is_number(const wk_guarded *value)
+{
+    st_datum_room room = {0};
+    st_datum parsed;
+    const sluice_status status = wk_parse_spelled(value->spelling, true, ST_FLOAT64, (st_text_style){0},
+                                                  (st_datum){value->text, value->length}, &room, &parsed, NULL);
+
+    pf_buffer_free(&room.buffer);
+    return status == SLUICE_OK;
+}
+
 /* What the value would lose, as the end of a sentence; NULL. */
 static const char *find_loss(wk_guard *guard, const wk_guarded *value)
 {
-    if (guard->refuses_codes && has_leading_zero(value->text, value->length))
-        return "would lose its leading zeros";
-    if (guard->refuses_codes && wk_may_be_code(value->text, value->length))
+    if (guard->refuses_codes && wk_may_be_code(value->text, value->length)) {
+        if (!is_number(value))
+            return NULL;
+        if (has_leading_zero(value->text, value->length))
+            return "would lose its leading zeros";
         return "looks like a code, which would lose its spelling";
+    }
     if (!guard->watches_floats)
         return NULL;
     const wk_nature nature = wk_nature_of(value->spelling, &(wk_cell){WK_CELL_BARE, value->text, value->length});

@@ -151,6 +151,31 @@ static sluice_status compare_width(const comparison *c, const imp_group *group, 
     return SLUICE_OK;
 }
 
+/* Columns with one name are told apart only by their order, so another of them may have come before the stored ones. */
+static sluice_status compare_repeated_names(const comparison *c, const imp_group *group, sluice_error *err)
+{
+    const st_type_def *before = c->earlier->type;
+
+    for (uint32_t added = 0; before && !c->table->json && added < c->table->count; added++) {
+        const imp_property *property = group->fields[added].property;
+        const char *heading = c->table->columns[added].heading;
+        if (!property || !imp_is_stored(property) || st_type_find_property(before, property->name) >= 0)
+            continue;
+        for (uint32_t i = 0; i < c->table->count; i++) {
+            const imp_property *other = group->fields[i].property;
+            if (other && strcmp(c->table->columns[i].heading, heading) == 0 &&
+                st_type_find_property(before, other->name) >= 0)
+                return warn(c,
+                            imp_format(c->job,
+                                       "it has more columns named \"%s\" than before, so %s may now get the values of "
+                                       "another; give the new column a name of its own",
+                                       heading, other->name),
+                            err);
+        }
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status compare_label(const comparison *c, sluice_error *err)
 {
     const char *label = c->earlier->label;
@@ -175,6 +200,7 @@ static sluice_status compare_source(const comparison *c, sluice_error *err)
             PF_TRY(compare_endpoints(c, group, err));
         PF_TRY(compare_type(c, group, err));
         PF_TRY(compare_width(c, group, err));
+        PF_TRY(compare_repeated_names(c, group, err));
     }
     return SLUICE_OK;
 }

@@ -309,6 +309,7 @@ static sluice_status weigh_text(const evidence *e, const imp_table *table, uint3
     /* A schema is inferred for a load, which takes a first row of text for the header. */
     if (!e->job->schema_only && (recurs || is_key || is_address(cell.text))) {
         signs->is_like_data = true;
+        signs->is_unlike_columns |= is_typed && imp_is_first_row_text(table); /* a second header row may repeat it */
         return SLUICE_OK;
     }
     const bool holds_keys = column->values > 1 && column->foreign == column->values;

@@ -1,6 +1,7 @@
 /*
  * Opens the inputs of an import as tables, and finds their header rows and partitions.
  */
+#include "ops/input/import/dated.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/signs.h"
 #include "ops/input/import/value_formats.h"
@@ -83,7 +84,7 @@ static sluice_status examine_rows(imp_job *job, sluice_error *err)
         if (table->format == WK_FORMAT_CSV && !table->doubt && !job->repeats && !table->given.is_exported)
             PF_TRY(warn_of_odd_row(job, table, err));
     }
-    return SLUICE_OK;
+    return imp_compare_dated_files(job, err);
 }
 
 sluice_status imp_open_tables(imp_job *job, sluice_error *err)

@@ -67,6 +67,19 @@ const char *imp_undated_stem(imp_job *job, const char *path)
     return imp_file_stem(job, path);
 }
 
+const char *imp_find_date(imp_job *job, const char *path)
+{
+    wk_name last = {0};
+
+    for (const char *at = path; *at;) {
+        const size_t length = measure_date(at), digits = count_digits(at);
+        if (length > 0)
+            last = (wk_name){at, length};
+        at += length > 0 ? length : digits + (digits == 0);
+    }
+    return last.text ? imp_format(job, "%.*s", (int)last.length, last.text) : NULL;
+}
+
 uint64_t imp_file_hash(imp_job *job, const char *path)
 {
     const char *stem = imp_undated_stem(job, path);

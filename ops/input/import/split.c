@@ -140,7 +140,8 @@ static void describe_source(imp_job *job, const imp_table *table, imp_mapping *m
     input->is_sparse = has_properties && (table->json || table->given.is_sparse);
     input->remap.is_sparse = input->is_sparse && input->remap.extracted;
     input->remap.surveyed = has_properties && has_guessed_floats(job, table) ? &table->dialect : NULL;
-    input->has_guessed_key = has_properties && imp_has_guessed_key(job, mapping->type);
+    input->has_guessed_key =
+        has_properties && (imp_has_guessed_key(job, mapping->type) || imp_guesses_node_key(job, mapping->type));
 }
 
 static sluice_status add_input(imp_extraction *s, imp_table *table, imp_mapping *mapping, sluice_error *err)

@@ -444,6 +444,14 @@ bool imp_has_guessed_key(imp_job *job, const st_type_def *edges)
     return record && imp_remembers_guessed_key(record, edges->name);
 }
 
+bool imp_guesses_node_key(imp_job *job, const st_type_def *nodes)
+{
+    const bool is_inferred = job->inference && !job->entries && !job->exported && !nodes->edge;
+    const imp_type *type = is_inferred ? imp_type_find(job->inference, nodes->name, false) : NULL;
+
+    return type && type->key_count > 0 && type->candidate > 0;
+}
+
 bool imp_remembers_guessed_key(const imp_record *record, const char *edges)
 {
     const st_type_def *type = st_schema_find(record->schema, edges);

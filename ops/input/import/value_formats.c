@@ -235,14 +235,19 @@ static bool look_like_codes(const imp_values *values)
     return are_integers && __builtin_popcount(values->lengths) == 1 && values->lengths >= BIT(strlen("555 123 456"));
 }
 
-/* Between commas, a comma is never a decimal mark. Only between semicolons may a point be something else. */
+static bool suggests_decimal_comma(const wk_dialect *dialect)
+{
+    return dialect->delimiter == ';' || (dialect->column_types && strstr(dialect->column_types, "{decimal:comma}"));
+}
+
+/* Between commas, a comma is never a decimal mark. A point may be something else only where a decimal comma is likely. */
 static imp_spelling find_marks(const imp_table *table, const imp_values *values)
 {
     const bool has_comma = imp_marks_fit(values, IMP_DECIMAL_COMMA) && table->dialect.delimiter != ',';
     const bool has_point = imp_marks_fit(values, IMP_THOUSANDS_COMMA);
     const bool is_doubtful = has_comma && has_point && values->has_marks;
 
-    if (!values->has_other_spelling && table->dialect.delimiter == ';' && has_point && values->has_marks)
+    if (!values->has_other_spelling && suggests_decimal_comma(&table->dialect) && has_point && values->has_marks)
         return (imp_spelling){"{}", .is_doubtful = is_doubtful, .is_settled = !is_doubtful};
     if (!values->has_other_spelling || (!has_comma && !has_point) || look_like_codes(values))
         return (imp_spelling){0};
