@@ -502,6 +502,7 @@ static void add_hints(imp_job *job, sluice_status status, sluice_error *err)
                 job->base ? "to load under a label, "
                           : "a label needs an existing graph: create it with `sluice init GRAPH --open`, then ");
     imp_hint_at_links(job, status, err);
+    imp_hint_at_guessed_key(job, status, err);
     if (job->rdf && imp_exceeds_max_deleted(job, status, err))
         rdf_hint_at_blank_nodes(job, err);
 }

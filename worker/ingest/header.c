@@ -7,6 +7,7 @@
 #include "store/format/utf8.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
+#include "store/schema/property_rules.h"
 #include "store/value/scalar.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -406,13 +407,43 @@ static void skip_unknown(resolver *r, uint32_t field)
     r->mapping->unknown = (r->mapping->unknown * 31 + pf_xxh64_of(target->name, strlen(target->name))) | 1;
 }
 
+static bool is_repeated(const wk_name *names, uint32_t field)
+{
+    for (uint32_t i = 0; i < field; i++)
+        if (names[i].length == names[field].length && memcmp(names[i].text, names[field].text, names[i].length) == 0)
+            return true;
+    return false;
+}
+
+/* An import has named the property of an empty or repeated heading by its position, as in column1 and total_5. */
+static bool take_numbered(resolver *r, uint32_t field, const wk_name *names, uint32_t count)
+{
+    const wk_name *own = &names[field];
+    const uint32_t ends = r->type->edge ? 2 : 0, known = find_property(r->type, own);
+    char text[ST_SUBJECT_NAME_MAX + 16];
+
+    if (own->length == 0)
+        (void)snprintf(text, sizeof text, "column%u", field + 1);
+    else if (known != UNFILLED && r->filled_by[ends + known] != UNFILLED && is_repeated(names, field))
+        (void)snprintf(text, sizeof text, "%s_%u", r->type->properties[known].name, field + 1);
+    else
+        return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (text_is(&names[i], text))
+            return false;
+    const uint32_t property = find_property(r->type, &(wk_name){text, strlen(text)});
+    if (property != UNFILLED)
+        take_column(r, field, ends + property, own);
+    return property != UNFILLED;
+}
+
 /* First all names that stand for one thing only; a second pass then may see in `src` the end of an edge. */
 static void resolve(resolver *r, const wk_name *names, uint32_t count, bool ignore_unknown)
 {
     for (uint32_t i = 0; i < count && !r->fault->present; i++) {
         size_t colon = find_colon(&names[i]);
         wk_target *target = &r->mapping->targets[i];
-        if (has_unknown_word(&names[i]) && take_loosely(r, i, &names[i]))
+        if (take_numbered(r, i, names, count) || (has_unknown_word(&names[i]) && take_loosely(r, i, &names[i])))
             continue;
         if (ignore_unknown && (names[i].length == 0 || is_foreign(r, &names[i])))
             skip_unknown(r, i);

@@ -2,6 +2,7 @@
  * Opens the inputs of an import as tables, and finds their header rows and partitions.
  */
 #include "ops/input/import/dated.h"
+#include "ops/input/import/first_row.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/signs.h"
 #include "ops/input/import/value_formats.h"
@@ -76,13 +77,31 @@ static sluice_status warn_of_odd_row(imp_job *job, imp_table *table, sluice_erro
     return op_warnings_check(job->call, err); /* before the row fails for another cause, such as an empty key */
 }
 
+/* A load takes the first row for the header, and an open graph would make properties of its values. */
+static sluice_status warn_of_missing_header(imp_job *job, imp_table *table, sluice_error *err)
+{
+    imp_first_row verdict;
+
+    if (!job->as_loaded || table->dialect.no_header || imp_option(job, "header")->given || imp_is_first_row_text(table))
+        return SLUICE_OK;
+    PF_TRY(imp_judge_first_row(job, table, ++job->sets, &verdict, err));
+    if (verdict == IMP_ROW_DATA)
+        op_warn(job->call, OP_WARN_HEADER_DOUBTFUL,
+                "warning: %s: the first row has values like those below it; if it is data, add --no-header --columns "
+                "A,B, and otherwise --header each",
+                table->given.path);
+    return SLUICE_OK;
+}
+
 /* Once the header rows are known. */
 static sluice_status examine_rows(imp_job *job, sluice_error *err)
 {
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         PF_TRY(imp_find_quoted_nulls(job, table, err));
-        if (table->format == WK_FORMAT_CSV && !table->doubt && !job->repeats && !table->given.is_exported)
-            PF_TRY(warn_of_odd_row(job, table, err));
+        if (table->format != WK_FORMAT_CSV || table->doubt || job->repeats || table->given.is_exported)
+            continue;
+        PF_TRY(warn_of_missing_header(job, table, err));
+        PF_TRY(warn_of_odd_row(job, table, err));
     }
     return imp_compare_dated_files(job, err);
 }

@@ -288,6 +288,8 @@ sluice_status imp_add_finding(imp_inference *in, op_warning code, const char *te
 void imp_report_findings(imp_job *job);
 void imp_note_unmapped(imp_job *job); /* the columns that --ignore-unknown keeps from the loader */
 sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err); /* to the groups of one kind */
+/* Adds to the hint of a failed import that the key may be wrong, and not the rows (infer/node_keys.c). */
+void imp_hint_at_guessed_key(imp_job *job, sluice_status status, sluice_error *err);
 imp_type *imp_type_find(const imp_inference *in, const char *name, bool edge);
 sluice_status imp_type_get(imp_inference *in, const char *name, bool edge, imp_type **ret_type, sluice_error *err);
 imp_property *imp_property_find(const imp_type *type, const char *name);

@@ -2,6 +2,7 @@
  * Reads the keys of node types into sets, and finds those that repeat. A key that was only a guess then gives way to the next
  * column. For any other, a few repeats are faults in the data, which only the user can judge.
  */
+#include "ops/input/import/value_formats.h"
 #include "ops/input/infer/questions.h"
 #include <inttypes.h>
 
@@ -207,6 +208,27 @@ sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, imp_relianc
     if (!type->set) /* under a sample, the keys may not have been read; what needs them then asks for all rows */
         return SLUICE_OK;
     return imp_include_stored_keys(in->job, type->set, type->name, reliance, err);
+}
+
+void imp_hint_at_guessed_key(imp_job *job, sluice_status status, sluice_error *err)
+{
+    char word[PF_WORD_BYTES];
+
+    IMP_EACH (const imp_type, type, job->inference && err ? job->inference->types : NULL) {
+        const char *remedy = NULL;
+        if (type->edge || type->key_count != 1)
+            continue;
+        if (status == SLUICE_CONSTRAINT_NULL && type->candidate > 0 && imp_is_nullable(type, type->key[0]))
+            remedy = imp_format(job, "%s was taken for the key, and --key %s=COLUMN chooses another",
+                                type->key[0]->name, pf_word(word, type->name));
+        else if (status == SLUICE_KEY_CONFLICT && job->options.mode == CO_LOAD_SYNC &&
+                 imp_was_inferred(job, type->known))
+            remedy = "if different rows may share that value, give the type another key with `schema apply`";
+        if (!remedy)
+            continue;
+        pf_hint(err, "%s", imp_format(job, "%s; %s", err->hint, remedy));
+        return;
+    }
 }
 
 typedef struct key_count {
