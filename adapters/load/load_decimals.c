@@ -138,7 +138,7 @@ static sluice_status judge_property(judging *j, const st_type_def *type, const c
         return refuse(owner, property->name, given, err);
     const bool has_even_zeros = all.has_zeros && __builtin_popcount(all.decimals) == 1;
     const st_guess guess = (st_guess)(st_make_guess(all.decimals) | (has_even_zeros ? ST_GUESS_ZEROS : 0));
-    const st_guess known = st_notes_find_guess(&j->notes, type, property);
+    const st_guess known = st_notes_find_guess(&j->notes, type, property) & (st_guess)~ST_GUESS_UNITS;
     const bool is_measured = st_guessed_decimals(known) >> ST_MANY_DECIMALS;
     /* A sync may respell the values without changing a row. */
     const bool respells = j->job->spec->options->mode == CO_LOAD_SYNC && guess & ~known;

@@ -112,7 +112,7 @@ static sluice_status read_property(const cJSON *object, bool edge, st_property *
     uint64_t bits = 0;
     bool is_guessed = false;
     PF_TRY(read_length(object, "guessed", &is_guessed, &bits, err));
-    property->guess = is_guessed ? (st_guess)(ST_GUESSED | bits % ST_GUESSED) : 0;
+    property->guess = is_guessed ? (st_guess)(ST_GUESSED | bits) : 0;
     PF_TRY(read_optional(object, "min", property, &property->minimum, err));
     PF_TRY(read_optional(object, "max", property, &property->maximum, err));
     PF_TRY(read_length(object, "min_length", &property->has_min_length, &property->min_length, err));

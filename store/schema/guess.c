@@ -64,8 +64,8 @@ sluice_status st_guesses_write(const st_schema *schema, pf_buffer *text, sluice_
 static sluice_status parse_bits(const st_schema_parser *parser, const st_node *node, uint64_t *ret_bits)
 {
     PF_TRY(st_schema_expect(parser, node, ST_NODE_NUMBER));
-    if (st_parse_u64(node->text, node->length, ret_bits) != ST_PARSE_OK || *ret_bits >= ST_GUESSED)
-        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "an integer below %u was expected", ST_GUESSED);
+    if (st_parse_u64(node->text, node->length, ret_bits) != ST_PARSE_OK || *ret_bits > UINT16_MAX)
+        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "an integer up to %u was expected", UINT16_MAX);
     return SLUICE_OK;
 }
 

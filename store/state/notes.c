@@ -48,7 +48,7 @@ st_guess st_notes_find_guess(const st_notes *notes, const st_type_def *type, con
 
     if (!note || !st_type_is_number(property->type))
         return property->guess;
-    return (st_guess)(ST_GUESSED | strtoul(note->text, NULL, 10) % ST_GUESS_WORDS);
+    return (st_guess)(ST_GUESSED | (property->guess & ST_GUESS_UNITS) | strtoul(note->text, NULL, 10) % ST_GUESS_WORDS);
 }
 
 /* Sorts the notes, and keeps the last of each identity, unless that is a removal or the schema lacks its subject. */

@@ -50,18 +50,31 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
         for words in self.writes("id,update,date\n1,45322,20240131\n"):
             self.done(*words)
 
-    def test_amounts_with_a_unit_are_a_question_whose_answers_work(self) -> None:
-        cases = (('id,v\n1,"$1,250.50"\n2,-$7.00\n3,NA\n', "float64{unit:$,thousands:comma}", [1250.5, -7.0, None]),
-                 ("id;v\n1;1.250,5\u00a0€\n2;-7 €\n3;0\n", "float64{unit:€,decimal:comma}", [1250.5, -7.0, 0.0]),
-                 ("id,v\n1,12%\n2, 7 % \n", "int64{unit:%,thousands:comma}", [12, 7]))
-        for text, kind, numbers in cases:
+    def test_amounts_with_one_sign_are_numbers(self) -> None:
+        cases = (('id,v\n1,"$1,250.50"\n2,-$7\n3,NA\n4,$-0.5\n', [1250.5, -7.0, None, -0.5]),
+                 ('id,v\n1,"$100,200,300"\n2,"$200,300,400"\n', [100200300, 200300400]),
+                 ("id;v\n1;1.250,5\u00a0€\n2;-7 €\n3;0\n", [1250.5, -7.0, 0.0]),
+                 ("id,v\n1,12%\n2, 7 % \n", [12, 7]))
+        for text, numbers in cases:
             for words in self.writes(text):
-                self.assertIn(f"add --type 'P.v={kind}'; --type 'P.v=string' keeps", self.refused(4, *words).err)
-                self.done(*words, "--type", f"P.v={kind}")
+                self.done(*words)
                 self.assertEqual(self.values(words[1]), numbers)
         for words in self.writes("id,v\n1,$5\n2,$6\n", "--type", "P.v=string"):
             self.done(*words)
             self.assertEqual(self.values(words[1]), ["$5", "$6"])
+
+    def test_later_files_need_the_same_sign(self) -> None:
+        for first, same, other in ("$1.50", "$2.5", "€3.5"), ("1.5%", "2.50%", "0.035"), ("1.5", "2.5", "$3.5"):
+            for command, graph, *inputs in self.writes(f"id,v\n1,{first}\n"):
+                self.write("P.csv", f"id,v\n1,{first}\n")
+                self.done(command, graph, *inputs)
+                name = "P" if command == "import" else ":P"
+                for file in "P.csv", "other.csv":
+                    self.refused(4, command, graph, f"{name}=" + self.write(file, f"id,v\n3,{other}\n"))
+                for key, file in (2, "P.csv"), (3, "other.csv"):
+                    self.done(command, graph, f"{name}=" + self.write(file, f"id,v\n{key},{same}\n"))
+                self.refused(4, "load", graph, f"{name}=" + self.write("P.csv", f"id,v\n4,{other}\n"))
+                self.assertEqual(self.values(graph), [1.5, 2.5, 2.5])
 
     def test_a_unit_is_remembered_and_no_other_is_dropped(self) -> None:
         self.write("P.csv", "id,v\n1,5 kg\n2,6 kg\n")
@@ -75,7 +88,7 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
             self.assertEqual(self.values("G"), [value, 6])
 
     def test_other_text_with_such_signs_stays_text(self) -> None:
-        for first, second in ("$5", "€5"), ("$5", "free"), ("$5-$9", "$7"), ("$", "$$"), ("5%", "$5%"):
+        for first, second in ("$5", "€5"), ("$5", "free"), ("$5-$9", "$7"), ("$", "$$"), ("5%", "$5%"), ("5%", "7"):
             for words in self.writes(f"id,v\n1,{first}\n2,{second}\n"):
                 self.done(*words)
                 self.assertEqual(self.values(words[1]), [first, second])

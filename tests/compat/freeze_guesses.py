@@ -27,6 +27,9 @@ FILES = {
     "tool-zero.csv": "id,version\n2,1.10\n",
     "tool-short.csv": "id,version\n3,1.1\n",
     "later/i.csv": "id\n8\n",
+    "Fee.csv": "id,fee\n1,$1.50\n",
+    "dollars.csv": "id,fee\n2,$2\n",
+    "euros.csv": "id,fee\n3,€2\n",
     "zero.csv": "id,zip\n2,02134\n",
 }
 COMMANDS = {
@@ -45,6 +48,11 @@ COMMANDS = {
     "load P Part=later/i.csv --mode sync": 4,
     "import parts exported-parts": 0,
     "load parts Part=later/i.csv --mode sync": 4,
+    "import F Fee=euros.csv": 4,
+    "import F Fee=dollars.csv": 0,
+    "import fees exported-fees": 0,
+    "import fees Fee=dollars.csv": 0,
+    "import fees Fee=euros.csv": 4,
 }
 
 
@@ -73,7 +81,9 @@ class Freezer(Session):  # type: ignore[misc]
         self.init(schema, "P")
         self.done("load", "P", *(f"Part={part}" for part in parts), "--mode", "sync")
         self.done("export", "P", "exported-parts")
-        for graph in "GRZTP":
+        self.done("import", "F", "Fee.csv")
+        self.done("export", "F", "exported-fees")
+        for graph in "GRZTPF":
             self.done("gc", graph, "--keep", "1")
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")

@@ -98,7 +98,7 @@ wk_column_type wk_find_column_type(const wk_dialect *dialect, const char *type, 
     const bool is_for_dates = strstr(found.heading, "{format:"), is_for_text = strstr(found.heading, "{null:");
     if (found.is_found && !is_for_text && wk_spelling_applies(&dialect->spelling, is_for_dates ? ST_DATE : ST_FLOAT64))
         return (wk_column_type){0};
-    if (found.is_found && dialect->delimiter == ',' && strstr(found.heading, "{decimal:comma}"))
+    if (found.is_found && dialect->delimiter == ',' && strstr(found.heading, "decimal:comma}"))
         return (wk_column_type){0}; /* between commas, a point is decimal */
     return found;
 }

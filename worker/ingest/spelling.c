@@ -231,26 +231,42 @@ static size_t copy_narrow(wk_name text, char *out)
     return length;
 }
 
-size_t wk_drop_unit(const char *unit, char *text, size_t length)
+static bool ends_with_unit(wk_name text, const char *unit)
 {
-    const size_t size = strlen(unit), sign = text[0] == '-';
-    wk_name number = {text + sign, length - sign};
-
-    if (size == 0 || number.length <= size)
-        return length;
-    if (memcmp(number.text, unit, size) == 0)
-        number.text += size;
-    else if (memcmp(text + length - size, unit, size) != 0)
-        return length;
-    number = wk_strip_padding((wk_name){number.text, number.length - size});
-    memmove(text + sign, number.text, number.length);
-    text[sign + number.length] = '\0';
-    return sign + number.length;
+    return text.length > strlen(unit) && memcmp(text.text + text.length - strlen(unit), unit, strlen(unit)) == 0;
 }
 
+bool wk_has_unit(const char *unit, const char *text, size_t length)
+{
+    const wk_name bare = wk_strip_padding((wk_name){text, length});
+    const size_t size = strlen(unit), sign = bare.length > 0 && bare.text[0] == '-';
+
+    return ends_with_unit(bare, unit) || (bare.length > sign + size && memcmp(bare.text + sign, unit, size) == 0);
+}
+
+bool wk_is_zero(const char *text, size_t length)
+{
+    for (size_t i = 0; i < length; i++)
+        if (text[i] >= '1' && text[i] <= '9')
+            return false;
+    return true;
+}
+
+/* Copies the text without its unit. Returns 0 if it lacks that, since 0.12 may be another way to write 12%. */
 static size_t copy_value(const wk_spelling *spelling, wk_name text, char *out)
 {
-    return wk_drop_unit(spelling->unit, out, copy_narrow(text, out));
+    const size_t length = copy_narrow(text, out), sign = out[0] == '-';
+
+    if (!spelling->unit[0])
+        return length;
+    if (!wk_has_unit(spelling->unit, out, length))
+        return wk_is_zero(out, length) ? length : 0;
+    const size_t size = strlen(spelling->unit);
+    const char *start = out + sign + (ends_with_unit((wk_name){out, length}, spelling->unit) ? 0 : size);
+    const wk_name number = wk_strip_padding((wk_name){start, length - sign - size});
+    memmove(out + sign, number.text, number.length);
+    out[sign + number.length] = '\0';
+    return sign + number.length;
 }
 
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX])
@@ -259,7 +275,10 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
 
     if (bare.length == 0 || bare.length >= WK_SPELLED_MAX || memchr(bare.text, 0, bare.length))
         return 0;
-    const size_t narrow = copy_value(spelling, bare, out), size = translate(spelling, type, out, narrow);
+    const size_t narrow = copy_value(spelling, bare, out);
+    if (narrow == 0)
+        return 0;
+    const size_t size = translate(spelling, type, out, narrow);
     if (size > 0 || narrow == length || !wk_is_spelled_type(type) ||
         (has_fraction(type) && wk_spelling_applies(spelling, type)))
         return size;

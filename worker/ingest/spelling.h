@@ -15,7 +15,7 @@ typedef struct wk_spelling { /* what the user declared, or inference has found; 
     uint8_t epoch;      /* timestamps are counts of: 1 seconds, 2 milliseconds, 3 microseconds, 4 nanoseconds */
     bool decimal_comma; /* 1,5 and 1.234,5 */
     bool thousands;     /* 1,234.5. With either, spaces or apostrophes may separate the thousands instead */
-    char unit[8];       /* such as $ or kg, which may stand before or after a number. Only with one of those two */
+    char unit[8];       /* such as $ or kg, which stands before or after each number. Only with one of those two */
 } wk_spelling;
 
 bool wk_is_spelled_type(st_type type); /* a number, a time or a bool */
@@ -30,8 +30,8 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
                                st_datum text, st_datum_room *room, st_datum *ret_value, sluice_error *err);
 /* Is it an integer of 64 bits with an exponent, such as 4.00638E+12, that has no translation because it may have lost digits? */
 bool wk_is_rounded_integer(const wk_spelling *spelling, const char *text, size_t length);
-/* The number without this unit, or the text itself if it lacks that. A minus sign may come before the unit or after it. */
-size_t wk_drop_unit(const char *unit, char *text, size_t length);
+bool wk_has_unit(const char *unit, const char *text, size_t length); /* at its end, or at its start after any minus */
+bool wk_is_zero(const char *text, size_t length);                    /* which needs no unit */
 bool wk_date_format_is_valid(const char *format);
 /* The remedy for a text of CSV or JSON that looks like a local date or number; NULL. */
 const char *wk_spelling_hint(const char *text, size_t length, bool csv);

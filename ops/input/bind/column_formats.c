@@ -40,19 +40,24 @@ static bool is_unique_or_key(const bind_state *binder, const char *name)
     return false;
 }
 
-/* The union of the guesses of the label's columns for the field's property, if they are of its kind. */
-static st_guess find_guess(const bind_input *input, const bind_field *field)
+/* The union of the guesses of the label's columns for a property, if they are of this kind. */
+static st_guess find_guess_of_kind(const bind_input *input, const char *property, st_type kind)
 {
     const st_source *source = input->source;
     st_guess guess = 0;
 
     for (uint32_t i = 0; i < source->part_count; i++) {
         const st_type_def *type = source->parts[i].type;
-        const int at = st_type_find_property(type, field->name);
-        if (at >= 0 && bind_is_same_kind(field->type, type->properties[at].type))
+        const int at = st_type_find_property(type, property);
+        if (at >= 0 && bind_is_same_kind(kind, type->properties[at].type))
             guess |= type->properties[at].guess;
     }
     return guess;
+}
+
+static st_guess find_guess(const bind_input *input, const bind_field *field)
+{
+    return find_guess_of_kind(input, field->name, field->type);
 }
 
 st_guess bind_make_guess(const bind_input *input, const bind_field *field, st_type column)
@@ -191,6 +196,9 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
             *text = imp_ask_of_spelling(binder->job, input->name, field->name, &field->values, &found, &hint);
         return imp_fail(input->table, field->values.untyped.line, SLUICE_INPUT_SYNTAX, hint, err, "%s", text);
     }
+    if (!given.is_found && stored != WK_UNTYPED && st_type_is_number(stored))
+        warn(binder, imp_doubt_unit(binder->job, input->table, input->name, field->name, &field->values, &found,
+                                    find_guess_of_kind(input, field->name, stored)));
     if (!imp_spelling_converts(&found, stored) &&
         (stored != WK_UNTYPED ||
          (!imp_spelling_converts(&found, ST_DATE) && !imp_spelling_converts(&found, ST_FLOAT64))))
@@ -317,8 +325,7 @@ sluice_status bind_list_columns(const bind_state *binder, const bind_input *inpu
         column->property = field->name;
         if (route->remap.surveyed && field->loose && field->type == ST_FLOAT64 && !is_stated && !is_doubted &&
             !may_be_scanned(field) && find_guess(input, field))
-            column->digits =
-                (wk_digits){digits->decimals, has_zeros, strstr(field->heading, "{decimal:comma}") != NULL};
+            column->digits = (wk_digits){digits->decimals, has_zeros, strstr(field->heading, "decimal:comma}") != NULL};
     }
     return SLUICE_OK;
 }
@@ -347,8 +354,6 @@ static void doubt_new_text(const bind_state *binder, const bind_field *field, ui
         warn(binder, imp_doubt_words(binder->job, input->table, input->name, field->name, field->values.words & words));
     else if (!field->is_key)
         warn(binder, imp_doubt_only_words(binder->job, input->table, input->name, field->name, &field->values));
-    if (!field->is_key)
-        warn(binder, imp_doubt_unit(binder->job, input->table, input->name, field->name, &field->values));
 }
 
 void bind_doubt_values(const bind_state *binder)

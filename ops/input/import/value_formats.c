@@ -131,7 +131,8 @@ st_guess imp_make_guess(st_type type, const imp_values *values)
         return has_only_words(values) ? ST_GUESSED | ST_GUESS_WORDS : ST_GUESSED;
     /* Zeros among unequal decimals were allowed, so they tell no values apart. */
     const bool has_even_zeros = digits->changes & BIT(WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) == 1;
-    return (st_guess)(st_make_guess(digits->decimals) | (type == ST_FLOAT64 && has_even_zeros ? ST_GUESS_ZEROS : 0));
+    const unsigned zeros = type == ST_FLOAT64 && has_even_zeros ? ST_GUESS_ZEROS : 0;
+    return (st_guess)(st_make_guess(digits->decimals) | zeros | (values->units & ~IMP_NO_UNIT) << ST_FIRST_UNIT);
 }
 
 void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
@@ -208,8 +209,33 @@ void imp_mark_guesses(imp_job *job)
 
 /* ---- spellings ---- */
 
-const wk_spelling imp_spellings_of_marks[IMP_MARKS] = {[IMP_DECIMAL_COMMA] = {.decimal_comma = true},
-                                                       [IMP_THOUSANDS_COMMA] = {.thousands = true}};
+wk_spelling imp_make_spelling(imp_marks marks, const char *unit)
+{
+    wk_spelling spelling = {.decimal_comma = marks == IMP_DECIMAL_COMMA, .thousands = marks == IMP_THOUSANDS_COMMA};
+
+    PF_ASSERT(strlen(unit) < sizeof spelling.unit);
+    memcpy(spelling.unit, unit, strlen(unit));
+    return spelling;
+}
+
+static const char *name_first_unit(unsigned units)
+{
+    return units & ~IMP_NO_UNIT ? imp_units[__builtin_ctz(units)] : "";
+}
+
+const char *imp_find_unit(const imp_values *values)
+{
+    return name_first_unit(values->units);
+}
+
+/* Of a heading, for these values in these marks. */
+static const char *format_options(imp_job *job, const imp_values *values, imp_marks marks)
+{
+    const char *unit = imp_find_unit(values),
+               *option = marks == IMP_DECIMAL_COMMA ? "decimal:comma" : "thousands:comma";
+
+    return unit[0] ? imp_format(job, "{unit:%s,%s}", unit, option) : imp_format(job, "{%s}", option);
+}
 
 /* A year of two digits does not tell its century, or even which part it is. */
 static imp_spelling find_date_format(imp_job *job, const imp_values *values)
@@ -237,11 +263,11 @@ static bool look_like_codes(const imp_values *values)
 
 static bool suggests_decimal_comma(const wk_dialect *dialect)
 {
-    return dialect->delimiter == ';' || (dialect->column_types && strstr(dialect->column_types, "{decimal:comma}"));
+    return dialect->delimiter == ';' || (dialect->column_types && strstr(dialect->column_types, "decimal:comma}"));
 }
 
 /* Between commas, a comma is never a decimal mark. A point may be something else only where a decimal comma is likely. */
-static imp_spelling find_marks(const imp_table *table, const imp_values *values)
+static imp_spelling find_marks(imp_job *job, const imp_table *table, const imp_values *values)
 {
     const bool has_comma = imp_marks_fit(values, IMP_DECIMAL_COMMA) && table->dialect.delimiter != ',';
     const bool has_point = imp_marks_fit(values, IMP_THOUSANDS_COMMA);
@@ -249,12 +275,14 @@ static imp_spelling find_marks(const imp_table *table, const imp_values *values)
 
     if (!values->has_other_spelling && suggests_decimal_comma(&table->dialect) && has_point && values->has_marks)
         return (imp_spelling){"{}", .is_doubtful = is_doubtful, .is_settled = !is_doubtful};
-    if (!values->has_other_spelling || (!has_comma && !has_point) || look_like_codes(values))
+    const char *unit = imp_find_unit(values);
+    if (!values->has_other_spelling || (!has_comma && !has_point) || (!unit[0] && look_like_codes(values)))
         return (imp_spelling){0};
-    const bool may_be_lists = !has_comma && (values->signs & (IMP_SIGN_COMMAS | IMP_SIGN_AMOUNT)) == IMP_SIGN_COMMAS;
-    return (imp_spelling){has_comma ? "{decimal:comma}" : "{thousands:comma}",
-                          imp_spellings_of_marks[has_comma ? IMP_DECIMAL_COMMA : IMP_THOUSANDS_COMMA], is_doubtful,
-                          .is_settled = has_comma != has_point, .may_be_lists = may_be_lists};
+    const bool has_only_commas = (values->signs & (IMP_SIGN_COMMAS | IMP_SIGN_AMOUNT)) == IMP_SIGN_COMMAS;
+    const imp_marks marks = has_comma ? IMP_DECIMAL_COMMA : IMP_THOUSANDS_COMMA;
+    return (imp_spelling){format_options(job, values, marks), imp_make_spelling(marks, unit), is_doubtful,
+                          .is_settled = has_comma != has_point,
+                          .may_be_lists = !has_comma && !unit[0] && has_only_commas};
 }
 
 /* JSON has no dates, so they are sought in its strings. Not so in the export of a graph, whose strings were strings. */
@@ -274,7 +302,7 @@ imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_v
     if (are_dates && !stated->date_format)
         return find_date_format(job, values);
     if (is_csv && !are_dates && !stated->decimal_comma)
-        return find_marks(table, values);
+        return find_marks(job, table, values);
     return (imp_spelling){0};
 }
 
@@ -286,7 +314,8 @@ bool imp_may_be_lists(const imp_spelling *found, const imp_values *values, const
         start--;
     while (start > 0 && isupper((unsigned char)column[start - 1]))
         start--;
-    const bool are_integers = found->spelling.thousands && values->signs & IMP_SIGN_COMMAS &&
+    const bool are_integers = found->spelling.thousands && !found->spelling.unit[0] &&
+                              values->signs & IMP_SIGN_COMMAS &&
                               ~values->marked[IMP_THOUSANDS_COMMA].unnatural & BIT(ST_INT64);
     return found->may_be_lists ||
            (are_integers && wk_is_one_of(column + start, strlen(column + start), "ids list codes keys tags"));
@@ -398,10 +427,13 @@ const char *imp_ask_of_spelling(imp_job *job, const char *type, const char *colu
                           values->untyped.shown);
     }
     if (values->has_other_spelling) {
-        *ret_hint = imp_format(job, "for a decimal comma, add %s; for thousands, add %s",
-                               imp_type_flag(job, type, column, "float64{decimal:comma}"),
-                               imp_type_flag(job, type, column, "float64{thousands:comma}"));
-        return imp_format(job, "column %s: the comma in %s may be decimal, or separate thousands", column,
+        const char *flags[IMP_MARKS];
+        for (imp_marks marks = 0; marks < IMP_MARKS; marks++)
+            flags[marks] =
+                imp_type_flag(job, type, column, imp_format(job, "float64%s", format_options(job, values, marks)));
+        *ret_hint = imp_format(job, "for a decimal comma, add %s; for commas between thousands, add %s",
+                               flags[IMP_DECIMAL_COMMA], flags[IMP_THOUSANDS_COMMA]);
+        return imp_format(job, "column %s: the mark in %s may be decimal, or separate thousands", column,
                           values->untyped.shown);
     }
     *ret_hint = imp_format(job, "for thousands, add %s; for a decimal point, add %s",
@@ -478,32 +510,22 @@ imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const c
                                          imp_type_flag(job, type, column, st_type_name(imp_values_type(values))))};
 }
 
+/* Plain numbers are the same amounts of a currency, but may be the fractions that percentages stand for. */
 imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                const imp_values *values)
+                                const imp_values *values, const imp_spelling *found, st_guess guess)
 {
-    static const char *const options[IMP_MARKS] = {[IMP_DECIMAL_COMMA] = "decimal:comma",
-                                                   [IMP_THOUSANDS_COMMA] = "thousands:comma"};
-    const char *flags = NULL;
+    const char *earlier = name_first_unit(guess >> ST_FIRST_UNIT), *own = found->spelling.unit;
+    const bool lacks_percent = strcmp(earlier, "%") == 0 && values->units == IMP_NO_UNIT;
 
-    if (table->format != WK_FORMAT_CSV || values->has_word || __builtin_popcount(values->units) != 1)
+    if (own[0] ? strcmp(own, earlier) == 0 : !lacks_percent)
         return (imp_finding_note){0};
-    const char *unit = imp_units[__builtin_ctz(values->units)];
-    for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
-        if (!imp_marks_fit_amounts(values, marks) || (marks == IMP_DECIMAL_COMMA && table->dialect.delimiter == ','))
-            continue;
-        const st_type of = ~values->marked[marks].unnatural & BIT(ST_INT64) ? ST_INT64 : ST_FLOAT64;
-        const char *flag =
-            imp_type_flag(job, type, column, imp_format(job, "%s{unit:%s,%s}", st_type_name(of), unit, options[marks]));
-        flags = flags ? imp_format(job, "%s or %s", flags, flag) : flag;
-    }
-    if (!flags)
-        return (imp_finding_note){0};
-    return (imp_finding_note){OP_WARN_VALUE_UNFIT,
-                              imp_format(job,
-                                         "%s: column %s: amounts such as %s would be text, which neither sorts nor "
-                                         "adds up; for numbers without the %s, add %s; %s keeps the text",
-                                         table->given.path, column, values->untyped.shown, unit, flags,
-                                         imp_type_flag(job, type, column, "string"))};
+    const char *kind = imp_format(job, "float64%s", found->options ? found->options : "");
+    return (imp_finding_note){
+        OP_WARN_VALUE_UNFIT,
+        imp_format(job,
+                   "%s: column %s has the unit \"%s\", but the stored numbers had \"%s\"; if they "
+                   "mean the same, add %s",
+                   table->given.path, column, own, earlier, imp_type_flag(job, type, column, kind))};
 }
 
 imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table, const char *type, const char *column,

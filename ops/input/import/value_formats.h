@@ -7,7 +7,7 @@
  *   | fit several, and those give different values      | raises a question                           |
  *   | become floats that may unite different texts      | raises a doubt                              |
  *   | may be a spreadsheet's numbers for dates          | raises a doubt                              |
- *   | are numbers with one unit, such as $ or %         | raises a doubt, since the unit would be lost |
+ *   | have another unit, such as $, than stored ones    | raises a doubt                              |
  *   | are text, with a word that is null in other ones  | raises a doubt                              |
  *
  * None of this applies to a column whose type is stated. The callers never convert a key, or a property that holds text.
@@ -53,20 +53,20 @@ sluice_status imp_guard_load(imp_job *job, sluice_error *err);
 
 /* ---- spellings ---- */
 
-extern const wk_spelling imp_spellings_of_marks[IMP_MARKS];
+#define IMP_UNITS   6u
+#define IMP_NO_UNIT (1u << IMP_UNITS)
+/* The signs that a spreadsheet writes beside a number. Their positions are stored (store/schema/guess.h). */
+extern const char *const imp_units[IMP_UNITS];
 
-#define IMP_UNITS 6u
-extern const char *const imp_units[IMP_UNITS]; /* that a spreadsheet writes beside a number */
+wk_spelling imp_make_spelling(imp_marks marks, const char *unit);
+const char *imp_find_unit(const imp_values *values); /* the first that occurs, or "" */
 
-/* Are all values with a digit numbers in these marks, apart from their units? */
-static inline bool imp_marks_fit_amounts(const imp_values *values, imp_marks marks)
-{
-    return ~values->marked[marks].unnatural & (1u << ST_INT64 | 1u << ST_UINT64 | 1u << ST_FLOAT64);
-}
-
+/* Dropping one of several units would make different values equal. */
 static inline bool imp_marks_fit(const imp_values *values, imp_marks marks)
 {
-    return !values->units && imp_marks_fit_amounts(values, marks);
+    const bool has_one_unit = (values->units & (values->units - 1)) == 0;
+
+    return has_one_unit && ~values->marked[marks].unnatural & (1u << ST_INT64 | 1u << ST_UINT64 | 1u << ST_FLOAT64);
 }
 
 typedef struct imp_spelling {
@@ -114,9 +114,9 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
 /* Of a new property. */
 imp_finding_note imp_doubt_serials(imp_job *job, const imp_table *table, const char *type, const char *column,
                                    const imp_values *values);
-/* Likewise, unless it is a key. */
+/* Of a later file, for a property of numbers with this guess. `found` is the spelling that would be applied. */
 imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                const imp_values *values);
+                                const imp_values *values, const imp_spelling *found, st_guess guess);
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);

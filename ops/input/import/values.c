@@ -6,7 +6,6 @@
 #include "ops/input/import/value_formats.h"
 #include "store/value/point.h"
 #include "store/value/scalar.h"
-#include "worker/ingest/padding.h"
 #include <inttypes.h>
 
 #define BIT(n)       (1u << (n))
@@ -112,22 +111,17 @@ static unsigned find_signs(const wk_cell *cell, const wk_nature *nature)
 
 const char *const imp_units[IMP_UNITS] = {"$", "€", "£", "¥", "₹", "%"};
 
-/* Notes a sign such as $, and returns the cell without it. */
-static wk_cell take_unit(imp_values *values, const wk_cell *cell, char room[WK_SPELLED_MAX])
+/* Notes a sign such as $, or its lack. Returns it, or "". */
+static const char *note_unit(imp_values *values, const wk_cell *cell, bool is_standard)
 {
-    const wk_name bare = wk_strip_padding((wk_name){cell->text, cell->length});
-
-    if (bare.length >= WK_SPELLED_MAX)
-        return (wk_cell){WK_CELL_BARE, cell->text, cell->length};
-    memcpy(room, bare.text, bare.length);
-    for (unsigned i = 0; i < IMP_UNITS; i++) {
-        const size_t length = wk_drop_unit(imp_units[i], room, bare.length);
-        if (length < bare.length) {
+    for (unsigned i = 0; !is_standard && i < IMP_UNITS; i++)
+        if (wk_has_unit(imp_units[i], cell->text, cell->length)) {
             values->units |= BIT(i);
-            return (wk_cell){WK_CELL_BARE, room, length};
+            return imp_units[i];
         }
-    }
-    return (wk_cell){WK_CELL_BARE, cell->text, cell->length};
+    if (!(values->units & IMP_NO_UNIT) && !wk_is_zero(cell->text, cell->length))
+        values->units |= IMP_NO_UNIT;
+    return "";
 }
 
 /* Rules out the other spellings of numbers and dates that do not fit the cell. A word rules out none, so that a note can name
@@ -144,14 +138,15 @@ static void add_spellings(imp_job *job, imp_values *values, const imp_table *tab
     values->has_other_spelling |= !is_standard;
     values->signs |= find_signs(cell, nature);
     values->lengths |= BIT(cell->length % 32);
+    const bool may_be_numbers = imp_marks_fit(values, IMP_DECIMAL_COMMA) || imp_marks_fit(values, IMP_THOUSANDS_COMMA);
+    const char *unit = may_be_numbers ? note_unit(values, cell, is_standard) : "";
     for (imp_marks marks = 0; marks < IMP_MARKS; marks++) {
-        if (!imp_marks_fit_amounts(values, marks))
+        if (!imp_marks_fit(values, marks))
             continue;
         wk_nature other = *nature;
-        char room[WK_SPELLED_MAX];
         if (!is_standard || (marks == IMP_DECIMAL_COMMA && !(nature->natural & INTEGERS))) {
-            const wk_cell number = take_unit(values, cell, room);
-            other = wk_nature_of(&imp_spellings_of_marks[marks], &number);
+            const wk_spelling spelling = imp_make_spelling(marks, unit);
+            other = wk_nature_of(&spelling, &(wk_cell){WK_CELL_BARE, cell->text, cell->length});
         }
         values->marked[marks].unnatural |= ~other.natural;
         values->has_marks |= has_point || (!is_standard && other.decimals > 1);
@@ -352,7 +347,7 @@ static const char *suggest_null(imp_job *job, const imp_example *word)
 /* For values that stay text, although one spelling fits all that have a digit; NULL. */
 static const char *suggest_spelling(const imp_values *values, bool csv)
 {
-    if (!values->has_other_spelling)
+    if (!values->has_other_spelling || imp_find_unit(values)[0])
         return NULL;
     if (imp_marks_fit(values, IMP_DECIMAL_COMMA))
         return wk_decimal_comma_hint(csv);

@@ -107,8 +107,6 @@ static sluice_status check_first_values(imp_inference *in, const imp_table *tabl
     PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, values), err));
     if (property->type != ST_STRING || is_key(job, type, property))
         return SLUICE_OK;
-    if (!is_linked(in, type, property))
-        PF_TRY(add_doubt(in, imp_doubt_unit(job, table, type->name, property->name, values), err));
     PF_TRY(add_doubt(in, imp_doubt_only_words(job, table, type->name, property->name, values), err));
     if (!job->as_loaded || imp_ends_in_id(property->name))
         return SLUICE_OK;
@@ -158,7 +156,11 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
     }
     found->is_doubtful |=
         imp_may_be_lists(found, &property->values, property->name) && (!stored || stored->type == ST_STRING);
-    if (found->options && (!found->is_settled || found->is_doubtful)) /* later rows may tell the formats apart */
+    if (!is_untyped && !is_recalled && st_type_is_number(stored->type))
+        PF_TRY(add_doubt(
+            in, imp_doubt_unit(job, table, type->name, property->name, &property->values, found, stored->guess), err));
+    /* Later rows may tell the formats apart, or have integers without the unit. */
+    if (found->options && (!found->is_settled || found->is_doubtful || (found->spelling.unit[0] && is_untyped)))
         PF_TRY(imp_need_all_rows(job, err));
     if (found->is_doubtful) {
         const char *hint, *text = imp_ask_of_spelling(job, type->name, property->name, &property->values, found, &hint);
