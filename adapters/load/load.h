@@ -210,8 +210,8 @@ typedef enum co_load_doubt_kind {
     CO_LOAD_NO_DOUBT,
     CO_LOAD_REPEATED,        /* most new rows without a key are stored already; the text is their type or label */
     CO_LOAD_UNITED,          /* an upsert unites different rows by a guessed key; the text describes the first */
-    CO_LOAD_UNITED_BY_LABEL, /* likewise */
-    CO_LOAD_UNITED_NODES     /* likewise */
+    CO_LOAD_UNITED_BY_LABEL, /* the same, for relationships under a label */
+    CO_LOAD_UNITED_NODES     /* the same, for nodes */
 } co_load_doubt_kind;
 
 typedef struct co_load_doubt { /* about the rows of a plan */

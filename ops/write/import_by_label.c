@@ -133,7 +133,7 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
 
     imp_warn_of_linked_edges(job);
     PF_TRY(imp_has_dated_files(job, &has_dated_files, err));
-    if (has_dated_files) /* that compares them */
+    if (has_dated_files) /* opening the tables compares their rows */
         PF_TRY(imp_open_for_loader(job, err));
     if (job->as_loaded && imp_meets_worded_text(job)) {
         PF_TRY(imp_open_for_loader(job, err));

@@ -108,6 +108,18 @@ class Syncs(Base):
                     self.load(*words, *(("--allow", "values-removed") if is_refused else ()))
                     self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN count(n.a)"), [str(parts - 1)])
 
+    def test_so_is_a_part_that_loses_a_member_of_its_extra(self) -> None:
+        self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64"}}}})
+        for parts in 2, 12:
+            words = [f"T={self.put(f'dump-{i}.jsonl', *({'id': 2 * i + j, '_extra': {'a': 1, 'b': 2}} for j in (0, 1)))}"
+                     for i in range(parts)]
+            self.load(*words, "--mode", "sync")
+            self.put("dump-1.jsonl", {"id": 2, "_extra": {"b": 2}}, {"id": 3, "_extra": {"b": 2}})
+            self.assertIn("lacks T.a,", self.refusal("load", *words, "--mode", "sync"))
+            self.put("dump-1.jsonl", {"id": 2, "_extra": {"b": 2}}, {"id": 3, "_extra": {"a": 1}})
+            self.load(*words, "--mode", "sync")
+            self.assertEqual(self.ask("MATCH (n:T) RETURN count(n.a)"), [str(2 * parts - 1)])
+
     def test_each_of_many_small_json_files_is_judged_by_its_own_records(self) -> None:
         edge = {"from": "T", "to": "T", "properties": {"a": "int64?"}}
         self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "int64?"}},
@@ -815,15 +827,29 @@ class Repeats(Base):
         self.sync(self.put("P.csv", "id", "a", "b", "c"), self.put("k.csv", "from,to", "a,b"))
         for directory in "2026-01-01", "2026-01-02":
             os.mkdir(self.path(directory))
-        for earlier, later in ("k-2026-01-01.csv", "k-2026-01-02.csv"), ("2026-01-01/k.csv", "2026-01-02/k.csv"):
+        names = (("k-2026-01-01.csv", "k-2026-01-02.csv"), ("2026-01-01/k.csv", "2026-01-02/k.csv"),
+                 ("k-2026-01-01.csv", "k.csv"), ("k-2026-01.csv", "k-2026-02.csv"))
+        for earlier, later in names:
             words = f"k={later}", f"k={earlier}", "--mode", "sync"
             self.put(earlier, "from,to", "a,b", "b,c", "a,a")
             self.put(later, "to,from", "a,c", "c,b", "b,a")
             for command in "import", "load":
-                self.assertRegex(self.refusal(command, *words), f"{earlier}: .*2026-01-02.*files-overlap")
+                self.assertRegex(self.refusal(command, *words), f"{earlier}: .*{later}.*files-overlap")
             self.put(later, "to,from", "a,c", "c,b", "b,b")
             self.imports(*words)
             self.assertEqual(self.ask("MATCH ()-[r:k]->() RETURN count(r)"), ["6"])
+
+    def test_earlier_dumps_are_found_among_parts_and_despite_a_lost_column(self) -> None:
+        files = {"k-2026-01-01_part1.csv": ("from,to,w", "a,b,1", "b,c,2"), "k-2026-01-01_part2.csv": ("from,to,w",),
+                 "k-2026-01-02.csv": ("from,to", "a,b", "b,c"), "k-2026-01-03.csv": ("from,to",)}
+        inputs = [f"k={self.put(name, *lines)}" for name, lines in files.items()]
+        self.assertIn("files-overlap", self.refusal("import", *inputs))
+
+    def test_the_events_of_two_days_may_be_alike(self) -> None:
+        days = [self.put(f"views-2026-01-0{day}.csv", "page,status", *(f"p{day * i % 7},200" for i in range(50)))
+                for day in (1, 2)]
+        self.imports(*(f"V={day}" for day in days), "--key", "V=")
+        self.assertEqual(self.ask("MATCH (v:V) RETURN count(v)"), ["100"])
 
     def test_nor_nodes_without_a_key(self) -> None:
         self.put("Event.csv", "name,size", "a,1", "a,1", "b,2", "b,")

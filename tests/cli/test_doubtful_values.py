@@ -54,7 +54,7 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
         cases = (('id,v\n1,"$1,250.50"\n2,-$7\n3,NA\n4,$-0.5\n', [1250.5, -7.0, None, -0.5]),
                  ('id,v\n1,"$100,200,300"\n2,"$200,300,400"\n', [100200300, 200300400]),
                  ("id;v\n1;1.250,5\u00a0€\n2;-7 €\n3;0\n", [1250.5, -7.0, 0.0]),
-                 ("id,v\n1,12%\n2, 7 % \n", [12, 7]))
+                 ("id,v\n1,12%\n2, 7 % \n3,0%\n4,1%\n", [12, 7, 0, 1]))
         for text, numbers in cases:
             for words in self.writes(text):
                 self.done(*words)
@@ -62,6 +62,23 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
         for words in self.writes("id,v\n1,$5\n2,$6\n", "--type", "P.v=string"):
             self.done(*words)
             self.assertEqual(self.values(words[1]), ["$5", "$6"])
+
+    def test_a_stated_decimal_comma_reads_amounts_too(self) -> None:
+        for words in self.writes("id;v\n1;5,5 €\n2;1.250 €\n", "--decimal-comma"):
+            self.done(*words)
+            self.assertEqual(self.values(words[1]), [5.5, 1250.0])
+
+    def test_a_plain_number_after_percentages_is_found_beyond_the_sample(self) -> None:
+        self.done("import", "G", self.write("P.csv", "id,v\n0,7.5%\n"))
+        self.write("other.csv", "id,v\n" + "".join(f"{key},0\n" for key in range(1, 12000)) + "12000,0.12\n")
+        self.assertIn("has no unit", self.refused(4, "import", "G", "P=other.csv").err)
+
+    def test_a_merge_unites_no_different_units(self) -> None:
+        self.done("import", "G", self.write("P.csv", "id\n1\n"), "--header", "each")
+        self.done("branch", "create", "G", "side")
+        for branch, row in ("main", "2,$5"), ("side", "3,€5"):
+            self.done("import", "G", self.write("P.csv", f"id,v\n{row}\n"), "--evolve", "--branch", branch)
+        self.assertIn("different units", self.refused(4, "merge", "G", "side").err)
 
     def test_later_files_need_the_same_sign(self) -> None:
         for first, same, other in ("$1.50", "$2.5", "€3.5"), ("1.5%", "2.50%", "0.035"), ("1.5", "2.5", "$3.5"):
@@ -88,7 +105,8 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
             self.assertEqual(self.values("G"), [value, 6])
 
     def test_other_text_with_such_signs_stays_text(self) -> None:
-        for first, second in ("$5", "€5"), ("$5", "free"), ("$5-$9", "$7"), ("$", "$$"), ("5%", "$5%"), ("5%", "7"):
+        for first, second in ("$5", "€5"), ("$5", "free"), ("$5-$9", "$7"), ("$", "$$"), ("5%", "$5%"), ("5%", "7"),\
+                ("%20", "%21"):
             for words in self.writes(f"id,v\n1,{first}\n2,{second}\n"):
                 self.done(*words)
                 self.assertEqual(self.values(words[1]), [first, second])

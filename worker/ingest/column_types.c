@@ -211,7 +211,7 @@ sluice_status wk_quotes_every_field(const wk_input *input, uint32_t count, bool 
     return SLUICE_OK;
 }
 
-/* Text that nobody has guessed keeps its "", since a user may have declared it for that. */
+/* A declared property of text keeps "" as a value. A key does not, so a row without one is refused. */
 static sluice_status find_quoted_nulls(const wk_input *input, wk_columns *columns, sluice_error *err)
 {
     wk_mapping *mapping = &columns->mapping;
@@ -224,7 +224,8 @@ static sluice_status find_quoted_nulls(const wk_input *input, wk_columns *column
         const st_property *property = find_property(columns, target);
         if (!property)
             target->keeps_quotes = true;
-        else if (!wk_is_spelled_type(property->type) && !target->null_words)
+        else if (!wk_is_spelled_type(property->type) && !target->null_words &&
+                 !st_type_key_has(columns->type, (uint32_t)(property - columns->type->properties)))
             target->keeps_quotes |= !property->guess || target->is_typed;
     }
     return SLUICE_OK;

@@ -47,6 +47,7 @@ typedef struct wk_remap {    /* what a plan or its path changes about an input; 
     const wk_dialect *surveyed; /* one has, in CSV of this dialect, so the guards only report the floats; or NULL */
     bool
         reads_guessed_nulls; /* NULL and \N are null in guessed text (store/schema/guess.h). An import sets the headings instead */
+    bool was_imported;       /* the record of imports has a file of this name and type */
     bool finds_quoted_nulls; /* in a type with guessed properties, if the file quotes every field */
 } wk_remap;
 

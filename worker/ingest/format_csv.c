@@ -63,7 +63,8 @@ static sluice_status map_names(const wk_input *input, const wk_input *owner, wk_
         PF_GOTO(status, done, read_header(owner, &storage, &names, &count, ret_fault, err));
     if (!ret_fault->present)
         status = wk_mapping_make(columns->schema, columns->type, names, count, input->remap.partitions,
-                                 wk_columns_allow(columns), &columns->mapping, ret_fault, err);
+                                 wk_columns_allow(columns) | (input->remap.was_imported ? WK_MAP_IMPORTED : 0),
+                                 &columns->mapping, ret_fault, err);
     if (ret_fault->present && !given)
         wk_hint_heading(names, count, columns->type, ret_fault);
     if (status == SLUICE_OK && ret_fault->present && given) {

@@ -68,8 +68,10 @@ static bool is_number(const wk_guarded *value)
 {
     st_datum_room room = {0};
     st_datum parsed;
-    const sluice_status status = wk_parse_spelled(value->spelling, true, ST_FLOAT64, (st_text_style){0},
-                                                  (st_datum){value->text, value->length}, &room, &parsed, NULL);
+    const size_t plus = value->text[0] == '+';
+    const sluice_status status =
+        wk_parse_spelled(value->spelling, true, ST_FLOAT64, (st_text_style){0},
+                         (st_datum){value->text + plus, value->length - plus}, &room, &parsed, NULL);
 
     pf_buffer_free(&room.buffer);
     return status == SLUICE_OK;

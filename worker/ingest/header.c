@@ -7,7 +7,6 @@
 #include "store/format/utf8.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
-#include "store/schema/property_rules.h"
 #include "store/value/scalar.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +24,7 @@ typedef struct resolver {
     uint32_t *filled_by;                  /* per column of the type */
     uint32_t ends[2][ST_KEY_MEMBERS_MAX]; /* per member of from and to */
     uint32_t local_id;                    /* the load-local name of a node without key */
-    bool syncs;
+    bool syncs, was_imported;
     wk_fault *fault;
 } resolver;
 
@@ -407,33 +406,20 @@ static void skip_unknown(resolver *r, uint32_t field)
     r->mapping->unknown = (r->mapping->unknown * 31 + pf_xxh64_of(target->name, strlen(target->name))) | 1;
 }
 
-static bool is_repeated(const wk_name *names, uint32_t field)
+/* An import names the property of an empty heading by its position, as in column1. A last one may be only a last delimiter. */
+static bool take_unnamed(resolver *r, uint32_t field, const wk_name *names, uint32_t count)
 {
-    for (uint32_t i = 0; i < field; i++)
-        if (names[i].length == names[field].length && memcmp(names[i].text, names[field].text, names[i].length) == 0)
-            return true;
-    return false;
-}
+    char text[32];
 
-/* An import has named the property of an empty or repeated heading by its position, as in column1 and total_5. */
-static bool take_numbered(resolver *r, uint32_t field, const wk_name *names, uint32_t count)
-{
-    const wk_name *own = &names[field];
-    const uint32_t ends = r->type->edge ? 2 : 0, known = find_property(r->type, own);
-    char text[ST_SUBJECT_NAME_MAX + 16];
-
-    if (own->length == 0)
-        (void)snprintf(text, sizeof text, "column%u", field + 1);
-    else if (known != UNFILLED && r->filled_by[ends + known] != UNFILLED && is_repeated(names, field))
-        (void)snprintf(text, sizeof text, "%s_%u", r->type->properties[known].name, field + 1);
-    else
+    if (!r->was_imported || names[field].length > 0 || field + 1 == count)
         return false;
+    (void)snprintf(text, sizeof text, "column%u", field + 1);
     for (uint32_t i = 0; i < count; i++)
         if (text_is(&names[i], text))
             return false;
     const uint32_t property = find_property(r->type, &(wk_name){text, strlen(text)});
     if (property != UNFILLED)
-        take_column(r, field, ends + property, own);
+        take_column(r, field, property + (r->type->edge ? 2 : 0), &names[field]);
     return property != UNFILLED;
 }
 
@@ -443,7 +429,7 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
     for (uint32_t i = 0; i < count && !r->fault->present; i++) {
         size_t colon = find_colon(&names[i]);
         wk_target *target = &r->mapping->targets[i];
-        if (take_numbered(r, i, names, count) || (has_unknown_word(&names[i]) && take_loosely(r, i, &names[i])))
+        if (take_unnamed(r, i, names, count) || (has_unknown_word(&names[i]) && take_loosely(r, i, &names[i])))
             continue;
         if (ignore_unknown && (names[i].length == 0 || is_foreign(r, &names[i])))
             skip_unknown(r, i);
@@ -614,6 +600,7 @@ sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, 
     resolver r = {.schema = schema, .type = type, .mapping = ret_mapping, .fault = ret_fault, .local_id = UNFILLED};
 
     r.syncs = allow & WK_MAP_SYNC;
+    r.was_imported = allow & WK_MAP_IMPORTED;
     r.column_count = type->property_count + (type->edge ? 2 : 0);
     memset(r.ends, 0xff, sizeof r.ends);
     memset(ret_mapping, 0, sizeof *ret_mapping);

@@ -96,6 +96,7 @@ const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target
 #define WK_MAP_KEY        16u /* the key must be given, even if it could be generated */
 #define WK_MAP_PARTIAL    2u  /* columns that are no part of the key may be missing, whatever the type says */
 #define WK_MAP_SYNC       32u /* only for hints: the rows are those of a sync */
+#define WK_MAP_IMPORTED   64u /* an import has read this file, and has numbered its columns without a name */
 /* A fault of the header is no error of the call: SLUICE_OK with `fault` set (column, code, text), and no mapping. */
 sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, const wk_name *names, uint32_t count,
                               const wk_partition *partitions, unsigned allow, wk_mapping *ret_mapping,

@@ -34,7 +34,7 @@ bool wk_hint_spelling(const wk_spelling *spelling, bool in_heading, st_type type
     if (wk_may_be_rounded(spelling, type, text, length))
         wk_hint(fault, "a spreadsheet or another program may have rounded this number; export it again with all its "
                        "digits");
-    else if (!wants_comma && !wk_spelling_applies(spelling, type))
+    else if (!wants_comma && !spelling->unit[0] && !wk_spelling_applies(spelling, type))
         return false;
     else if (in_heading)
         wk_hint(fault, "write it in the column's format, which its heading, --type or an earlier import has set; or "

@@ -241,7 +241,9 @@ bool wk_has_unit(const char *unit, const char *text, size_t length)
     const wk_name bare = wk_strip_padding((wk_name){text, length});
     const size_t size = strlen(unit), sign = bare.length > 0 && bare.text[0] == '-';
 
-    return ends_with_unit(bare, unit) || (bare.length > sign + size && memcmp(bare.text + sign, unit, size) == 0);
+    if (ends_with_unit(bare, unit))
+        return true;
+    return unit[0] != '%' && bare.length > sign + size && memcmp(bare.text + sign, unit, size) == 0; /* %20 is a code */
 }
 
 bool wk_is_zero(const char *text, size_t length)
@@ -253,12 +255,14 @@ bool wk_is_zero(const char *text, size_t length)
 }
 
 /* Copies the text without its unit. Returns 0 if it lacks that, since 0.12 may be another way to write 12%. */
-static size_t copy_value(const wk_spelling *spelling, wk_name text, char *out)
+static size_t copy_value(const wk_spelling *spelling, st_type type, wk_name text, char *out)
 {
     const size_t length = copy_narrow(text, out), sign = out[0] == '-';
 
     if (!spelling->unit[0])
         return length;
+    if (!st_type_is_number(type)) /* $1 is no bool */
+        return 0;
     if (!wk_has_unit(spelling->unit, out, length))
         return wk_is_zero(out, length) ? length : 0;
     const size_t size = strlen(spelling->unit);
@@ -275,14 +279,14 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
 
     if (bare.length == 0 || bare.length >= WK_SPELLED_MAX || memchr(bare.text, 0, bare.length))
         return 0;
-    const size_t narrow = copy_value(spelling, bare, out);
+    const size_t narrow = copy_value(spelling, type, bare, out);
     if (narrow == 0)
         return 0;
     const size_t size = translate(spelling, type, out, narrow);
     if (size > 0 || narrow == length || !wk_is_spelled_type(type) ||
         (has_fraction(type) && wk_spelling_applies(spelling, type)))
         return size;
-    return copy_value(spelling, bare, out);
+    return copy_value(spelling, type, bare, out);
 }
 
 /* A declared spelling goes first. Beside it, a number has no other form, and a date still has its standard one. */

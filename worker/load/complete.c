@@ -308,7 +308,7 @@ static sluice_status lacks_null_members(const completing *c, bool *ret_lacks, sl
     sluice_status status = SLUICE_OK;
 
     if (st_type_spills(c->request->type))
-        status = wk_tally_add_chunk(&tally, c->request->spool, c->request->type, c->staged, err);
+        status = wk_tally_add_chunk(&tally, c->request->spool, c->request->type, c->staged, WK_ALL_ROWS, err);
     *ret_lacks = !tally.has_null;
     wk_tally_free(&tally);
     return status;

@@ -57,14 +57,19 @@ bool wk_tally_has_label(const wk_member_tally *tally, const char *label)
 
 /* `columns` has room for the type's layout, of which there are `count`. */
 static sluice_status add_fragment(wk_member_tally *tally, st_properties *view, st_fragment *fragment,
-                                  st_column *columns, uint32_t count, sluice_error *err)
+                                  st_column *columns, uint32_t count, wk_row_range range, sluice_error *err)
 {
-    for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
-        const uint64_t rows = st_fragment_batch_rows(fragment, batch);
+    uint64_t end = 0;
+
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && end < range.end; batch++) {
+        const uint64_t rows = st_fragment_batch_rows(fragment, batch), first = end;
+        end += rows;
+        if (end <= range.first)
+            continue;
         for (uint32_t i = 0; i < count; i++)
             if (st_properties_needs(view, i))
                 PF_TRY(st_fragment_column(fragment, batch, i, &columns[i], err));
-        for (uint64_t row = 0; row < rows; row++)
+        for (uint64_t row = range.first > first ? range.first - first : 0; row < rows && first + row < range.end; row++)
             if (st_properties_may_spill(view, columns, row))
                 PF_TRY(add_row(tally, view, columns, row, err));
         if (!view->type->edge && view->label_column >= 0)
@@ -75,7 +80,7 @@ static sluice_status add_fragment(wk_member_tally *tally, st_properties *view, s
 }
 
 sluice_status wk_tally_add_chunk(wk_member_tally *tally, const wk_spool *spool, const st_type_def *type,
-                                 const wk_staged *chunk, sluice_error *err)
+                                 const wk_staged *chunk, wk_row_range range, sluice_error *err)
 {
     const uint32_t count = (type->edge ? 2 : 0) + type->property_count;
     st_properties view = st_properties_of(type);
@@ -87,7 +92,7 @@ sluice_status wk_tally_add_chunk(wk_member_tally *tally, const wk_spool *spool, 
     PF_TRY(PF_NEW(columns, count, err));
     sluice_status status = wk_fragment_open(spool, type->table, &chunk->add.fragment, &fragment, err);
     if (status == SLUICE_OK)
-        status = add_fragment(tally, &view, fragment, columns, count, err);
+        status = add_fragment(tally, &view, fragment, columns, count, range, err);
     st_properties_free(&view);
     st_fragment_close(fragment);
     free(columns);

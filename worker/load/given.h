@@ -23,9 +23,14 @@ typedef struct wk_member_tally { /* of the members of many records; zeroed at fi
     bool has_null;
 } wk_member_tally;
 
-/* Adds the members and the labels of all rows of a staged chunk. */
+typedef struct wk_row_range {
+    uint64_t first, end;
+} wk_row_range;
+#define WK_ALL_ROWS ((wk_row_range){0, UINT64_MAX})
+
+/* Adds the members of these rows of a staged chunk, and the labels of their batches. */
 sluice_status wk_tally_add_chunk(wk_member_tally *tally, const wk_spool *spool, const st_type_def *type,
-                                 const wk_staged *chunk, sluice_error *err);
+                                 const wk_staged *chunk, wk_row_range range, sluice_error *err);
 sluice_status wk_tally_add(wk_member_tally *tally, wk_member_count count, sluice_error *err);
 uint64_t wk_tally_records(const wk_member_tally *tally, const st_named *property);
 bool wk_tally_has_label(const wk_member_tally *tally, const char *label);

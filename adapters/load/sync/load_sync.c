@@ -103,7 +103,7 @@ static sluice_status tally_members(void *context, co_task *task, sluice_error *e
     PF_TRY(state_get(job, TYPES, err));
     const uint32_t item = ((const load_sync_state *)job->plan.state)->tallied.items[task->index];
     sluice_status status = wk_tally_add_chunk(&tally, &job->runner.spool, sync_of_item(job, item)->diff.type,
-                                              &job->catalogue.items[item], err);
+                                              &job->catalogue.items[item], WK_ALL_ROWS, err);
     if (status == SLUICE_OK)
         status = co_put(&task->result, tally.counts.items, tally.counts.count * sizeof *tally.counts.items, err);
     wk_tally_free(&tally);

@@ -88,7 +88,7 @@ sluice_status co_load_keeps(const co_load_options *options, const co_load_input 
 
 /* ---- the columns that records lack ---- */
 
-/* Gets the columns that so many of the `rows` of one input in one chunk lack. */
+/* Is called for the rows of one input in one chunk. `bits` are the columns that all of them lack, or some, as was asked. */
 typedef void lacking_fn(void *context, uint32_t input, uint64_t rows, const uint8_t *bits);
 
 static sluice_status each_span(load_job *job, const st_type_def *type, load_lacking among, lacking_fn *each,

@@ -1,16 +1,18 @@
 /*
- * Decides which of the values that a sync clears are *lacked* by its input, and so refuse it. The others are meant as null.
+ * Decides which of the values that a sync clears were cleared because a column has vanished, which refuses the sync. Their property is
+ * called *lacked*. The others are meant as null.
  *
  * Among records without a header, an absent member means null if other records of the same source have it. A *file* is all inputs of
  * one origin (load_supplied.h), and each of those inputs is a *part*. The first row that applies decides:
  *
- *   | the records that have the property        | a value that is cleared by a record of this part                       |
- *   | none of the sync                          | is lacked                                                              |
- *   | some of this part                         | is null                                                                |
- *   | none of this file                         | is lacked                                                              |
- *   | only those of other parts                 | is lacked if the part clears over 10, or several in over half its rows |
+ *   | the records that have the property | for a value that a record of this part clears, the property is          |
+ *   | none of the sync                   | lacked                                                                  |
+ *   | some of this part                  | null                                                                    |
+ *   | none of this file                  | lacked                                                                  |
+ *   | only those of other parts          | lacked if the part clears over 10, or several in over half of its rows  |
  *
- * The last row spares a small part of a rare member, which has only nulls by chance.
+ * The last row spares a small part of a rare member, which has only nulls by chance. It does not apply to nodes without a key, since
+ * nothing shows which part has replaced such a node.
  */
 #include "adapters/load/load_carried.h"
 #include "adapters/load/load_supplied.h"
@@ -24,6 +26,7 @@ typedef struct lack_judge {
     load_job *job;
     const st_type_def *type;
     load_given_columns given; /* zeroed until it is needed */
+    wk_member_tally *members; /* of the `_extra` of each input; NULL until they are needed */
     /* Of the property at hand: */
     st_named property;
     pf_number_map giving_files; /* by hash_file */
@@ -60,12 +63,13 @@ static bool may_be_null(const load_job *job, const st_type_def *type, const char
 
 /* ---- parts and files ---- */
 
-/* The members of `_extra` are known only where a survey has listed them. */
 static bool part_gives(const lack_judge *judge, uint32_t input)
 {
     const st_named *property = &judge->property;
 
     if (property->column >= 0 && st_bit(load_columns_of_input(&judge->given, input), (uint64_t)property->column))
+        return true;
+    if (judge->members && wk_tally_records(&judge->members[input], property) > 0)
         return true;
     if (load_commits_parts(judge->job))
         return false;
@@ -108,6 +112,30 @@ static sluice_status find_giving_files(lack_judge *judge, bool *ret_has_any, slu
     return SLUICE_OK;
 }
 
+static sluice_status tally_members(lack_judge *judge, sluice_error *err)
+{
+    const load_job *job = judge->job;
+
+    PF_TRY(PF_NEW(judge->members, job->spec->input_count, err));
+    for (const wk_staged *chunk = job->catalogue.items; chunk < job->catalogue.items + job->catalogue.count; chunk++)
+        for (load_span span = {0}; chunk->table == judge->type->table && load_span_next(job, chunk, &span);)
+            PF_TRY(wk_tally_add_chunk(&judge->members[span.input], &job->runner.spool, judge->type, chunk,
+                                      (wk_row_range){span.first, span.end}, err));
+    return SLUICE_OK;
+}
+
+/* The members of a given `_extra` are in no list of columns. Reading them is slow, so it is done only for such a property. */
+static sluice_status find_givers(lack_judge *judge, bool *ret_has_any, sluice_error *err)
+{
+    const wk_member_tally *all = &load_sync_of(judge->job, judge->type)->members;
+
+    PF_TRY(find_giving_files(judge, ret_has_any, err));
+    if (*ret_has_any || judge->members || wk_tally_records(all, &judge->property) == 0)
+        return SLUICE_OK;
+    PF_TRY(tally_members(judge, err));
+    return find_giving_files(judge, ret_has_any, err);
+}
+
 static bool is_lacked_by(const lack_judge *judge, uint32_t source, uint64_t cleared)
 {
     if (source == 0) /* a concurrent commit has changed the row, so it may be in any file */
@@ -117,7 +145,7 @@ static bool is_lacked_by(const lack_judge *judge, uint32_t source, uint64_t clea
         return false;
     if (!file_gives(judge, input))
         return true;
-    if (!judge->type->edge && !wk_type_has_key(judge->type)) /* nothing ties such a node to the part that replaces it */
+    if (!judge->type->edge && !wk_type_has_key(judge->type))
         return false;
     return cleared > CHANCE_ROWS || (cleared > 1 && cleared > judge->given.rows[input] / 2);
 }
@@ -131,7 +159,7 @@ static sluice_status judge_property(lack_judge *judge, const wk_emptied_entry *e
     load_job *job = judge->job;
     const st_properties layout = st_properties_of(judge->type);
     const char *name = pf_arena_copy(&job->plan.arena, entries->name.bytes, entries->name.length);
-    bool is_listed = false;
+    bool has_giver = false;
 
     if (!name)
         return pf_fail_memory(err);
@@ -139,12 +167,12 @@ static sluice_status judge_property(lack_judge *judge, const wk_emptied_entry *e
     /* A row without a key is noted even if its new version has the property. */
     const bool is_lacked_by_all = !is_replaced && !may_be_null(job, judge->type, name);
     if (!is_lacked_by_all && job->spec->input_count > 1)
-        PF_TRY(find_giving_files(judge, &is_listed, err));
+        PF_TRY(find_givers(judge, &has_giver, err));
     for (size_t first = 0, end = 0; first < count; first = end) {
         uint64_t cleared = 0;
         for (; end < count && entries[end].source == entries[first].source; end++)
             cleared += entries[end].rows;
-        if (!is_lacked_by_all && !(is_listed && is_lacked_by(judge, entries[first].source, cleared)))
+        if (!is_lacked_by_all && !(has_giver && is_lacked_by(judge, entries[first].source, cleared)))
             continue;
         for (size_t i = first; i < end; i++)
             PF_TRY(wk_emptied_put(lacked, &entries[i], err));
@@ -180,6 +208,9 @@ sluice_status load_sync_add_lacked(load_job *job, const st_type_def *type, const
         PF_GOTO(status, done, judge_property(&judge, sorted.items + first, end - first, is_replaced, lacked, err));
     }
 done:
+    for (uint32_t i = 0; judge.members && i < job->spec->input_count; i++)
+        wk_tally_free(&judge.members[i]);
+    free(judge.members);
     free(sorted.items);
     pf_number_map_free(&judge.giving_files);
     return status;

@@ -1,6 +1,6 @@
 /*
  * The warning about a guessed property (store/schema/guess.h) to which the files of one branch have given 1.10, and those of the
- * other 1.1. On one branch, the later of those loads would have been refused.
+ * other 1.1; or $5 and €5. On one branch, the later of those loads would have been refused.
  */
 #include "adapters/merge/schema/merge_schema.h"
 #include "store/schema/guess.h"
@@ -31,6 +31,10 @@ static sluice_status compare_guesses(const side sides[SIDES], const st_type_def 
     const st_guess theirs = find_guess(&sides[THEIRS], type->name, property->name);
     const st_guess both = ours | theirs;
 
+    if (__builtin_popcount(both & ST_GUESS_UNITS) > 1)
+        return ad_warn(warnings, AD_WARN_SPELLING_LOST, err,
+                       "the files of the two branches gave %s.%s different units, so $5 and €5 would be equal",
+                       type->name, property->name);
     if (ours == base || theirs == base || !(both & ST_GUESS_ZEROS) || !wk_may_be_versions(st_guessed_decimals(both)))
         return SLUICE_OK;
     return ad_warn(warnings, AD_WARN_SPELLING_LOST, err,
@@ -51,7 +55,7 @@ sluice_status mrg_warn_of_decimals(mrg_job *job, sluice_error *err)
         PF_GOTO(status, done, st_notes_read(each->view, NULL, &each->notes, err));
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
         for (const st_property *own = type->properties; own < type->properties + type->property_count; own++)
-            if (own->type == ST_FLOAT64)
+            if (st_type_is_number(own->type))
                 PF_GOTO(status, done, compare_guesses(sides, type, own, &job->result->remaining, err));
 done:
     for (side *each = sides; each < sides + SIDES; each++)

@@ -151,27 +151,52 @@ static sluice_status compare_width(const comparison *c, const imp_group *group, 
     return SLUICE_OK;
 }
 
-/* Columns with one name are told apart only by their order, so another of them may have come before the stored ones. */
+static uint32_t count_headings(const imp_table *table, const char *heading)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < table->count; i++)
+        count += strcmp(table->columns[i].heading, heading) == 0;
+    return count;
+}
+
+/* Counts the property of this name, and those that an import has named like total_5 for further columns with its heading. */
+static uint32_t count_namesakes(const imp_table *table, const st_type_def *type, const char *name)
+{
+    const size_t length = strlen(name);
+    uint32_t count = 1;
+
+    for (const st_property *own = type->properties; own < type->properties + type->property_count; own++) {
+        if (strncmp(own->name, name, length) != 0 || own->name[length] != '_')
+            continue;
+        const char *number = own->name + length + 1;
+        count += number[0] && !number[strspn(number, "0123456789")] && count_headings(table, own->name) == 0;
+    }
+    return count;
+}
+
+/* Columns with one heading are told apart only by their order, so one more or less may shift the others. */
 static sluice_status compare_repeated_names(const comparison *c, const imp_group *group, sluice_error *err)
 {
+    const imp_table *table = c->table;
     const st_type_def *before = c->earlier->type;
 
-    for (uint32_t added = 0; before && !c->table->json && added < c->table->count; added++) {
-        const imp_property *property = group->fields[added].property;
-        const char *heading = c->table->columns[added].heading;
-        if (!property || !imp_is_stored(property) || st_type_find_property(before, property->name) >= 0)
+    for (uint32_t i = 0; before && !table->json && i < table->count; i++) {
+        const imp_column *column = &table->columns[i];
+        if (!column->heading[0] || strcmp(column->name, column->heading) == 0) /* only a repeated one is numbered */
             continue;
-        for (uint32_t i = 0; i < c->table->count; i++) {
-            const imp_property *other = group->fields[i].property;
-            if (other && strcmp(c->table->columns[i].heading, heading) == 0 &&
-                st_type_find_property(before, other->name) >= 0)
-                return warn(c,
-                            imp_format(c->job,
-                                       "it has more columns named \"%s\" than before, so %s may now get the values of "
-                                       "another; give the new column a name of its own",
-                                       heading, other->name),
-                            err);
-        }
+        const imp_property *first = group->fields[imp_column_find(table, column->heading, 0)].property;
+        if (!first || st_type_find_property(before, first->name) < 0)
+            continue;
+        const uint32_t now = count_headings(table, column->heading),
+                       stored = count_namesakes(table, before, first->name);
+        if (now != stored)
+            return warn(c,
+                        imp_format(c->job,
+                                   "it has %u columns named \"%s\", but had %u before, so they may fill each other's "
+                                   "properties; give each the name of its own",
+                                   now, column->heading, stored),
+                        err);
     }
     return SLUICE_OK;
 }

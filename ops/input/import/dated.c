@@ -1,22 +1,28 @@
 /*
  * Finds the dump of an earlier night beside tonight's. Files that differ only in a date are read as parts of one table, which is right
- * for the events of each day. But if the later file has most rows of the earlier one, they are two versions of it, and a type without
- * a key would get those rows twice.
+ * for the events of each day. But if one has most rows of the other, they are two versions of the table, and a type without a key
+ * would get those rows twice.
  *
- * Only the last two dates of each file are compared, so the cost is one more reading of one file.
+ * A *version* is all inputs of one name and one date. Only the last two that have rows are compared, so the cost is one more reading
+ * of one version.
  */
 #include "ops/input/import/dated.h"
 #include "ops/input/import/record.h"
 
 #define SAMPLED_ROWS 200u
+#define UNDATED      "~" /* sorts after every date, since the current dump may have none */
 
 typedef struct dated_input {
-    uint64_t file; /* imp_file_hash */
+    uint64_t file; /* its name without the date, and its type */
     const char *date;
     uint32_t number;
 } dated_input;
 
 typedef PF_ARRAY(dated_input) dated_inputs;
+
+typedef struct version {
+    const dated_input *first, *end;
+} version;
 
 static int compare_dated(const void *left, const void *right)
 {
@@ -36,34 +42,40 @@ static bool may_double_rows(const imp_job *job)
     return mode == CO_LOAD_SYNC || mode == CO_LOAD_OVERWRITE || (mode == CO_LOAD_INSERT && !job->schema_only);
 }
 
-/* By file, and then by date. A directory such as day=2026-03-01 gives its rows that date, so they differ. */
+/* By file, and then by date. The list is empty unless the inputs have several dates. */
 static sluice_status list_dated(imp_job *job, dated_inputs *ret_list, sluice_error *err)
 {
     const co_load_input *inputs = (const void *)job->inputs.data;
+    bool has_several_dates = false;
 
     *ret_list = (dated_inputs){0};
     for (uint32_t i = 0; may_double_rows(job) && i < job->options.input_count; i++) {
-        const char *date = inputs[i].remap.partitions ? NULL : imp_find_date(job, inputs[i].path);
-        if (!date)
+        if (inputs[i].remap.partitions) /* a directory such as day=2026-03-01 gives its rows that date */
             continue;
-        const uint64_t type = pf_xxh64_of(inputs[i].type, strlen(inputs[i].type));
+        const char *date = imp_find_date(job, inputs[i].path);
         PF_TRY(PF_ARENA_RESERVE(&job->arena, ret_list, 1, err));
-        ret_list->items[ret_list->count++] = (dated_input){imp_file_hash(job, inputs[i].path) + type, date, i};
+        ret_list->items[ret_list->count++] = (dated_input){0, date ? date : UNDATED, i};
+        has_several_dates |= strcmp(ret_list->items[0].date, date ? date : UNDATED) != 0;
+    }
+    if (!has_several_dates)
+        ret_list->count = 0;
+    for (size_t i = 0; i < ret_list->count; i++) {
+        const co_load_input *input = &inputs[ret_list->items[i].number];
+        ret_list->items[i].file = imp_file_hash(job, input->path) + pf_xxh64_of(input->type, strlen(input->type));
     }
     PF_ARRAY_SORT(ret_list, compare_dated);
     return SLUICE_OK;
 }
 
-/* Is this the first input of the last date of a file that has an earlier date too? */
-static bool begins_last_date(const dated_inputs *list, size_t at)
+/* The version of the input before `end`. */
+static version find_last_version(const dated_input *first, const dated_input *end)
 {
-    const dated_input *own = &list->items[at], *end = list->items + list->count, *next = own;
+    version found = {end, end};
 
-    if (at == 0 || own[-1].file != own->file || strcmp(own[-1].date, own->date) == 0)
-        return false;
-    while (next < end && next->file == own->file && strcmp(next->date, own->date) == 0)
-        next++;
-    return next == end || next->file != own->file;
+    while (found.first > first && found.first[-1].file == end[-1].file &&
+           strcmp(found.first[-1].date, end[-1].date) == 0)
+        found.first--;
+    return found;
 }
 
 sluice_status imp_has_dated_files(imp_job *job, bool *ret_has, sluice_error *err)
@@ -72,28 +84,38 @@ sluice_status imp_has_dated_files(imp_job *job, bool *ret_has, sluice_error *err
 
     *ret_has = false;
     PF_TRY(list_dated(job, &list, err));
-    for (size_t i = 0; i < list.count && !*ret_has; i++)
-        *ret_has = begins_last_date(&list, i);
+    for (size_t i = 1; i < list.count; i++)
+        *ret_has |=
+            list.items[i - 1].file == list.items[i].file && strcmp(list.items[i - 1].date, list.items[i].date) != 0;
     return SLUICE_OK;
 }
 
 /* ---- rows ---- */
 
 typedef struct overlap {
-    const imp_table *earlier;
-    pf_number_map positions; /* in is_found, by the hash of a sampled row */
+    const imp_table *tables[2]; /* a part with rows of each version, the later one first */
+    pf_number_map positions;    /* in is_found, by the hash of a sampled row */
     bool is_found[SAMPLED_ROWS];
     uint32_t sampled, found;
+    uint64_t matches; /* the rows of the later version that equal a sampled one */
 } overlap;
 
-/* Of the columns that the earlier file has, in any order. */
+/* Tries the same position first, or each row would cost the square of its columns. */
+static uint32_t find_namesake(const imp_table *other, const imp_table *table, uint32_t column)
+{
+    return imp_column_find(other, table->columns[column].name, column < other->count ? column : 0);
+}
+
+/* Of the columns that both versions have, in any order. */
 static uint64_t hash_row(const overlap *rows, const imp_table *table)
 {
     uint64_t hash = 0;
 
-    for (uint32_t i = 0; i < table->count; i++) {
-        const bool has_text = imp_has_value(table, i) && table->cells[i].length > 0;
-        const uint32_t column = has_text ? imp_column_find(rows->earlier, table->columns[i].name, i) : IMP_NONE;
+    for (uint32_t i = 0; i < table->count && !table->fault; i++) {
+        if (!imp_has_value(table, i) || table->cells[i].length == 0 ||
+            find_namesake(rows->tables[1], table, i) == IMP_NONE)
+            continue;
+        const uint32_t column = find_namesake(rows->tables[0], table, i);
         if (column != IMP_NONE)
             hash += pf_xxh64_of(table->cells[i].text, table->cells[i].length) * (2 * column + 1);
     }
@@ -103,53 +125,85 @@ static uint64_t hash_row(const overlap *rows, const imp_table *table)
 static sluice_status sample_row(void *context, imp_table *table, sluice_error *err)
 {
     overlap *rows = context;
-    const uint64_t hash = table->fault ? 0 : hash_row(rows, table);
+    const uint64_t hash = hash_row(rows, table);
 
     if (hash == 0 || rows->sampled == SAMPLED_ROWS || pf_number_map_find(&rows->positions, hash) != PF_NO_POSITION)
         return SLUICE_OK;
     return pf_number_map_add(&rows->positions, hash, rows->sampled++, err);
 }
 
-static bool has_most_rows(const overlap *rows)
-{
-    return 2 * rows->found > rows->sampled;
-}
-
 static sluice_status seek_row(void *context, imp_table *table, sluice_error *)
 {
     overlap *rows = context;
-    const size_t at = table->fault ? PF_NO_POSITION : pf_number_map_find(&rows->positions, hash_row(rows, table));
+    const size_t at = pf_number_map_find(&rows->positions, hash_row(rows, table));
 
-    if (at == PF_NO_POSITION || rows->is_found[at])
+    if (at == PF_NO_POSITION)
         return SLUICE_OK;
+    rows->matches++;
+    rows->found += !rows->is_found[at];
     rows->is_found[at] = true;
-    rows->found++;
-    table->stop = has_most_rows(rows);
     return SLUICE_OK;
 }
 
-/* Compares the input before `first` with the parts of the last date, from `first` on. */
-static sluice_status compare_dates(imp_job *job, const dated_input *first, const dated_input *end, sluice_error *err)
+static sluice_status accept_row(void *, imp_table *, sluice_error *)
 {
-    imp_table *earlier = &job->tables[first[-1].number];
-    overlap rows = {.earlier = earlier};
-    sluice_status status = SLUICE_OK;
+    return SLUICE_OK;
+}
 
-    if (earlier->choices.drops_duplicates)
-        return SLUICE_OK;
-    const imp_scan sample = {job, earlier, SAMPLED_ROWS, sample_row, &rows, .with_malformed = true};
-    PF_GOTO(status, done, imp_scan_run(&sample, err));
-    for (const dated_input *part = first; part < end && part->file == first->file && !has_most_rows(&rows); part++) {
-        const imp_scan search = {job,   &job->tables[part->number], IMP_ALL_ROWS, seek_row,
-                                 &rows, .with_malformed = true};
-        PF_GOTO(status, done, imp_scan_run(&search, err));
+/* The first part that has rows, or NULL. Reading them also lists the columns of JSON. */
+static sluice_status find_rows(imp_job *job, version of, const imp_table **ret_table, sluice_error *err)
+{
+    *ret_table = NULL;
+    for (const dated_input *part = of.first; part < of.end && !*ret_table; part++) {
+        imp_table *table = &job->tables[part->number];
+        PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLED_ROWS, accept_row, .with_malformed = true}, err));
+        if (table->row > 0)
+            *ret_table = table;
     }
-    if (has_most_rows(&rows))
-        op_warn(
-            job->call, OP_WARN_FILES_OVERLAP,
-            "warning: %s: most of its first rows are in the file of %s too, so it may be an earlier dump; remove it",
-            earlier->given.path, first->date);
-done:
+    return SLUICE_OK;
+}
+
+static sluice_status scan_version(imp_job *job, version of, imp_scan scan, sluice_error *err)
+{
+    for (const dated_input *part = of.first; part < of.end; part++) {
+        scan.table = &job->tables[part->number];
+        PF_TRY(imp_scan_run(&scan, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Events with few distinct values recur on the next day by chance, but then many of them recur several times. */
+static sluice_status compare_versions(imp_job *job, const version versions[2], overlap *rows, sluice_error *err)
+{
+    const uint64_t share = SAMPLED_ROWS / (uint64_t)(versions[1].end - versions[1].first) + 1;
+
+    PF_TRY(scan_version(job, versions[1], (imp_scan){job, NULL, share, sample_row, rows, .with_malformed = true}, err));
+    PF_TRY(scan_version(job, versions[0], (imp_scan){job, NULL, IMP_ALL_ROWS, seek_row, rows, .with_malformed = true},
+                        err));
+    if (2 * rows->found > rows->sampled && rows->matches <= rows->found + rows->found / 4)
+        op_warn(job->call, OP_WARN_FILES_OVERLAP,
+                "warning: %s: most of its first rows are also in %s; if they are two dumps of one table, remove the "
+                "earlier",
+                rows->tables[1]->given.path, rows->tables[0]->given.path);
+    return SLUICE_OK;
+}
+
+/* The inputs are those of one file. */
+static sluice_status compare_file(imp_job *job, const dated_input *first, const dated_input *end, sluice_error *err)
+{
+    version versions[2];
+    overlap rows = {0};
+    unsigned count = 0;
+
+    if (find_last_version(first, end).first == first || job->tables[first->number].choices.drops_duplicates)
+        return SLUICE_OK;
+    while (count < 2 && end > first) {
+        versions[count] = find_last_version(first, end);
+        end = versions[count].first;
+        PF_TRY(find_rows(job, versions[count], &rows.tables[count], err));
+        count += rows.tables[count] != NULL;
+    }
+    const sluice_status status = count == 2 ? compare_versions(job, versions, &rows, err) : SLUICE_OK;
     pf_number_map_free(&rows.positions);
     return status;
 }
@@ -159,8 +213,10 @@ sluice_status imp_compare_dated_files(imp_job *job, sluice_error *err)
     dated_inputs list;
 
     PF_TRY(list_dated(job, &list, err));
-    for (size_t i = 0; i < list.count; i++)
-        if (begins_last_date(&list, i))
-            PF_TRY(compare_dates(job, &list.items[i], list.items + list.count, err));
+    for (size_t first = 0, end = 0; first < list.count; first = end) {
+        while (end < list.count && list.items[end].file == list.items[first].file)
+            end++;
+        PF_TRY(compare_file(job, list.items + first, list.items + end, err));
+    }
     return SLUICE_OK;
 }

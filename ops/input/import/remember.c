@@ -67,12 +67,27 @@ const char *imp_undated_stem(imp_job *job, const char *path)
     return imp_file_stem(job, path);
 }
 
+/* The length of 2026-03 or 01.03.2026 at the start of the text; else 0. */
+static size_t measure_other_date(const char *text)
+{
+    size_t length = count_digits(text);
+    bool has_year = length == 4 && (strncmp(text, "19", 2) == 0 || strncmp(text, "20", 2) == 0), has_month = false;
+
+    while (length > 0 && text[length] && strchr("-_.", text[length]) && count_digits(text + length + 1) > 0) {
+        const char *number = text + length + 1;
+        has_year |= count_digits(number) == 4 && (strncmp(number, "19", 2) == 0 || strncmp(number, "20", 2) == 0);
+        has_month |= count_digits(number) == 2;
+        length += 1 + count_digits(number);
+    }
+    return has_year && has_month ? length : 0;
+}
+
 const char *imp_find_date(imp_job *job, const char *path)
 {
     wk_name last = {0};
 
     for (const char *at = path; *at;) {
-        const size_t length = measure_date(at), digits = count_digits(at);
+        const size_t length = measure_date(at) ? measure_date(at) : measure_other_date(at), digits = count_digits(at);
         if (length > 0)
             last = (wk_name){at, length};
         at += length > 0 ? length : digits + (digits == 0);

@@ -30,7 +30,8 @@ sluice_status imp_recall_noted(imp_job *job, co_load_input *inputs, uint32_t cou
 const imp_reading *imp_find_synced_version(imp_job *job, const imp_table *table);
 /* Has an import chosen the key of these edges itself, now or earlier? */
 bool imp_has_guessed_key(imp_job *job, const st_type_def *edges);
-bool imp_guesses_node_key(imp_job *job, const st_type_def *nodes); /* does this import, for a new type? */
+/* Does this import create the node type, and choose its key without a flag or a header that states one? */
+bool imp_guesses_node_key(imp_job *job, const st_type_def *nodes);
 bool imp_remembers_guessed_key(const imp_record *record, const char *edges);
 
 #endif

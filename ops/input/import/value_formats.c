@@ -140,6 +140,7 @@ void imp_guard_unsurveyed(const imp_job *job, co_load_input *input)
     input->remap.guards_formats = job->options.skip_bad_rows;
     input->remap.guards_floats = imp_guards_floats(job);
     input->remap.reads_guessed_nulls = !input->is_exported && !input->defaults;
+    input->remap.was_imported = input->defaults != NULL;
     input->remap.finds_quoted_nulls = !input->is_exported;
 }
 
@@ -303,6 +304,9 @@ imp_spelling imp_find_spelling(imp_job *job, const imp_table *table, const imp_v
         return find_date_format(job, values);
     if (is_csv && !are_dates && !stated->decimal_comma)
         return find_marks(job, table, values);
+    if (is_csv && imp_find_unit(values)[0] && imp_marks_fit(values, IMP_DECIMAL_COMMA) && stated->decimal_comma)
+        return (imp_spelling){format_options(job, values, IMP_DECIMAL_COMMA),
+                              .spelling = imp_make_spelling(IMP_DECIMAL_COMMA, imp_find_unit(values))};
     return (imp_spelling){0};
 }
 
@@ -519,13 +523,13 @@ imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char
 
     if (own[0] ? strcmp(own, earlier) == 0 : !lacks_percent)
         return (imp_finding_note){0};
-    const char *kind = imp_format(job, "float64%s", found->options ? found->options : "");
+    const char *kind = imp_format(job, "float64%s", own[0] ? found->options : "");
     return (imp_finding_note){
         OP_WARN_VALUE_UNFIT,
         imp_format(job,
-                   "%s: column %s has the unit \"%s\", but the stored numbers had \"%s\"; if they "
-                   "mean the same, add %s",
-                   table->given.path, column, own, earlier, imp_type_flag(job, type, column, kind))};
+                   "%s: column %s has %s%s, but the graph remembers %s%s for it; if the numbers mean the same, add %s",
+                   table->given.path, column, own[0] ? "the unit " : "no unit", own, earlier[0] ? "the unit " : "none",
+                   earlier, imp_type_flag(job, type, column, kind))};
 }
 
 imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table, const char *type, const char *column,

@@ -159,6 +159,8 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
     if (!is_untyped && !is_recalled && st_type_is_number(stored->type))
         PF_TRY(add_doubt(
             in, imp_doubt_unit(job, table, type->name, property->name, &property->values, found, stored->guess), err));
+    if (!is_untyped && stored->guess & ST_GUESS_UNITS && !property->values.units) /* the sample shows no unit yet */
+        PF_TRY(imp_need_all_rows(job, err));
     /* Later rows may tell the formats apart, or have integers without the unit. */
     if (found->options && (!found->is_settled || found->is_doubtful || (found->spelling.unit[0] && is_untyped)))
         PF_TRY(imp_need_all_rows(job, err));
