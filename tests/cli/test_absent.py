@@ -111,8 +111,8 @@ class Syncs(Base):
     def test_so_is_a_part_that_loses_a_member_of_its_extra(self) -> None:
         self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64"}}}})
         for parts in 2, 12:
-            words = [f"T={self.put(f'dump-{i}.jsonl', *({'id': 2 * i + j, '_extra': {'a': 1, 'b': 2}} for j in (0, 1)))}"
-                     for i in range(parts)]
+            rows = [{"id": key, "_extra": {"a": 1, "b": 2}} for key in range(2 * parts)]
+            words = ["T=" + self.put(f"dump-{i}.jsonl", *rows[2 * i:2 * i + 2]) for i in range(parts)]
             self.load(*words, "--mode", "sync")
             self.put("dump-1.jsonl", {"id": 2, "_extra": {"b": 2}}, {"id": 3, "_extra": {"b": 2}})
             self.assertIn("lacks T.a,", self.refusal("load", *words, "--mode", "sync"))

@@ -231,7 +231,7 @@ static wk_nature of_scalar(const wk_spelling *spelling, wk_cell_kind kind, const
         if (other.natural & BIT(types[i]))
             nature = other;
     }
-    if (count && spelling->unit[0]) /* amounts are no versions */
+    if (spelling && spelling->unit[0]) /* amounts are no versions */
         nature.changes &= ~BIT(WK_CHANGE_ZEROS);
     nature.typed |= has_other_mark;
     nature.natural |= kind <= WK_CELL_STRING ? BIT(ST_STRING) : 0;
