@@ -194,10 +194,8 @@ size_t sluice_format_floats(const double *values, size_t count, bool spaced, cha
             *ret_text++ = ',';
         if (done > 0 && spaced)
             *ret_text++ = ' ';
-        char text[ST_SCALAR_TEXT_MAX];
-        const size_t length = st_format_f64(values[done], text);
+        const size_t length = st_format_f64(values[done], ret_text);
         PF_ASSERT(length <= strlen("-0.00012345678901234567"));
-        memcpy(ret_text, text, length);
         ret_text += length;
     }
     *ret_text = '\0';

@@ -51,6 +51,10 @@ def _kind(value: Any) -> str:
     return _frames.family_of(own)
 
 
+def _mentions_point(line: str) -> bool:
+    return "$" in line and "$point" in line  # a single character is found many times faster
+
+
 def _prints_alike(value: decimal.Decimal, type: str) -> bool:
     """Whether the shortest text of the nearest float is the same number."""
     if type == "float64":
@@ -346,7 +350,7 @@ class Encoder:
 
     def row(self, type: str, row: Any) -> str:
         line = self._line(type, row, self._row_targets)
-        if "$point" in line:
+        if _mentions_point(line):
             self._check_values(type, row)
         return line
 
@@ -364,7 +368,7 @@ class Encoder:
                 is_mapping = isinstance(change, (dict, Mapping))
                 type = str(change.get("node") or change.get("edge")) if is_mapping else ""
                 line = self._line(type, change, self._change_targets)
-                if "$point" in line and is_mapping and _frames._contains_point(change):
+                if _mentions_point(line) and is_mapping and _frames._contains_point(change):
                     self._check_values(type, change.get("set"))
                     line = self._line(type, {**change, "points": True}, self._change_targets)
                 yield line

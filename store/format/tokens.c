@@ -4,6 +4,7 @@
 #include "store/format/tokens.h"
 #include "platform/check.h"
 #include "platform/files/decode.h"
+#include "store/format/digits.h"
 #include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
 #include <string.h>
@@ -139,14 +140,6 @@ static bool read_string(st_tokens *tokens, st_token *ret_token)
     return tokens->at++ == rest || st_utf8_is_valid(ret_token->text, ret_token->length) || fault(tokens, "not UTF-8");
 }
 
-static size_t digits(const char *p, const char *end)
-{
-    size_t count = 0;
-    while (p + count < end && p[count] >= '0' && p[count] <= '9')
-        count++;
-    return count;
-}
-
 static bool read_nonfinite(st_tokens *tokens, st_token *ret_token)
 {
     const char *word = *tokens->at == 'N' ? "NaN" : *tokens->at == '-' ? "-Infinity" : "Infinity";
@@ -167,12 +160,12 @@ static bool read_number(st_tokens *tokens, st_token *ret_token)
     const char *p = tokens->at, *end = tokens->end;
     if (*p == '-')
         p++;
-    size_t whole = digits(p, end);
+    size_t whole = st_count_digits(p, end);
     if (whole == 0 || (whole > 1 && *p == '0'))
         return whole ? fault(tokens, "a number has a leading zero") : read_nonfinite(tokens, ret_token);
     p += whole;
     if (p < end && *p == '.') {
-        size_t fraction = digits(p + 1, end);
+        size_t fraction = st_count_digits(p + 1, end);
         if (fraction == 0)
             return fault(tokens, "no digit after the decimal point");
         p += 1 + fraction;
@@ -181,7 +174,7 @@ static bool read_number(st_tokens *tokens, st_token *ret_token)
         p++;
         if (p < end && (*p == '+' || *p == '-'))
             p++;
-        size_t exponent = digits(p, end);
+        size_t exponent = st_count_digits(p, end);
         if (exponent == 0)
             return fault(tokens, "no digit in the exponent of a number");
         p += exponent;

@@ -3,6 +3,7 @@
  */
 #include "store/value/scalar.h"
 #include "platform/check.h"
+#include "store/format/digits.h"
 #include "store/value/calendar.h"
 #include <string.h>
 
@@ -81,8 +82,13 @@ st_parse st_parse_bool(const char *text, size_t length, bool *ret_value)
 
 size_t st_format_u64(uint64_t value, char *ret_text)
 {
+    if (value >= ST_EIGHT_DIGITS) {
+        const size_t head = st_format_u64(value / ST_EIGHT_DIGITS, ret_text);
+        st_put_digits(value % ST_EIGHT_DIGITS, ret_text + head);
+        return head + 8;
+    }
     size_t length = 1;
-    for (uint64_t power = 10; length < 20 && value >= power; power *= 10)
+    for (uint64_t power = 10; value >= power; power *= 10)
         length++;
     char *to = ret_text + length;
     for (; to - ret_text >= 2; value /= 100) { /* one long division for two digits */

@@ -4,10 +4,11 @@
  * Reading: short decimals, whose digits and power of ten are both exact floats, take one exact operation (Clinger's
  * fast path: one correctly rounded multiplication or division of exact operands), and float64 fractions of up to 19 digits one
  * integer division; anything else goes to strtod in the C
- * locale, which rounds correctly. float32 is read through a double only where rounding twice cannot differ. Writing: the least number of
+ * locale, which rounds correctly. float32 is read through an estimate in a double, where its error cannot matter. Writing: the least number of
  * digits that reads back equal, laid out here, since printf's decimal point follows the locale.
  */
 #include "platform/check.h"
+#include "store/format/digits.h"
 #include "store/value/scalar.h"
 #include <float.h>
 #include <locale.h>
@@ -30,30 +31,35 @@ typedef struct decimal {
     int64_t power;
 } decimal;
 
-static void add_digit(decimal *ret, unsigned digit, bool fraction)
+/* Appends the digits at `p` to the number, and returns their count. */
+static inline size_t add_digits(decimal *number, const char *p, const char *end)
 {
-    if (ret->digits > (UINT64_MAX - 9) / 10)
-        ret->exact = false;
-    else
-        ret->digits = ret->digits * 10 + digit;
-    ret->power -= fraction;
+    const size_t count = st_count_digits(p, end);
+    uint64_t digits = number->digits;
+    for (end = p + count; end - p >= 8 && digits < UINT64_MAX / 10 / ST_EIGHT_DIGITS; p += 8)
+        digits = digits * ST_EIGHT_DIGITS + st_get_digits(p);
+    for (; p < end; p++) {
+        if (digits > (UINT64_MAX - 9) / 10)
+            number->exact = false;
+        else
+            digits = digits * 10 + (unsigned)(*p - '0');
+    }
+    number->digits = digits;
+    return count;
 }
 
 static bool read_decimal(const char *text, size_t length, decimal *ret)
 {
     const char *p = text, *end = text + length;
-    size_t seen = 0;
-    *ret = (decimal){.exact = true};
-    if (p < end && *p == '-') {
-        ret->minus = true;
-        p++;
-    }
-    for (; p < end && *p >= '0' && *p <= '9'; p++, seen++)
-        add_digit(ret, (unsigned)(*p - '0'), false);
-    if (p < end && *p == '.')
-        for (p++; p < end && *p >= '0' && *p <= '9'; p++, seen++)
-            add_digit(ret, (unsigned)(*p - '0'), true);
-    if (seen == 0)
+    *ret = (decimal){.minus = p < end && *p == '-', .exact = true};
+    p += ret->minus;
+    const size_t whole = add_digits(ret, p, end);
+    p += whole;
+    p += p < end && *p == '.';
+    const size_t fraction = add_digits(ret, p, end);
+    p += fraction;
+    ret->power = -(int64_t)fraction;
+    if (whole + fraction == 0)
         return false;
     if (p < end && (*p == 'e' || *p == 'E')) {
         bool minus = ++p < end && *p == '-';
@@ -141,13 +147,27 @@ st_parse st_parse_f64(const char *text, size_t length, double *ret_value)
     return ST_PARSE_OK;
 }
 
-/* Do all numbers that round to this double have the same nearest float32? They do unless it lies halfway between two. */
-static bool decides_float32(double value)
+/* Finds the nearest float32 from an estimate in a double, which three roundings leave within `margin` units of its last place.
+ * False if the estimate is that close to halfway between two float32, or out of range. */
+static bool estimate_float32(const decimal *number, float *ret_value)
 {
-    const uint64_t half = UINT64_C(1) << (DBL_MANT_DIG - FLT_MANT_DIG - 1);
+    const uint64_t half = UINT64_C(1) << (DBL_MANT_DIG - FLT_MANT_DIG - 1), margin = 8;
+    const int64_t most = POWERS - 1;
+    int64_t power = number->power;
+    double value = (double)number->digits;
     uint64_t bits;
+    if (!number->exact || power < -2 * most || power > most)
+        return false;
+    if (power < -most) {
+        value /= powers[most];
+        power += most;
+    }
+    value = power < 0 ? value / powers[-power] : value * powers[power];
     memcpy(&bits, &value, sizeof bits);
-    return fabs(value) >= (double)FLT_MIN && fabs(value) <= (double)FLT_MAX && bits % (2 * half) != half;
+    if (value < (double)FLT_MIN || value > (double)FLT_MAX || (bits + half + margin) % (2 * half) <= 2 * margin)
+        return false;
+    *ret_value = copysignf((float)value, (float)-number->minus);
+    return true;
 }
 
 st_parse st_parse_f32(const char *text, size_t length, float *ret_value)
@@ -167,10 +187,8 @@ st_parse st_parse_f32(const char *text, size_t length, float *ret_value)
         *ret_value = number.minus ? -narrow : narrow;
         return ST_PARSE_OK;
     }
-    if (number.exact && st_parse_f64(text, length, &value) == ST_PARSE_OK && decides_float32(value)) {
-        *ret_value = (float)value;
+    if (estimate_float32(&number, ret_value))
         return ST_PARSE_OK;
-    }
     if (!convert(text, length, true, &value) || isinf(value))
         return ST_PARSE_RANGE;
     *ret_value = (float)value;
@@ -291,7 +309,8 @@ static int count_integer_digits(double value)
  * double. */
 static size_t take_few_digits(double value, char ret_digits[20], int *ret_exponent)
 {
-    int power = POWERS - 1;
+    const int most = DBL_DIG + 1 - count_integer_digits(value);
+    int power = most < POWERS ? most : POWERS - 1;
     while (power >= 0 && value * powers[power] >= powers[DBL_DIG])
         power--;
     if (power < 0)
@@ -340,11 +359,11 @@ static size_t format_float(double value, int least, int most, bool narrow, char 
 {
     char digits[20];
     int exponent = 0;
-    size_t count = 0, at = 0;
+    size_t count = 0;
     if (!isfinite(value) || value == 0)
         return format_special(value, ret_text);
-    if (value < 0)
-        ret_text[at++] = '-';
+    const size_t at = value < 0; /* no branch, since signs are unpredictable */
+    ret_text[0] = '-';
     count = narrow ? 0 : take_few_digits(fabs(value), digits, &exponent);
     if (count == 0)
         count = take_many_digits(fabs(value), narrow, digits, &exponent);

@@ -4,6 +4,7 @@
 #include "store/value/value_list.h"
 #include "platform/hex.h"
 #include "store/arrow/list.h"
+#include "store/format/digits.h"
 #include "store/format/tokens.h"
 #include "store/format/unicode_escape.h"
 #include "store/format/utf8.h"
@@ -136,9 +137,12 @@ static sluice_status take_bare(list_parser *list, char stop, sluice_error *err)
     const char *text = list->at;
 
     for (; list->at < list->end && *list->at != ',' && *list->at != stop && !(list->spaced && is_space(*list->at));
-         list->at++)
-        if (*list->at == '{' || *list->at == '}' || (!list->postgres && (*list->at == '[' || *list->at == ']')))
+         list->at++) {
+        if (*list->at == '.') /* the decimals are most of a vector's text */
+            list->at += st_count_digits(list->at + 1, list->end);
+        else if (*list->at == '{' || *list->at == '}' || (!list->postgres && (*list->at == '[' || *list->at == ']')))
             return refuse(list, "is nested, or has a bracket outside quotes", err);
+    }
     const char *end = list->at;
     trim(&text, &end);
     size_t length = (size_t)(end - text);
