@@ -57,11 +57,23 @@ static bool read_line(const char *folder, const char *name, char *ret_text, size
     return read;
 }
 
+/* The kernel resolves the path in one walk, where realpath would walk to each of its ten or more directories. */
 static bool real_folder(const char *base, const char *name, char ret_path[PATH_MAX])
 {
     char path[PATH_MAX];
 
-    return (size_t)snprintf(path, sizeof path, "%s/%s", base, name) < sizeof path && realpath(path, ret_path) != NULL;
+    if ((size_t)snprintf(path, sizeof path, "%s/%s", base, name) >= sizeof path)
+        return false;
+    const int fd = PF_DESCRIPTOR(open(path, O_PATH | O_CLOEXEC));
+    if (fd < 0)
+        return false;
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    const ssize_t length = readlink(path, ret_path, PATH_MAX);
+    (void)close(fd);
+    if (length <= 0 || length == PATH_MAX)
+        return false;
+    ret_path[length] = 0;
+    return true;
 }
 
 static const char *last_name(const char *path)
