@@ -3,6 +3,7 @@
  */
 #include "platform/number_map.h"
 #include "platform/array.h"
+#include "platform/process/memory.h"
 
 typedef struct pf_number_slot {
     uint64_t number;
@@ -40,7 +41,8 @@ static sluice_status grow(pf_number_map *map, sluice_error *err)
 {
     pf_number_map larger = {.count = map->count, .capacity = map->capacity ? 2 * map->capacity : 16};
     PF_TRY(PF_NEW(larger.slots, larger.capacity, err));
-    memset(larger.slots, 0, larger.capacity * sizeof(slot)); /* a new page that is read first faults twice */
+    pf_memory_to_fill(larger.slots, larger.capacity * sizeof(slot)); /* or each lookup misses the TLB too */
+    memset(larger.slots, 0, larger.capacity * sizeof(slot));         /* a new page that is read first faults twice */
     for (size_t i = 0; i < map->capacity; i++)
         if (map->slots[i].successor)
             *slot_of(&larger, map->slots[i].number) = map->slots[i];
