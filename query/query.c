@@ -16,7 +16,6 @@
 #include "query/statement.h"
 #include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
-#include <strings.h>
 
 #define CACHE_SETS    64
 #define CACHE_WAYS    4
@@ -94,6 +93,27 @@ static sluice_status describe(qy_statement *statement, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* `word` is in capitals. It also matches a part of a name, string or comment. */
+static bool has_word(const char *text, size_t length, const char *word)
+{
+    const size_t letters = strlen(word);
+    for (size_t at = 0; at + letters <= length; at++)
+        if ((text[at] & ~32) == word[0] && (text[at + 1] & ~32) == word[1] && st_ascii_is(text + at, letters, word))
+            return true;
+    return false;
+}
+
+/* Every clause that writes has one of these keywords. */
+static bool may_write(const char *text, size_t length)
+{
+    static const char *const words[] = {"SET",    "MERGE",   "CREATE", "CALL", "DELETE",
+                                        "REMOVE", "FOREACH", "INSERT", "DROP"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (has_word(text, length, words[i]))
+            return true;
+    return false;
+}
+
 static sluice_status compile(qy_statement *statement, const qy_cache *cache, const char *text, size_t length,
                              sluice_error *err)
 {
@@ -112,6 +132,7 @@ static sluice_status compile(qy_statement *statement, const qy_cache *cache, con
     if (!ast->text)
         return pf_fail_memory(err);
     PF_TRY(qy_parse(ast, cache ? cache->procedures : NULL, cache ? cache->procedure_count : 0, arena, err));
+    PF_ASSERT(ast->access == QY_READS || may_write(text, length));
     if (cache)
         ast->watch = cache->watch;
     PF_TRY(qy_bind(ast, arena, err));
@@ -132,29 +153,22 @@ static bool classify(const char *text, size_t length, qy_ast *ast)
 
 bool qy_classify(const char *text, size_t length, qy_access *access)
 {
-    qy_ast ast;
-    const bool known = classify(text, length, &ast);
+    qy_ast ast = {.access = QY_READS};
+    const bool known = !may_write(text, length) || classify(text, length, &ast);
     *access = ast.access;
     return known;
-}
-
-static bool has_word(const char *text, const char *word)
-{
-    while (*text && ((*text & ~32) != *word || strncasecmp(text, word, strlen(word)) != 0))
-        text++;
-    return *text;
 }
 
 bool qy_loads(const char *text)
 {
     qy_ast ast;
-    return has_word(text, "CSV") && classify(text, strlen(text), &ast) && ast.loads;
+    return has_word(text, strlen(text), "CSV") && classify(text, strlen(text), &ast) && ast.loads;
 }
 
 void qy_profile_to_analyze(char *text)
 {
     qy_ast ast;
-    if (has_word(text, "PROFILE") && classify(text, strlen(text), &ast) && ast.profile)
+    if (has_word(text, strlen(text), "PROFILE") && classify(text, strlen(text), &ast) && ast.profile)
         memcpy(text + ast.mode_at, "ANALYZE", sizeof "ANALYZE" - 1);
 }
 
