@@ -37,11 +37,6 @@ def _log_warning(text: str) -> None:
     logging.getLogger("sluice.query").warning("%s", text)
 
 
-def _log_warnings(summary: Document) -> None:
-    for text in summary.get("warnings", ()):
-        _log_warning(text)
-
-
 class Changes(NamedTuple):
     """What a statement did, counted as it happened."""
 
@@ -109,7 +104,7 @@ class Result:
     """
 
     # Rows that were read wait in _held, as lines or batches, until the caller wants rows or columns. Once _rows has
-    # any, _held stays empty.
+    # any, _held stays empty. The summary too remains a line until it is wanted.
     __slots__ = ("_class", "_rows", "_held", "_pieces", "_summary", "_streamed", "_explain")
 
     def __init__(self, first: bytes, pieces: Pieces | None = None) -> None:
@@ -119,16 +114,14 @@ class Result:
         self._pieces = pieces
         self._streamed = False
         self._held: list[Any] = []
-        if pieces or len(rest) > _SHORT_BYTES:
-            self._summary: Document | None = None
+        if pieces or len(rest) > _SHORT_BYTES or rest[-4:] != b"\n{}\n":
+            self._summary: Document | bytes | None = None
             self._explain: Callable[[], Result] | None = None  # runs EXPLAIN on the statement
             self._rows: list[Row] = []
             self._take(rest)
-        else:
+        else:  # a few rows, and an empty summary
             lines = parse_lines(rest)
-            self._summary = summary = lines.pop()
-            if summary:
-                _log_warnings(summary)
+            self._summary = lines.pop()
             self._rows = [*map(row, lines)]
 
     @property
@@ -144,8 +137,10 @@ class Result:
         summary = None
         if type(piece) is bytes and piece.endswith(b"}\n"):
             start = piece.rfind(b"\n", 0, -1) + 1
-            piece, (summary,) = piece[:start], parse_lines(piece[start:])
-            _log_warnings(summary)
+            piece, summary = piece[:start], piece[start:]
+            if b'"warnings"' in summary:
+                for text in parse_lines(summary)[0].get("warnings", ()):
+                    _log_warning(text)
         if self._rows:
             self._rows += self._rows_of(piece)
         elif len(piece):
@@ -247,7 +242,7 @@ class Result:
 
     def _notes(self) -> list[str]:
         """The changes and warnings, which arrive after the last row."""
-        summary = self._summary or {}
+        summary = {} if self._summary is None else self._summarized()
         counts = [f"{name.replace('_', ' ')}: {count:,}" for name, count in summary.get("changes", {}).items() if count]
         changes = [", ".join(counts) or "no data changed"] if "changes" in summary else []
         return [*changes, *(f"warning: {text}" for text in summary.get("warnings", ()))]
@@ -296,7 +291,9 @@ class Result:
     def _summarized(self) -> Document:
         if self._summary is None:
             self._read_all()
-        assert self._summary is not None
+        if isinstance(self._summary, bytes):
+            self._summary = parse_lines(self._summary)[0]
+        assert isinstance(self._summary, dict)
         return self._summary
 
     @property
