@@ -84,6 +84,7 @@ typedef struct element { /* a node, or a relationship of fixed length */
     semi_join join;
     uint32_t bound_by; /* 1 + the id of its operator; 0 for an earlier clause */
     bool expanded;     /* that operator binds a relationship too */
+    double bound_rows; /* that it returns; 0 without one */
 } element;
 
 typedef struct edge {

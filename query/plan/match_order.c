@@ -321,7 +321,7 @@ double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched
 }
 
 /* Of an expansion between bound nodes that follows `step`. The end that was bound earlier stays the same for all rows of the
- * step, so a pipeline can list its relationships once for all of them. */
+ * step, or of all steps since its own, so a pipeline can list its relationships once for all of them. */
 static void share_probes(const matcher *m, const slot_set *bound, const move *step, move *next)
 {
     const edge *e = next->edge;
@@ -330,7 +330,10 @@ static void share_probes(const matcher *m, const slot_set *bound, const move *st
         return;
     const double degree = qy_match_degree(m, bound, e, steady);
     const double alone = price_probe(degree, qy_match_degree(m, bound, e, !steady));
-    next->work -= fmax(alone - FILTER_COST * degree / fmax(step->kept, 1), 0);
+    double probes = fmax(step->kept, 1); /* for each listing */
+    if (e->ends[steady]->bound_rows > 0)
+        probes = fmax(probes, m->p->rows / e->ends[steady]->bound_rows);
+    next->work -= fmax(alone - FILTER_COST * degree / probes, 0);
 }
 
 /* The cost of the step and the best order of the further expansions, or `limit` if that is less. */

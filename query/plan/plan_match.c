@@ -401,6 +401,7 @@ static sluice_status add_move(matcher *m, slot_set *bound, const move *step)
         if (has_slot(m, &after, v->slot) && !has_slot(m, bound, v->slot)) {
             v->bound_by = p->last->id + 1;
             v->expanded = step->edge != NULL;
+            v->bound_rows = p->rows;
         }
     *bound = after;
     return SLUICE_OK;

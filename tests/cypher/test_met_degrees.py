@@ -140,6 +140,14 @@ class MetDegrees(Case):
             self.assertLess(self.reads(self.graph, text), 27_000)
         self.compare([text])
 
+    def test_a_cycle_closes_at_the_node_that_changes_least(self) -> None:
+        """Its relationships are then listed once for all of its rows. Any sample must lead to that order."""
+        with mock.patch.dict(os.environ, SLUICE_TEST_OVERRUN="1"):
+            for hop in ("-[:PAID]->", "<-[:PAID]-"):
+                with self.subTest(hop):
+                    text = f"MATCH (a:Account){hop}(){hop}(){hop}(a) RETURN count(*)"
+                    self.assertLess(self.reads(self.graph, text), 6 * PAYMENTS)
+
     def test_a_restart_at_any_step_changes_no_answer(self) -> None:
         small = "MATCH (d:Device {name: 'd1'})<-[:USES]-(a:Account)-[:PAID]->(b:Account)"
         texts = [
