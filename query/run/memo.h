@@ -129,7 +129,8 @@ sluice_status qy_memo_subquery(qy_run *run, const qy_expr *e, qy_value *ret);
 /* After that first part: is the node worth a lookup? */
 static inline bool qy_memo_is_hub(const qy_run *run, const qy_op *op, const qy_expansion *cursor, size_t listed)
 {
-    if (!qy_may_remember(run, op->memo))
+    const bool is_short = cursor->done && listed < QY_FOLLOWED_HOPS; /* as most are */
+    if (!op->memo || (is_short && !op->memo->is_eager) || !qy_may_remember(run, op->memo))
         return false;
     const size_t least = op->memo->hops->followers.count ? QY_FOLLOWED_HOPS : QY_FIRST_HOPS;
     return !cursor->done || listed >= least || op->memo->is_eager;
