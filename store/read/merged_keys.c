@@ -9,7 +9,7 @@
 
 #define ROWS_PER_PROBE 4u    /* that can be merged in the time of one probe of a fragment */
 #define PROBES_MIN     1024u /* between two attempts to merge */
-#define BUCKET_ROWS    2u    /* at most, on average */
+#define BUCKET_ROWS    16u   /* at most, on average; so many that `starts` stays in the processor's cache */
 
 struct st_merged_keys {
     st_run_use use;
@@ -114,11 +114,18 @@ static sluice_status merge_if_worthwhile(st_merged_keys *merged, st_table_reader
 static void search(const st_merged_keys *merged, uint64_t hash, st_merged_matches *matches)
 {
     const uint32_t *start = &merged->starts[hash >> merged->shift];
-    if (start[1] - start[0] > ST_MERGED_MATCHES_MAX)
+    const st_run_entry *first = &merged->entries[start[0]], *end = &merged->entries[start[1]];
+    uint32_t below = 0, count = 0;
+    if (end - first > 4 * BUCKET_ROWS)
         return;
-    for (uint32_t i = start[0]; i < start[1]; i++)
-        if (merged->entries[i].hash == hash)
-            matches->places[matches->count++] = merged->entries[i].position;
+    for (const st_run_entry *entry = first; entry < end; entry++) { /* no branch waits for memory */
+        below += entry->hash < hash;
+        count += entry->hash == hash;
+    }
+    if (count > ST_MERGED_MATCHES_MAX)
+        return;
+    for (; matches->count < count; matches->count++)
+        matches->places[matches->count] = first[below + matches->count].position;
     matches->covered = merged->covered;
 }
 
