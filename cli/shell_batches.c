@@ -2,6 +2,7 @@
 #include "cli/shell_batches.h"
 
 #include "platform/check.h"
+#include "platform/process/memory.h"
 #include <ctype.h>
 #include <strings.h>
 
@@ -86,7 +87,12 @@ static sluice_status run_with_rows(cli_shell_state *shell, const held_step *firs
                                    int name_length, const char *name, sluice_error *err)
 {
     pf_buffer json = {0};
+    size_t bytes = (size_t)name_length + sizeof "{\"\":[]}";
     sluice_status status;
+    for (const held_step *step = first; step <= last; step++)
+        bytes += step->kind == BATCH ? strlen(step->parameter) : 0;
+    PF_TRY(pf_buffer_reserve(&json, bytes, err)); /* growing would copy the rows twice more */
+    pf_memory_to_fill(json.data, bytes);
     PF_GOTO(status, done, pf_buffer_append_format(&json, err, "{\"%.*s\":[", name_length, name));
     for (const held_step *step = first; step <= last; step++) {
         if (step->kind != BATCH)

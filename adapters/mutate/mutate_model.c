@@ -7,6 +7,7 @@
  */
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
+#include "platform/process/memory.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/key_set.h"
 #include "store/read/cell.h"
@@ -178,6 +179,7 @@ static void *allocate(mut_job *job, size_t bytes)
         size_t room = words + (!chunk ? CHUNK_FIRST : chunk->room < CHUNK_MOST ? 2 * chunk->room : CHUNK_MOST);
         if (!(chunk = calloc(1, sizeof *chunk + room * sizeof(uint64_t))))
             return NULL;
+        pf_memory_to_fill(chunk, room * sizeof(uint64_t));
         *chunk = (mut_chunk){.older = job->chunks, .room = room};
         job->chunks = chunk;
     }
