@@ -2,6 +2,7 @@
 
 #include "query/query.h"
 #include "store/format/utf8.h"
+#include <limits.h>
 #include <strings.h>
 
 typedef struct lexer {
@@ -218,7 +219,12 @@ void qy_mask(const char *text, size_t length, char *masked)
 
 bool qy_split(qy_splitter *s, const char *text, size_t length)
 {
+    static const bool matters[UCHAR_MAX + 1] = {['\n'] = true, ['\r'] = true, ['/'] = true, ['*'] = true, ['\\'] = true,
+                                                ['\''] = true, ['"'] = true,  ['`'] = true, [';'] = true, ['('] = true,
+                                                [')'] = true,  ['['] = true,  [']'] = true, ['{'] = true, ['}'] = true};
     while (s->at < length) {
+        while (s->at + 1 < length && !matters[(unsigned char)text[s->at]])
+            s->at++;
         const int c = (unsigned char)text[s->at++], next = s->at < length ? (unsigned char)text[s->at] : 0;
         if (s->inside == '/') {
             s->inside = c == '\n' || c == '\r' ? 0 : '/';
