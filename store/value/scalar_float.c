@@ -309,8 +309,7 @@ static int count_integer_digits(double value)
  * double. */
 static size_t take_few_digits(double value, char ret_digits[20], int *ret_exponent)
 {
-    const int most = DBL_DIG + 1 - count_integer_digits(value);
-    int power = most < POWERS ? most : POWERS - 1;
+    int power = POWERS - 1;
     while (power >= 0 && value * powers[power] >= powers[DBL_DIG])
         power--;
     if (power < 0)
