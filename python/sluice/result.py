@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     import pyarrow
 
 _CONSUMED = "a loop has consumed these rows; to use them again, call all() first"
-_SHORT_BYTES = 2048  # a shorter result becomes rows at once
+_SHORT_BYTES = 2048  # a shorter result with an empty summary becomes rows at once
+_EMPTY_SUMMARY = b"{}\n"  # no other line ends so
 EXPLAIN_SECONDS = 5  # on a host, EXPLAIN may wait behind the statement that it explains
 _FEW_ROWS = 128  # a smaller batch is made faster from rows
 
@@ -114,15 +115,14 @@ class Result:
         self._pieces = pieces
         self._streamed = False
         self._held: list[Any] = []
-        if pieces or len(rest) > _SHORT_BYTES or rest[-4:] != b"\n{}\n":
+        if pieces or len(rest) > _SHORT_BYTES or not rest.endswith(_EMPTY_SUMMARY):
             self._summary: Document | bytes | None = None
             self._explain: Callable[[], Result] | None = None  # runs EXPLAIN on the statement
             self._rows: list[Row] = []
             self._take(rest)
-        else:  # a few rows, and an empty summary
-            lines = parse_lines(rest)
-            self._summary = lines.pop()
-            self._rows = [*map(row, lines)]
+        else:
+            self._summary = _EMPTY_SUMMARY
+            self._rows = [*map(row, parse_lines(rest.removesuffix(_EMPTY_SUMMARY)))]
 
     @property
     def columns(self) -> list[str]:
