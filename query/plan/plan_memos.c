@@ -243,6 +243,13 @@ static sluice_status plan_search(qy_planner *p, qy_op *op)
 
 /* ---- the plan ---- */
 
+/* Does the expansion start from a scan that runs once? Then no node returns. */
+static bool meets_each_node_once(const qy_planner *p, const qy_op *chain, const qy_op *op)
+{
+    const qy_op *scan = op->input;
+    return chain == p->plan->root && scan && scan->type == &qy_op_scan && !scan->input && scan->slot == op->from;
+}
+
 static sluice_status plan_chain(qy_planner *p, qy_op *chain)
 {
     later_ops later = {0};
@@ -254,7 +261,7 @@ static sluice_status plan_chain(qy_planner *p, qy_op *chain)
             continue;
         if (op->type == &qy_op_apply || op->type == &qy_op_optional)
             PF_TRY(plan_rows(p, op));
-        else if (op->type == &qy_op_expand)
+        else if (op->type == &qy_op_expand && !meets_each_node_once(p, chain, op))
             PF_TRY(plan_hops(p, op, &later));
         else if ((op->type == &qy_op_reach || op->type == &qy_op_shortest) && op->into)
             PF_TRY(plan_search(p, op));
