@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     import pyarrow
 
 _CONSUMED = "a loop has consumed these rows; to use them again, call all() first"
-_SHORT_BYTES = 2048  # a shorter result becomes rows at once
+_SHORT_BYTES = 2048  # a shorter result with an empty summary becomes rows at once
+_EMPTY_SUMMARY = b"{}\n"  # no other line ends so
 EXPLAIN_SECONDS = 5  # on a host, EXPLAIN may wait behind the statement that it explains
 _FEW_ROWS = 128  # a smaller batch is made faster from rows
 
@@ -35,11 +36,6 @@ Pieces = Generator[Any, bool | None]
 def _log_warning(text: str) -> None:
     """As one of Python's warnings, it could become an error and hide a commit."""
     logging.getLogger("sluice.query").warning("%s", text)
-
-
-def _log_warnings(summary: Document) -> None:
-    for text in summary.get("warnings", ()):
-        _log_warning(text)
 
 
 class Changes(NamedTuple):
@@ -109,7 +105,7 @@ class Result:
     """
 
     # Rows that were read wait in _held, as lines or batches, until the caller wants rows or columns. Once _rows has
-    # any, _held stays empty.
+    # any, _held stays empty. The summary too remains a line until it is wanted.
     __slots__ = ("_class", "_rows", "_held", "_pieces", "_summary", "_streamed", "_explain")
 
     def __init__(self, first: bytes, pieces: Pieces | None = None) -> None:
@@ -119,17 +115,14 @@ class Result:
         self._pieces = pieces
         self._streamed = False
         self._held: list[Any] = []
-        if pieces or len(rest) > _SHORT_BYTES:
-            self._summary: Document | None = None
+        if pieces or len(rest) > _SHORT_BYTES or not rest.endswith(_EMPTY_SUMMARY):
+            self._summary: Document | bytes | None = None
             self._explain: Callable[[], Result] | None = None  # runs EXPLAIN on the statement
             self._rows: list[Row] = []
             self._take(rest)
         else:
-            lines = parse_lines(rest)
-            self._summary = summary = lines.pop()
-            if summary:
-                _log_warnings(summary)
-            self._rows = [*map(row, lines)]
+            self._summary = _EMPTY_SUMMARY
+            self._rows = [*map(row, parse_lines(rest.removesuffix(_EMPTY_SUMMARY)))]
 
     @property
     def columns(self) -> list[str]:
@@ -144,8 +137,10 @@ class Result:
         summary = None
         if type(piece) is bytes and piece.endswith(b"}\n"):
             start = piece.rfind(b"\n", 0, -1) + 1
-            piece, (summary,) = piece[:start], parse_lines(piece[start:])
-            _log_warnings(summary)
+            piece, summary = piece[:start], piece[start:]
+            if b'"warnings"' in summary:
+                for text in parse_lines(summary)[0].get("warnings", ()):
+                    _log_warning(text)
         if self._rows:
             self._rows += self._rows_of(piece)
         elif len(piece):
@@ -247,7 +242,7 @@ class Result:
 
     def _notes(self) -> list[str]:
         """The changes and warnings, which arrive after the last row."""
-        summary = self._summary or {}
+        summary = {} if self._summary is None else self._summarized()
         counts = [f"{name.replace('_', ' ')}: {count:,}" for name, count in summary.get("changes", {}).items() if count]
         changes = [", ".join(counts) or "no data changed"] if "changes" in summary else []
         return [*changes, *(f"warning: {text}" for text in summary.get("warnings", ()))]
@@ -296,7 +291,9 @@ class Result:
     def _summarized(self) -> Document:
         if self._summary is None:
             self._read_all()
-        assert self._summary is not None
+        if isinstance(self._summary, bytes):
+            self._summary = parse_lines(self._summary)[0]
+        assert isinstance(self._summary, dict)
         return self._summary
 
     @property
