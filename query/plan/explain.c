@@ -4,6 +4,7 @@
  */
 #include "query/run/memo.h"
 #include "query/run/op_algorithm.h"
+#include "query/vector/summary.h"
 
 #include <inttypes.h>
 
@@ -134,7 +135,7 @@ static sluice_status print_hits(printer *x, const char *prefix, const qy_memo_pl
 {
     const qy_memo *memo = plan ? x->states[plan->id].memo : NULL;
     if (memo && memo->hits)
-        PRINT(x, "%sremembered %" PRIu64 "%s", prefix, memo->hits, suffix);
+        PRINT(x, "%s %" PRIu64 "%s", prefix, memo->hits, suffix);
     return SLUICE_OK;
 }
 
@@ -159,7 +160,8 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
     if (x->ast->profile)
         PRINT(x, "; read %" PRIu64 ", returned %" PRIu64, x->states[op->id].profile.read,
               x->states[op->id].profile.returned);
-    PF_TRY(print_hits(x, ", ", op->memo, ""));
+    PF_TRY(print_hits(x, ", remembered", op->memo, ""));
+    PF_TRY(print_hits(x, ", summarized", op->summary ? &op->summary->memo : NULL, ""));
     PRINT(x, ")");
     PF_TRY(end_line(x));
     QY_EACH (chain, op->inner)
@@ -174,7 +176,7 @@ static sluice_status print_plan(printer *x, const qy_plan *plan)
         if (plan->joined[i])
             continue;
         PF_TRY(print_expr(x, "Subquery ", x->ast->subqueries.items[i]));
-        PF_TRY(print_hits(x, "  (", plan->subquery_memos[i], ")"));
+        PF_TRY(print_hits(x, "  (remembered", plan->subquery_memos[i], ")"));
         PF_TRY(end_line(x));
         PF_TRY(print_chain(x, plan->subqueries[i], 2));
     }

@@ -113,6 +113,7 @@ struct matcher {
     PF_ARRAY(condition) conditions;
     const element *ordered; /* a scan for it can stop early; may be NULL */
     qy_ordering *ordering;
+    const qy_clause *aggregation; /* directly after the pattern, if summaries may decide the order; or NULL */
     bool has_met_degrees;
     double input_rows; /* set with has_met_degrees */
 };
@@ -127,6 +128,7 @@ typedef struct move {
     qy_access_path path;
     double work, found, kept; /* for each input row: its cost, and its rows before and after the conditions */
     double setup;             /* a cost that arises only once */
+    double summarized;        /* the share of its rows that a summary spares the later moves */
 } move;
 
 static inline uint32_t bit_of(const matcher *m, uint32_t slot)
@@ -260,6 +262,8 @@ double qy_match_degree(const matcher *m, const slot_set *bound, const edge *e, i
 
 /* ---- match_memos.c ---- */
 
+/* Sets m->aggregation. */
+void qy_match_find_aggregation(matcher *m);
 /* Lowers the work of an expansion to a new node, if its rows will return to the same hubs. */
 move qy_match_discount_hubs(const matcher *m, const slot_set *bound, move step);
 

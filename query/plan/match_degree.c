@@ -283,15 +283,17 @@ static void note_dependence(const matcher *m)
     const size_t starts = count_starts(m);
     const bool is_closed = m->edges.count > 1 && (starts > 1 || m->edges.count >= m->vertices.count);
     plan->has_closed_pattern |= is_closed;
-    plan->depends_on_degrees |= is_closed || (starts > 0 && starts + m->edges.count > 2);
+    plan->depends_on_degrees |= is_closed || m->aggregation || (starts > 0 && starts + m->edges.count > 2);
 }
 
 sluice_status qy_match_study_degrees(matcher *m)
 {
     qy_plan *plan = m->p->plan;
     const bool has_orders = m->edges.count > 0 && qy_match_is_searchable(m);
-    if (has_orders)
+    if (has_orders) {
+        qy_match_find_aggregation(m);
         note_dependence(m);
+    }
     /* A lone node can be the origin for a later pattern. */
     if (!m->p->stored || plan->degrees_used >= MAX_DEGREES || (!has_orders && m->vertices.count > 1) ||
         m->edges.count > MAX_SEARCHED)

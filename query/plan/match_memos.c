@@ -3,8 +3,14 @@
  *
  * Each hub is listed a few times. After that, a row costs a lookup and the hops that its entry has kept. Without this
  * discount, a pattern would avoid a hub even by a scan for each row.
+ *
+ * Before an aggregation, a row may cost only the lookup, if the rest of the pattern has a summary (query/vector/summary.h).
+ * That favors the order which binds the grouping keys first. Another order would round a sum of floats differently, so a
+ * statement that may have one gets no such discount.
  */
+#include "platform/test_switch.h"
 #include "query/plan/match.h"
+#include "query/plan/stored_kinds.h"
 
 #include <math.h>
 
@@ -33,11 +39,83 @@ static bool narrows_entry(const matcher *m, const slot_set *bound, const edge *h
     return reads_only_hop(e, hop);
 }
 
+/* ---- summaries ---- */
+
+static bool is_integer(const matcher *m, const qy_expr *e)
+{
+    qy_kinds kinds = e->kinds;
+    const element *x = e->kind == QY_X_PROPERTY ? qy_match_subject(m, e) : NULL;
+    if (x)
+        kinds = qy_find_stored_kinds(m->p->graph, x->relationship, &e->name);
+    return !(kinds & ~(QY_IS(QY_INTEGER) | QY_IS(QY_NULL)));
+}
+
+void qy_match_find_aggregation(matcher *m)
+{
+    if (m->edges.count < 2 || m->rest == m->end || m->p->writing || pf_test_without("keys_first"))
+        return;
+    const qy_clause *clause = *m->rest;
+    bool only_counts = true; /* which weights do in any order */
+    QY_EACH (c, m->conditions)
+        only_counts &= c->planned;
+    QY_EACH (aggregate, clause->aggregates) {
+        const qy_expr *e = aggregate->expr;
+        const bool counts = qy_expr_calls(e, "count"), adds = qy_expr_calls(e, "sum") || qy_expr_calls(e, "avg");
+        const bool is_exact =
+            counts || qy_expr_calls(e, "min") || qy_expr_calls(e, "max") || (adds && is_integer(m, e->args.items[0]));
+        if (e->variant || !is_exact)
+            return;
+        only_counts &= counts && (!e->args.count || e->args.items[0]->kind == QY_X_VARIABLE);
+    }
+    if (clause->aggregates.count && !only_counts)
+        m->aggregation = clause;
+}
+
+static bool reads_only(const matcher *m, const slot_set *set, const qy_expr *e)
+{
+    slot_set needs = {0};
+    qy_match_needs(m, &needs, e);
+    return includes(set, &needs);
+}
+
+/* Does the rest of the pattern depend only on the node at which the step starts, apart from exclusions? */
+static bool has_summary(const matcher *m, const slot_set *bound, const move *step)
+{
+    slot_set far;
+    for (size_t i = 0; i < QY_MAX_PATTERN / 64; i++)
+        far.words[i] = ~bound->words[i];
+    add_slot(m, &far, step->edge->ends[step->side]->slot);
+    QY_EACH (key, m->aggregation->keys)
+        if (!reads_only(m, bound, key->expr))
+            return false;
+    QY_EACH (aggregate, m->aggregation->aggregates)
+        if (!reads_only(m, bound, aggregate->expr) && !reads_only(m, &far, aggregate->expr))
+            return false;
+    QY_EACH (e, m->edges) {
+        const bool is_far = has_slot(m, &far, e->ends[0]->slot) && has_slot(m, &far, e->ends[1]->slot);
+        if (!has_slot(m, bound, e->self.slot) && (!is_far || e->syntax->variable_length || is_shortest(e)))
+            return false;
+    }
+    QY_EACH (c, m->conditions) {
+        const bool may_exclude = c->expr->kind == QY_X_BINARY && c->expr->variant == QY_NOT_EQUAL;
+        if (!includes(bound, &c->needs) && !includes(&far, &c->needs) && !may_exclude)
+            return false;
+    }
+    return true;
+}
+
+/* ---- the discount ---- */
+
 move qy_match_discount_hubs(const matcher *m, const slot_set *bound, move step)
 {
     const double entry_work = LOOKUP_COST + ENTRY_COST * step.edge->self.count / fmax(m->p->rows, 1);
     if (!step.edge->met[step.side] || step.found < HUB_DEGREE || entry_work > step.work || m->p->writing)
         return step;
+    if (m->aggregation && has_summary(m, bound, &step)) {
+        step.summarized = 1 - entry_work / step.work;
+        step.work = entry_work;
+        return step;
+    }
     const slot_set after = qy_match_after(m, *bound, &step);
     double share = 1;
     QY_EACH (c, m->conditions)

@@ -311,7 +311,7 @@ double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched
     for (move step = first; step.kind; step = qy_match_next(m, &bound, &searched)) {
         const double runs = qy_match_unrepeated_rows(m, &bound, &step, m->p->rows);
         cost += price_move(&step, m->p->rows, runs);
-        m->p->rows = fmin(runs * step.kept, QY_MAX_ESTIMATE);
+        m->p->rows = fmin(runs * step.kept * (1 - step.summarized), QY_MAX_ESTIMATE);
         bound = qy_match_after(m, bound, &step);
     }
     if (ret_rows)
@@ -343,7 +343,7 @@ static double least_cost(const matcher *m, const slot_set *bound, const move *st
     const slot_set after = qy_match_after(m, *bound, step);
     double rest = limit - cost;
     bool expands = false;
-    m->p->rows = fmin(runs * step->kept, QY_MAX_ESTIMATE);
+    m->p->rows = fmin(runs * step->kept * (1 - step->summarized), QY_MAX_ESTIMATE);
     QY_EACH (e, m->edges)
         for (int side = 0; side < 2; side++) {
             move next = expansion(m, &after, e, side);

@@ -65,7 +65,8 @@ struct qy_op {
     bool unwinds_range; /* its value is a call of range() */
     bool only_deletes;  /* nothing reads the graph between its first row and its last */
 
-    struct qy_memo_plan *memo; /* what it may remember (plan_memos.h), or NULL */
+    struct qy_memo_plan *memo;             /* what it may remember (plan_memos.h), or NULL */
+    const struct qy_summary_plan *summary; /* likewise, of its rows for an Aggregate (query/vector/summary.h) */
 
     /* Pipelines (query/vector/pipeline.h). */
     const struct qy_pipeline *pipeline; /* if it is one */

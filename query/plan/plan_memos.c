@@ -247,6 +247,8 @@ static sluice_status plan_chain(qy_planner *p, qy_op *chain)
 {
     later_ops later = {0};
     for (qy_op *op = chain; op; op = op->input) {
+        if (op->pipeline && !op->clause->writes)
+            PF_TRY(qy_plan_summaries(p, op->pipeline));
         if (op->covered)
             op = op->covered;
         PF_TRY(qy_plan_tick(p));

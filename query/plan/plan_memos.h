@@ -37,5 +37,7 @@ typedef struct qy_memo_plan {
 
 /* Sets qy_op.memo and qy_plan.subquery_memos in a plan that is otherwise complete. */
 sluice_status qy_plan_memos(qy_planner *p);
+/* Sets qy_op.summary in a pipeline during which the graph cannot change (query/vector/summary_plan.c). */
+sluice_status qy_plan_summaries(qy_planner *p, const struct qy_pipeline *line);
 
 #endif

@@ -60,3 +60,13 @@ void qy_add_stored_kinds(const st_schema *schema, const st_type_def *type, const
     if (is_unbounded)
         *kinds = *item_kinds = QY_NOT_NULL;
 }
+
+qy_kinds qy_find_stored_kinds(const qy_graph *graph, bool relationships, const qy_name *name)
+{
+    const st_schema *schema = graph->schema;
+    qy_kinds kinds = 0, item_kinds = 0;
+    for (uint32_t i = 0; i < schema->type_count && kinds != QY_NOT_NULL; i++)
+        if (schema->types[i].edge == relationships)
+            qy_add_stored_kinds(schema, &schema->types[i], name, &kinds, &item_kinds);
+    return kinds;
+}

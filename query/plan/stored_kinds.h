@@ -12,5 +12,7 @@
  * type cannot have the property, and QY_NOT_NULL if the schema does not bound its values. */
 void qy_add_stored_kinds(const st_schema *schema, const st_type_def *type, const qy_name *name, qy_kinds *kinds,
                          qy_kinds *item_kinds);
+/* The kinds that the property may have in any type of nodes, or of relationships. */
+qy_kinds qy_find_stored_kinds(const qy_graph *graph, bool relationships, const qy_name *name);
 
 #endif

@@ -263,6 +263,16 @@ sluice_status qy_memo_add_row(qy_run *run, qy_memo *memo, qy_memo_entry *entry)
 
 /* ---- reading rows ---- */
 
+sluice_status qy_memo_forgive(qy_run *run, const qy_memo *memo, sluice_status status, bool *failed)
+{
+    const bool may_depend_on_row = qy_is_value_error(status) || status == SLUICE_INPUT_SYNTAX || memo->scratch.failed;
+    if (status == SLUICE_OK || !may_depend_on_row || run->interrupted)
+        return status;
+    pf_error_clear(run->cx.err);
+    *failed = true;
+    return SLUICE_OK;
+}
+
 sluice_status qy_memo_try(qy_run *run, qy_memo *memo, qy_expr *e, qy_value *ret, bool *failed)
 {
     pf_arena *arena = run->cx.arena;
@@ -271,13 +281,9 @@ sluice_status qy_memo_try(qy_run *run, qy_memo *memo, qy_expr *e, qy_value *ret,
     run->cx.arena = &memo->scratch;
     const sluice_status status = qy_eval(run, e, ret);
     run->cx.arena = arena;
-    const bool may_depend_on_row = qy_is_value_error(status) || status == SLUICE_INPUT_SYNTAX || memo->scratch.failed;
-    if (!may_depend_on_row || run->interrupted)
-        return status;
-    pf_error_clear(run->cx.err);
-    *ret = qy_null();
-    *failed = true;
-    return SLUICE_OK;
+    if (status != SLUICE_OK)
+        *ret = qy_null();
+    return qy_memo_forgive(run, memo, status, failed);
 }
 
 /* Sets *ret_bucket to NULL if a value is null, which equals nothing. */

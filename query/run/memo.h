@@ -8,6 +8,8 @@
  *   memo_hops.c   the relationships of a hub that can be part of a match
  *   memo_reach.c  the nodes that have a path to one end of a search
  *
+ * A pipeline also keeps the summaries of hubs in a memo (query/vector/summary.h).
+ *
  * Invariants:
  *   1. Rows, their order and errors do not depend on what is remembered. A memo skips only rows that a later condition
  *      rejects, and keeps no pass that has failed or that its consumer has abandoned.
@@ -40,6 +42,7 @@ typedef struct qy_memo_entry {
     uint32_t *buckets, *chains; /* `count` of each: 1 + a row, or 0 */
     uint64_t steps;             /* that each hit saves */
     struct qy_end_distances *distances;
+    struct qy_summary *summary;
 } qy_memo_entry;
 
 typedef struct qy_memo {
@@ -51,6 +54,7 @@ typedef struct qy_memo {
     uint64_t hits;
     int64_t debt;       /* the step of the run that pays for its lookups so far */
     uint64_t next_step; /* before which it makes no lookup */
+    int64_t credit;     /* for making summaries, beyond the steps of the run */
     pf_cache evictable;
     bool is_open, has_entries, must_empty, has_failed;
     struct qy_hub *hub; /* of memo_hops.c */
@@ -100,6 +104,8 @@ static inline bool qy_memo_can_keep(const qy_memo *memo)
 
 /* Evaluates what the statement might not have evaluated for this row. So an error only sets *failed. */
 sluice_status qy_memo_try(qy_run *run, qy_memo *memo, qy_expr *e, qy_value *ret, bool *failed);
+/* Likewise for the status of such work, which may have used memo->scratch. */
+sluice_status qy_memo_forgive(qy_run *run, const qy_memo *memo, sluice_status status, bool *failed);
 /* For the rows of a complete entry that can equal the probes. It changes the outputs in the frame. */
 sluice_status qy_memo_start(qy_run *run, qy_memo *memo, qy_memo_entry *entry, qy_memo_cursor *ret_cursor);
 /* The outputs of the next row, or NULL. */

@@ -452,6 +452,7 @@ typedef struct aggregate_state {
     single_row operands;
     size_t *added; /* by aggregate: the rows of the current batch that it has */
     size_t next;   /* group to return */
+    uint64_t starts;
 } aggregate_state;
 
 static sluice_status add_group(qy_run *run, const qy_op *op, qy_state *s)
@@ -472,7 +473,8 @@ static sluice_status aggregate_start(qy_run *run, qy_op *op, qy_state *s)
     pf_arena_free(&own->ungrouped);
     *own = (aggregate_state){.groups = {.graph = run->graph, .arena = &s->kept, .width = (uint32_t)keys},
                              .seen = {.graph = run->graph, .arena = &s->kept, .width = 2},
-                             .ungrouped.limit = s->kept.limit};
+                             .ungrouped.limit = s->kept.limit,
+                             .starts = own->starts + 1};
     PF_TRY(single_row_new(run, &s->kept, keys + 2 * op->clause->aggregates.count, &own->operands));
     PF_TRY(PF_ARENA_NEW(&s->kept, own->added, op->clause->aggregates.count, run->cx.err));
     return keys ? SLUICE_OK : add_group(run, op, s);
@@ -526,17 +528,14 @@ static sluice_status find_groups(qy_run *run, const qy_op *op, qy_state *s, cons
         }
         for (size_t k = 0; k < own->groups.width; k++)
             own->operands.values[k] = *qy_at(keys[k], rows.at[i]);
-        PF_TRY(qy_set_add(&own->groups, own->operands.values, &groups[i], run->cx.err));
-        if (groups[i] * op->clause->aggregates.count == own->accumulators.count)
-            PF_TRY(add_group(run, op, s));
+        PF_TRY(qy_aggregate_add_group(run, op, own->operands.values, &groups[i]));
     }
     return SLUICE_OK;
 }
 
 /* Each aggregate first takes the rows that cannot fail. The rest go row by row, so the first error is that of the rows. */
-__attribute__((noinline)) /* its large frame must not join those of nested subqueries */
-sluice_status
-qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows, const uint64_t *weights)
+static sluice_status accumulate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows,
+                                     const uint32_t *groups, const uint64_t *weights, uint32_t skipped)
 {
     static const qy_value present = {.kind = QY_BOOLEAN};
     qy_state *s = &run->states[op->id];
@@ -544,20 +543,15 @@ qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_ro
     const qy_item *aggregates = op->clause->aggregates.items;
     const size_t keys = op->clause->keys.count, count = op->clause->aggregates.count;
     const qy_vector *operand = operands + keys;
-    uint32_t groups[QY_VECTOR_ROWS];
     size_t next = rows.count;
     PF_ASSERT(op->type == &qy_op_aggregate && rows.count <= QY_VECTOR_ROWS);
-    if (keys)
-        PF_TRY(find_groups(run, op, s, operands, rows, groups));
-    else
-        s->count += rows.count;
-    for (size_t i = 0; i < count; operand += aggregates[i++].expr->args.count) {
+    for (size_t i = 0; i < count; operand += aggregates[i++].expr->args.count, skipped >>= 1) {
         const qy_expr *e = aggregates[i].expr;
         const qy_accumulators to = {own->accumulators.items + i, keys ? groups : NULL, count};
-        own->added[i] = e->variant
-                            ? 0
-                            : qy_aggregate_vector(e->function, to, e->args.count ? *operand : (qy_vector){&present, 0},
-                                                  rows, weights);
+        own->added[i] = skipped & 1 ? rows.count : 0;
+        if (!own->added[i] && !e->variant)
+            own->added[i] = qy_aggregate_vector(e->function, to, e->args.count ? *operand : (qy_vector){&present, 0},
+                                                rows, weights);
         next = own->added[i] < next ? own->added[i] : next;
     }
     for (; next < rows.count; next++) {
@@ -575,6 +569,57 @@ qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_ro
         }
     }
     return SLUICE_OK;
+}
+
+__attribute__((noinline)) /* its large frame must not join those of nested subqueries */
+sluice_status
+qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows, const uint64_t *weights)
+{
+    qy_state *s = &run->states[op->id];
+    uint32_t groups[QY_VECTOR_ROWS];
+    PF_ASSERT(rows.count <= QY_VECTOR_ROWS);
+    if (op->clause->keys.count)
+        PF_TRY(find_groups(run, op, s, operands, rows, groups));
+    else
+        s->count += rows.count;
+    return accumulate_rows(run, op, operands, rows, groups, weights, 0);
+}
+
+sluice_status qy_aggregate_in_groups(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows,
+                                     const uint32_t *groups, uint32_t skipped)
+{
+    return accumulate_rows(run, op, operands, rows, groups, NULL, skipped);
+}
+
+uint32_t qy_aggregate_find_group(const qy_run *run, const qy_op *op, const qy_value *keys)
+{
+    const aggregate_state *own = run->states[op->id].own;
+    return qy_set_find(&own->groups, keys);
+}
+
+sluice_status qy_aggregate_add_group(qy_run *run, const qy_op *op, const qy_value *keys, uint32_t *ret_group)
+{
+    qy_state *s = &run->states[op->id];
+    aggregate_state *own = s->own;
+    *ret_group = 0;
+    if (!op->clause->keys.count) {
+        s->count++;
+        return SLUICE_OK;
+    }
+    PF_TRY(qy_set_add(&own->groups, keys, ret_group, run->cx.err));
+    return *ret_group * op->clause->aggregates.count == own->accumulators.count ? add_group(run, op, s) : SLUICE_OK;
+}
+
+uint64_t qy_aggregate_starts(const qy_run *run, const qy_op *op)
+{
+    const aggregate_state *own = run->states[op->id].own;
+    return own->starts;
+}
+
+qy_accumulator *qy_aggregate_accumulators(const qy_run *run, const qy_op *op, uint32_t group)
+{
+    const aggregate_state *own = run->states[op->id].own;
+    return own->accumulators.items + group * op->clause->aggregates.count;
 }
 
 static sluice_status aggregate_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)

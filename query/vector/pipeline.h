@@ -6,6 +6,7 @@
  *   pipeline_run.c     the loop over stages, and the handover to rows
  *   pipeline_expand.c  expansions, and their counts
  *   pipeline_eval.c    expressions
+ *   summary.h          aggregates across a hub
  *
  * A *stage* does the work of one operator. A *column* holds a slot that a stage binds. A *batch* is the columns and the
  * numbers of the rows that remain in them. A row's *weight* is the number of matches that it stands for.
@@ -85,6 +86,7 @@ typedef struct qy_stage_state {
         const qy_batch *input;
         size_t row, hop; /* indexes into its rows, and into `hops` */
         size_t tested;   /* so many of those rows have had their test for repeats */
+        size_t offered;  /* and so many have been offered to a summary */
         qy_expansion cursor;
         enum { QY_LISTS_FIRST, QY_LISTS_ON, QY_LISTS_HUB } listing; /* for an expansion with a memo */
         bool matched;                                               /* that row has had a match */

@@ -9,6 +9,7 @@
 #include "query/graph/graph_vectors.h"
 #include "query/run/memo.h"
 #include "query/run/seen_rows.h"
+#include "query/vector/summary.h"
 
 #define SPREAD UINT64_C(0x9E3779B97F4A7C15)
 
@@ -279,6 +280,7 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
     const size_t width = x->flow->width;
     const bool optional = x->op != stage->plan->op;
     const bool may_repeat = stage->plan->op->repeats;
+    const qy_summary_plan *summary = stage->plan->op->summary;
     qy_hops *hops = &stage->hops;
     qy_vector used[QY_MAX_STAGES];
     size_t unmatched = 0;
@@ -292,6 +294,17 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
             if (qy_is_test_due(x->flow->run, stage->plan->op))
                 PF_TRY(shorten_repeated_row(x, stage, row, &skipped));
             if (skipped)
+                continue;
+        }
+        if (summary && stage->at.offered <= stage->at.row) {
+            qy_summary_use use = QY_MUST_LIST;
+            if (!stage->at.cursor.done && qy_may_remember(x->flow->run, &summary->memo))
+                PF_TRY(qy_offer_to_summary(x->flow, stage, row, out.count > 0, &use));
+            if (use == QY_MUST_WAIT)
+                break;
+            stage->at.offered = stage->at.row + 1;
+            stage->at.row += use == QY_IS_AGGREGATED;
+            if (use == QY_IS_AGGREGATED)
                 continue;
         }
         size_t hop = stage->at.hop;
@@ -332,7 +345,7 @@ sluice_status qy_stage_expand(qy_flow *flow, qy_stage_state *stage)
     lister x;
     if (!stage->at.input || stage->at.row == stage->at.input->rows.count) {
         PF_TRY(qy_stage_input(flow, stage, &stage->at.input));
-        stage->at.row = stage->at.tested = 0;
+        stage->at.row = stage->at.tested = stage->at.offered = 0;
     }
     stage->ended = stage->at.input->rows.count == 0;
     if (stage->ended)

@@ -274,6 +274,10 @@ class Statement:
             hops = "(a)-[:H]->()<-[e:H]-(b)" + self.pick("", "", "-[:U]->(:B {i: 1})", "-[:T]-(a)")
             match = self.pick("MATCH", "OPTIONAL MATCH")
             return f"MATCH (a:A) WHERE a.k % 97 = 5 {match} {hops} WHERE {test}{self.result()}"
+        if self.maybe(0.25):
+            test = self.pick("", " WHERE a <> b", f" WHERE {self.condition()}")
+            totals = f"{self.aggregate()} AS x, {self.aggregate()} AS y"
+            return f"MATCH (a:A) WHERE a.k % 97 = 5 MATCH (a)-[:H]->()<-[e:H]-(b){test} RETURN a.i, {totals}"
         inner = f"MATCH (d)-[e:T{self.pick('', '|V')}]-(b){self.where(0.8)}"
         return "MATCH (a:A)-[:T]-(d) WHERE a.k < 200 " + self.pick(
             f"RETURN a.k, d.k, {self.pick('COUNT', 'EXISTS')} {{ {inner} }}",

@@ -39,8 +39,8 @@ class Statement:
     def __init__(self, chance: random.Random) -> None:
         self.chance = chance
         self.nodes = ["a"]
-        forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery)
-        self.text = chance.choices(forms, (5, 4, 3, 1, 2))[0]()
+        forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery, self.totals)
+        self.text = chance.choices(forms, (5, 4, 3, 1, 2, 2))[0]()
 
     def pick(self, *choices: str) -> str:
         return self.chance.choice(choices)
@@ -131,6 +131,12 @@ class Statement:
     def cycle(self) -> str:
         text = f"{self.start()} MATCH (a){self.hop()}{self.hop()}{self.step()}({self.pick('a', 'n1')}){self.where(0.4)}"
         return f"{text} RETURN {self.pick('count(*)', 'n1.k, count(*)', 'DISTINCT n2.k')}"
+
+    def totals(self) -> str:
+        text = f"MATCH (a:N){self.hop()}{self.pick('', '', ' OPTIONAL MATCH (n1)')}{self.hop()}{self.where(0.5)}"
+        key, other = self.chance.sample(self.nodes, 2)
+        total = self.pick("count({})", "sum({})", "avg({})", "max({})").format(f"{other}.i")
+        return f"{text} RETURN {self.pick('', f'{key}.k, ', f'{key}.k, ')}{total}{self.pick('', ', count(*)')}"
 
     def subquery(self) -> str:
         text = f"{self.start()} MATCH (a){self.hop()}{self.hop()} WITH a, n1, n2"

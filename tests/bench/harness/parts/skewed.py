@@ -1,4 +1,4 @@
-"""Ten questions about a library of recordings in which a few nodes have most of the edges, in processor time.
+"""Questions about a library of recordings in which a few nodes have most of the edges, in processor time.
 
 Each is asked as one would naturally write it, of Sluice and of Ladybug, and of Sluice also in a rewording that avoids
 the hubs by hand. All answers must agree. No answer depends on using an edge twice, which only Ladybug would allow.
@@ -67,6 +67,15 @@ READS = {  # the natural wording, and the rewording
         "RETURN count(DISTINCT b.id)",
         "MATCH (:Playlist)-[:LISTS]->(t:Track) WITH DISTINCT t MATCH (t)<-[:PLAYED]-(a:Listener) WITH DISTINCT a "
         "MATCH (a)-[:FOLLOWS]->(b:Listener) RETURN count(DISTINCT b.id)"),
+    "aggregates across a hub": (
+        "MATCH (a:Listener)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b:Listener) RETURN a.id, sum(b.n), max(b.n)",
+        "MATCH (t:Track)<-[:SKIPPED]-(b:Listener) WITH t, sum(b.n) AS total, max(b.n) AS most "
+        "MATCH (a:Listener)-[:PLAYED]->(t) RETURN a.id, sum(total), max(most)"),
+    "above the mean of a hub": (
+        "MATCH (:Listener)-[p:PLAYED]->(:Track)<-[s:SKIPPED]-(:Listener) WITH p, avg(s.n) AS mean WHERE p.n > mean "
+        "RETURN count(*)",
+        "MATCH (t:Track)<-[s:SKIPPED]-(:Listener) WITH t, avg(s.n) AS mean MATCH (t)<-[p:PLAYED]-(:Listener) "
+        "WHERE p.n > mean RETURN count(*)"),
     "path in rising order": (
         "MATCH (t:Track)-[r:SAMPLES*4..4]->(:Track) WHERE t.n < 300 "
         "AND all(i IN range(0, 2) WHERE r[i].n < r[i + 1].n AND r[i + 1].n < r[i].n + 100) RETURN count(*)",
