@@ -31,8 +31,17 @@ static sluice_status plan_chain_memo(qy_planner *p, const qy_dependencies *outer
     if (outer->is_volatile || outer->slots.count > QY_MAX_MEMO_KEYS)
         return SLUICE_OK;
     PF_TRY(new_memo(p, id, ret));
-    (*ret)->keys = outer->slots;
-    (*ret)->sorts = outer->sorts;
+    qy_memo_plan *memo = *ret;
+    memo->sorts = outer->sorts;
+    if (outer->slots.count + outer->properties.count <= QY_MAX_MEMO_KEYS && !pf_test_without("property_keys"))
+        memo->properties = outer->properties;
+    QY_EACH (slot, outer->slots) {
+        bool is_key = true;
+        QY_EACH (property, memo->properties)
+            is_key &= !is_variable((*property)->args.items[0], *slot);
+        if (is_key)
+            PF_TRY(QY_PUSH(p, &memo->keys, *slot));
+    }
     return SLUICE_OK;
 }
 

@@ -28,12 +28,19 @@ typedef struct qy_hop_tree {
 typedef struct qy_memo_plan {
     uint32_t id;             /* of the state that holds the memo */
     qy_slots keys;           /* the earlier variables on which the work depends, apart from the ends of an expansion */
+    qy_exprs properties;     /* of a chain: further keys, `x.key`, for the variables of which it reads nothing else */
     qy_slots outputs;        /* that a kept row holds */
     qy_exprs hashed, probes; /* filters reject a row unless its `hashed` equal the `probes` of the input row */
     qy_hop_tree *hops;       /* of an expansion */
     bool sorts;
     bool is_eager; /* a test switch: it remembers work even where that does not pay */
 } qy_memo_plan;
+
+/* Is it for a joined CALL that reads no outer variable, and so has a single entry? */
+static inline bool qy_is_independent_join(const qy_memo_plan *plan)
+{
+    return !plan->hops && plan->hashed.count && !plan->keys.count && !plan->properties.count;
+}
 
 /* Sets qy_op.memo and qy_plan.subquery_memos in a plan that is otherwise complete. */
 sluice_status qy_plan_memos(qy_planner *p);

@@ -78,8 +78,7 @@ void qy_memo_free(qy_memo *memo)
 
 static void count_bytes(qy_memo *memo, uint64_t bytes)
 {
-    const qy_memo_plan *plan = memo->plan;
-    const bool has_one_entry = !plan->hops && !plan->keys.count && plan->hashed.count;
+    const bool has_one_entry = qy_is_independent_join(memo->plan);
     memo->bytes += bytes;
     memo->has_failed |= memo->arena.failed || (memo->arena.budget->ledger->lacks_file & PF_BIT_OF(PF_FOR_SUBQUERIES));
     memo->must_empty |= memo->has_failed || (memo->bytes > memo->most_bytes && !has_one_entry);

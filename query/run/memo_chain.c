@@ -1,6 +1,6 @@
 /*
  * Memos for a chain that runs once for each row (memo.h): that of a subquery, of CALL or of OPTIONAL MATCH. The key is the
- * outer variables that it reads. Rows are kept while they stream, so LIMIT still stops the chain.
+ * outer variables that it reads, or their properties if it reads only those. Rows are kept while they stream, so LIMIT still stops the chain.
  */
 #include "query/run/memo.h"
 
@@ -16,16 +16,29 @@ static bool may_remember(const qy_run *run, const qy_memo_plan *plan)
 {
     if (!plan)
         return false;
-    if (plan->hashed.count && !plan->keys.count)
+    if (qy_is_independent_join(plan))
         return true;
     return qy_may_remember(run, plan) && !(plan->sorts && run->ties);
 }
 
-static qy_memo_entry *find_entry(const qy_run *run, qy_memo *memo, qy_memo_key *ret_key, uint64_t *ret_passes)
+/* The element itself stands for a property that is long, or cannot be read. */
+static sluice_status make_key(qy_run *run, const qy_memo *memo, qy_memo_key *key)
 {
-    ret_key->count = 0;
-    qy_memo_complete_key(run, memo->plan, ALL_KEYS, ret_key);
-    qy_memo_entry *entry = qy_memo_find(memo, ret_key, ret_passes);
+    key->count = 0;
+    QY_EACH (property, memo->plan->properties) {
+        qy_value *value = &key->values[key->count++];
+        bool failed = false;
+        PF_TRY(qy_memo_forgive(run, memo, qy_eval(run, *property, value), &failed));
+        if (failed || qy_order_cost(*value) > LOOKUP_STEPS)
+            *value = run->frame[(*property)->args.items[0]->slot];
+    }
+    qy_memo_complete_key(run, memo->plan, ALL_KEYS, key);
+    return SLUICE_OK;
+}
+
+static qy_memo_entry *find_entry(const qy_run *run, qy_memo *memo, const qy_memo_key *key, uint64_t *ret_passes)
+{
+    qy_memo_entry *entry = qy_memo_find(memo, key, ret_passes);
     qy_memo_count_lookup(run, memo, LOOKUP_STEPS, entry && entry->is_complete ? entry->steps : 0);
     return entry;
 }
@@ -54,6 +67,7 @@ static sluice_status recall_value(qy_run *run, qy_memo *memo, const qy_expr *e, 
 {
     qy_memo_key key;
     uint64_t passes;
+    PF_TRY(make_key(run, memo, &key));
     qy_memo_entry *entry = find_entry(run, memo, &key, &passes);
     if (entry && entry->is_complete) {
         memo->hits++;
@@ -101,6 +115,7 @@ sluice_status qy_memo_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *kee
     if (!may_remember(run, op->memo))
         return SLUICE_OK;
     PF_TRY(qy_memo_open(run, op->memo, &memo));
+    PF_TRY(make_key(run, memo, &key));
     qy_memo_entry *entry = find_entry(run, memo, &key, &passes);
     *pass = (qy_memo_pass){QY_PASS_MEASURES, .hash = key.hash};
     if (entry && entry->is_complete) {

@@ -160,6 +160,7 @@ enum { QY_ON_ERROR_FAIL, QY_ON_ERROR_CONTINUE, QY_ON_ERROR_BREAK };
 
 typedef struct qy_dependencies { /* of a part of a statement (bind_dependencies.c) */
     qy_slots slots;              /* of the earlier variables that it reads */
+    qy_exprs properties;         /* each once: `x.key` for the nodes and relationships of which it reads only those */
     bool is_volatile, sorts;
 } qy_dependencies;
 
@@ -205,7 +206,8 @@ struct qy_query {
 
 typedef struct qy_variable {
     uint32_t symbol;
-    uint32_t last_read; /* the time of the last clause that reads it; 0: none does */
+    uint32_t last_read;       /* the time of the last clause that reads it; 0: none does */
+    uint32_t last_whole_read; /* likewise, apart from reads of one property of a node or relationship */
     qy_kinds kinds, item_kinds;
     const qy_names *labels; /* of the pattern that declared it, for estimates; may be NULL */
     bool local;             /* to an expression */

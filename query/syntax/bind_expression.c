@@ -55,7 +55,7 @@ sluice_status qy_fail_declared(qy_binder *b, uint32_t at, uint32_t symbol)
 static void read_slot(qy_binder *b, qy_expr *e, uint32_t slot)
 {
     qy_variable *variable = &b->ast->variables.items[slot];
-    variable->last_read = b->time;
+    variable->last_read = variable->last_whole_read = b->time;
     e->slot = slot;
     e->kinds = variable->kinds;
     e->item_kinds = variable->item_kinds;
@@ -145,7 +145,9 @@ static sluice_status bind_subquery(qy_binder *b, qy_expr *e)
         uint32_t slot = b->bindings.items[i].slot;
         if (b->ast->variables.items[slot].last_read < start)
             continue;
+        const uint32_t last_whole_read = b->ast->variables.items[slot].last_whole_read;
         PF_TRY(qy_read_slot(b, slot, e->at, e->end, &captured));
+        b->ast->variables.items[slot].last_whole_read = last_whole_read;
         PF_TRY(QY_PUSH(b, &e->args, captured));
     }
     e->kinds = e->variant == QY_S_COUNT     ? QY_IS(QY_INTEGER)
@@ -189,7 +191,7 @@ static sluice_status note_column(qy_binder *b, const qy_expr *subject, qy_expr *
 static sluice_status bind_property(qy_binder *b, qy_expr *e)
 {
     const qy_expr *subject = e->args.items[0];
-    PF_TRY(bind_arguments(b, e));
+    PF_TRY(qy_bind_subject(b, e));
     if (!may_be(subject, QY_ENTITIES | QY_IS(QY_MAP) | QY_TEMPORALS | QY_IS(QY_POINT))) {
         (void)QY_FAIL_AT(b, e->at, subject->kinds & QY_IS(QY_PATH) ? QY_SYNTAX_ERROR : QY_TYPE_ERROR,
                          "InvalidArgumentType", "%s has no properties", kind_of(subject));

@@ -36,7 +36,7 @@ static sluice_status declare_node(qy_binder *b, const qy_pattern *pattern, qy_el
         return qy_fail_declared(b, node->at, node->symbol);
     qy_variable *variable = &b->ast->variables.items[node->slot];
     if (!node->declares)
-        variable->last_read = b->time;
+        variable->last_read = variable->last_whole_read = b->time;
     if (!variable->labels && node->names.count)
         variable->labels = &node->names;
     return check_kind(b, node, node->slot, QY_NODE);

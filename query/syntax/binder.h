@@ -25,6 +25,11 @@ typedef struct qy_scope {
     bool may_aggregate, in_aggregate;
 } qy_scope;
 
+typedef struct qy_property_read { /* `x.key`, where x is a node or relationship */
+    qy_expr *expr;
+    uint32_t time;
+} qy_property_read;
+
 typedef struct qy_binder {
     qy_ast *ast;
     pf_arena *arena;
@@ -33,11 +38,12 @@ typedef struct qy_binder {
     uint32_t *newest; /* by symbol: 1 + the index of its last binding, or 0 */
     qy_scope scope;
     uint32_t time, depth;
-    uint32_t last_volatile, last_sort; /* the times of the last such clauses (bind_dependencies.c) */
-    uint32_t volatile_calls;           /* so far */
-    qy_exprs reads;                    /* of properties, so far, that may affect an amount (bind_increment.c) */
-    bool has_id;                       /* an expression so far may have passed on a result of id() */
-    bool has_addition;                 /* +, - or ||, so far */
+    uint32_t last_volatile, last_sort;         /* the times of the last such clauses (bind_dependencies.c) */
+    uint32_t volatile_calls;                   /* so far */
+    qy_exprs reads;                            /* of properties, so far, that may affect an amount (bind_increment.c) */
+    PF_ARRAY(qy_property_read) property_reads; /* so far */
+    bool has_id;                               /* an expression so far may have passed on a result of id() */
+    bool has_addition;                         /* +, - or ||, so far */
 } qy_binder;
 
 /* ---- scopes and expressions (bind_expression.c) ---- */
@@ -85,6 +91,8 @@ sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause);
 
 /* For each expression and clause, while it is bound. */
 void qy_note_expression(qy_binder *b, const qy_expr *e);
+/* Binds the subject of `subject.key`, and notes if that is all that it reads of a node or relationship. */
+sluice_status qy_bind_subject(qy_binder *b, qy_expr *property);
 void qy_note_clause(qy_binder *b, const qy_clause *clause);
 /* Of what has just been bound: the clauses from `time` on, whose own slots begin at `first_slot`. */
 sluice_status qy_find_dependencies(qy_binder *b, uint32_t first_slot, uint32_t time, qy_dependencies *ret);
