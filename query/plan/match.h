@@ -66,6 +66,7 @@ typedef struct semi_join { /* an EXISTS whose pattern can find the node that it 
     matcher *inner;
     condition *source;
     double cost, rows;
+    bool is_correlated; /* it reads other elements of the pattern, which must be bound first */
 } semi_join;
 
 typedef struct element { /* a node, or a relationship of fixed length */

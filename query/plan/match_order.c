@@ -154,6 +154,15 @@ static move anchor(const matcher *m, const slot_set *bound, element *x)
     return sought;
 }
 
+static move join_node(const matcher *m, const slot_set *bound, element *v)
+{
+    if (!v->join.inner || has_slot(m, bound, v->slot))
+        return (move){0};
+    const move step = {SEMI_JOIN, v, .work = v->join.cost, .found = v->join.rows};
+    const slot_set after = qy_match_after(m, *bound, &step);
+    return includes(&after, &v->join.source->needs) ? estimate(m, bound, step, v->count) : (move){0};
+}
+
 static move anchor_node(const matcher *m, const slot_set *bound, element *v)
 {
     if (has_slot(m, bound, v->slot) || qy_plan_tick(m->p) != SLUICE_OK)
@@ -161,8 +170,8 @@ static move anchor_node(const matcher *m, const slot_set *bound, element *v)
     const move best = estimate(m, bound, anchor(m, bound, v), v->count);
     if (!v->join.inner || best.path.by == QY_BY_KEY || (best.kind == SEEK && best.work < v->join.cost))
         return best;
-    const move join = estimate(m, bound, (move){SEMI_JOIN, v, .work = v->join.cost, .found = v->join.rows}, v->count);
-    return join.work < best.work ? join : best;
+    const move join = join_node(m, bound, v);
+    return join.kind && join.work < best.work ? join : best;
 }
 
 /* Without such a reason, expansions find relationships faster. */
@@ -333,7 +342,7 @@ static void share_probes(const matcher *m, const slot_set *bound, const move *st
     next->work -= fmax(alone - FILTER_COST * degree / fmax(step->kept, 1), 0);
 }
 
-/* The cost of the step and the best order of the further expansions, or `limit` if that is less. */
+/* The cost of the step and the best order of the further expansions and correlated joins, or `limit` if that is less. */
 static double least_cost(const matcher *m, const slot_set *bound, const move *step, double limit)
 {
     const double input = m->p->rows, runs = qy_match_unrepeated_rows(m, bound, step, fmax(input, 1));
@@ -355,6 +364,11 @@ static double least_cost(const matcher *m, const slot_set *bound, const move *st
                 share_probes(m, &after, step, &next);
             rest = least_cost(m, &after, &next, rest);
         }
+    QY_EACH (v, m->vertices) {
+        const move next = expands && v->join.is_correlated ? join_node(m, &after, v) : (move){0};
+        if (next.kind)
+            rest = least_cost(m, &after, &next, rest);
+    }
     if (!expands)
         rest = fmin(rest, qy_match_cost(m, after, greedy_move(m, &after), true, NULL));
     m->p->rows = input;
@@ -366,6 +380,10 @@ static size_t count_unbound_edges(const matcher *m, const slot_set *bound)
     size_t count = 0;
     QY_EACH (e, m->edges)
         count += !has_slot(m, bound, e->self.slot);
+    size_t joined = 0; /* a join counts as an edge between two of these */
+    QY_EACH (v, m->vertices)
+        joined += v->join.is_correlated && !has_slot(m, bound, v->slot);
+    count += joined / 2;
     return count;
 }
 
@@ -417,7 +435,7 @@ static bool may_choose(const matcher *m, const slot_set *bound)
     if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !qy_match_is_searchable(m))
         return false;
     QY_EACH (v, m->vertices)
-        if (v->join.inner && !has_slot(m, bound, v->slot)) /* its pattern can be planned only once */
+        if (v->join.inner && !v->join.is_correlated && !has_slot(m, bound, v->slot)) /* see add_choice */
             return false;
     return true;
 }

@@ -226,7 +226,10 @@ static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
     semi_join join = {.source = c};
     bool searched = false;
     add_slot(m, &own, v->slot);
-    if (!clause || m->joined || v->relationship || !includes(&own, &c->needs) || pf_test_without("semi_join"))
+    if (!clause || m->joined || v->relationship || pf_test_without("semi_join"))
+        return SLUICE_OK;
+    join.is_correlated = !includes(&own, &c->needs);
+    if (join.is_correlated && (!qy_match_is_searchable(m) || pf_test_without("correlated_joins")))
         return SLUICE_OK;
     PF_TRY(QY_NEW(m, join.inner));
     *join.inner = (matcher){m->p, m->arena, m->err, clause, .end = clause + 1, .joined = v};
@@ -237,7 +240,9 @@ static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
     c->share = fmin(c->share, join.rows / v->count);
     if (join.inner->has_met_degrees) /* a short statement is spared this estimate */
         c->work = fmax(c->work, estimate_test(join.inner));
-    if (!v->join.inner || join.cost < v->join.cost)
+    const bool is_better =
+        join.is_correlated == v->join.is_correlated ? join.cost < v->join.cost : v->join.is_correlated;
+    if (!v->join.inner || is_better)
         v->join = join;
     return SLUICE_OK;
 }

@@ -302,6 +302,8 @@ static sluice_status add_choice(matcher *m, const slot_set *bound, const qy_op_t
     PF_TRY(conditions ? qy_add_op(p, type) : pf_fail_memory(m->err));
     qy_op *op = p->last;
     op->repeats = repeats;
+    QY_EACH (v, m->vertices) /* the pattern of a join can be planned only once */
+        v->join = (semi_join){0};
     for (int i = 0; i < 2; i++) {
         if (bytes)
             memcpy(m->conditions.items, conditions, bytes);

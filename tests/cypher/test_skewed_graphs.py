@@ -39,8 +39,9 @@ class Statement:
     def __init__(self, chance: random.Random) -> None:
         self.chance = chance
         self.nodes = ["a"]
-        forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery, self.totals)
-        self.text = chance.choices(forms, (5, 4, 3, 1, 2, 2))[0]()
+        forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery, self.totals,
+                 self.predicate)
+        self.text = chance.choices(forms, (5, 4, 3, 1, 2, 2, 2))[0]()
 
     def pick(self, *choices: str) -> str:
         return self.chance.choice(choices)
@@ -137,6 +138,13 @@ class Statement:
         key, other = self.chance.sample(self.nodes, 2)
         total = self.pick("count({})", "sum({})", "avg({})", "max({})").format(f"{other}.i")
         return f"{text} RETURN {self.pick('', f'{key}.k, ', f'{key}.k, ')}{total}{self.pick('', ', count(*)')}"
+
+    def predicate(self) -> str:
+        self.nodes.append("b")
+        text = f"{self.start()} MATCH " + self.pick("(b:N)", f"(a){self.hop()}{self.step()}(b)")
+        inner = f"(a){self.pick('', self.hop())}{self.step(self.pick('', '', '*1..2'))}(b)"
+        condition = self.pick("", " WHERE b.i > a.i", " WHERE b.k % 3 = 0")
+        return f"{text} WHERE EXISTS {{ {inner}{condition} }} RETURN " + self.pick("a.k, b.k", "b.i, count(*)")
 
     def subquery(self) -> str:
         text = f"{self.start()} MATCH (a){self.hop()}{self.hop()} WITH a, n1, n2"

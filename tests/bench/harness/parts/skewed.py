@@ -76,6 +76,15 @@ READS = {  # the natural wording, and the rewording
         "RETURN count(*)",
         "MATCH (t:Track)<-[s:SKIPPED]-(:Listener) WITH t, avg(s.n) AS mean MATCH (t)<-[p:PLAYED]-(:Listener) "
         "WHERE p.n > mean RETURN count(*)"),
+    "count above an outer property": (
+        "MATCH (a:Album) RETURN sum(COUNT { MATCH (p:Playlist) WHERE p.n > a.n })",
+        "MATCH (a:Album) WITH a.n AS n, count(*) AS albums "
+        "RETURN sum(albums * COUNT { MATCH (p:Playlist) WHERE p.n > n })"),
+    "predicate between two nodes": (
+        "MATCH (a:Listener)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b:Listener) "
+        "WHERE EXISTS { MATCH (a)-[f:FOLLOWS]->(b) WHERE f.n < 500 } RETURN count(*)",
+        "MATCH (a:Listener)-[f:FOLLOWS]->(b:Listener) WHERE f.n < 500 WITH DISTINCT a, b "
+        "MATCH (a)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b) RETURN count(*)"),
     "path in rising order": (
         "MATCH (t:Track)-[r:SAMPLES*4..4]->(:Track) WHERE t.n < 300 "
         "AND all(i IN range(0, 2) WHERE r[i].n < r[i + 1].n AND r[i + 1].n < r[i].n + 100) RETURN count(*)",
