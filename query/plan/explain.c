@@ -101,6 +101,10 @@ static sluice_status print_details(printer *x, const qy_op *op)
     const qy_clause *clause = op->clause;
     if (type == &qy_op_unwind)
         return print_expr(x, " ", op->values.items[0]);
+    if (type == &qy_op_prefilter) {
+        PRINT(x, " (%s)", slot_name(x, op->slot));
+        return SLUICE_OK;
+    }
     if (type == &qy_op_apply && op->hashed)
         return print_expr(x, " joined by ", op->hashed);
     if (type == &qy_op_algorithm) {

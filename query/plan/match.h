@@ -103,7 +103,9 @@ struct matcher {
     sluice_error *err;
     qy_clause *const *clauses, *const *rest, *const *end; /* its own; the later ones; the end of the branch */
     qy_clause *const *consumer; /* the clause, or `end`, whose result repeated rows do not change; NULL: none */
-    const element *joined;      /* of a semi-join: the outer node, which this pattern binds too */
+    const element *joined;      /* of a semi-join or Prefilter: the outer node, which this pattern binds too */
+    bool prefilters;            /* it leaves out the conditions that may read other outer variables */
+    bool answers;               /* as in qy_op */
     uint32_t first_slot, end_slot;
     uint16_t *bits, bit_count; /* by slot from the first: 1 + its bit; 0 if the pattern does not bind it */
     uint32_t first_op;         /* operators with a lower id are not its own */
@@ -226,6 +228,8 @@ bool qy_match_is_plain_projection(const qy_clause *clause);
 qy_expr *qy_match_early_operand(const matcher *m, qy_clause *const *clause, qy_expr *e);
 /* Might one row make it exceed a limit? Such an error is not deferred, so it must not run before its guards. */
 bool qy_match_is_unbounded(const qy_ast *ast, const qy_expr *e);
+/* The one node from outside at which the whole pattern starts, if it can be matched without that node too; or NULL. */
+const element *qy_match_only_start(const matcher *m);
 /* The only MATCH of an EXISTS that may become a semi-join, or NULL. */
 qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e);
 typedef enum path_use { PATH_UNUSED, PATH_LEAST_LENGTH, PATH_USED } path_use;

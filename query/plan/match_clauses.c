@@ -96,10 +96,20 @@ static bool may_merge(const qy_ast *ast, const qy_clause *clause)
     return may;
 }
 
+static bool may_read_other_outer(const matcher *m, const qy_expr *e)
+{
+    return (e->flags & QY_HAS_SUBQUERY) || qy_expr_reads(e, 0, m->joined->slot) ||
+           qy_expr_reads(e, m->joined->slot + 1, (*m->clauses)->first_slot);
+}
+
 static sluice_status add_conjuncts(matcher *m, qy_expr *e, bool moved)
 {
-    if (e->kind != QY_X_AND || m->conditions.count + e->args.count > QY_MAX_CONDITIONS)
-        return QY_PUSH(m, &m->conditions, (condition){.expr = e, .moved = moved});
+    if (e->kind != QY_X_AND || m->conditions.count + e->args.count > QY_MAX_CONDITIONS) {
+        if (!m->prefilters || !may_read_other_outer(m, e))
+            return QY_PUSH(m, &m->conditions, (condition){.expr = e, .moved = moved});
+        m->answers = false;
+        return SLUICE_OK;
+    }
     QY_EACH (arg, e->args)
         PF_TRY(add_conjuncts(m, *arg, moved));
     return SLUICE_OK;
@@ -226,6 +236,26 @@ path_use qy_match_later_use(const matcher *m, uint32_t slot)
     return m->consumer ? later_use(m, slot, false) : PATH_USED;
 }
 
+const element *qy_match_only_start(const matcher *m)
+{
+    const element *start = NULL;
+    qy_clause required = **m->clauses;
+    required.optional = false;
+    if (!may_merge(m->p->ast, &required))
+        return NULL;
+    QY_EACH (e, m->edges)
+        if (is_shortest(e))
+            return NULL;
+    QY_EACH (v, m->vertices) {
+        if (bit_of(m, v->slot))
+            continue;
+        if (start)
+            return NULL;
+        start = v;
+    }
+    return start;
+}
+
 qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e)
 {
     if (e->kind != QY_X_SUBQUERY || e->variant > QY_S_PATTERN || e->query->branches.count > 1)
@@ -248,7 +278,6 @@ sluice_status qy_match_gather(matcher *m)
     for (m->rest = m->clauses + 1; merges && m->rest < m->end && !has_shortest_path(m->rest[-1]); m->rest++)
         if ((size += 1 + size_of(*m->rest)) > MAX_SEARCHED || !may_merge(m->p->ast, *m->rest))
             break;
-    m->consumer = qy_find_consumer(m->clauses, m->end, m->joined ? QY_USES_EXISTENCE : m->p->use);
     m->first_slot = m->joined ? m->joined->slot : (*m->clauses)->first_slot;
     m->end_slot = m->rest[-1]->end_slot;
     PF_TRY(PF_ARENA_NEW(m->arena, m->bits, m->end_slot - m->first_slot, m->err));
@@ -256,5 +285,6 @@ sluice_status qy_match_gather(matcher *m)
         m->bits[0] = ++m->bit_count;
     for (qy_clause *const *each = m->clauses; each < m->rest; each++)
         PF_TRY(add_clause(m, *each));
+    m->consumer = qy_find_consumer(m->clauses, m->end, m->joined && !m->answers ? QY_USES_EXISTENCE : m->p->use);
     return merges && !has_shortest_path(m->rest[-1]) ? look_ahead(m) : SLUICE_OK;
 }

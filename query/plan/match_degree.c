@@ -249,7 +249,7 @@ static sluice_status find_degrees(sampler *s)
     if (!plan->origins)
         PF_TRY(PF_ARENA_NEW(m->arena, plan->origins, m->p->ast->variables.count, m->err));
     QY_EACH (v, m->vertices)
-        if (bit_of(m, v->slot))
+        if (bit_of(m, v->slot) && !(m->prefilters && v->slot == m->joined->slot))
             PF_TRY(record_origin(s, v));
     QY_EACH (e, m->edges)
         for (int side = 0; side < 2 && is_single_hop(e); side++) {

@@ -20,6 +20,8 @@ extern const qy_op_type qy_op_scan, qy_op_index_scan, qy_op_scan_relationships, 
     qy_op_hash_join, qy_op_seek_element, qy_op_seek_value;
 /* op_match.c */
 extern const qy_op_type qy_op_expand, qy_op_expand_into, qy_op_choose, qy_op_choose_start, qy_op_semi_join;
+/* memo_starts.c */
+extern const qy_op_type qy_op_prefilter;
 /* op_path.c */
 extern const qy_op_type qy_op_trails, qy_op_reach, qy_op_shortest, qy_op_shortest_trails;
 /* op_rows.c */
@@ -81,6 +83,8 @@ struct qy_op {
     double bias;            /* of a choice: relationships of the second chain that cost as much as one of the first */
     qy_op *first_hops[2];   /* of a choice of the start: the first expansion of each chain, */
     qy_op *list_seek;       /* and the seek that precedes the second */
+    double inner_cost;      /* of a Prefilter: an estimate, in steps */
+    bool answers;           /* of a Prefilter: its chain has the matches of an entire EXISTS or COUNT */
 
     /* Anchors. */
     qy_expr *narrowing;          /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */

@@ -9,6 +9,8 @@
 
 #include <math.h>
 
+#define PREFILTER_GAIN 4 /* by which its chain must be cheaper than the pattern for all rows */
+
 static sluice_status add_moves(matcher *m, slot_set bound, const move *first, size_t count);
 
 /* ---- relationships ---- */
@@ -290,6 +292,50 @@ static sluice_status add_semi_join(matcher *m, const element *v, double input_ro
     return SLUICE_OK;
 }
 
+static double estimate_pattern(const matcher *m, move *ret_first)
+{
+    const slot_set none = {0};
+    bool searched = false;
+    *ret_first = qy_match_next(m, &none, &searched);
+    return qy_match_cost(m, none, *ret_first, searched, NULL);
+}
+
+/* For a chain that runs for many start nodes, though its selective end is the other one (query/run/memo_starts.c). */
+static sluice_status add_prefilter(matcher *m)
+{
+    qy_planner *p = m->p;
+    const double rows = p->rows;
+    const bool has_steps = m->edges.count > 1 || (m->edges.count == 1 && m->edges.items->syntax->variable_length);
+    if (!m->has_met_degrees || !has_steps || p->last || p->writing || rows <= 1 || pf_test_without("prefilters"))
+        return SLUICE_OK;
+    const element *start = qy_match_only_start(m);
+    if (!start)
+        return SLUICE_OK;
+    matcher *reversed;
+    PF_TRY(QY_NEW(m, reversed));
+    *reversed = (matcher){p, m->arena, m->err, m->clauses, .end = m->rest, .joined = start, .prefilters = true};
+    reversed->answers = m->rest == m->end && !(*m->clauses)->optional; /* only those subqueries end in a MATCH */
+    move first;
+    const double forward_cost = estimate_pattern(m, &first);
+    p->rows = 1;
+    PF_TRY(qy_match_study(reversed));
+    const double cost = estimate_pattern(reversed, &first);
+    const bool pays = first.kind && first.to->slot != start->slot && PREFILTER_GAIN * cost < forward_cost;
+    if (pays || pf_test_switch("SLUICE_TEST_EAGER_MEMOS", 0)) {
+        PF_TRY(add_moves(reversed, (slot_set){0}, NULL, 0));
+        qy_op *chain = p->last;
+        p->last = NULL;
+        p->rows = rows;
+        PF_TRY(qy_add_op(p, &qy_op_prefilter));
+        p->last->slot = start->slot;
+        p->last->inner_cost = cost;
+        p->last->answers = reversed->answers;
+        PF_TRY(QY_PUSH(m, &p->last->inner, chain));
+    }
+    p->rows = rows;
+    return SLUICE_OK;
+}
+
 /* Plans the rest of the pattern twice. The first chain begins with `first`, and the second with the `count` moves of `second`. */
 static sluice_status add_choice(matcher *m, const slot_set *bound, const qy_op_type *type, const move *first,
                                 const move *second, size_t count, double bias)
@@ -439,6 +485,7 @@ sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause 
 {
     matcher m = {p, p->arena, p->err, *clause, .end = end, .first_op = p->plan->op_count};
     PF_TRY(qy_match_study(&m));
+    PF_TRY(add_prefilter(&m));
     PF_TRY(add_moves(&m, (slot_set){0}, NULL, 0));
     QY_EACH (c, m.conditions)
         PF_ALWAYS(c->planned);

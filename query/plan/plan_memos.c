@@ -265,6 +265,8 @@ static sluice_status plan_chain(qy_planner *p, qy_op *chain)
             continue;
         if (op->type == &qy_op_apply || op->type == &qy_op_optional)
             PF_TRY(plan_rows(p, op));
+        else if (op->type == &qy_op_prefilter)
+            PF_TRY(new_memo(p, op->id, &op->memo));
         else if (op->type == &qy_op_expand)
             PF_TRY(plan_hops(p, op, &later));
         else if ((op->type == &qy_op_reach || op->type == &qy_op_shortest) && op->into)
@@ -303,6 +305,11 @@ sluice_status qy_plan_memos(qy_planner *p)
             continue;
         PF_TRY(plan_chain(p, plan->subqueries[i]));
         PF_TRY(plan_chain_memo(p, &query->outer, plan->op_count++, &plan->subquery_memos[i]));
+        const qy_op *first = plan->subqueries[i];
+        while (first->input)
+            first = first->input;
+        if (plan->subquery_memos[i] && first->answers)
+            plan->subquery_memos[i]->prefilter = first;
     }
     return SLUICE_OK;
 }

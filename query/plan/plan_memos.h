@@ -32,6 +32,7 @@ typedef struct qy_memo_plan {
     qy_slots outputs;        /* that a kept row holds */
     qy_exprs hashed, probes; /* filters reject a row unless its `hashed` equal the `probes` of the input row */
     qy_hop_tree *hops;       /* of an expansion */
+    const qy_op *prefilter;  /* of a subquery, if it `answers` */
     bool sorts;
     bool is_eager; /* a test switch: it remembers work even where that does not pay */
 } qy_memo_plan;

@@ -43,12 +43,14 @@ static void mark_reads(slot_marks *x, const qy_expr *e, uint8_t mark)
         mark_reads(x, *arg, mark);
 }
 
-/* Starts the marks for the slots of the chain that ends in `last`. False if it has too many. */
-static bool start_marks(slot_marks *x, const qy_op *last, uint32_t end)
+/* Starts the marks for the slots of the chain that ends in `last`, and may bind `joined` too. False if it has too many. */
+static bool start_marks(slot_marks *x, const qy_op *last, const element *joined, uint32_t end)
 {
     while (last->input)
         last = last->input;
     *x = (slot_marks){.first = last->clause->first_slot, .end = end};
+    if (joined && joined->slot < x->first)
+        x->first = joined->slot;
     return x->first <= end && end - x->first <= MAX_SLOTS;
 }
 
@@ -333,7 +335,7 @@ sluice_status qy_plan_move_repeats(matcher *m, const slot_set *bound, const move
     if (!m->consumer || !m->p->last || m->bit_count > MAX_SEARCHED)
         return SLUICE_OK;
     const bool narrows = may_narrow(m->rest, m->consumer, m->end) && is_leaf(m, bound, step);
-    if (!start_marks(&x, m->p->last, narrows ? (*m->consumer)->first_slot : m->end_slot))
+    if (!start_marks(&x, m->p->last, m->joined, narrows ? (*m->consumer)->first_slot : m->end_slot))
         return SLUICE_OK;
     QY_EACH (e, m->edges)
         if (e->provisional && has_slot(m, bound, e->self.slot)) /* its recheck reads the whole match */
@@ -361,7 +363,7 @@ sluice_status qy_plan_optional_repeats(qy_planner *p, qy_clause *const *clause, 
     const bool narrows = may_narrow(clause, consumer, end);
     qy_repeat_test test = {0};
     slot_marks x;
-    if (!start_marks(&x, p->last, (*(narrows ? consumer : clause))->first_slot))
+    if (!start_marks(&x, p->last, NULL, (*(narrows ? consumer : clause))->first_slot))
         return SLUICE_OK;
     mark_earlier_slots(p->ast, &x, (*clause)->first_slot);
     mark_reads_from(p->ast, &x, *clause);

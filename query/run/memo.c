@@ -169,6 +169,11 @@ qy_memo_entry *qy_memo_find(const qy_memo *memo, const qy_memo_key *key, uint64_
     return is_foreign ? NULL : found->entry;
 }
 
+uint64_t qy_memo_passes(const qy_memo *memo, uint64_t hash)
+{
+    return memo->note_count ? find_note(memo, hash)->passes : 0;
+}
+
 static void grow_notes(qy_memo *memo)
 {
     const typeof(memo->notes) old = memo->notes;

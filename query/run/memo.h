@@ -5,6 +5,7 @@
  *
  *   memo.c        the table, its memory, and the hash tables over the rows of an entry
  *   memo_chain.c  the values of subqueries, and the rows of CALL and OPTIONAL MATCH
+ *   memo_starts.c the nodes at which their patterns have a match
  *   memo_hops.c   the relationships of a hub that can be part of a match
  *   memo_reach.c  the nodes that have a path to one end of a search
  *
@@ -86,6 +87,7 @@ void qy_memo_complete_key(const qy_run *run, const qy_memo_plan *plan, qy_key_se
 /* The key's entry or NULL, and the number of its noted passes. */
 qy_memo_entry *qy_memo_find(const qy_memo *memo, const qy_memo_key *key, uint64_t *ret_passes);
 void qy_memo_note(qy_memo *memo, uint64_t hash);
+uint64_t qy_memo_passes(const qy_memo *memo, uint64_t hash); /* that were noted */
 /* For a lookup that takes about as long as `cost` steps, and has saved so many. The memo pauses while its lookups exceed
  * what they have saved by more than a small share of the run. */
 void qy_memo_count_lookup(const qy_run *run, qy_memo *memo, uint64_t cost, uint64_t saved);
@@ -126,6 +128,11 @@ sluice_status qy_memo_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *kee
 sluice_status qy_memo_pull_inner(qy_run *run, qy_op *op, qy_state *s, bool *found);
 /* As qy_run_subquery. */
 sluice_status qy_memo_subquery(qy_run *run, const qy_expr *e, qy_value *ret);
+
+/* ---- memo_starts.c ---- */
+
+/* False unless this Prefilter knows the number of matches at the node in the frame. For an EXISTS it may count too few. */
+bool qy_memo_recall_count(qy_run *run, const qy_op *op, uint64_t *ret_count);
 
 /* ---- memo_hops.c ---- */
 

@@ -90,6 +90,11 @@ sluice_status qy_memo_subquery(qy_run *run, const qy_expr *e, qy_value *ret)
 {
     const qy_memo_plan *plan = run->plan->subquery_memos[e->slot];
     qy_memo *memo;
+    uint64_t count;
+    if (plan && plan->prefilter && qy_memo_recall_count(run, plan->prefilter, &count)) {
+        *ret = e->variant == QY_S_COUNT ? qy_integer((int64_t)count) : qy_boolean(count > 0);
+        return SLUICE_OK;
+    }
     if (!may_remember(run, plan))
         return qy_run_subquery(run, e, ret);
     PF_TRY(qy_memo_open(run, plan, &memo));

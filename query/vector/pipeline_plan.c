@@ -387,7 +387,9 @@ static sluice_status vectorize_chain(builder *b, qy_op **chain, bool drained, do
         PF_TRY(qy_spend(b->graph, 1, b->err));
         if (at->drained)
             PF_TRY(start_pipeline(b, &at, runs));
-        if ((*at->link)->type != &qy_op_merge) /* that one writes between the rows of its chain */
+        if ((*at->link)->type == &qy_op_prefilter)
+            PF_TRY(vectorize_chain(b, (*at->link)->inner.items, true, 1));
+        else if ((*at->link)->type != &qy_op_merge) /* that one writes between the rows of its chain */
             QY_EACH (inner, (*at->link)->inner)
                 PF_TRY(vectorize_chain(b, inner, at->drained && !qy_may_need_first_row(*at->link), runs));
     }

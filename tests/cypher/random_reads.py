@@ -285,6 +285,7 @@ class Statement:
             f"CALL (d) {{ {inner} RETURN {self.aggregate()} AS x }} RETURN a.k, x",
             f"CALL (d) {{ {inner} RETURN b.i AS x }} WITH * WHERE x = a.f RETURN a.k, x",
             f"OPTIONAL {inner}{self.result()}",
+            f"RETURN d.k, COUNT {{ (d)-[:T]-()-[:U]->(:B {{r: {self.constant('r')}}}) }}{self.pick('', ' < 2')}",
             f"RETURN a.k, d.k, COUNT {{ MATCH (b:B) WHERE b.i < a.{self.pick(*CONSTANTS)} }}",
             f"AND a.k < 9 MATCH (b:A) WHERE EXISTS {{ {inner} }} RETURN a.k, d.k, b.k",
             "MATCH (b:A {k: 1}) RETURN d.k, EXISTS { (d)-[:T*1..4]->(b) }",

@@ -28,6 +28,7 @@ MODES: dict[str, dict[str, str]] = {
     "at once": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_OVERRUN": "1"},
     "by rows": {"SLUICE_TEST_WITHOUT": "rationed_tests vectors"},
     "remembered": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_EAGER_MEMOS": "1"},
+    "prefiltered": {"SLUICE_TEST_EAGER_MEMOS": "1", "SLUICE_TEST_OVERRUN": "1"},
     "remembered by rows": {"SLUICE_TEST_WITHOUT": "rationed_tests vectors", "SLUICE_TEST_EAGER_MEMOS": "1"},
     "in short vectors": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_VECTOR_ROWS": "3"},
 }
@@ -40,8 +41,8 @@ class Statement:
         self.chance = chance
         self.nodes = ["a"]
         forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery, self.totals,
-                 self.predicate)
-        self.text = chance.choices(forms, (5, 4, 3, 1, 2, 2, 2))[0]()
+                 self.predicate, self.far_end)
+        self.text = chance.choices(forms, (5, 4, 3, 1, 2, 2, 2, 3))[0]()
 
     def pick(self, *choices: str) -> str:
         return self.chance.choice(choices)
@@ -145,6 +146,15 @@ class Statement:
         inner = f"(a){self.pick('', self.hop())}{self.step(self.pick('', '', '*1..2'))}(b)"
         condition = self.pick("", " WHERE b.i > a.i", " WHERE b.k % 3 = 0")
         return f"{text} WHERE EXISTS {{ {inner}{condition} }} RETURN " + self.pick("a.k, b.k", "b.i, count(*)")
+
+    def far_end(self) -> str:
+        inner = f"MATCH (a){self.hop()}{self.hop(self.pick('', '', '', '*1..2'))}{self.where(0.5)}"
+        inner += self.pick("", "", " MATCH (n2 {i: 1})", " WITH n2 WHERE n2.k < 9")
+        return "MATCH (a:N) " + self.pick(
+            f"RETURN a.k, {self.pick('COUNT', 'EXISTS')} {{ {inner} }}",
+            f"WHERE COUNT {{ {inner} }} {self.pick('<', '=', '>=')} {self.chance.randrange(4)} RETURN a.k",
+            f"OPTIONAL {inner} RETURN n2.k, count(*)",
+        )
 
     def subquery(self) -> str:
         text = f"{self.start()} MATCH (a){self.hop()}{self.hop()} WITH a, n1, n2"

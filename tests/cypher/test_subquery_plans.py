@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """A subquery costs about as much as a rewording that does without it: the rows stay, and PROFILE counts few reads."""
 
+import os
 import unittest
+from unittest import mock
 
 import support.package  # noqa: F401
 
@@ -76,6 +78,38 @@ class CorrelatedJoins(Library):
         text = "MATCH (a:Book), (b:Book) WHERE EXISTS { (a)-[:CITES]->(b) WHERE 1 / (b.n - 5) < 2 } AND "
         self.assertEqual(rows_of(self.graph, text + "a.n + b.n > 20 RETURN count(*) > 0", None), ["CONSTRAINT_TYPE"])
         self.assertEqual(rows_of(self.graph, text + "b.n + 0 * a.n > 5 RETURN count(*) > 0", None), ["(True,)"])
+
+
+FAR = "(r)-[:READ]->()-[:CITES]->()-[:CITES]->(b) WHERE b.n = 150"
+
+
+class Prefilters(Library):
+    switch = "prefilters"
+
+    def test_a_pattern_starts_at_its_selective_end(self) -> None:
+        texts = [
+            f"MATCH (r:Reader) WHERE NOT EXISTS {{ {FAR} }} RETURN r.id",
+            f"MATCH (r:Reader) RETURN r.id, COUNT {{ {FAR} }}",
+            f"MATCH (r:Reader) RETURN r.id, [{FAR} | b.id]",
+            f"MATCH (r:Reader) OPTIONAL MATCH {FAR} RETURN r.id, count(b)",
+            f"MATCH (r:Reader) WITH r, r.id % 2 AS k RETURN r.id, COUNT {{ {FAR} AND b.id % 2 = k }}",
+        ]
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_OVERRUN="1"))
+        self.check_reads(14_000, texts)
+
+    def test_eager_prefilters_change_no_row(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_EAGER_MEMOS="1", SLUICE_TEST_OVERRUN="1"))
+        rows = "MATCH (x:Reader) WHERE x.id < 200 OPTIONAL MATCH (r:Reader {id: x.age * 21}) RETURN x.id,"
+        conditions = ["", "AND 1 / (r.id - 900) < 1", "AND 1 / (r.id - 21) < 1", "OR b.n < x.id", "AND (b)<--(x)"]
+        texts = [f"{rows} {kind} {{ {FAR.replace('150', '30')} {condition} }} ORDER BY x.id"
+                 for kind in ("COUNT", "EXISTS") for condition in conditions]
+        self.compare(texts, in_order=True)
+        self.assertRegex(str(self.graph.query(f"PROFILE {texts[0]}").all()), "Prefilter[^']*remembered")
+
+    def test_a_transaction_depends_on_the_nodes_that_it_has_skipped(self) -> None:
+        read = f"MATCH (r:Reader) WHERE NOT EXISTS {{ {FAR} }} RETURN count(*)"
+        write = "MATCH (r:Reader {id: 1400}), (b:Book {id: 148}) CREATE (r)-[:READ {day: 0}]->(b)"
+        self.check_conflict(read, None, write)
 
 
 if __name__ == "__main__":

@@ -85,6 +85,11 @@ READS = {  # the natural wording, and the rewording
         "WHERE EXISTS { MATCH (a)-[f:FOLLOWS]->(b) WHERE f.n < 500 } RETURN count(*)",
         "MATCH (a:Listener)-[f:FOLLOWS]->(b:Listener) WHERE f.n < 500 WITH DISTINCT a, b "
         "MATCH (a)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b) RETURN count(*)"),
+    "subquery with a selective far end": (
+        "MATCH (a:Listener) WHERE NOT EXISTS { "
+        "MATCH (a)-[:PLAYED]->(:Track)-[:SAMPLES]->(:Track)-[:SAMPLES]->(t:Track) WHERE t.n = 7 } RETURN count(*)",
+        "MATCH (a:Listener)-[:PLAYED]->(:Track)-[:SAMPLES]->(:Track)-[:SAMPLES]->(:Track {n: 7}) "
+        "WITH count(DISTINCT a) AS found RETURN COUNT { (:Listener) } - found"),
     "path in rising order": (
         "MATCH (t:Track)-[r:SAMPLES*4..4]->(:Track) WHERE t.n < 300 "
         "AND all(i IN range(0, 2) WHERE r[i].n < r[i + 1].n AND r[i + 1].n < r[i].n + 100) RETURN count(*)",
