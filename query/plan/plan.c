@@ -457,6 +457,7 @@ static sluice_status plan_statement(qy_planner start)
     PF_TRY(qy_vectorize(&p, &p.last, true, 1));
     plan->root = p.last;
     PF_TRY(PF_ARENA_NEW(p.arena, plan->subqueries, ast->subqueries.count, err));
+    PF_TRY(PF_ARENA_NEW(p.arena, plan->counts, ast->subqueries.count, err));
     qy_row_use *uses;
     PF_TRY(qy_find_subquery_uses(&p, &uses));
     for (size_t i = 0; i < ast->subqueries.count; i++) {
@@ -467,7 +468,10 @@ static sluice_status plan_statement(qy_planner start)
         p.writing = ast->query->writes;
         p.use = uses[i];
         PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
-        PF_TRY(qy_vectorize(&p, &p.last, variant == QY_S_COUNT || variant == QY_S_COLLECT, runs));
+        bool drained = variant == QY_S_COLLECT;
+        if (variant == QY_S_COUNT)
+            PF_TRY(qy_plan_count(&p, ast->subqueries.items[i], runs, &drained));
+        PF_TRY(qy_vectorize(&p, &p.last, drained, runs));
         plan->subqueries[i] = p.last;
     }
     return qy_plan_memos(&p);

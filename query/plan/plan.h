@@ -125,12 +125,18 @@ typedef struct qy_met_degree {      /* query/plan/match_degree.c */
     double degree;
 } qy_met_degree;
 
+typedef struct qy_count_plan { /* query/plan/plan_counts.c; each may be 0 */
+    int64_t enough;            /* rows, beyond which the number makes no difference */
+    uint32_t slot;             /* into which an Aggregate counts them instead */
+} qy_count_plan;
+
 typedef struct qy_plan {
     pf_arena arena;
     qy_op *root;
     qy_op **subqueries;                   /* by their index */
     bool *joined;                         /* by the same index: a semi-join replaces it */
     struct qy_memo_plan **subquery_memos; /* likewise; each may be NULL */
+    qy_count_plan *counts;                /* likewise, for those that are a COUNT */
     uint32_t op_count, slot_count;
     uint32_t owners;
     pf_sha256 schema;                /* it was made for this schema, */
@@ -194,6 +200,9 @@ double qy_estimate_items(qy_planner *p, const qy_expr *list);
 double qy_estimate_length(qy_planner *p, const qy_expr *list);
 /* The patterns and conditions of a clause, and of those that merge with it. Moves *clause to the last (plan_match.c). */
 sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause *const *end);
+/* Completes the chain of a COUNT subquery that starts about `runs` times, and its qy_count_plan (plan_counts.c).
+ * `drained`: it is likely to read most of its rows. */
+sluice_status qy_plan_count(qy_planner *p, const qy_expr *subquery, double runs, bool *ret_drained);
 /* Converts a qy_op.narrowing, or a part of one. Without a run, the values are unset (op_anchor.c). */
 sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_predicate **ret, sluice_error *err);
 

@@ -137,30 +137,42 @@ static const qy_expr *tested_for_item(const qy_expr *e)
     return searches ? e->args.items[1] : NULL;
 }
 
-static void study_expression(const qy_expr *e, qy_row_use *uses)
+/* For a comparison of a COUNT with an integer, whose result is the same for all greater counts. */
+static void find_enough_rows(const qy_expr *e, qy_count_plan *counts)
+{
+    for (size_t i = 0; i < 2 && e->kind == QY_X_BINARY && e->variant <= QY_GREATER_EQUAL; i++) {
+        const qy_expr *count = e->args.items[i], *bound = e->args.items[!i];
+        if (is_subquery(count, QY_S_COUNT) && bound->kind == QY_X_LITERAL && bound->value.kind == QY_INTEGER &&
+            bound->value.integer >= 0 && bound->value.integer < INT64_MAX)
+            counts[count->slot].enough = bound->value.integer + 1;
+    }
+}
+
+static void study_expression(const qy_expr *e, qy_row_use *uses, qy_count_plan *counts)
 {
     if (!e || !(e->flags & QY_HAS_SUBQUERY))
         return;
+    find_enough_rows(e, counts);
     const qy_expr *count = tested_for_zero(e), *list = tested_for_item(e);
     if (is_subquery(count, QY_S_COUNT))
         uses[count->slot] = QY_USES_EXISTENCE;
     if (is_subquery(list, QY_S_COLLECT))
         uses[list->slot] = QY_USES_DISTINCT_ROWS;
     QY_EACH (arg, e->args)
-        study_expression(*arg, uses);
+        study_expression(*arg, uses, counts);
 }
 
 /* It reads WHERE as it was written, since the conditions that are derived from it may share their operands. */
-static void study_query(const qy_query *query, qy_row_use *uses)
+static void study_query(const qy_query *query, qy_row_use *uses, qy_count_plan *counts)
 {
     QY_EACH (branch, query->branches)
         QY_EACH (each, branch->clauses) {
             const qy_clause *clause = *each;
-            study_expression(clause->where, uses);
+            study_expression(clause->where, uses, counts);
             QY_EACH (key, clause->keys)
-                study_expression(key->expr, uses);
+                study_expression(key->expr, uses, counts);
             if (clause->kind == QY_C_SUBQUERY)
-                study_query(clause->query, uses);
+                study_query(clause->query, uses, counts);
         }
 }
 
@@ -169,12 +181,12 @@ sluice_status qy_find_subquery_uses(qy_planner *p, qy_row_use **ret_uses)
     const bool studies = p->ast->subqueries.count > 0 && !pf_test_without("ignored_repeats");
     PF_TRY(PF_ARENA_NEW(p->arena, *ret_uses, p->ast->subqueries.count, p->err));
     if (studies)
-        study_query(p->ast->query, *ret_uses);
+        study_query(p->ast->query, *ret_uses, p->plan->counts);
     QY_EACH (e, p->ast->subqueries) {
         if ((*e)->variant <= QY_S_PATTERN)
             (*ret_uses)[(*e)->slot] = QY_USES_EXISTENCE;
         if (studies)
-            study_query((*e)->query, *ret_uses);
+            study_query((*e)->query, *ret_uses, p->plan->counts);
     }
     return SLUICE_OK;
 }

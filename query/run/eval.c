@@ -273,9 +273,12 @@ sluice_status qy_run_subquery(qy_run *run, const qy_expr *e, qy_value *ret)
     qy_op *chain = run->plan->subqueries[e->slot];
     pf_arena *arena = run->cx.arena;
     qy_values items = {0};
-    int64_t count = 0;
+    const qy_count_plan *counting = &run->plan->counts[e->slot];
+    int64_t count = 0, enough = e->variant == QY_S_COUNT || e->variant == QY_S_COLLECT ? INT64_MAX : 1;
+    if (counting->enough)
+        enough = counting->enough;
     qy_rewind(run, chain);
-    for (bool found; count == 0 || e->variant == QY_S_COUNT || e->variant == QY_S_COLLECT; count++) {
+    for (bool found; count < enough; count++) {
         PF_TRY(qy_pull(run, chain, &found));
         run->cx.arena = arena;
         if (!found)
@@ -288,7 +291,9 @@ sluice_status qy_run_subquery(qy_run *run, const qy_expr *e, qy_value *ret)
     }
     if (e->variant == QY_S_COLLECT)
         return qy_list(&run->cx, items.items, items.count, ret);
-    if (e->variant == QY_S_FIRST)
+    if (counting->slot)
+        *ret = run->frame[counting->slot];
+    else if (e->variant == QY_S_FIRST)
         *ret = items.count ? items.items[0] : qy_null();
     else
         *ret = e->variant == QY_S_COUNT ? qy_integer(count) : qy_boolean(count > 0);

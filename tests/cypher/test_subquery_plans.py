@@ -112,5 +112,24 @@ class Prefilters(Library):
         self.check_conflict(read, None, write)
 
 
+class Counts(Library):
+    def test_a_count_stops_once_its_comparison_is_decided(self) -> None:
+        self.switch = "enough_rows"
+        later = "COUNT { (b)<-[y:READ]-() WHERE y.day > x.day }"
+        tests = f"{later} < 3", f"{later} = 2", f"2 >= {later}", f"NOT {later} <> 0"
+        self.check_reads(READERS * 400, [f"MATCH (r)-[x:READ]->(b) WHERE {test} RETURN r.id, b.id" for test in tests])
+
+    def test_a_count_hides_no_error(self) -> None:
+        text = "MATCH (b:Book {id: 0}) RETURN COUNT { (b)<-[:READ]-(r) WHERE 1 / (r.id - 700) < 2 } > 1"
+        self.assertEqual(rows_of(self.graph, text, None), ["CONSTRAINT_TYPE"])
+
+    def test_a_count_across_a_hub_lists_it_a_few_times(self) -> None:
+        self.switch = "counted_subqueries"
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_OVERRUN="1"))
+        across = "(r)-[:READ]->()<-[:READ]-(o)"
+        conditions = "", "WHERE o.age > 1", "WHERE o <> r"
+        self.check_reads(READERS * 40, [f"MATCH (r:Reader) RETURN r.id, COUNT {{ {across} {x} }}" for x in conditions])
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -90,6 +90,16 @@ READS = {  # the natural wording, and the rewording
         "MATCH (a)-[:PLAYED]->(:Track)-[:SAMPLES]->(:Track)-[:SAMPLES]->(t:Track) WHERE t.n = 7 } RETURN count(*)",
         "MATCH (a:Listener)-[:PLAYED]->(:Track)-[:SAMPLES]->(:Track)-[:SAMPLES]->(:Track {n: 7}) "
         "WITH count(DISTINCT a) AS found RETURN COUNT { (:Listener) } - found"),
+    "count with a small bound": (
+        "MATCH (:Listener)-[p:PLAYED]->(t:Track) "
+        "WHERE COUNT { MATCH (t)<-[s:SKIPPED]-(:Listener) WHERE s.n > p.n } < 3 RETURN count(*)",
+        "MATCH (t:Track) WITH t, COLLECT { MATCH (t)<-[s:SKIPPED]-() RETURN s.n ORDER BY s.n DESC }[2] AS third "
+        "MATCH (t)<-[p:PLAYED]-() WHERE third IS NULL OR p.n >= third RETURN count(*)"),
+    "count across a hub": (
+        "MATCH (a:Listener) RETURN a.id, "
+        "COUNT { MATCH (a)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b:Listener) WHERE b.n < 500 }",
+        "MATCH (a:Listener) OPTIONAL MATCH (a)-[:PLAYED]->(t:Track) "
+        "RETURN a.id, sum(COUNT { MATCH (t)<-[:SKIPPED]-(b:Listener) WHERE b.n < 500 })"),
     "path in rising order": (
         "MATCH (t:Track)-[r:SAMPLES*4..4]->(:Track) WHERE t.n < 300 "
         "AND all(i IN range(0, 2) WHERE r[i].n < r[i + 1].n AND r[i + 1].n < r[i].n + 100) RETURN count(*)",
