@@ -199,6 +199,7 @@ static sluice_status add_outer(qy_planner *p, const qy_op_type *type, qy_planner
 
 typedef struct join { /* an equality between a call's outputs and earlier values */
     qy_expr *output, *earlier;
+    const qy_expr *equality;
     int rank; /* a higher one is likely to leave fewer rows */
 } join;
 
@@ -214,7 +215,7 @@ static void find_join(const qy_clause *call, const qy_expr *e, join *best)
         if (rank > best->rank && qy_expr_reads(output, call->first_slot, call->end_slot) &&
             !qy_expr_reads(output, 0, call->first_slot) && !qy_expr_reads(output, call->end_slot, UINT32_MAX) &&
             !qy_expr_reads(earlier, call->first_slot, UINT32_MAX))
-            *best = (join){output, earlier, rank};
+            *best = (join){output, earlier, e, rank};
     }
 }
 
@@ -227,7 +228,7 @@ static bool only_passes_variables(const qy_clause *clause)
 }
 
 /* The equality may be in a later clause, if the rows that it rejects have no effect until then. A subquery that reads outer
- * variables is joined only while its memo has the rows, so nothing before its equality may raise an error either. */
+ * variables is joined only if no earlier clause may raise an error for those rows either. */
 static join choose_join(const qy_planner *p, qy_clause *const *each, qy_clause *const *end)
 {
     const qy_clause *call = *each;
@@ -276,6 +277,20 @@ static sluice_status plan_procedure(qy_planner *p, qy_clause *const *each, qy_cl
     return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
 }
 
+/* A memo skips only some of the rows that the equality rejects. So the Apply tests a copy of it before any other condition,
+ * whose errors would otherwise depend on what is remembered. */
+static sluice_status join_call(qy_planner *p, const join *best)
+{
+    qy_expr *copy = pf_arena_copy(p->arena, best->equality, sizeof *copy);
+    if (!copy)
+        return pf_fail_memory(p->err);
+    copy->repeated = true;
+    p->last->hashed = best->output;
+    p->last->pattern_filters = 1;
+    PF_TRY(qy_add_filter(p, copy));
+    return QY_PUSH(p, &p->last->values, best->earlier);
+}
+
 static sluice_status plan_call(qy_planner *p, qy_planner *inner, qy_clause *const *each, qy_clause *const *end,
                                uint32_t base)
 {
@@ -289,8 +304,7 @@ static sluice_status plan_call(qy_planner *p, qy_planner *inner, qy_clause *cons
         if (!clause->outer.slots.count)
             inner->rows /= fmax(p->rows, 1);
         PF_TRY(add_outer(p, &qy_op_apply, inner));
-        p->last->hashed = best.output;
-        return QY_PUSH(p, &p->last->values, best.earlier);
+        return join_call(p, &best);
     }
     if (clause->on_error == QY_ON_ERROR_FAIL)
         return add_outer(p,

@@ -147,6 +147,15 @@ class Memos(Case):
                 text = f"{start} WITH * WHERE b.id = a.id RETURN count(*)"
                 self.assertEqual(rows_of(self.graph, text, None), ["CONSTRAINT_TYPE"])
 
+    def test_a_join_rejects_a_row_before_any_condition_fails_on_it(self) -> None:
+        """That holds for the first rows too, which no memo has."""
+        for call in "CALL (p) { MATCH (p)<-[:USES]-(b) RETURN b }", "CALL () { MATCH (b:Account) RETURN b }":
+            for a, b, expected in (0, 3, f"({ACCOUNTS},)"), (900, 3, f"({ACCOUNTS},)"), (900, 900, "CONSTRAINT_TYPE"):
+                with self.subTest(call, a=a, b=b):
+                    fails = f"1 / (a.id * 10000 + b.id - {a * 10000 + b}) < 2"
+                    text = f"{ROWS}{call} WITH * WHERE {fails} AND b.id = a.id RETURN count(*)"
+                    self.assertEqual(rows_of(self.graph, text, None), [expected])
+
     def test_writes_between_rows_are_seen(self) -> None:
         text = (
             "MATCH (a:Account)-[:USES]->(p:Phone {id: 0}) WHERE a.id < 150 "
