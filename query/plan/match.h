@@ -319,7 +319,7 @@ move qy_match_alternative(const matcher *m, const slot_set *bound, const move *s
 
 typedef struct start_choice { /* between a bound node and a list of values, at the two ends of a part of the pattern */
     move forward;             /* from that node */
-    move backward[2];         /* the seek for the list, and the expansion from its nodes */
+    move backward[2];         /* the seek for the list, and the expansion from its nodes; or only the seek of a MERGE */
     double bias;              /* as in qy_op; each node of the seek counts like a relationship */
 } start_choice;
 /* If `step` is one of the two starts, and the actual sizes should decide. */

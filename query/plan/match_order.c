@@ -6,6 +6,7 @@
  * each move, and tries all orders of the last few expansions. The unit of cost is one row through one operator.
  */
 #include "platform/test_switch.h"
+#include "query/graph/graph_statistics.h"
 #include "query/plan/match.h"
 
 #include <math.h>
@@ -429,10 +430,15 @@ static bool leaves_anchor(const matcher *m, const slot_set *bound, const move *s
            !has_slot(m, bound, step->to->slot);
 }
 
+static bool can_plan_twice(const matcher *m)
+{
+    return m->p->plan->op_count <= QY_MAX_OPERATORS / 8 && qy_match_is_searchable(m);
+}
+
 /* Can the rest of the pattern be planned twice, and is a choice cheap beside its rows? */
 static bool may_choose(const matcher *m, const slot_set *bound)
 {
-    if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !qy_match_is_searchable(m))
+    if (m->p->rows > FEW_ROWS || !can_plan_twice(m))
         return false;
     QY_EACH (v, m->vertices)
         if (v->join.inner && !v->join.is_correlated && !has_slot(m, bound, v->slot)) /* see add_choice */
@@ -494,8 +500,21 @@ static move list_ahead(const matcher *m, const slot_set *bound, const move *forw
     return best;
 }
 
+/* A MERGE may add a node with the sought value for each of its rows, which no estimate includes. Without nodes, any
+ * property passes for a key. */
+static bool may_outgrow_estimate(const matcher *m, const move *step)
+{
+    if (m->p->clause->kind != QY_C_MERGE || m->p->rows <= 1 || step->kind != SEEK || step->edge || !m->edges.count)
+        return false;
+    return step->path.by != QY_BY_KEY || !qy_graph_most_elements(m->p->graph, false, &step->to->names);
+}
+
 bool qy_match_start_choice(const matcher *m, const slot_set *bound, const move *step, start_choice *ret_choice)
 {
+    if (may_outgrow_estimate(m, step) && can_plan_twice(m) && !pf_test_without("growing_seeks")) {
+        *ret_choice = (start_choice){expansion_towards(m, bound, step->to, NULL), {*step}, .bias = 1};
+        return ret_choice->forward.kind != NO_MOVE;
+    }
     const bool is_forward = leaves_anchor(m, bound, step);
     if ((!is_forward && !seeks_list(step)) || !may_choose(m, bound) || pf_test_without("list_length"))
         return false;

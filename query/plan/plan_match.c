@@ -382,8 +382,10 @@ static sluice_status try_choice(matcher *m, const slot_set *bound, const move *s
     if (other.kind)
         return add_choice(m, bound, &qy_op_choose, step, &other, 1,
                           cost_per_hop(m, bound, step) / cost_per_hop(m, bound, &other));
-    return *ret_added ? add_choice(m, bound, &qy_op_choose_start, &start.forward, start.backward, 2, start.bias)
-                      : SLUICE_OK;
+    if (!*ret_added)
+        return SLUICE_OK;
+    const size_t count = start.backward[1].kind ? 2 : 1;
+    return add_choice(m, bound, &qy_op_choose_start, &start.forward, start.backward, count, start.bias);
 }
 
 /* ---- the chain ---- */

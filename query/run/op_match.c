@@ -151,7 +151,7 @@ static sluice_status choose_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
         s->chosen = op->inner.items[i];
         if (i && op->list_seek) {
             PF_TRY(measure_list(run, op, s, most, &size));
-        } else {
+        } else if (!i || op->type == &qy_op_choose) { /* a seek for a single value is assumed to fit */
             PF_ASSERT(hop->type == &qy_op_expand);
             PF_TRY(qy_bound_node(run, hop->from, keep));
             if (*keep)

@@ -619,5 +619,29 @@ class DistinctEnds(Case):
                 self.compare([self.random_pattern() for _ in range(150)] + [self.random_use() for _ in range(80)])
 
 
+class GrowingSeeks(Case):
+    def test_a_merge_does_not_list_the_nodes_that_it_has_created(self) -> None:
+        """The value repeats in the first statement, and the bound node in the second."""
+        graph = self.create()
+        for owner, value, label in ("i % 1000", "i % 2", "A"), ("-1", "i % 1000", "B"):
+            path = f"(o)-[:HAS]->(:{label} {{k: {value}}})"
+            text = f"UNWIND range(1, 2000) AS i MERGE (o:Owner {{k: {owner}}}) MERGE {path}"
+            self.assertLess(self.reads(graph, text), 10_000)
+            self.assertEqual(graph.query(f"MATCH (:Owner)-->(x:{label}) RETURN count(x)").all(), [(1000,)])
+
+    def test_either_start_finds_the_same_paths(self) -> None:
+        text = (
+            "UNWIND $pairs AS pair MERGE (o:Owner {k: pair[0]}) MERGE (o)-[:HAS]->(x:A {k: pair[1]}) "
+            "ON CREATE SET x.n = 0 ON MATCH SET x.n = x.n + 1 RETURN o.k, x.k, x.n"
+        )
+        chance = random.Random(SEED)
+        pairs = [[chance.randrange(chance.choice((2, 50))), chance.randrange(40)] for _ in range(600)]
+        results = []
+        for without in "", "growing_seeks":
+            with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT=without):
+                results.append(rows_of(self.create(), text, {"pairs": pairs}))
+        self.assertEqual(*results)
+
+
 if __name__ == "__main__":
     unittest.main()
