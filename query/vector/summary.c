@@ -440,6 +440,9 @@ static sluice_status visit_hub(visit *x, const qy_stage *first, bool has_earlier
     if (x->has_failed)
         return SLUICE_OK;
     make_key(x, run->frame[first->expand->from], &key);
+    for (size_t i = 0; i < key.count; i++)
+        if (qy_order_cost(key.values[i]) > LEAST_DEGREE) /* each hit would compare it, and each row might search it */
+            return SLUICE_OK;
     x->entry = qy_memo_find(memo, &key, &passes);
     const bool has_credit = memo->credit + (int64_t)run->steps >= 0;
     const bool is_due = !x->entry && (memo->plan->is_eager ? passes > 0 : passes >= LEAST_PASSES && has_credit);
