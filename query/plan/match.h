@@ -66,6 +66,7 @@ typedef struct semi_join { /* an EXISTS whose pattern can find the node that it 
     matcher *inner;
     condition *source;
     double cost, rows;
+    bool is_correlated; /* it reads other elements of the pattern, which must be bound first */
 } semi_join;
 
 typedef struct element { /* a node, or a relationship of fixed length */
@@ -103,7 +104,9 @@ struct matcher {
     sluice_error *err;
     qy_clause *const *clauses, *const *rest, *const *end; /* its own; the later ones; the end of the branch */
     qy_clause *const *consumer; /* the clause, or `end`, whose result repeated rows do not change; NULL: none */
-    const element *joined;      /* of a semi-join: the outer node, which this pattern binds too */
+    const element *joined;      /* of a semi-join or Prefilter: the outer node, which this pattern binds too */
+    bool prefilters;            /* it leaves out the conditions that may read other outer variables */
+    bool answers;               /* as in qy_op */
     uint32_t first_slot, end_slot;
     uint16_t *bits, bit_count; /* by slot from the first: 1 + its bit; 0 if the pattern does not bind it */
     uint32_t first_op;         /* operators with a lower id are not its own */
@@ -114,6 +117,7 @@ struct matcher {
     PF_ARRAY(condition) conditions;
     const element *ordered; /* a scan for it can stop early; may be NULL */
     qy_ordering *ordering;
+    const qy_clause *aggregation; /* directly after the pattern, if summaries may decide the order; or NULL */
     bool has_met_degrees;
     double input_rows; /* set with has_met_degrees */
 };
@@ -128,6 +132,7 @@ typedef struct move {
     qy_access_path path;
     double work, found, kept; /* for each input row: its cost, and its rows before and after the conditions */
     double setup;             /* a cost that arises only once */
+    double summarized;        /* the share of its rows that a summary spares the later moves */
 } move;
 
 static inline uint32_t bit_of(const matcher *m, uint32_t slot)
@@ -224,6 +229,8 @@ bool qy_match_is_plain_projection(const qy_clause *clause);
 qy_expr *qy_match_early_operand(const matcher *m, qy_clause *const *clause, qy_expr *e);
 /* Might one row make it exceed a limit? Such an error is not deferred, so it must not run before its guards. */
 bool qy_match_is_unbounded(const qy_ast *ast, const qy_expr *e);
+/* The one node from outside at which the whole pattern starts, if it can be matched without that node too; or NULL. */
+const element *qy_match_only_start(const matcher *m);
 /* The only MATCH of an EXISTS that may become a semi-join, or NULL. */
 qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e);
 typedef enum path_use { PATH_UNUSED, PATH_LEAST_LENGTH, PATH_USED } path_use;
@@ -261,6 +268,8 @@ double qy_match_degree(const matcher *m, const slot_set *bound, const edge *e, i
 
 /* ---- match_memos.c ---- */
 
+/* Sets m->aggregation. */
+void qy_match_find_aggregation(matcher *m);
 /* Lowers the work of an expansion to a new node, if its rows will return to the same hubs. */
 move qy_match_discount_hubs(const matcher *m, const slot_set *bound, move step);
 
@@ -311,7 +320,7 @@ move qy_match_alternative(const matcher *m, const slot_set *bound, const move *s
 
 typedef struct start_choice { /* between a bound node and a list of values, at the two ends of a part of the pattern */
     move forward;             /* from that node */
-    move backward[2];         /* the seek for the list, and the expansion from its nodes */
+    move backward[2];         /* the seek for the list, and the expansion from its nodes; or only the seek of a MERGE */
     double bias;              /* as in qy_op; each node of the seek counts like a relationship */
 } start_choice;
 /* If `step` is one of the two starts, and the actual sizes should decide. */

@@ -6,6 +6,7 @@
  * each move, and tries all orders of the last few expansions. The unit of cost is one row through one operator.
  */
 #include "platform/test_switch.h"
+#include "query/graph/graph_statistics.h"
 #include "query/plan/match.h"
 
 #include <math.h>
@@ -154,6 +155,15 @@ static move anchor(const matcher *m, const slot_set *bound, element *x)
     return sought;
 }
 
+static move join_node(const matcher *m, const slot_set *bound, element *v)
+{
+    if (!v->join.inner || has_slot(m, bound, v->slot))
+        return (move){0};
+    const move step = {SEMI_JOIN, v, .work = v->join.cost, .found = v->join.rows};
+    const slot_set after = qy_match_after(m, *bound, &step);
+    return includes(&after, &v->join.source->needs) ? estimate(m, bound, step, v->count) : (move){0};
+}
+
 static move anchor_node(const matcher *m, const slot_set *bound, element *v)
 {
     if (has_slot(m, bound, v->slot) || qy_plan_tick(m->p) != SLUICE_OK)
@@ -161,8 +171,8 @@ static move anchor_node(const matcher *m, const slot_set *bound, element *v)
     const move best = estimate(m, bound, anchor(m, bound, v), v->count);
     if (!v->join.inner || best.path.by == QY_BY_KEY || (best.kind == SEEK && best.work < v->join.cost))
         return best;
-    const move join = estimate(m, bound, (move){SEMI_JOIN, v, .work = v->join.cost, .found = v->join.rows}, v->count);
-    return join.work < best.work ? join : best;
+    const move join = join_node(m, bound, v);
+    return join.kind && join.work < best.work ? join : best;
 }
 
 /* Without such a reason, expansions find relationships faster. */
@@ -311,7 +321,7 @@ double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched
     for (move step = first; step.kind; step = qy_match_next(m, &bound, &searched)) {
         const double runs = qy_match_unrepeated_rows(m, &bound, &step, m->p->rows);
         cost += price_move(&step, m->p->rows, runs);
-        m->p->rows = fmin(runs * step.kept, QY_MAX_ESTIMATE);
+        m->p->rows = fmin(runs * step.kept * (1 - step.summarized), QY_MAX_ESTIMATE);
         bound = qy_match_after(m, bound, &step);
     }
     if (ret_rows)
@@ -336,7 +346,7 @@ static void share_probes(const matcher *m, const slot_set *bound, const move *st
     next->work -= fmax(alone - FILTER_COST * degree / probes, 0);
 }
 
-/* The cost of the step and the best order of the further expansions, or `limit` if that is less. */
+/* The cost of the step and the best order of the further expansions and correlated joins, or `limit` if that is less. */
 static double least_cost(const matcher *m, const slot_set *bound, const move *step, double limit)
 {
     const double input = m->p->rows, runs = qy_match_unrepeated_rows(m, bound, step, fmax(input, 1));
@@ -346,7 +356,7 @@ static double least_cost(const matcher *m, const slot_set *bound, const move *st
     const slot_set after = qy_match_after(m, *bound, step);
     double rest = limit - cost;
     bool expands = false;
-    m->p->rows = fmin(runs * step->kept, QY_MAX_ESTIMATE);
+    m->p->rows = fmin(runs * step->kept * (1 - step->summarized), QY_MAX_ESTIMATE);
     QY_EACH (e, m->edges)
         for (int side = 0; side < 2; side++) {
             move next = expansion(m, &after, e, side);
@@ -358,6 +368,11 @@ static double least_cost(const matcher *m, const slot_set *bound, const move *st
                 share_probes(m, &after, step, &next);
             rest = least_cost(m, &after, &next, rest);
         }
+    QY_EACH (v, m->vertices) {
+        const move next = expands && v->join.is_correlated ? join_node(m, &after, v) : (move){0};
+        if (next.kind)
+            rest = least_cost(m, &after, &next, rest);
+    }
     if (!expands)
         rest = fmin(rest, qy_match_cost(m, after, greedy_move(m, &after), true, NULL));
     m->p->rows = input;
@@ -369,6 +384,10 @@ static size_t count_unbound_edges(const matcher *m, const slot_set *bound)
     size_t count = 0;
     QY_EACH (e, m->edges)
         count += !has_slot(m, bound, e->self.slot);
+    size_t joined = 0; /* a join counts as an edge between two of these */
+    QY_EACH (v, m->vertices)
+        joined += v->join.is_correlated && !has_slot(m, bound, v->slot);
+    count += joined / 2;
     return count;
 }
 
@@ -414,13 +433,18 @@ static bool leaves_anchor(const matcher *m, const slot_set *bound, const move *s
            !has_slot(m, bound, step->to->slot);
 }
 
+static bool can_plan_twice(const matcher *m)
+{
+    return m->p->plan->op_count <= QY_MAX_OPERATORS / 8 && qy_match_is_searchable(m);
+}
+
 /* Can the rest of the pattern be planned twice, and is a choice cheap beside its rows? */
 static bool may_choose(const matcher *m, const slot_set *bound)
 {
-    if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !qy_match_is_searchable(m))
+    if (m->p->rows > FEW_ROWS || !can_plan_twice(m))
         return false;
     QY_EACH (v, m->vertices)
-        if (v->join.inner && !has_slot(m, bound, v->slot)) /* its pattern can be planned only once */
+        if (v->join.inner && !v->join.is_correlated && !has_slot(m, bound, v->slot)) /* see add_choice */
             return false;
     return true;
 }
@@ -479,8 +503,21 @@ static move list_ahead(const matcher *m, const slot_set *bound, const move *forw
     return best;
 }
 
+/* A MERGE may add a node with the sought value for each of its rows, which no estimate includes. Without nodes, any
+ * property passes for a key. */
+static bool may_outgrow_estimate(const matcher *m, const move *step)
+{
+    if (m->p->clause->kind != QY_C_MERGE || m->p->rows <= 1 || step->kind != SEEK || step->edge || !m->edges.count)
+        return false;
+    return step->path.by != QY_BY_KEY || !qy_graph_most_elements(m->p->graph, false, &step->to->names);
+}
+
 bool qy_match_start_choice(const matcher *m, const slot_set *bound, const move *step, start_choice *ret_choice)
 {
+    if (may_outgrow_estimate(m, step) && can_plan_twice(m) && !pf_test_without("growing_seeks")) {
+        *ret_choice = (start_choice){expansion_towards(m, bound, step->to, NULL), {*step}, .bias = 1};
+        return ret_choice->forward.kind != NO_MOVE;
+    }
     const bool is_forward = leaves_anchor(m, bound, step);
     if ((!is_forward && !seeks_list(step)) || !may_choose(m, bound) || pf_test_without("list_length"))
         return false;

@@ -20,6 +20,8 @@ extern const qy_op_type qy_op_scan, qy_op_index_scan, qy_op_scan_relationships, 
     qy_op_hash_join, qy_op_seek_element, qy_op_seek_value;
 /* op_match.c */
 extern const qy_op_type qy_op_expand, qy_op_expand_into, qy_op_choose, qy_op_choose_start, qy_op_semi_join;
+/* memo_starts.c */
+extern const qy_op_type qy_op_prefilter;
 /* op_path.c */
 extern const qy_op_type qy_op_trails, qy_op_reach, qy_op_shortest, qy_op_shortest_trails;
 /* op_rows.c */
@@ -65,7 +67,8 @@ struct qy_op {
     bool unwinds_range; /* its value is a call of range() */
     bool only_deletes;  /* nothing reads the graph between its first row and its last */
 
-    struct qy_memo_plan *memo; /* what it may remember (plan_memos.h), or NULL */
+    struct qy_memo_plan *memo;             /* what it may remember (plan_memos.h), or NULL */
+    const struct qy_summary_plan *summary; /* likewise, of its rows for an Aggregate (query/vector/summary.h) */
 
     /* Pipelines (query/vector/pipeline.h). */
     const struct qy_pipeline *pipeline; /* if it is one */
@@ -80,6 +83,8 @@ struct qy_op {
     double bias;            /* of a choice: relationships of the second chain that cost as much as one of the first */
     qy_op *first_hops[2];   /* of a choice of the start: the first expansion of each chain, */
     qy_op *list_seek;       /* and the seek that precedes the second */
+    double inner_cost;      /* of a Prefilter: an estimate, in steps */
+    bool answers;           /* of a Prefilter: its chain has the matches of an entire EXISTS or COUNT */
 
     /* Anchors. */
     qy_expr *narrowing;          /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */
@@ -120,12 +125,18 @@ typedef struct qy_met_degree {      /* query/plan/match_degree.c */
     double degree;
 } qy_met_degree;
 
+typedef struct qy_count_plan { /* query/plan/plan_counts.c; each may be 0 */
+    int64_t enough;            /* rows, beyond which the number makes no difference */
+    uint32_t slot;             /* into which an Aggregate counts them instead */
+} qy_count_plan;
+
 typedef struct qy_plan {
     pf_arena arena;
     qy_op *root;
     qy_op **subqueries;                   /* by their index */
     bool *joined;                         /* by the same index: a semi-join replaces it */
     struct qy_memo_plan **subquery_memos; /* likewise; each may be NULL */
+    qy_count_plan *counts;                /* likewise, for those that are a COUNT */
     uint32_t op_count, slot_count;
     uint32_t owners;
     pf_sha256 schema;                /* it was made for this schema, */
@@ -189,6 +200,9 @@ double qy_estimate_items(qy_planner *p, const qy_expr *list);
 double qy_estimate_length(qy_planner *p, const qy_expr *list);
 /* The patterns and conditions of a clause, and of those that merge with it. Moves *clause to the last (plan_match.c). */
 sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause *const *end);
+/* Completes the chain of a COUNT subquery that starts about `runs` times, and its qy_count_plan (plan_counts.c).
+ * `drained`: it is likely to read most of its rows. */
+sluice_status qy_plan_count(qy_planner *p, const qy_expr *subquery, double runs, bool *ret_drained);
 /* Converts a qy_op.narrowing, or a part of one. Without a run, the values are unset (op_anchor.c). */
 sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_predicate **ret, sluice_error *err);
 

@@ -31,8 +31,17 @@ static sluice_status plan_chain_memo(qy_planner *p, const qy_dependencies *outer
     if (outer->is_volatile || outer->slots.count > QY_MAX_MEMO_KEYS)
         return SLUICE_OK;
     PF_TRY(new_memo(p, id, ret));
-    (*ret)->keys = outer->slots;
-    (*ret)->sorts = outer->sorts;
+    qy_memo_plan *memo = *ret;
+    memo->sorts = outer->sorts;
+    if (outer->slots.count + outer->properties.count <= QY_MAX_MEMO_KEYS && !pf_test_without("property_keys"))
+        memo->properties = outer->properties;
+    QY_EACH (slot, outer->slots) {
+        bool is_key = true;
+        QY_EACH (property, memo->properties)
+            is_key &= !is_variable((*property)->args.items[0], *slot);
+        if (is_key)
+            PF_TRY(QY_PUSH(p, &memo->keys, *slot));
+    }
     return SLUICE_OK;
 }
 
@@ -254,6 +263,8 @@ static sluice_status plan_chain(qy_planner *p, qy_op *chain)
 {
     later_ops later = {0};
     for (qy_op *op = chain; op; op = op->input) {
+        if (op->pipeline && !op->clause->writes)
+            PF_TRY(qy_plan_summaries(p, op->pipeline));
         if (op->covered)
             op = op->covered;
         PF_TRY(qy_plan_tick(p));
@@ -261,6 +272,8 @@ static sluice_status plan_chain(qy_planner *p, qy_op *chain)
             continue;
         if (op->type == &qy_op_apply || op->type == &qy_op_optional)
             PF_TRY(plan_rows(p, op));
+        else if (op->type == &qy_op_prefilter)
+            PF_TRY(new_memo(p, op->id, &op->memo));
         else if (op->type == &qy_op_expand && !meets_each_node_once(p, chain, op))
             PF_TRY(plan_hops(p, op, &later));
         else if ((op->type == &qy_op_reach || op->type == &qy_op_shortest) && op->into)
@@ -299,6 +312,11 @@ sluice_status qy_plan_memos(qy_planner *p)
             continue;
         PF_TRY(plan_chain(p, plan->subqueries[i]));
         PF_TRY(plan_chain_memo(p, &query->outer, plan->op_count++, &plan->subquery_memos[i]));
+        const qy_op *first = plan->subqueries[i];
+        while (first->input)
+            first = first->input;
+        if (plan->subquery_memos[i] && first->answers)
+            plan->subquery_memos[i]->prefilter = first;
     }
     return SLUICE_OK;
 }

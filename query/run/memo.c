@@ -78,8 +78,7 @@ void qy_memo_free(qy_memo *memo)
 
 static void count_bytes(qy_memo *memo, uint64_t bytes)
 {
-    const qy_memo_plan *plan = memo->plan;
-    const bool has_one_entry = !plan->hops && !plan->keys.count && plan->hashed.count;
+    const bool has_one_entry = qy_is_independent_join(memo->plan);
     memo->bytes += bytes;
     memo->has_failed |= memo->arena.failed || (memo->arena.budget->ledger->lacks_file & PF_BIT_OF(PF_FOR_SUBQUERIES));
     memo->must_empty |= memo->has_failed || (memo->bytes > memo->most_bytes && !has_one_entry);
@@ -168,6 +167,11 @@ qy_memo_entry *qy_memo_find(const qy_memo *memo, const qy_memo_key *key, uint64_
     const bool is_foreign = found->entry && !are_identical(found->entry->key, key->values, key->count);
     *ret_passes = is_foreign ? 0 : found->passes;
     return is_foreign ? NULL : found->entry;
+}
+
+uint64_t qy_memo_passes(const qy_memo *memo, uint64_t hash)
+{
+    return memo->note_count ? find_note(memo, hash)->passes : 0;
 }
 
 static void grow_notes(qy_memo *memo)
@@ -263,6 +267,16 @@ sluice_status qy_memo_add_row(qy_run *run, qy_memo *memo, qy_memo_entry *entry)
 
 /* ---- reading rows ---- */
 
+sluice_status qy_memo_forgive(qy_run *run, const qy_memo *memo, sluice_status status, bool *failed)
+{
+    const bool may_depend_on_row = qy_is_value_error(status) || status == SLUICE_INPUT_SYNTAX || memo->scratch.failed;
+    if (status == SLUICE_OK || !may_depend_on_row || run->interrupted)
+        return status;
+    pf_error_clear(run->cx.err);
+    *failed = true;
+    return SLUICE_OK;
+}
+
 sluice_status qy_memo_try(qy_run *run, qy_memo *memo, qy_expr *e, qy_value *ret, bool *failed)
 {
     pf_arena *arena = run->cx.arena;
@@ -271,13 +285,9 @@ sluice_status qy_memo_try(qy_run *run, qy_memo *memo, qy_expr *e, qy_value *ret,
     run->cx.arena = &memo->scratch;
     const sluice_status status = qy_eval(run, e, ret);
     run->cx.arena = arena;
-    const bool may_depend_on_row = qy_is_value_error(status) || status == SLUICE_INPUT_SYNTAX || memo->scratch.failed;
-    if (!may_depend_on_row || run->interrupted)
-        return status;
-    pf_error_clear(run->cx.err);
-    *ret = qy_null();
-    *failed = true;
-    return SLUICE_OK;
+    if (status != SLUICE_OK)
+        *ret = qy_null();
+    return qy_memo_forgive(run, memo, status, failed);
 }
 
 /* Sets *ret_bucket to NULL if a value is null, which equals nothing. */

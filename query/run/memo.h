@@ -5,8 +5,11 @@
  *
  *   memo.c        the table, its memory, and the hash tables over the rows of an entry
  *   memo_chain.c  the values of subqueries, and the rows of CALL and OPTIONAL MATCH
+ *   memo_starts.c the nodes at which their patterns have a match
  *   memo_hops.c   the relationships of a hub that can be part of a match
  *   memo_reach.c  the nodes that have a path to one end of a search
+ *
+ * A pipeline also keeps the summaries of hubs in a memo (query/vector/summary.h).
  *
  * Invariants:
  *   1. Rows, their order and errors do not depend on what is remembered. A memo skips only rows that a later condition
@@ -40,6 +43,7 @@ typedef struct qy_memo_entry {
     uint32_t *buckets, *chains; /* `count` of each: 1 + a row, or 0 */
     uint64_t steps;             /* that each hit saves */
     struct qy_end_distances *distances;
+    struct qy_summary *summary;
 } qy_memo_entry;
 
 typedef struct qy_memo {
@@ -51,6 +55,7 @@ typedef struct qy_memo {
     uint64_t hits;
     int64_t debt;       /* the step of the run that pays for its lookups so far */
     uint64_t next_step; /* before which it makes no lookup */
+    int64_t credit;     /* for making summaries, beyond the steps of the run */
     pf_cache evictable;
     bool is_open, has_entries, must_empty, has_failed;
     struct qy_hub *hub; /* of memo_hops.c */
@@ -82,6 +87,7 @@ void qy_memo_complete_key(const qy_run *run, const qy_memo_plan *plan, qy_key_se
 /* The key's entry or NULL, and the number of its noted passes. */
 qy_memo_entry *qy_memo_find(const qy_memo *memo, const qy_memo_key *key, uint64_t *ret_passes);
 void qy_memo_note(qy_memo *memo, uint64_t hash);
+uint64_t qy_memo_passes(const qy_memo *memo, uint64_t hash); /* that were noted */
 /* For a lookup that takes about as long as `cost` steps, and has saved so many. The memo pauses while its lookups exceed
  * what they have saved by more than a small share of the run. */
 void qy_memo_count_lookup(const qy_run *run, qy_memo *memo, uint64_t cost, uint64_t saved);
@@ -100,6 +106,8 @@ static inline bool qy_memo_can_keep(const qy_memo *memo)
 
 /* Evaluates what the statement might not have evaluated for this row. So an error only sets *failed. */
 sluice_status qy_memo_try(qy_run *run, qy_memo *memo, qy_expr *e, qy_value *ret, bool *failed);
+/* Likewise for the status of such work, which may have used memo->scratch. */
+sluice_status qy_memo_forgive(qy_run *run, const qy_memo *memo, sluice_status status, bool *failed);
 /* For the rows of a complete entry that can equal the probes. It changes the outputs in the frame. */
 sluice_status qy_memo_start(qy_run *run, qy_memo *memo, qy_memo_entry *entry, qy_memo_cursor *ret_cursor);
 /* The outputs of the next row, or NULL. */
@@ -120,6 +128,11 @@ sluice_status qy_memo_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *kee
 sluice_status qy_memo_pull_inner(qy_run *run, qy_op *op, qy_state *s, bool *found);
 /* As qy_run_subquery. */
 sluice_status qy_memo_subquery(qy_run *run, const qy_expr *e, qy_value *ret);
+
+/* ---- memo_starts.c ---- */
+
+/* False unless this Prefilter knows the number of matches at the node in the frame. For an EXISTS it may count too few. */
+bool qy_memo_recall_count(qy_run *run, const qy_op *op, uint64_t *ret_count);
 
 /* ---- memo_hops.c ---- */
 

@@ -274,6 +274,10 @@ class Statement:
             hops = "(a)-[:H]->()<-[e:H]-(b)" + self.pick("", "", "-[:U]->(:B {i: 1})", "-[:T]-(a)")
             match = self.pick("MATCH", "OPTIONAL MATCH")
             return f"MATCH (a:A) WHERE a.k % 97 = 5 {match} {hops} WHERE {test}{self.result()}"
+        if self.maybe(0.25):
+            test = self.pick("", " WHERE a <> b", f" WHERE {self.condition()}")
+            totals = f"{self.aggregate()} AS x, {self.aggregate()} AS y"
+            return f"MATCH (a:A) WHERE a.k % 97 = 5 MATCH (a)-[:H]->()<-[e:H]-(b){test} RETURN a.i, {totals}"
         inner = f"MATCH (d)-[e:T{self.pick('', '|V')}]-(b){self.where(0.8)}"
         return "MATCH (a:A)-[:T]-(d) WHERE a.k < 200 " + self.pick(
             f"RETURN a.k, d.k, {self.pick('COUNT', 'EXISTS')} {{ {inner} }}",
@@ -281,5 +285,8 @@ class Statement:
             f"CALL (d) {{ {inner} RETURN {self.aggregate()} AS x }} RETURN a.k, x",
             f"CALL (d) {{ {inner} RETURN b.i AS x }} WITH * WHERE x = a.f RETURN a.k, x",
             f"OPTIONAL {inner}{self.result()}",
+            f"RETURN d.k, COUNT {{ (d)-[:T]-()-[:U]->(:B {{r: {self.constant('r')}}}) }}{self.pick('', ' < 2')}",
+            f"RETURN a.k, d.k, COUNT {{ MATCH (b:B) WHERE b.i < a.{self.pick(*CONSTANTS)} }}",
+            f"AND a.k < 9 MATCH (b:A) WHERE EXISTS {{ {inner} }} RETURN a.k, d.k, b.k",
             "MATCH (b:A {k: 1}) RETURN d.k, EXISTS { (d)-[:T*1..4]->(b) }",
         )

@@ -28,6 +28,7 @@ MODES: dict[str, dict[str, str]] = {
     "at once": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_OVERRUN": "1"},
     "by rows": {"SLUICE_TEST_WITHOUT": "rationed_tests vectors"},
     "remembered": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_EAGER_MEMOS": "1"},
+    "prefiltered": {"SLUICE_TEST_EAGER_MEMOS": "1", "SLUICE_TEST_OVERRUN": "1"},
     "remembered by rows": {"SLUICE_TEST_WITHOUT": "rationed_tests vectors", "SLUICE_TEST_EAGER_MEMOS": "1"},
     "in short vectors": {"SLUICE_TEST_WITHOUT": "rationed_tests", "SLUICE_TEST_VECTOR_ROWS": "3"},
 }
@@ -39,8 +40,9 @@ class Statement:
     def __init__(self, chance: random.Random) -> None:
         self.chance = chance
         self.nodes = ["a"]
-        forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery)
-        self.text = chance.choices(forms, (5, 4, 3, 1, 2))[0]()
+        forms = (self.distinct_ends, self.branches, self.windows, self.cycle, self.subquery, self.totals,
+                 self.predicate, self.far_end)
+        self.text = chance.choices(forms, (5, 4, 3, 1, 2, 2, 2, 3))[0]()
 
     def pick(self, *choices: str) -> str:
         return self.chance.choice(choices)
@@ -131,6 +133,28 @@ class Statement:
     def cycle(self) -> str:
         text = f"{self.start()} MATCH (a){self.hop()}{self.hop()}{self.step()}({self.pick('a', 'n1')}){self.where(0.4)}"
         return f"{text} RETURN {self.pick('count(*)', 'n1.k, count(*)', 'DISTINCT n2.k')}"
+
+    def totals(self) -> str:
+        text = f"MATCH (a:N){self.hop()}{self.pick('', '', ' OPTIONAL MATCH (n1)')}{self.hop()}{self.where(0.5)}"
+        key, other = self.chance.sample(self.nodes, 2)
+        total = self.pick("count({})", "sum({})", "avg({})", "max({})").format(f"{other}.i")
+        return f"{text} RETURN {self.pick('', f'{key}.k, ', f'{key}.k, ')}{total}{self.pick('', ', count(*)')}"
+
+    def predicate(self) -> str:
+        self.nodes.append("b")
+        text = f"{self.start()} MATCH " + self.pick("(b:N)", f"(a){self.hop()}{self.step()}(b)")
+        inner = f"(a){self.pick('', self.hop())}{self.step(self.pick('', '', '*1..2'))}(b)"
+        condition = self.pick("", " WHERE b.i > a.i", " WHERE b.k % 3 = 0")
+        return f"{text} WHERE EXISTS {{ {inner}{condition} }} RETURN " + self.pick("a.k, b.k", "b.i, count(*)")
+
+    def far_end(self) -> str:
+        inner = f"MATCH (a){self.hop()}{self.hop(self.pick('', '', '', '*1..2'))}{self.where(0.5)}"
+        inner += self.pick("", "", " MATCH (n2 {i: 1})", " WITH n2 WHERE n2.k < 9")
+        return "MATCH (a:N) " + self.pick(
+            f"RETURN a.k, {self.pick('COUNT', 'EXISTS')} {{ {inner} }}",
+            f"WHERE COUNT {{ {inner} }} {self.pick('<', '=', '>=')} {self.chance.randrange(4)} RETURN a.k",
+            f"OPTIONAL {inner} RETURN n2.k, count(*)",
+        )
 
     def subquery(self) -> str:
         text = f"{self.start()} MATCH (a){self.hop()}{self.hop()} WITH a, n1, n2"

@@ -1,4 +1,4 @@
-"""Ten questions about a library of recordings in which a few nodes have most of the edges, in processor time.
+"""Questions about a library of recordings in which a few nodes have most of the edges, in processor time.
 
 Each is asked as one would naturally write it, of Sluice and of Ladybug, and of Sluice also in a rewording that avoids
 the hubs by hand. All answers must agree. No answer depends on using an edge twice, which only Ladybug would allow.
@@ -67,6 +67,39 @@ READS = {  # the natural wording, and the rewording
         "RETURN count(DISTINCT b.id)",
         "MATCH (:Playlist)-[:LISTS]->(t:Track) WITH DISTINCT t MATCH (t)<-[:PLAYED]-(a:Listener) WITH DISTINCT a "
         "MATCH (a)-[:FOLLOWS]->(b:Listener) RETURN count(DISTINCT b.id)"),
+    "aggregates across a hub": (
+        "MATCH (a:Listener)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b:Listener) RETURN a.id, sum(b.n), max(b.n)",
+        "MATCH (t:Track)<-[:SKIPPED]-(b:Listener) WITH t, sum(b.n) AS total, max(b.n) AS most "
+        "MATCH (a:Listener)-[:PLAYED]->(t) RETURN a.id, sum(total), max(most)"),
+    "above the mean of a hub": (
+        "MATCH (:Listener)-[p:PLAYED]->(:Track)<-[s:SKIPPED]-(:Listener) WITH p, avg(s.n) AS mean WHERE p.n > mean "
+        "RETURN count(*)",
+        "MATCH (t:Track)<-[s:SKIPPED]-(:Listener) WITH t, avg(s.n) AS mean MATCH (t)<-[p:PLAYED]-(:Listener) "
+        "WHERE p.n > mean RETURN count(*)"),
+    "count above an outer property": (
+        "MATCH (a:Album) RETURN sum(COUNT { MATCH (p:Playlist) WHERE p.n > a.n })",
+        "MATCH (a:Album) WITH a.n AS n, count(*) AS albums "
+        "RETURN sum(albums * COUNT { MATCH (p:Playlist) WHERE p.n > n })"),
+    "predicate between two nodes": (
+        "MATCH (a:Listener)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b:Listener) "
+        "WHERE EXISTS { MATCH (a)-[f:FOLLOWS]->(b) WHERE f.n < 500 } RETURN count(*)",
+        "MATCH (a:Listener)-[f:FOLLOWS]->(b:Listener) WHERE f.n < 500 WITH DISTINCT a, b "
+        "MATCH (a)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b) RETURN count(*)"),
+    "subquery with a selective far end": (
+        "MATCH (a:Listener) WHERE NOT EXISTS { "
+        "MATCH (a)-[:PLAYED]->(:Track)-[:SAMPLES]->(:Track)-[:SAMPLES]->(t:Track) WHERE t.n = 7 } RETURN count(*)",
+        "MATCH (a:Listener)-[:PLAYED]->(:Track)-[:SAMPLES]->(:Track)-[:SAMPLES]->(:Track {n: 7}) "
+        "WITH count(DISTINCT a) AS found RETURN COUNT { (:Listener) } - found"),
+    "count with a small bound": (
+        "MATCH (:Listener)-[p:PLAYED]->(t:Track) "
+        "WHERE COUNT { MATCH (t)<-[s:SKIPPED]-(:Listener) WHERE s.n > p.n } < 3 RETURN count(*)",
+        "MATCH (t:Track) WITH t, COLLECT { MATCH (t)<-[s:SKIPPED]-() RETURN s.n ORDER BY s.n DESC }[2] AS third "
+        "MATCH (t)<-[p:PLAYED]-() WHERE third IS NULL OR p.n >= third RETURN count(*)"),
+    "count across a hub": (
+        "MATCH (a:Listener) RETURN a.id, "
+        "COUNT { MATCH (a)-[:PLAYED]->(:Track)<-[:SKIPPED]-(b:Listener) WHERE b.n < 500 }",
+        "MATCH (a:Listener) OPTIONAL MATCH (a)-[:PLAYED]->(t:Track) "
+        "RETURN a.id, sum(COUNT { MATCH (t)<-[:SKIPPED]-(b:Listener) WHERE b.n < 500 })"),
     "path in rising order": (
         "MATCH (t:Track)-[r:SAMPLES*4..4]->(:Track) WHERE t.n < 300 "
         "AND all(i IN range(0, 2) WHERE r[i].n < r[i + 1].n AND r[i + 1].n < r[i].n + 100) RETURN count(*)",
