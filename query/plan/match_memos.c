@@ -41,13 +41,32 @@ static bool narrows_entry(const matcher *m, const slot_set *bound, const edge *h
 
 /* ---- summaries ---- */
 
-static bool is_integer(const matcher *m, const qy_expr *e)
+static qy_kinds find_kinds(const matcher *m, const qy_expr *e)
 {
-    qy_kinds kinds = e->kinds;
     const element *x = e->kind == QY_X_PROPERTY ? qy_match_subject(m, e) : NULL;
-    if (x)
-        kinds = qy_find_stored_kinds(m->p->graph, x->relationship, &e->name);
-    return !(kinds & ~(QY_IS(QY_INTEGER) | QY_IS(QY_NULL)));
+    const qy_kinds kinds = x ? qy_find_stored_kinds(m->p->graph, x->relationship, &e->name) : e->kinds;
+    return kinds & ~QY_IS(QY_NULL);
+}
+
+/* Is its result the same for any order of the rows? An average adds floats, and 1 ties with 1.0. */
+static bool ignores_order(const matcher *m, const qy_expr *aggregate)
+{
+    if (qy_expr_calls(aggregate, "count"))
+        return true;
+    if (qy_expr_calls(aggregate, "sum"))
+        return !(find_kinds(m, aggregate->args.items[0]) & ~QY_IS(QY_INTEGER));
+    const bool is_extreme = qy_expr_calls(aggregate, "min") || qy_expr_calls(aggregate, "max");
+    return is_extreme && __builtin_popcountll(find_kinds(m, aggregate->args.items[0])) <= 1;
+}
+
+static unsigned count_read_elements(const matcher *m, const qy_expr *e)
+{
+    slot_set needs = {0};
+    unsigned count = 0;
+    qy_match_needs(m, &needs, e);
+    for (size_t i = 0; i < QY_MAX_PATTERN / 64; i++)
+        count += (unsigned)__builtin_popcountll(needs.words[i]);
+    return count;
 }
 
 void qy_match_find_aggregation(matcher *m)
@@ -60,10 +79,9 @@ void qy_match_find_aggregation(matcher *m)
         only_counts &= c->planned;
     QY_EACH (aggregate, clause->aggregates) {
         const qy_expr *e = aggregate->expr;
-        const bool counts = qy_expr_calls(e, "count"), adds = qy_expr_calls(e, "sum") || qy_expr_calls(e, "avg");
-        const bool is_exact =
-            counts || qy_expr_calls(e, "min") || qy_expr_calls(e, "max") || (adds && is_integer(m, e->args.items[0]));
-        if (e->variant || !is_exact)
+        const bool counts = qy_expr_calls(e, "count");
+        /* One that reads several elements is likely to lie on both sides of the hub, where no summary helps. */
+        if (e->variant || !ignores_order(m, e) || count_read_elements(m, e) > 1)
             return;
         only_counts &= counts && (!e->args.count || e->args.items[0]->kind == QY_X_VARIABLE);
     }

@@ -219,6 +219,15 @@ static double estimate_test(const matcher *inner)
     return cost / sqrt(fmax(matches, 1));
 }
 
+/* A longer pattern between two bound nodes is cheaper to test from both ends than to list from one. */
+static bool is_short_pattern(const qy_clause *clause)
+{
+    size_t hops = 0;
+    QY_EACH (pattern, clause->patterns)
+        hops += pattern->elements.count / 2;
+    return hops <= 2;
+}
+
 static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
 {
     qy_clause *const *clause = qy_match_joinable(m->p->ast, c->expr);
@@ -229,7 +238,8 @@ static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
     if (!clause || m->joined || v->relationship || pf_test_without("semi_join"))
         return SLUICE_OK;
     join.is_correlated = !includes(&own, &c->needs);
-    if (join.is_correlated && (!qy_match_is_searchable(m) || pf_test_without("correlated_joins")))
+    const bool may_correlate = qy_match_is_searchable(m) && is_short_pattern(*clause);
+    if (join.is_correlated && (!may_correlate || pf_test_without("correlated_joins")))
         return SLUICE_OK;
     PF_TRY(QY_NEW(m, join.inner));
     *join.inner = (matcher){m->p, m->arena, m->err, clause, .end = clause + 1, .joined = v};

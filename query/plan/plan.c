@@ -482,10 +482,9 @@ static sluice_status plan_statement(qy_planner start)
         p.writing = ast->query->writes;
         p.use = uses[i];
         PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
-        bool drained = variant == QY_S_COLLECT;
         if (variant == QY_S_COUNT)
-            PF_TRY(qy_plan_count(&p, ast->subqueries.items[i], runs, &drained));
-        PF_TRY(qy_vectorize(&p, &p.last, drained, runs));
+            PF_TRY(qy_plan_count(&p, ast->subqueries.items[i], runs));
+        PF_TRY(qy_vectorize(&p, &p.last, variant == QY_S_COUNT || variant == QY_S_COLLECT, runs));
         plan->subqueries[i] = p.last;
     }
     return qy_plan_memos(&p);

@@ -176,6 +176,7 @@ typedef struct qy_planner {
     qy_row_use use;        /* of the query's rows, by its reader */
     bool writing;          /* writes may happen between the rows of the clause */
     sluice_status stopped; /* the first failure of qy_plan_tick */
+    bool may_stop;         /* the chain is that of a COUNT which is likely to need few of its rows */
 } qy_planner;
 
 /* Fills a zeroed plan, from samples if it is costly or if plan->sampled or plan->samples_degrees is set. After an error too,
@@ -200,9 +201,8 @@ double qy_estimate_items(qy_planner *p, const qy_expr *list);
 double qy_estimate_length(qy_planner *p, const qy_expr *list);
 /* The patterns and conditions of a clause, and of those that merge with it. Moves *clause to the last (plan_match.c). */
 sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause *const *end);
-/* Completes the chain of a COUNT subquery that starts about `runs` times, and its qy_count_plan (plan_counts.c).
- * `drained`: it is likely to read most of its rows. */
-sluice_status qy_plan_count(qy_planner *p, const qy_expr *subquery, double runs, bool *ret_drained);
+/* Completes the chain of a COUNT subquery that starts about `runs` times, and its qy_count_plan (plan_counts.c). */
+sluice_status qy_plan_count(qy_planner *p, const qy_expr *subquery, double runs);
 /* Converts a qy_op.narrowing, or a part of one. Without a run, the values are unset (op_anchor.c). */
 sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_predicate **ret, sluice_error *err);
 

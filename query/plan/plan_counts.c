@@ -8,7 +8,7 @@
 #include "query/plan/plan.h"
 
 #define MANY_ROWS 16 /* for each start, beside which that of an Aggregate is cheap */
-#define STOP_GAIN 4  /* a chain with so many times enough rows gets no pipeline, which would read ahead */
+#define STOP_GAIN 4  /* a chain with so many times enough rows is likely to stop early */
 
 static bool is_test(const qy_expr *e)
 {
@@ -65,17 +65,17 @@ static sluice_status add_aggregate(qy_planner *p, const qy_expr *subquery, uint3
     return qy_add_op(p, &qy_op_aggregate);
 }
 
-sluice_status qy_plan_count(qy_planner *p, const qy_expr *subquery, double runs, bool *ret_drained)
+sluice_status qy_plan_count(qy_planner *p, const qy_expr *subquery, double runs)
 {
     qy_count_plan *count = &p->plan->counts[subquery->slot];
     if (count->enough && (!may_stop(p->ast, subquery->query) || pf_test_without("enough_rows")))
         count->enough = 0;
-    *ret_drained = !count->enough || p->rows < STOP_GAIN * (double)count->enough * runs;
+    p->may_stop = count->enough && p->rows >= STOP_GAIN * (double)count->enough * runs;
     /* Only a long run gains, and only if its chain has several hops and many rows. */
     const qy_op *last = p->last;
     const bool has_hops = last->type == &qy_op_expand && last->input && last->input->type == &qy_op_expand;
     const bool gains = has_hops && p->plan->samples_degrees && p->rows >= MANY_ROWS * runs;
-    if (!*ret_drained || !gains || pf_test_without("counted_subqueries"))
+    if (p->may_stop || !gains || pf_test_without("counted_subqueries"))
         return SLUICE_OK;
     count->slot = p->plan->slot_count++;
     return add_aggregate(p, subquery, count->slot);

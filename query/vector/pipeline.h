@@ -65,6 +65,7 @@ typedef struct qy_pipeline {
     size_t stage_count, column_count;
     size_t vector_count, width; /* at most so many vectors, of so many rows */
     bool scans_relationships;   /* instead of its first two stages, while the schema allows that */
+    bool starts_small; /* its consumer may stop after a few rows, so the batches of its expansions grow from a few */
 } qy_pipeline;
 
 typedef struct qy_batch {
@@ -87,6 +88,7 @@ typedef struct qy_stage_state {
         size_t row, hop; /* indexes into its rows, and into `hops` */
         size_t tested;   /* so many of those rows have had their test for repeats */
         size_t offered;  /* and so many have been offered to a summary */
+        size_t batches;  /* since the start of the pipeline */
         qy_expansion cursor;
         enum { QY_LISTS_FIRST, QY_LISTS_ON, QY_LISTS_HUB } listing; /* for an expansion with a memo */
         bool matched;                                               /* that row has had a match */

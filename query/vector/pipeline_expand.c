@@ -247,12 +247,23 @@ static sluice_status shorten_repeated_row(const lister *x, qy_stage_state *stage
     return SLUICE_OK;
 }
 
+#define FIRST_BATCH_ROWS 16
+
+/* The most rows of the stage's next batch. */
+static inline size_t limit_batch(const qy_flow *flow, const qy_stage_state *stage)
+{
+    if (!flow->plan->starts_small || stage->at.batches > 2)
+        return flow->width;
+    const size_t rows = (size_t)FIRST_BATCH_ROWS << 2 * stage->at.batches;
+    return rows < flow->width ? rows : flow->width;
+}
+
 /* As list_row, for an expansion with a memo. The first part is short, since a hub's entry replaces it. */
 static inline sluice_status list_or_recall(const lister *x, qy_stage_state *stage, size_t row)
 {
     qy_run *run = x->flow->run;
     qy_expansion *cursor = &stage->at.cursor;
-    const size_t width = x->flow->width;
+    const size_t width = limit_batch(x->flow, stage);
     if (stage->at.listing == QY_LISTS_ON)
         return list_row(x, row, cursor, width, &stage->hops);
     if (stage->at.listing == QY_LISTS_HUB) {
@@ -277,7 +288,7 @@ static inline sluice_status list_or_recall(const lister *x, qy_stage_state *stag
 static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed out)
 {
     const qy_rows rows = stage->at.input->rows;
-    const size_t width = x->flow->width;
+    const size_t width = limit_batch(x->flow, stage);
     const bool optional = x->op != stage->plan->op;
     const bool may_repeat = stage->plan->op->repeats;
     const qy_summary_plan *summary = stage->plan->op->summary;
@@ -336,6 +347,7 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
     }
     if (optional && !stage->plan->has_placeholders)
         x->flow->run->states[x->op->id].profile.returned += out.count - unmatched;
+    stage->at.batches++;
     return copy_parents(x->flow, stage, out.parents, out.count);
 }
 

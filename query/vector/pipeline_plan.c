@@ -398,8 +398,12 @@ static sluice_status vectorize_chain(builder *b, qy_op **chain, bool drained, do
 
 sluice_status qy_vectorize(qy_planner *p, qy_op **chain, bool drained, double runs)
 {
-    builder b = {p->plan, p->graph, p->arena, p->err,
-                 .line.width = (size_t)pf_test_switch("SLUICE_TEST_VECTOR_ROWS", QY_VECTOR_ROWS)};
+    builder b = {p->plan,
+                 p->graph,
+                 p->arena,
+                 p->err,
+                 .line.width = (size_t)pf_test_switch("SLUICE_TEST_VECTOR_ROWS", QY_VECTOR_ROWS),
+                 .line.starts_small = p->may_stop};
     PF_ASSERT(b.line.width > 0 && b.line.width <= QY_VECTOR_ROWS);
     return pf_test_without("vectors") ? SLUICE_OK : vectorize_chain(&b, chain, drained, runs);
 }

@@ -82,11 +82,20 @@ static sluice_status study_item(study *x, const qy_item *item)
     return depend_on(x, item->expr);
 }
 
+/* The far side of an exclusion is computed only for the rows that pass the entire tail, so it must not be able to fail. */
+static bool is_plain_read(const qy_expr *e)
+{
+    if (e->kind != QY_X_PROPERTY)
+        return e->kind == QY_X_VARIABLE;
+    const qy_expr *subject = e->args.items[0];
+    return subject->kind == QY_X_VARIABLE && !(subject->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL)));
+}
+
 static sluice_status study_filter(study *x, const qy_stage *stage, qy_expr *e)
 {
     for (size_t side = 0; side < 2 && e->kind == QY_X_BINARY && e->variant == QY_NOT_EQUAL; side++) {
         qy_expr *far = e->args.items[side], *near = e->args.items[!side];
-        if (reads_far(x, far) && !reads_far(x, near) && qy_expr_reads(near, 0, UINT32_MAX))
+        if (is_plain_read(far) && reads_far(x, far) && !reads_far(x, near) && qy_expr_reads(near, 0, UINT32_MAX))
             return add_exclusion(x, stage, far, near);
     }
     PF_TRY(depend_on(x, e));

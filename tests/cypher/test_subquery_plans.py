@@ -119,6 +119,13 @@ class Counts(Library):
         tests = f"{later} < 3", f"{later} = 2", f"2 >= {later}", f"NOT {later} <> 0"
         self.check_reads(READERS * 400, [f"MATCH (r)-[x:READ]->(b) WHERE {test} RETURN r.id, b.id" for test in tests])
 
+    def test_a_count_that_may_stop_keeps_its_vectors(self) -> None:
+        """Its condition may reject all rows, whatever the estimate says."""
+        text = "MATCH (r)-[x:READ]->(b) WHERE COUNT { (b)<-[y:READ]-() WHERE y.day > x.day } < 3 RETURN count(*)"
+        self.graph.query(text).all()
+        *_, (expansion,) = self.graph.query(f"PROFILE {text}")
+        self.assertIn("[vectors]", expansion)
+
     def test_a_count_hides_no_error(self) -> None:
         text = "MATCH (b:Book {id: 0}) RETURN COUNT { (b)<-[:READ]-(r) WHERE 1 / (r.id - 700) < 2 } > 1"
         self.assertEqual(rows_of(self.graph, text, None), ["CONSTRAINT_TYPE"])

@@ -69,10 +69,12 @@ class Summaries(Case):
             plan = [line for (line,) in self.graph.query(f"PROFILE {text}")]
             self.assertRegex(plan[-2], rf"\({other}:Buyer\).*summarized")
 
-    def test_a_sum_of_floats_keeps_its_plan(self) -> None:
+    def test_an_aggregate_that_depends_on_the_order_keeps_its_plan(self) -> None:
         self.switch = "keys_first summaries"
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_OVERRUN="1"))
-        texts = [f"{RATED} RETURN {key}.n % 3, sum({other}.amount)" for key, other in ("ab", "ba")]
+        texts = [f"{RATED} RETURN {key}.n % 3, {aggregate}" for key, other in ("ab", "ba")
+                 for aggregate in (f"sum({other}.amount)", f"avg({other}.n + 1700000000000000)",
+                                   f"max(CASE {other}.n % 2 WHEN 0 THEN 1 ELSE 1.0 END)")]
         self.compare(texts, in_order=True)
 
     def test_errors_stay(self) -> None:
@@ -84,6 +86,14 @@ class Summaries(Case):
         ):
             with self.subTest(text):
                 self.assertEqual(rows_of(self.graph, text, None), ["CONSTRAINT_TYPE"])
+
+    def test_an_error_stays_in_a_row_that_a_later_clause_rejects(self) -> None:
+        with sluice.Graph.temporary() as graph:
+            graph.query("CREATE (h:H), (z:P {z: 0, k: 0}) WITH h, z UNWIND range(1, 60) AS i CREATE (z)-[:R]->(h)")
+            graph.query("MATCH (h:H) UNWIND range(2, 300) AS i CREATE (:P {z: 1, k: 5})-[:R]->(h)")
+            text = ("MATCH (a:P)-[:R]->(h)<-[:R]-(b) WHERE b <> a AND 1 / b.z <> a.k "
+                    "WITH b, b.z + 1 AS i WHERE i > 1 RETURN sum(b.z)")
+            self.assertEqual(rows_of(graph, text, None), ["CONSTRAINT_TYPE"])
 
     def test_a_transaction_depends_on_a_summary(self) -> None:
         self.check_conflict(TEXTS[0], None, "MATCH (b:Buyer {id: 801}) SET b.n = 5000")
