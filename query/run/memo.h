@@ -139,14 +139,18 @@ bool qy_memo_recall_count(qy_run *run, const qy_op *op, uint64_t *ret_count);
 #define QY_FIRST_HOPS    64 /* the limit of the first part of a listing that may be remembered */
 #define QY_FOLLOWED_HOPS 24 /* so many are costly too, if each has followers */
 
-/* After that first part: is the node worth a lookup? */
+/* The hops from which a node is worth a lookup. */
+static inline size_t qy_memo_least_hub(const qy_memo_plan *plan)
+{
+    if (plan->is_eager)
+        return 0;
+    return plan->hops->followers.count ? QY_FOLLOWED_HOPS : QY_FIRST_HOPS;
+}
+
+/* After that first part: is the node a hub, and may it be looked up now? */
 static inline bool qy_memo_is_hub(const qy_run *run, const qy_op *op, const qy_expansion *cursor, size_t listed)
 {
-    const bool is_short = cursor->done && listed < QY_FOLLOWED_HOPS; /* as most are */
-    if (!op->memo || (is_short && !op->memo->is_eager) || !qy_may_remember(run, op->memo))
-        return false;
-    const size_t least = op->memo->hops->followers.count ? QY_FOLLOWED_HOPS : QY_FIRST_HOPS;
-    return !cursor->done || listed >= least || op->memo->is_eager;
+    return op->memo && (!cursor->done || listed >= qy_memo_least_hub(op->memo)) && qy_may_remember(run, op->memo);
 }
 
 /* Takes over such a listing, and may replace its first part. The frame must hold op->from and the keys; the slots that the

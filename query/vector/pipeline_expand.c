@@ -258,22 +258,11 @@ static inline size_t limit_batch(const qy_flow *flow, const qy_stage_state *stag
     return rows < flow->width ? rows : flow->width;
 }
 
-/* As list_row, for an expansion with a memo. The first part is short, since a hub's entry replaces it. */
-static inline sluice_status list_or_recall(const lister *x, qy_stage_state *stage, size_t row)
+/* After the first part of a listing that may be a hub's. The hub's entry may replace that part. */
+static sluice_status recall_hub(const lister *x, qy_stage_state *stage, size_t row, size_t width)
 {
     qy_run *run = x->flow->run;
     qy_expansion *cursor = &stage->at.cursor;
-    const size_t width = limit_batch(x->flow, stage);
-    if (stage->at.listing == QY_LISTS_ON)
-        return list_row(x, row, cursor, width, &stage->hops);
-    if (stage->at.listing == QY_LISTS_HUB) {
-        PF_TRY(qy_memo_next_hops(run, x->op, cursor, width, &stage->hops));
-        return count_reads(run, x->op, stage->hops.count);
-    }
-    stage->at.listing = QY_LISTS_ON;
-    if (!qy_may_remember(run, x->op->memo))
-        return list_row(x, row, cursor, width, &stage->hops);
-    PF_TRY(list_row(x, row, cursor, QY_FIRST_HOPS, &stage->hops));
     if (!qy_memo_is_hub(run, x->op, cursor, stage->hops.count) || qy_at(x->from, row)->kind != QY_NODE)
         return SLUICE_OK;
     qy_columns keys = qy_column_of(x->flow->plan, x->op->from);
@@ -284,6 +273,23 @@ static inline sluice_status list_or_recall(const lister *x, qy_stage_state *stag
     return qy_memo_first_hops(run, x->op, cursor, width, &stage->hops);
 }
 
+/* Lists the next part of a row's hops. `least_hub`: with fewer, the node is no hub. It is SIZE_MAX while no memo applies. */
+static inline sluice_status list_part(const lister *x, qy_stage_state *stage, size_t row, size_t width,
+                                      size_t least_hub)
+{
+    qy_expansion *cursor = &stage->at.cursor;
+    if (stage->at.listing == QY_LISTS_HUB) {
+        PF_TRY(qy_memo_next_hops(x->flow->run, x->op, cursor, width, &stage->hops));
+        return count_reads(x->flow->run, x->op, stage->hops.count);
+    }
+    const bool may_be_hub = least_hub != SIZE_MAX && stage->at.listing == QY_LISTS_FIRST;
+    PF_TRY(list_row(x, row, cursor, may_be_hub ? QY_FIRST_HOPS : width, &stage->hops));
+    if (cursor->done && stage->hops.count < least_hub)
+        return SLUICE_OK;
+    stage->at.listing = QY_LISTS_ON;
+    return may_be_hub ? recall_hub(x, stage, row, width) : SLUICE_OK;
+}
+
 /* Goes on until the vector is full or the input batch is used up. */
 static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed out)
 {
@@ -291,7 +297,10 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
     const size_t width = limit_batch(x->flow, stage);
     const bool optional = x->op != stage->plan->op;
     const bool may_repeat = stage->plan->op->repeats;
+    /* A memo that is paused stays so for the batch, which spares each row the test. */
     const qy_summary_plan *summary = stage->plan->op->summary;
+    const bool may_summarize = summary && qy_may_remember(x->flow->run, &summary->memo);
+    const size_t least_hub = qy_may_remember(x->flow->run, x->op->memo) ? qy_memo_least_hub(x->op->memo) : SIZE_MAX;
     qy_hops *hops = &stage->hops;
     qy_vector used[QY_MAX_STAGES];
     size_t unmatched = 0;
@@ -307,9 +316,10 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
             if (skipped)
                 continue;
         }
-        if (summary && stage->at.offered <= stage->at.row) {
+        if (may_summarize && stage->at.offered <= stage->at.row) {
             qy_summary_use use = QY_MUST_LIST;
-            if (!stage->at.cursor.done && qy_may_remember(x->flow->run, &summary->memo))
+            const bool is_unlisted = stage->at.listing == QY_LISTS_FIRST && !stage->at.cursor.done;
+            if (is_unlisted && qy_may_remember(x->flow->run, &summary->memo))
                 PF_TRY(qy_offer_to_summary(x->flow, stage, row, out.count > 0, &use));
             if (use == QY_MUST_WAIT)
                 break;
@@ -321,10 +331,7 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
         size_t hop = stage->at.hop;
         if (hop == hops->count && !stage->at.cursor.done) {
             prefetch_rows(x, rows, stage->at.row);
-            if (x->op->memo)
-                PF_TRY(list_or_recall(x, stage, row));
-            else
-                PF_TRY(list_row(x, row, &stage->at.cursor, width, hops));
+            PF_TRY(list_part(x, stage, row, width, least_hub));
             for (size_t i = 0; hops->count && i < x->op->used.count; i++)
                 drop_relationship(hops, qy_at(used[i], row));
             stage->at.matched |= hops->count > 0;

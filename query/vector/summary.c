@@ -11,7 +11,7 @@
 
 #include <math.h>
 
-#define LEAST_DEGREE  24
+#define LEAST_DEGREE  64
 #define LEAST_PASSES  3
 #define LOOKUP_STEPS  8
 #define SUMMARY_PRICE 16 /* in credit, for each step that it takes; a step that it saves earns as much */
