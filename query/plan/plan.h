@@ -191,7 +191,7 @@ sluice_status qy_plan_tick(qy_planner *p);
 /* Appends an operator to the chain; it becomes p->last. */
 sluice_status qy_add_op(qy_planner *p, const qy_op_type *type);
 sluice_status qy_add_filter(qy_planner *p, qy_expr *condition);
-/* Puts pipelines into a finished chain that starts about `runs` times. `drained`: all its rows are read (query/vector). */
+/* Puts pipelines into a finished chain that starts about `runs` times. `drained`: its rows may be read ahead (query/vector). */
 sluice_status qy_vectorize(qy_planner *p, qy_op **chain, bool drained, double runs);
 /* The value of a literal, or of a parameter or its member if the planner has it. Otherwise null. */
 qy_value qy_plan_constant(const qy_planner *p, const qy_expr *e);

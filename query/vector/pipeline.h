@@ -90,7 +90,7 @@ typedef struct qy_stage_state {
         size_t offered;  /* and so many have been offered to a summary */
         size_t batches;  /* since the start of the pipeline */
         qy_expansion cursor;
-        enum { QY_LISTS_FIRST, QY_LISTS_ON, QY_LISTS_HUB } listing; /* for an expansion with a memo */
+        enum { QY_LISTS_FIRST, QY_LISTS_ON, QY_LISTS_HUB } listing; /* of that row's hops */
         bool matched;                                               /* that row has had a match */
         bool has_passed; /* a row has passed the filters since the last placeholder */
     } at;

@@ -349,7 +349,7 @@ static sluice_status install(builder *b, qy_op **link)
 
 typedef struct position { /* of an operator in its chain */
     qy_op **link;
-    bool drained; /* all of its rows will be read */
+    bool drained; /* all of its rows will be read, or reading ahead does no harm */
     struct position *consumer;
 } position;
 

@@ -828,7 +828,9 @@ class Repeats(Base):
         for directory in "2026-01-01", "2026-01-02":
             os.mkdir(self.path(directory))
         names = (("k-2026-01-01.csv", "k-2026-01-02.csv"), ("2026-01-01/k.csv", "2026-01-02/k.csv"),
-                 ("k-2026-01-01.csv", "k.csv"), ("k-2026-01.csv", "k-2026-02.csv"))
+                 ("k-2026-01-01.csv", "k.csv"), ("k-2026-01.csv", "k-2026-02.csv"),
+                 ("k-31.01.2026.csv", "k-01.02.2026.csv"), ("k-01-31-2026.csv", "k-02-01-2026.csv"),
+                 ("k-31.01.2026_2300.csv", "k-01.02.2026_0100.csv"))
         for earlier, later in names:
             words = f"k={later}", f"k={earlier}", "--mode", "sync"
             self.put(earlier, "from,to", "a,b", "b,c", "a,a")
@@ -844,6 +846,12 @@ class Repeats(Base):
                  "k-2026-01-02.csv": ("from,to", "a,b", "b,c"), "k-2026-01-03.csv": ("from,to",)}
         inputs = [f"k={self.put(name, *lines)}" for name, lines in files.items()]
         self.assertIn("files-overlap", self.refusal("import", *inputs))
+
+    def test_a_number_after_the_day_may_be_that_of_a_part(self) -> None:
+        parts = {"01": ("a,b", "b,c"), "02": ("c,d", "d,a")}
+        inputs = [self.put(f"k-2026-03-0{day}-{part}.csv", "from,to", *parts[part]) for day in (1, 2) for part in parts]
+        self.assertIn("files-overlap", self.refusal("import", *inputs))
+        self.imports(*inputs[2:])
 
     def test_the_events_of_two_days_may_be_alike(self) -> None:
         days = [self.put(f"views-2026-01-0{day}.csv", "page,status", *(f"p{day * i % 7},200" for i in range(50)))

@@ -30,7 +30,7 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
                                st_datum text, st_datum_room *room, st_datum *ret_value, sluice_error *err);
 /* Is it an integer of 64 bits with an exponent, such as 4.00638E+12, that has no translation because it may have lost digits? */
 bool wk_is_rounded_integer(const wk_spelling *spelling, const char *text, size_t length);
-/* Does the text end with the unit, or begin with it after any minus sign? */
+/* Does the text end with the unit, or, unless that is %, begin with it after any minus sign? */
 bool wk_has_unit(const char *unit, const char *text, size_t length);
 /* Does a number lack the digits 1 to 9? Zero is the same in every unit, so it may be written without one. */
 bool wk_is_zero(const char *text, size_t length);

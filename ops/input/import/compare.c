@@ -151,54 +151,90 @@ static sluice_status compare_width(const comparison *c, const imp_group *group, 
     return SLUICE_OK;
 }
 
-static uint32_t count_headings(const imp_table *table, const char *heading)
+static const imp_property *find_stored_field(const imp_group *group, const st_type_def *type, uint32_t column)
 {
-    uint32_t count = 0;
+    const imp_property *property = group->fields[column].property;
 
-    for (uint32_t i = 0; i < table->count; i++)
-        count += strcmp(table->columns[i].heading, heading) == 0;
-    return count;
+    return property && st_type_find_property(type, property->name) >= 0 ? property : NULL;
 }
 
-/* Counts the property of this name, and those that an import has named like total_5 for further columns with its heading. */
-static uint32_t count_namesakes(const imp_table *table, const st_type_def *type, const char *name)
+/* The stored property of an earlier column with the same heading, if this column makes a new one; else NULL. */
+static const char *find_further_namesake(const imp_table *table, const imp_group *group, const st_type_def *before,
+                                         uint32_t column)
 {
-    const size_t length = strlen(name);
-    uint32_t count = 1;
+    const imp_property *own = group->fields[column].property;
 
-    for (const st_property *own = type->properties; own < type->properties + type->property_count; own++) {
-        if (strncmp(own->name, name, length) != 0 || own->name[length] != '_')
-            continue;
-        const char *number = own->name + length + 1;
-        count += number[0] && !number[strspn(number, "0123456789")] && count_headings(table, own->name) == 0;
-    }
-    return count;
+    if (!table->columns[column].heading[0] || !own || !imp_is_stored(own) || find_stored_field(group, before, column))
+        return NULL;
+    for (uint32_t i = 0; i < table->count; i++)
+        if (strcmp(table->columns[i].heading, table->columns[column].heading) == 0 &&
+            find_stored_field(group, before, i))
+            return group->fields[i].property->name;
+    return NULL;
+}
+
+static uint32_t find_filling_column(const imp_table *table, const imp_group *group, const char *name)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (group->fields[i].property && strcmp(group->fields[i].property->name, name) == 0)
+            return i;
+    return IMP_NONE;
+}
+
+static bool is_heading_repeated(const imp_table *table, uint32_t column)
+{
+    const char *heading = table->columns[column].heading;
+
+    for (uint32_t i = 0; heading[0] && i < table->count; i++)
+        if (i != column && strcmp(table->columns[i].heading, heading) == 0)
+            return true;
+    return false;
+}
+
+/*
+ * A repeated heading has given its property a name such as total_5, by its position. Returns `total` if the file still fills that,
+ * but no longer this one; else NULL. A user's own name may end with a number too. So unless the heading is still repeated, the number
+ * must be the likely position, and a sync leaves the case to its refusal of a vanished column.
+ */
+static const char *find_lost_namesake(const comparison *c, const imp_group *group, uint32_t property)
+{
+    const imp_table *table = c->table;
+    const st_type_def *before = c->earlier->type;
+    const char *name = before->properties[property].name, *suffix = strrchr(name, '_');
+
+    if (!suffix || !suffix[1] || suffix[1 + strspn(suffix + 1, "0123456789")])
+        return NULL;
+    const unsigned long position = strtoul(suffix + 1, NULL, 10);
+    if (position > before->property_count + table->count || find_filling_column(table, group, name) != IMP_NONE)
+        return NULL;
+    const char *first = imp_format(c->job, "%.*s", (int)(suffix - name), name);
+    const uint32_t column = find_filling_column(table, group, first);
+    if (column == IMP_NONE)
+        return NULL;
+    const bool is_likely = c->job->options.mode != CO_LOAD_SYNC && position == property + (before->edge ? 3 : 1);
+    return is_likely || is_heading_repeated(table, column) ? first : NULL;
 }
 
 /* Columns with one heading are told apart only by their order, so one more or less may shift the others. */
 static sluice_status compare_repeated_names(const comparison *c, const imp_group *group, sluice_error *err)
 {
-    const imp_table *table = c->table;
     const st_type_def *before = c->earlier->type;
+    const char *more = NULL, *fewer = NULL;
 
-    for (uint32_t i = 0; before && !table->json && i < table->count; i++) {
-        const imp_column *column = &table->columns[i];
-        if (!column->heading[0] || strcmp(column->name, column->heading) == 0) /* only a repeated one is numbered */
-            continue;
-        const imp_property *first = group->fields[imp_column_find(table, column->heading, 0)].property;
-        if (!first || st_type_find_property(before, first->name) < 0)
-            continue;
-        const uint32_t now = count_headings(table, column->heading),
-                       stored = count_namesakes(table, before, first->name);
-        if (now != stored)
-            return warn(c,
-                        imp_format(c->job,
-                                   "it has %u columns named \"%s\", but had %u before, so they may fill each other's "
-                                   "properties; give each the name of its own",
-                                   now, column->heading, stored),
-                        err);
-    }
-    return SLUICE_OK;
+    if (!before || c->table->json)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < c->table->count && !more; i++)
+        more = find_further_namesake(c->table, group, before, i);
+    for (uint32_t i = 0; i < before->property_count && !fewer; i++)
+        fewer = find_lost_namesake(c, group, i);
+    if (!more && !fewer)
+        return SLUICE_OK;
+    return warn(c,
+                imp_format(c->job,
+                           "it has %s columns with the heading of %s than before, so they may fill each other's "
+                           "properties; give each the name of its own",
+                           more ? "more" : "fewer", more ? more : fewer),
+                err);
 }
 
 static sluice_status compare_label(const comparison *c, sluice_error *err)

@@ -10,6 +10,7 @@
 #include "ops/input/import/record.h"
 
 #define SAMPLED_ROWS 200u
+#define DAY_LENGTH   8   /* of YYYYMMDD */
 #define UNDATED      "~" /* sorts after every date, since the current dump may have none */
 
 typedef struct dated_input {
@@ -42,6 +43,20 @@ static bool may_double_rows(const imp_job *job)
     return mode == CO_LOAD_SYNC || mode == CO_LOAD_OVERWRITE || (mode == CO_LOAD_INSERT && !job->schema_only);
 }
 
+/* imp_find_date takes the first number for the day, so 01-31-2026 has the month 31. Then all dates are written that way. */
+static void correct_month_first(imp_job *job, dated_inputs list)
+{
+    bool is_month_first = false;
+
+    for (const dated_input *input = list.items; input < list.items + list.count; input++)
+        is_month_first |= strlen(input->date) >= DAY_LENGTH && strncmp(input->date + 4, "12", 2) > 0;
+    for (dated_input *input = list.items; is_month_first && input < list.items + list.count; input++) {
+        const char *date = input->date;
+        if (strlen(date) >= DAY_LENGTH)
+            input->date = imp_format(job, "%.4s%.2s%.2s%s", date, date + 6, date + 4, date + DAY_LENGTH);
+    }
+}
+
 /* By file, and then by date. The list is empty unless the inputs have several dates. */
 static sluice_status list_dated(imp_job *job, dated_inputs *ret_list, sluice_error *err)
 {
@@ -57,7 +72,9 @@ static sluice_status list_dated(imp_job *job, dated_inputs *ret_list, sluice_err
         ret_list->items[ret_list->count++] = (dated_input){0, date ? date : UNDATED, i};
         has_several_dates |= strcmp(ret_list->items[0].date, date ? date : UNDATED) != 0;
     }
-    if (!has_several_dates)
+    if (has_several_dates)
+        correct_month_first(job, *ret_list);
+    else
         ret_list->count = 0;
     for (size_t i = 0; i < ret_list->count; i++) {
         const co_load_input *input = &inputs[ret_list->items[i].number];
@@ -208,15 +225,27 @@ static sluice_status compare_file(imp_job *job, const dated_input *first, const 
     return status;
 }
 
-sluice_status imp_compare_dated_files(imp_job *job, sluice_error *err)
+static sluice_status compare_files(imp_job *job, dated_inputs list, sluice_error *err)
 {
-    dated_inputs list;
-
-    PF_TRY(list_dated(job, &list, err));
     for (size_t first = 0, end = 0; first < list.count; first = end) {
         while (end < list.count && list.items[end].file == list.items[first].file)
             end++;
         PF_TRY(compare_file(job, list.items + first, list.items + end, err));
     }
     return SLUICE_OK;
+}
+
+/* The number after a day may be a time, or that of a part. So such inputs are compared by their days too. */
+sluice_status imp_compare_dated_files(imp_job *job, sluice_error *err)
+{
+    dated_inputs list;
+    bool has_times = false;
+
+    PF_TRY(list_dated(job, &list, err));
+    PF_TRY(compare_files(job, list, err));
+    for (size_t i = 0; i < list.count; i++) {
+        has_times |= strlen(list.items[i].date) > DAY_LENGTH;
+        list.items[i].date = imp_format(job, "%.*s", DAY_LENGTH, list.items[i].date);
+    }
+    return has_times ? compare_files(job, list, err) : SLUICE_OK;
 }

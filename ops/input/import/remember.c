@@ -82,6 +82,20 @@ static size_t measure_other_date(const char *text)
     return has_year && has_month ? length : 0;
 }
 
+/* The digits of the date, from its year on. 31.01.2026_2300 becomes 202601312300. */
+static const char *make_sortable(imp_job *job, wk_name date)
+{
+    bool is_past_year = false;
+    const char *digits = "";
+
+    for (const char *at = date.text; at < date.text + date.length; at += count_digits(at) + 1) {
+        const char *number = imp_format(job, "%s%.*s", count_digits(at) == 1 ? "0" : "", (int)count_digits(at), at);
+        digits = is_past_year ? imp_format(job, "%s%s", digits, number) : imp_format(job, "%s%s", number, digits);
+        is_past_year |= count_digits(at) >= 4;
+    }
+    return digits;
+}
+
 const char *imp_find_date(imp_job *job, const char *path)
 {
     wk_name last = {0};
@@ -92,7 +106,7 @@ const char *imp_find_date(imp_job *job, const char *path)
             last = (wk_name){at, length};
         at += length > 0 ? length : digits + (digits == 0);
     }
-    return last.text ? imp_format(job, "%.*s", (int)last.length, last.text) : NULL;
+    return last.text ? make_sortable(job, last) : NULL;
 }
 
 uint64_t imp_file_hash(imp_job *job, const char *path)
