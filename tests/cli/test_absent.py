@@ -830,7 +830,7 @@ class Repeats(Base):
         names = (("k-2026-01-01.csv", "k-2026-01-02.csv"), ("2026-01-01/k.csv", "2026-01-02/k.csv"),
                  ("k-2026-01-01.csv", "k.csv"), ("k-2026-01.csv", "k-2026-02.csv"),
                  ("k-31.01.2026.csv", "k-01.02.2026.csv"), ("k-01-31-2026.csv", "k-02-01-2026.csv"),
-                 ("k-31.01.2026_2300.csv", "k-01.02.2026_0100.csv"))
+                 ("k-31.01.2026_2300.csv", "k-01.02.2026_0100.csv"), ("k-2026-03-01.csv", "k-20260301.csv"))
         for earlier, later in names:
             words = f"k={later}", f"k={earlier}", "--mode", "sync"
             self.put(earlier, "from,to", "a,b", "b,c", "a,a")

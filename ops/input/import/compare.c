@@ -158,6 +158,16 @@ static const imp_property *find_stored_field(const imp_group *group, const st_ty
     return property && st_type_find_property(type, property->name) >= 0 ? property : NULL;
 }
 
+static bool is_stored_by_some_type(const imp_source *source, uint32_t column)
+{
+    for (uint32_t i = 0; i < source->group_count; i++) {
+        const imp_group *group = source->groups[i];
+        if (group->type->known && find_stored_field(group, group->type->known, column))
+            return true;
+    }
+    return false;
+}
+
 /* The stored property of an earlier column with the same heading, if this column makes a new one; else NULL. */
 static const char *find_further_namesake(const imp_table *table, const imp_group *group, const st_type_def *before,
                                          uint32_t column)
@@ -196,10 +206,10 @@ static bool is_heading_repeated(const imp_table *table, uint32_t column)
  * but no longer this one; else NULL. A user's own name may end with a number too. So unless the heading is still repeated, the number
  * must be the likely position, and a sync leaves the case to its refusal of a vanished column.
  */
-static const char *find_lost_namesake(const comparison *c, const imp_group *group, uint32_t property)
+static const char *find_lost_namesake(const comparison *c, const imp_group *group, const st_type_def *before,
+                                      uint32_t property)
 {
     const imp_table *table = c->table;
-    const st_type_def *before = c->earlier->type;
     const char *name = before->properties[property].name, *suffix = strrchr(name, '_');
 
     if (!suffix || !suffix[1] || suffix[1 + strspn(suffix + 1, "0123456789")])
@@ -218,15 +228,17 @@ static const char *find_lost_namesake(const comparison *c, const imp_group *grou
 /* Columns with one heading are told apart only by their order, so one more or less may shift the others. */
 static sluice_status compare_repeated_names(const comparison *c, const imp_group *group, sluice_error *err)
 {
-    const st_type_def *before = c->earlier->type;
+    const bool is_shared = c->earlier->label != NULL; /* by several types, each with the columns that it fills */
+    const st_type_def *before = is_shared ? group->type->known : c->earlier->type;
     const char *more = NULL, *fewer = NULL;
 
     if (!before || c->table->json)
         return SLUICE_OK;
     for (uint32_t i = 0; i < c->table->count && !more; i++)
-        more = find_further_namesake(c->table, group, before, i);
+        if (!is_shared || !is_stored_by_some_type(c->source, i))
+            more = find_further_namesake(c->table, group, before, i);
     for (uint32_t i = 0; i < before->property_count && !fewer; i++)
-        fewer = find_lost_namesake(c, group, i);
+        fewer = find_lost_namesake(c, group, before, i);
     if (!more && !fewer)
         return SLUICE_OK;
     return warn(c,

@@ -43,16 +43,21 @@ static bool may_double_rows(const imp_job *job)
     return mode == CO_LOAD_SYNC || mode == CO_LOAD_OVERWRITE || (mode == CO_LOAD_INSERT && !job->schema_only);
 }
 
+static size_t count_date_digits(const char *date)
+{
+    return strcspn(date, " ");
+}
+
 /* imp_find_date takes the first number for the day, so 01-31-2026 has the month 31. Then all dates are written that way. */
 static void correct_month_first(imp_job *job, dated_inputs list)
 {
     bool is_month_first = false;
 
     for (const dated_input *input = list.items; input < list.items + list.count; input++)
-        is_month_first |= strlen(input->date) >= DAY_LENGTH && strncmp(input->date + 4, "12", 2) > 0;
+        is_month_first |= count_date_digits(input->date) >= DAY_LENGTH && strncmp(input->date + 4, "12", 2) > 0;
     for (dated_input *input = list.items; is_month_first && input < list.items + list.count; input++) {
         const char *date = input->date;
-        if (strlen(date) >= DAY_LENGTH)
+        if (count_date_digits(date) >= DAY_LENGTH)
             input->date = imp_format(job, "%.4s%.2s%.2s%s", date, date + 6, date + 4, date + DAY_LENGTH);
     }
 }
@@ -244,7 +249,7 @@ sluice_status imp_compare_dated_files(imp_job *job, sluice_error *err)
     PF_TRY(list_dated(job, &list, err));
     PF_TRY(compare_files(job, list, err));
     for (size_t i = 0; i < list.count; i++) {
-        has_times |= strlen(list.items[i].date) > DAY_LENGTH;
+        has_times |= count_date_digits(list.items[i].date) > DAY_LENGTH;
         list.items[i].date = imp_format(job, "%.*s", DAY_LENGTH, list.items[i].date);
     }
     return has_times ? compare_files(job, list, err) : SLUICE_OK;

@@ -186,7 +186,7 @@ sluice_status imp_record_adopt(const imp_record *record, const char *schema_text
 
 const char *imp_undated_stem(imp_job *job, const char *path); /* imp_file_stem, also without a date and time */
 uint64_t imp_file_hash(imp_job *job, const char *path);       /* of that */
-const char *imp_find_date(imp_job *job, const char *path);    /* the last one, as YYYYMMDD and any time; NULL */
+const char *imp_find_date(imp_job *job, const char *path);    /* the last one, as "20260131 31.01.2026"; NULL */
 const char *imp_implied_format(const co_load_input *input);   /* by its name, without compression */
 /* For co_load_options.annotate, with the imp_job of an import that has mappings, or of one that is loaded by label. */
 co_load_annotate_fn imp_remember_mapped, imp_remember_bound;

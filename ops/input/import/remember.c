@@ -82,7 +82,7 @@ static size_t measure_other_date(const char *text)
     return has_year && has_month ? length : 0;
 }
 
-/* The digits of the date, from its year on. 31.01.2026_2300 becomes 202601312300. */
+/* The digits of the date, from its year on, and then its text: two spellings of one date are no parts of one dump. */
 static const char *make_sortable(imp_job *job, wk_name date)
 {
     bool is_past_year = false;
@@ -93,7 +93,7 @@ static const char *make_sortable(imp_job *job, wk_name date)
         digits = is_past_year ? imp_format(job, "%s%s", digits, number) : imp_format(job, "%s%s", number, digits);
         is_past_year |= count_digits(at) >= 4;
     }
-    return digits;
+    return imp_format(job, "%s %.*s", digits, (int)date.length, date.text);
 }
 
 const char *imp_find_date(imp_job *job, const char *path)
