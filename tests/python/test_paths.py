@@ -158,7 +158,7 @@ class Paths(ApiTest):
         Path("e/k.csv.gz").write_bytes(gzip.compress(b"id,n\n1,packed\n"))
         for older in "e/k.csv", "e/k.csv.gz":
             os.utime("e/k.csv"), os.utime("e/k.csv.gz"), os.utime(older, (1, 1))
-            self.done("import", "H", "e", "--mode", "upsert", *OVERLAP)
+            self.done("import", "H", "e", "--mode", "upsert", "--key", "k=id", *OVERLAP)
             self.assertIn("plain", self.done("scan", "H", "k").out)
             self.done("load", "H", "k=e", "--mode", "upsert", "--op-id", "night", *OVERLAP)
 
