@@ -563,6 +563,10 @@ class CopiedWithdrawals(MachinesTest):
         running.boot("--standby")
         running.until("it follows", lambda: len(running.names()) == 3)
         running.await_rest()
+        connection = running.connect()  # until the standby says this, the report reads every record itself
+        running.until("it has tried each key",
+                      lambda: "unfetched" in connection.ask("show_backup", restoring=True)["result"])
+        connection.close()
         a.operator.remove("kept", keep="1d")
         a.operator.remove("deleted", keep="0s")
         a.await_rest()
