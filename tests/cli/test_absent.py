@@ -3,6 +3,7 @@
 
 import json
 import os
+import random
 import signal
 
 from support.program import ProgramTest, Result, main
@@ -853,11 +854,34 @@ class Repeats(Base):
         self.assertIn("files-overlap", self.refusal("import", *inputs))
         self.imports(*inputs[2:])
 
-    def test_the_events_of_two_days_may_be_alike(self) -> None:
-        days = [self.put(f"views-2026-01-0{day}.csv", "page,status", *(f"p{day * i % 7},200" for i in range(50)))
-                for day in (1, 2)]
-        self.imports(*(f"V={day}" for day in days), "--key", "V=")
-        self.assertEqual(self.ask("MATCH (v:V) RETURN count(v)"), ["100"])
+    def test_alike_events_differ_from_dumps_whose_rows_repeat(self) -> None:
+        rng = random.Random(7)
+        for pages, count in (20, 60), (300, 300), (30, 3000):
+            views = [[f"p{rng.randrange(pages)},200" for _ in range(count)] for _ in range(2)]
+            days = [f"V{pages}=" + self.put(f"views-2026-01-0{i + 1}.csv", "page,status", *views[i]) for i in (0, 1)]
+            grown = views[0] + views[1][:count // 50]
+            self.put("views-2026-01-02.csv", "page,status", *rng.sample(grown, len(grown)))
+            self.assertIn("files-overlap", self.refusal("import", *days, "--key", f"V{pages}="))
+            self.put("views-2026-01-02.csv", "page,status", *views[1])
+            self.imports(*days, "--key", f"V{pages}=")
+            self.assertEqual(self.ask(f"MATCH (v:V{pages}) RETURN count(v)"), [str(2 * count)])
+
+    def test_earlier_dumps_are_found_before_one_that_differs(self) -> None:
+        files = {"01": ("a,b", "b,c"), "02": ("a,b", "b,c", "c,d"), "03": ("x,y",)}
+        inputs = [self.put(f"k-2026-03-{day}.csv", "from,to", *rows) for day, rows in files.items()]
+        self.assertRegex(self.refusal("import", *inputs), "01.csv: .*02.csv.*files-overlap")
+
+    def test_a_whole_file_beside_its_parts_is_refused(self) -> None:
+        rows = [f"p{i},p{i + 1}" for i in range(3000)]
+        self.imports(self.put("k2.csv", "from,to", *rows))
+        for stem in "k2", "k2-2026-03-01":
+            parts = [self.put(f"{stem}-part{i}.csv", "from,to", *rows[1500 * i:1500 * (i + 1)]) for i in (0, 1)]
+            words = [f"k2={name}" for name in (self.put(f"{stem}.csv", "from,to", *rows), *parts)]
+            for command in "import", "load":
+                self.assertIn("files-overlap", self.refusal(command, *words, "--mode", "sync"))
+            self.put(f"{stem}.csv", "from,to", "p5,p1")  # as in a rotated log
+            self.sync(*words)
+            self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), ["3001"])
 
     def test_nor_nodes_without_a_key(self) -> None:
         self.put("Event.csv", "name,size", "a,1", "a,1", "b,2", "b,")

@@ -1,21 +1,24 @@
 /*
- * Finds the dump of an earlier night beside tonight's. Files that differ only in a date are read as parts of one table, which is right
- * for the events of each day. But if one has most rows of the other, they are two versions of the table, and a type without a key
- * would get those rows twice.
+ * Finds the dump of an earlier night beside tonight's, and a whole file beside its own parts. Files that differ only in a date or a
+ * number are read as parts of one table, which is right for the events of each day. But if one has most rows of the other, and as many
+ * copies of each, they are two versions of the table, and a type without a key would get those rows twice.
  *
- * A *version* is all inputs of one name and one date. Only the last two that have rows are compared, so the cost is one more reading
- * of one version.
+ * A *version* is the numbered parts of one name and one date, or the file of that name and date that has no number. The first rows of
+ * each version are sought in the next one. Only the last is read to its end, so the cost is about one more reading of one version.
  */
 #include "ops/input/import/dated.h"
 #include "ops/input/import/record.h"
+#include "platform/files/path.h"
 
 #define SAMPLED_ROWS 200u
-#define DAY_LENGTH   8   /* of YYYYMMDD */
-#define UNDATED      "~" /* sorts after every date, since the current dump may have none */
+#define FIRST_ROWS   1000u /* in which they are sought, unless the version is the last */
+#define MANY_COPIES  16u   /* of one row, from which on two dumps seldom have the same number */
+#define DAY_LENGTH   8     /* of YYYYMMDD */
+#define UNDATED      "~"   /* sorts after every date, since the current dump may have none */
 
 typedef struct dated_input {
-    uint64_t file; /* its name without the date, and its type */
-    const char *date;
+    uint64_t file;    /* its name without the date, and its type */
+    const char *date; /* followed by "+" if the name has no number of a part */
     uint32_t number;
 } dated_input;
 
@@ -62,6 +65,34 @@ static void correct_month_first(imp_job *job, dated_inputs list)
     }
 }
 
+static size_t count_all_digits(const char *text)
+{
+    size_t count = 0;
+
+    for (; *text; text++)
+        count += *text >= '0' && *text <= '9';
+    return count;
+}
+
+/* Does the name have a number that belongs neither to its stem nor to its date? */
+static bool is_part(imp_job *job, const char *path)
+{
+    const char *name = pf_path_name(path), *date = imp_find_date(job, name);
+
+    if (date && date[0]) { /* it is empty without memory */
+        const char *text = date + count_date_digits(date) + 1, *at = strstr(name, text);
+        name = imp_format(job, "%.*s%s", (int)(at - name), name, at + strlen(text));
+    }
+    return count_all_digits(name) > count_all_digits(imp_file_stem(job, name));
+}
+
+static const char *name_version(imp_job *job, const char *path)
+{
+    const char *date = imp_find_date(job, path);
+
+    return imp_format(job, "%s%s", date ? date : UNDATED, is_part(job, path) ? "" : "+");
+}
+
 /* By file, and then by date. The list is empty unless the inputs have several dates. */
 static sluice_status list_dated(imp_job *job, dated_inputs *ret_list, sluice_error *err)
 {
@@ -72,10 +103,10 @@ static sluice_status list_dated(imp_job *job, dated_inputs *ret_list, sluice_err
     for (uint32_t i = 0; may_double_rows(job) && i < job->options.input_count; i++) {
         if (inputs[i].remap.partitions) /* a directory such as day=2026-03-01 gives its rows that date */
             continue;
-        const char *date = imp_find_date(job, inputs[i].path);
+        const char *date = name_version(job, inputs[i].path);
         PF_TRY(PF_ARENA_RESERVE(&job->arena, ret_list, 1, err));
-        ret_list->items[ret_list->count++] = (dated_input){0, date ? date : UNDATED, i};
-        has_several_dates |= strcmp(ret_list->items[0].date, date ? date : UNDATED) != 0;
+        ret_list->items[ret_list->count++] = (dated_input){0, date, i};
+        has_several_dates |= strcmp(ret_list->items[0].date, date) != 0;
     }
     if (has_several_dates)
         correct_month_first(job, *ret_list);
@@ -114,12 +145,15 @@ sluice_status imp_has_dated_files(imp_job *job, bool *ret_has, sluice_error *err
 
 /* ---- rows ---- */
 
+typedef struct row_counts { /* of one version */
+    uint64_t all, copies[SAMPLED_ROWS];
+} row_counts;
+
 typedef struct overlap {
     const imp_table *tables[2]; /* a part with rows of each version, the later one first */
-    pf_number_map positions;    /* in is_found, by the hash of a sampled row */
-    bool is_found[SAMPLED_ROWS];
-    uint32_t sampled, found;
-    uint64_t matches; /* the rows of the later version that equal a sampled one */
+    pf_number_map positions;    /* in row_counts.copies, by the hash of a sampled row */
+    uint32_t sampled;
+    row_counts *counts; /* of the version that is being read */
 } overlap;
 
 /* Tries the same position first, or each row would cost the square of its columns. */
@@ -154,16 +188,14 @@ static sluice_status sample_row(void *context, imp_table *table, sluice_error *e
     return pf_number_map_add(&rows->positions, hash, rows->sampled++, err);
 }
 
-static sluice_status seek_row(void *context, imp_table *table, sluice_error *)
+static sluice_status count_row(void *context, imp_table *table, sluice_error *)
 {
     overlap *rows = context;
     const size_t at = pf_number_map_find(&rows->positions, hash_row(rows, table));
 
-    if (at == PF_NO_POSITION)
-        return SLUICE_OK;
-    rows->matches++;
-    rows->found += !rows->is_found[at];
-    rows->is_found[at] = true;
+    rows->counts->all++;
+    if (at != PF_NO_POSITION)
+        rows->counts->copies[at]++;
     return SLUICE_OK;
 }
 
@@ -185,49 +217,83 @@ static sluice_status find_rows(imp_job *job, version of, const imp_table **ret_t
     return SLUICE_OK;
 }
 
-static sluice_status scan_version(imp_job *job, version of, imp_scan scan, sluice_error *err)
+typedef sluice_status row_fn(void *context, imp_table *table, sluice_error *err);
+
+/* The parts share the limit. */
+static sluice_status scan_version(imp_job *job, version of, uint64_t limit, row_fn *each, overlap *rows,
+                                  sluice_error *err)
 {
-    for (const dated_input *part = of.first; part < of.end; part++) {
-        scan.table = &job->tables[part->number];
-        PF_TRY(imp_scan_run(&scan, err));
-    }
+    const uint64_t share = limit == IMP_ALL_ROWS ? limit : limit / (uint64_t)(of.end - of.first) + 1;
+
+    for (const dated_input *part = of.first; part < of.end; part++)
+        PF_TRY(
+            imp_scan_run(&(imp_scan){job, &job->tables[part->number], share, each, rows, .with_malformed = true}, err));
     return SLUICE_OK;
 }
 
-/* Events with few distinct values recur on the next day by chance, but then many of them recur several times. */
-static sluice_status compare_versions(imp_job *job, const version versions[2], overlap *rows, sluice_error *err)
+/* Events with few distinct values recur on the next day by chance, but their number then varies by about its square root. */
+static bool has_as_many_copies(const row_counts *earlier, const row_counts *later, uint32_t row)
 {
-    const uint64_t share = SAMPLED_ROWS / (uint64_t)(versions[1].end - versions[1].first) + 1;
+    if (earlier->copies[row] < MANY_COPIES)
+        return earlier->copies[row] == later->copies[row];
+    const double expected = (double)earlier->copies[row] * (double)later->all / (double)earlier->all;
+    const double difference = (double)later->copies[row] - expected;
+    return MANY_COPIES * difference * difference <= expected;
+}
 
-    PF_TRY(scan_version(job, versions[1], (imp_scan){job, NULL, share, sample_row, rows, .with_malformed = true}, err));
-    PF_TRY(scan_version(job, versions[0], (imp_scan){job, NULL, IMP_ALL_ROWS, seek_row, rows, .with_malformed = true},
-                        err));
-    if (2 * rows->found > rows->sampled && rows->matches <= rows->found + rows->found / 4)
-        op_warn(job->call, OP_WARN_FILES_OVERLAP,
-                "warning: %s: most of its first rows are also in %s; if they are two dumps of one table, remove the "
-                "earlier",
-                rows->tables[1]->given.path, rows->tables[0]->given.path);
+/* `limit` is the number of rows that are read of each. */
+static sluice_status compare_versions(imp_job *job, const version versions[2], uint64_t limit, overlap *rows,
+                                      bool *ret_are_dumps, sluice_error *err)
+{
+    row_counts later = {0}, earlier = {0};
+    uint32_t found = 0, matched = 0;
+
+    PF_TRY(scan_version(job, versions[1], SAMPLED_ROWS, sample_row, rows, err));
+    rows->counts = &later;
+    PF_TRY(scan_version(job, versions[0], limit, count_row, rows, err));
+    for (uint32_t i = 0; i < rows->sampled; i++)
+        found += later.copies[i] > 0;
+    if (2 * found <= rows->sampled)
+        return SLUICE_OK;
+    rows->counts = &earlier;
+    PF_TRY(scan_version(job, versions[1], limit, count_row, rows, err));
+    for (uint32_t i = 0; i < rows->sampled; i++)
+        matched += later.copies[i] > 0 && has_as_many_copies(&earlier, &later, i);
+    *ret_are_dumps = 2 * matched > rows->sampled;
     return SLUICE_OK;
 }
 
-/* The inputs are those of one file. */
+/* The inputs are those of one file. Goes from its last version to its first. */
 static sluice_status compare_file(imp_job *job, const dated_input *first, const dated_input *end, sluice_error *err)
 {
-    version versions[2];
-    overlap rows = {0};
-    unsigned count = 0;
+    version versions[2] = {0};
+    const imp_table *later = NULL;
+    uint64_t limit = IMP_ALL_ROWS;
+    bool are_dumps = false;
 
     if (find_last_version(first, end).first == first || job->tables[first->number].choices.drops_duplicates)
         return SLUICE_OK;
-    while (count < 2 && end > first) {
-        versions[count] = find_last_version(first, end);
-        end = versions[count].first;
-        PF_TRY(find_rows(job, versions[count], &rows.tables[count], err));
-        count += rows.tables[count] != NULL;
+    for (; end > first && !are_dumps; end = versions[1].first) {
+        overlap rows = {.tables[0] = later};
+        versions[1] = find_last_version(first, end);
+        PF_TRY(find_rows(job, versions[1], &rows.tables[1], err));
+        if (!rows.tables[1])
+            continue;
+        if (later) {
+            const sluice_status status = compare_versions(job, versions, limit, &rows, &are_dumps, err);
+            pf_number_map_free(&rows.positions);
+            PF_TRY(status);
+            limit = FIRST_ROWS;
+        }
+        if (are_dumps)
+            op_warn(
+                job->call, OP_WARN_FILES_OVERLAP,
+                "warning: %s: most of its first rows are also in %s; if they are two dumps of one table, remove one",
+                rows.tables[1]->given.path, later->given.path);
+        later = rows.tables[1];
+        versions[0] = versions[1];
     }
-    const sluice_status status = count == 2 ? compare_versions(job, versions, &rows, err) : SLUICE_OK;
-    pf_number_map_free(&rows.positions);
-    return status;
+    return SLUICE_OK;
 }
 
 static sluice_status compare_files(imp_job *job, dated_inputs list, sluice_error *err)

@@ -1,5 +1,5 @@
 /*
- * Inputs whose paths differ only in a date, and which may be two versions of one table (dated.c).
+ * Inputs whose paths differ only in a date or in the number of a part, and which may be two versions of one table (dated.c).
  */
 #ifndef OPS_INPUT_IMPORT_DATED_H
 #define OPS_INPUT_IMPORT_DATED_H
