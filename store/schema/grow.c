@@ -117,6 +117,18 @@ static uint64_t derive_property_id(const st_schema *schema, uint64_t table, st_t
     return derive_id(schema, description, strlen(description));
 }
 
+bool st_property_is_undone(const st_schema *schema, const st_schema *keeper, uint64_t table,
+                           const st_property *property)
+{
+    if (!st_schema_is_undone(schema, property->id))
+        return false;
+    /* The columns that replaced it have taken the ids from the keeper's next free one on. */
+    uint64_t id = derive_property_id(keeper, table, property->type, property->name);
+    while (st_schema_is_undone(schema, id))
+        id = ST_DERIVED_ID_FIRST + (id + 1) % ST_DERIVED_ID_FIRST;
+    return !is_used(schema, id) && !st_schema_is_retired(schema, id);
+}
+
 bool st_property_was_dropped(const st_schema *schema, const st_type_def *type, const st_property *like)
 {
     const uint64_t first_id = derive_property_id(&(st_schema){0}, type->table, like->type, like->name);

@@ -81,5 +81,8 @@ sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *olde
  * Nobody chose to drop those, so a merge may revive them. The mark outlives the commit, and ends when the id is used again. */
 sluice_status st_schema_mark_undone(st_schema *schema, const st_schema *a, const st_schema *b, sluice_error *err);
 bool st_schema_is_undone(const st_schema *schema, uint64_t id);
+/* Has `schema` undone this column of `keeper`, and also each later column that it gave the same name and type? */
+bool st_property_is_undone(const st_schema *schema, const st_schema *keeper, uint64_t table,
+                           const st_property *property);
 
 #endif

@@ -1,4 +1,4 @@
-"""Values under the name of a property that one branch has dropped or renamed are a conflict."""
+"""Values under the name of a property that one branch has dropped or renamed are a conflict. A revert is no drop."""
 
 from support.program import ProgramTest, main
 
@@ -25,6 +25,16 @@ class RemainingValues(ProgramTest):
             properties[new_name] = {"type": "int64?", "renamed_from": "v"}
         self.graph.apply_schema(schema, allow_data_loss=True, branch=branch)
 
+    def head(self) -> str:
+        return self.graph.log(limit=1)[0].commit
+
+    def diverge_by_revert(self, first_use: str) -> None:
+        """Runs a statement that adds a column, creates `side`, and then reverts the statement on main."""
+        before = self.head()
+        self.graph.query(first_use)
+        self.graph.create_branch("side")
+        self.graph.revert(before)
+
     def mutate_side(self) -> None:
         self.graph.mutate([{"op": "update", "node": ":P", "key": "c", "set": {"v": 3}}], branch="side")
 
@@ -32,6 +42,13 @@ class RemainingValues(ProgramTest):
         for words in ("main", "--into", "side", "--dry-run"), ("side",):
             conflicts = self.finish(self.start("merge", "G", *words, "--json")).lines[0]["conflicts"]
             self.assertEqual(sorted((each["type"], each["property"]) for each in conflicts), [(t, "v") for t in types])
+
+    def assert_merges(self, query: str, expected: list[int]) -> None:
+        """Merges in both directions, and compares the query's only column."""
+        self.graph.create_branch("old-main")
+        for source, target in ("side", "main"), ("old-main", "side"):
+            self.graph.merge(source, into=target)
+            self.assertEqual([row[0] for row in self.graph.query(query, branch=target)], expected)
 
     def values(self, name: str) -> dict[str, int]:
         return {row[0]: row[1] for row in self.graph.query(f"MATCH (n) RETURN n.k, n.{name}") if row[1] is not None}
@@ -82,6 +99,59 @@ class RemainingValues(ProgramTest):
         self.graph.query("CREATE (:P {k: 'b', v: 'text'})", branch="side")
         conflicts = self.finish(self.start("merge", "G", "side", "--json")).lines[0]["conflicts"]
         self.assertEqual([(each["type"], each["property"]) for each in conflicts], [("P", "v")])
+
+    def test_a_reverted_column_is_no_drop(self) -> None:
+        self.diverge_by_revert("MATCH (p {k: 'a'}) SET p.w = 1")
+        self.graph.query("MATCH (x:X) SET x.w = 2", branch="side")
+        self.assert_merges("MATCH (p:P) WHERE p.w IS NOT NULL RETURN p.w", [2])
+
+    def test_a_reverted_column_of_a_relationship_is_no_drop(self) -> None:
+        self.diverge_by_revert("MATCH ()-[r:R]->() SET r.w = 1")
+        self.graph.query("MATCH (o:O) CREATE (o)-[:R {w: 2}]->(o)", branch="side")
+        self.assert_merges("MATCH ()-[r:R]->() WHERE r.w IS NOT NULL RETURN r.w", [2])
+
+    def test_an_undone_column_is_no_drop(self) -> None:
+        self.graph.query("MATCH (p {k: 'a'}) SET p.w = 1")
+        self.graph.create_branch("side")
+        self.graph.undo(self.head())
+        self.graph.query("MATCH (x:X) SET x.w = 2", branch="side")
+        self.assert_merges("MATCH (p:P) WHERE p.w IS NOT NULL RETURN p.w", [2])
+
+    def test_a_reverted_column_does_not_hide_a_drop_in_a_later_type(self) -> None:
+        self.graph.query("MATCH (o:O) CREATE (o)-[:S]->(o)")
+        self.graph.query("MATCH (x:X) CREATE (x)-[:S {v: 1}]->(x)")
+        self.diverge_by_revert("MATCH (:O)-[s:S]->() SET s.v = 2")
+        self.change("main", None, "P_X_S_P_X")
+        self.graph.query("MATCH (p {k: 'a'}) CREATE (p)-[:S {v: 3}]->(p)", branch="side")
+        self.assert_conflicts("P_S_P")
+
+    def change_after_reverts(self, new_name: str | None) -> None:
+        """Main adds `O_S_O.v` three times. It reverts the first two columns, and drops or renames the third."""
+        first_use = "MATCH ()-[s:S]->() SET s.v = 1"
+        self.graph.query("MATCH (o:O) CREATE (o)-[:S]->(o)")
+        self.diverge_by_revert(first_use)
+        reverted = self.head()
+        self.graph.query(first_use)
+        self.graph.revert(reverted)
+        self.graph.query(first_use)
+        self.change("main", new_name, "O_S_O")
+        self.graph.query("MATCH (p {k: 'a'}) CREATE (p)-[:S {v: 3}]->(p)", branch="side")
+
+    def test_a_drop_after_reverts(self) -> None:
+        self.change_after_reverts(None)
+        self.assert_conflicts("P_S_P")
+
+    def test_a_rename_after_reverts(self) -> None:
+        self.change_after_reverts("u")
+        self.assert_conflicts("P_S_P")
+
+    def test_a_revert_that_keeps_a_drop(self) -> None:
+        self.diverge(None)
+        dropped = self.head()
+        self.graph.query("MATCH (p {k: 'a'}) SET p.w = 1")
+        self.graph.revert(dropped)
+        self.graph.query("MATCH (x:X) SET x.v = 2", branch="side")
+        self.assert_conflicts("P_X")
 
 
 if __name__ == "__main__":
