@@ -4,6 +4,7 @@
 import json
 import os
 import signal
+from collections.abc import Callable
 
 from support.program import ProgramTest, Result, main
 
@@ -90,10 +91,10 @@ class Syncs(Base):
             self.load(*words)
             self.assertEqual(self.ask(f"MATCH (n:{label}) RETURN n.id, n.a"), ["1,1", "2,", "3,"])
 
-    def test_a_part_that_loses_a_member_is_refused_unless_that_may_be_chance(self) -> None:
+    def test_a_part_that_loses_a_member_is_refused_if_it_clears_several_values(self) -> None:
         self.init({"open": True, "nodes": {"T": {"key": "id", "properties": {"id": "int64", "a": "int64?"}}}})
         self.ask("CREATE CONSTRAINT FOR (n:L) REQUIRE n.id IS UNIQUE")
-        cases = (1, 1, False), (2, 2, True), (4, 2, False), (5, 3, True), (40, 10, False), (40, 11, True)
+        cases = (1, 1, False), (2, 2, True), (4, 2, True), (40, 1, False), (40, 2, True)
         for label, name, parts in ("T", "T", 2), ("L", ":L", 2), ("T", "T", 12), ("L", ":L", 12):
             words = [*(f"{name}=dump-{i}.jsonl" for i in range(parts)), "--mode", "sync", "--max-deleted", "100%"]
             for i in range(parts):
@@ -119,6 +120,63 @@ class Syncs(Base):
             self.put("dump-1.jsonl", {"id": 2, "_extra": {"b": 2}}, {"id": 3, "_extra": {"a": 1}})
             self.load(*words, "--mode", "sync")
             self.assertEqual(self.ask("MATCH (n:T) RETURN count(n.a)"), [str(2 * parts - 1)])
+
+    def test_so_is_a_part_of_rows_without_a_key(self) -> None:
+        columns = {"x": "int64", "a": "int64?", "b": "int64?"}
+        self.init({"open": True, "edges": {"R": {"from": "T", "to": "T", "properties": columns}},
+                   "nodes": {"T": {"key": "id", "properties": {"id": "int64"}}, "N": {"properties": columns},
+                             "L": {"properties": columns}, "E": {"properties": {"one": "int64"}}}})
+        self.load("T=" + self.put("T.csv", "id", "1"))
+        shapes = (("N", "(n:N)", dict), (":L", "(n:L)", dict), ("E", "(n:E)", lambda row: {"one": 1, "_extra": row}),
+                  ("R", "()-[n:R]->()", lambda row: {"from": 1, "to": 1, **row}))
+        rare = {"a": 1, "b": 2}
+        first = [{0: rare, 1: rare, 2: {}}, {10: rare, 11: rare, 12: {}}, {20: {}, 21: {}}, {30: rare}]
+        nights = (  # the parts that differ from `first`
+            ("lost", True, {1: {10: {}, 11: {}, 12: {}}}),
+            ("one of two members lost", True, {1: {10: {"b": 2}, 11: {"b": 2}, 12: {}}}),
+            ("lost while others gain it", True, {1: {10: {}, 11: {}}, 3: {30: rare, 31: rare, 32: rare}}),
+            ("cleared in a part that has it", False, {1: {10: {}, 11: {}, 12: rare}}),
+            ("one cleared in each part", False, {1: {10: {}, 12: {}, 13: {}}, 3: {30: {}, 31: {}}}),
+            ("deleted and added", False, {1: {12: {}, 13: {}, 14: {}}}),
+            ("changed", False, {0: {0: rare | {"a": 5}, 1: rare | {"a": 6}}, 2: {22: {}, 23: {}}}),
+            ("moved", False, {1: {20: {}, 21: {}, 13: {}, 14: {}}, 2: {10: rare, 11: {"a": 7}, 12: {}}}))
+        for name, pattern, shape in shapes:
+            def put(changed: dict, name: str = name, shape: Callable[[dict], dict] = shape) -> list[str]:
+                return [f"{name}=" + self.put(f"dump-{i}.jsonl", *(shape({"x": x, **row}) for x, row in part.items()))
+                        for i, part in (dict(enumerate(first)) | changed).items()]
+
+            for night, is_refused, changed in nights:
+                with self.subTest(name=name, night=night):
+                    self.load(*put({}), "--mode", "sync", "--allow", "values-removed")
+                    words = *put(changed), "--mode", "sync"
+                    if is_refused:
+                        self.assertIn(f"lacks {name.lstrip(':')}.a,", self.refusal("load", *words))
+                    self.load(*words, *(("--allow", "values-removed") if is_refused else ()))
+                    parts = (dict(enumerate(first)) | changed).values()
+                    self.assertEqual(self.ask(f"MATCH {pattern} RETURN n.x, n.a"),
+                                     sorted(f"{x},{row.get('a', '')}" for part in parts for x, row in part.items()))
+
+    def test_a_node_without_a_key_loses_a_member_of_its_extra_only_by_being_deleted(self) -> None:
+        self.init({"open": True, "nodes": {"N": {"properties": {"x": "int64"}}}})
+        words = "N=dump.jsonl", "--mode", "sync"
+        self.put("dump.jsonl", {"x": 1, "_extra": {"a": 1, "b": 1}}, {"x": 2, "_extra": {"b": 2}})
+        self.load(*words)
+        self.put("dump.jsonl", {"x": 1, "_extra": {"b": 1}}, {"x": 2, "_extra": {"b": 2}})
+        self.assertIn("lacks N.a,", self.refusal("load", *words))
+        self.put("dump.jsonl", {"x": 2, "_extra": {"b": 2}})
+        self.load(*words)
+        self.assertEqual(self.ask("MATCH (n:N) RETURN n.x, n.b"), ["2,2"])
+
+    def test_a_part_clears_the_value_of_a_single_edge_that_also_changes_otherwise(self) -> None:
+        edge = {"from": "T", "to": "T", "properties": {"x": "int64", "a": "int64?"}}
+        self.init({"nodes": {"T": {"key": "id", "properties": {"id": "int64"}}}, "edges": {"R": edge}})
+        self.load("T=" + self.put("T.csv", "id", *map(str, range(6))))
+        words = "R=dump-0.jsonl", "R=dump-1.jsonl", "--mode", "sync"
+        self.put("dump-0.jsonl", {"from": 0, "to": 0, "x": 1, "a": 1})
+        self.put("dump-1.jsonl", *({"from": 0, "to": i, "x": 1} | ({"a": 1} if i < 3 else {}) for i in range(1, 6)))
+        self.load(*words)
+        self.put("dump-1.jsonl", *({"from": 0, "to": i, "x": 2} for i in range(1, 6)))
+        self.assertIn("lacks R.a,", self.refusal("load", *words))
 
     def test_each_of_many_small_json_files_is_judged_by_its_own_records(self) -> None:
         edge = {"from": "T", "to": "T", "properties": {"a": "int64?"}}

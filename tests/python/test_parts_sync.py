@@ -119,6 +119,22 @@ class Local(Sync, ProgramTest):
         self.assertRaisesRegex(sluice.SluiceError, "lacks P.note", self.commit, part("id", "day"))
         self.assertEqual(self.graph.to_arrow("P")["tag"].to_pylist(), ["t"] * 6)
 
+    def test_a_part_without_a_member_clears_only_one_value(self):
+        def parts(name, *valued):
+            rows = [{"id": i, "day": 0} | ({"note": "n"} if i in valued else {}) for i in range(12)]
+            return [{name: rows[:6]}, {name: rows[6:]}]
+
+        self.graph = sluice.Graph.create(self.path("two"), {"nodes": {
+            "P": SCHEMA["nodes"]["P"], "Keyless": {"properties": SCHEMA["nodes"]["P"]["properties"]}}})
+        self.addCleanup(self.graph.close)
+        for name in "P", "Keyless":
+            self.commit(parts(name, 0, 6, 7))
+            with self.assertRaisesRegex(sluice.SluiceError, f"lacks {name}.note"):
+                self.commit(parts(name, 0), map=self.machines)
+            self.commit(parts(name, 0, 6))
+            self.commit(parts(name, 0), map=self.machines)
+            self.assertEqual(self.graph.to_arrow(name)["note"].null_count, 11)
+
     def test_dask(self):
         import dask.bag
         import sluice.dask

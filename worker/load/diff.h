@@ -47,8 +47,9 @@ typedef struct wk_diff {
     const st_filter *filter;   /* NULL: all rows */
     const st_row_set *covered; /* the places of the stored rows that are compared; NULL: all */
     const wk_keep *keep;
-    wk_given given;        /* by any record; this and `kept` are first needed for fingerprints */
-    const st_extent *kept; /* per column: the rows in which it is not compared */
+    wk_given given;         /* by any record; this and `kept` are first needed for fingerprints */
+    const st_extent *kept;  /* per column: the rows in which it is not compared */
+    uint64_t member_quorum; /* a member of `_extra` is compared only if so many records give it; 0: always */
     uint32_t plan;
     uint64_t seed, slice_rows;
     /* Set by wk_diff_open: */

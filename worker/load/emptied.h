@@ -20,7 +20,7 @@ typedef struct wk_emptied_entry { /* borrowed */
     st_datum name;
     st_datum labels; /* as st_properties_labels gives them */
     uint32_t source;
-    uint64_t rows;
+    uint64_t rows; /* 0: the source only may have replaced a row without a key */
 } wk_emptied_entry;
 
 static inline void wk_emptied_set_input(wk_emptied *emptied, uint32_t input)

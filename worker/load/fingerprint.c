@@ -124,6 +124,8 @@ static sluice_status sum_members(hashing *h, uint64_t sum[2], sluice_error *err)
         const st_named property = st_properties_member(&h->row, member);
         if (!st_named_member(&property) || wk_keeps(diff->keep, &h->row, &property, &diff->given))
             continue;
+        if (diff->member_quorum > 0 && wk_tally_records(diff->given.tally, &property) < diff->member_quorum)
+            continue;
         h->member.length = 0;
         PF_TRY(pf_buffer_append(&h->member, &property.length, sizeof property.length, err));
         PF_TRY(pf_buffer_append(&h->member, property.name, property.length, err));

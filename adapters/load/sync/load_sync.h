@@ -68,7 +68,7 @@ static inline sluice_status load_sync_fail_without_list(const char *name, sluice
 void load_sync_pairs_name(const load_job *job, const st_type_def *type, char ret_name[WK_SPOOL_NAME]);
 sluice_status load_sync_pair_edges(load_job *job, const load_sync_type *sync, sluice_error *err); /* writes it */
 /* Notes the properties that vanish with replaced rows, once the added ones are complete. `nulled` gets those that are lost
- * only if the file of the replacing row lacks them entirely. */
+ * only if the file or the part of the replacing row lacks them entirely. */
 sluice_status load_sync_note_replaced(load_job *job, const load_sync_type *sync, wk_emptied *emptied,
                                       wk_emptied *nulled, sluice_error *err);
 

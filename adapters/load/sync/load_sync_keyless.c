@@ -12,11 +12,16 @@
  * In a sync of several files, the report also treats a row as a holder if a record may set its value to null by lacking it. That is
  * right only if the added row's own file has the member, which the caller judges.
  *
+ * The caller also needs the number of values that each part of a file clears. A value counts only if its holder is *matched* with one
+ * added row: the two are paired, or they are equal in the columns that every part gives and in the members of `_extra` that every
+ * record gives. Any other holder may simply have been deleted.
+ *
  * The leader does all of this, at a cost that follows the vanished and added rows. It leaves the pairs in a list for the workers.
  */
 #include "adapters/load/sync/load_sync.h"
 #include "platform/check.h"
 #include "platform/digest.h"
+#include "store/arrow/bits.h"
 #include "store/read/row_cursor.h"
 #include "store/read/semi_join.h"
 #include "store/schema/equality.h"
@@ -48,6 +53,8 @@ typedef struct keyless {
     pf_number_map positions; /* in `pairs`, by fingerprint */
     PF_ARRAY(input_link) links;
     pf_number_map inputs;          /* pair_rows.inputs by the place of a chosen row; only with `nulled` */
+    pf_number_map matches;         /* the input of the added row, by the place of a matched holder */
+    bool is_matching;              /* `ends` covers the common values too, and each added row has a link */
     pf_number_map noted;           /* hashes of a list of several inputs, a property and labels */
     const wk_catalogue *catalogue; /* of `added` */
     wk_origin_cursor origins;      /* in it */
@@ -86,13 +93,14 @@ static void close_keyless(keyless *k)
     free(k->links.items);
     pf_number_map_free(&k->positions);
     pf_number_map_free(&k->inputs);
+    pf_number_map_free(&k->matches);
     pf_number_map_free(&k->noted);
     pf_unmap(&k->origins.order);
 }
 
 /* ---- holders ---- */
 
-/* Could a stored row have a property that some record lacks? */
+/* Could a stored row have a property that some record lacks? For the report, a member of a given `_extra` counts too. */
 static bool may_have_holders(const keyless *k)
 {
     const st_type_def *type = k->stored.type;
@@ -101,7 +109,7 @@ static bool may_have_holders(const keyless *k)
     for (uint32_t i = 0; i < (columns + 7) / 8; i++)
         if (k->by_all.absent[i] != 0)
             return true;
-    return false;
+    return k->emptied && st_type_spills(type);
 }
 
 static bool has_default(const st_properties *row, const st_named *property)
@@ -114,14 +122,18 @@ static bool has_default(const st_properties *row, const st_named *property)
     return usual.bytes && st_canonical_equal(usual, st_column_datum(&row->columns[property->column], row->row));
 }
 
-/* Once for each input that may have the row's new version. */
+/* Notes the value for each input that may have the row's new version, and counts it for the input of its match. */
 static sluice_status note_nulled(keyless *k, uint64_t place, const st_named *property, sluice_error *err)
 {
-    const size_t first = pf_number_map_find(&k->inputs, place);
+    const size_t first = pf_number_map_find(&k->inputs, place), match = pf_number_map_find(&k->matches, place);
+    const st_datum labels = st_properties_labels(&k->stored);
 
     PF_ALWAYS(first != PF_NO_POSITION && first > 0);
+    if (match != PF_NO_POSITION) {
+        wk_emptied_set_input(k->nulled, (uint32_t)match);
+        PF_TRY(wk_emptied_note(k->nulled, &k->stored, property, err));
+    }
     if (k->links.items[first - 1].next > 0) { /* all nodes share one list, which may have thousands of inputs */
-        const st_datum labels = st_properties_labels(&k->stored);
         const uint64_t parts[] = {first, pf_xxh64_of(property->name, property->length),
                                   labels.bytes ? pf_xxh64_of(labels.bytes, labels.length) : 0};
         const uint64_t hash = pf_xxh64_of(parts, sizeof parts);
@@ -131,7 +143,9 @@ static sluice_status note_nulled(keyless *k, uint64_t place, const st_named *pro
     }
     for (size_t at = first; at > 0; at = k->links.items[at - 1].next) {
         wk_emptied_set_input(k->nulled, k->links.items[at - 1].input);
-        PF_TRY(wk_emptied_note(k->nulled, &k->stored, property, err));
+        const wk_emptied_entry uncounted = {
+            property->column, {property->name, property->length}, labels, k->nulled->source, .rows = 0};
+        PF_TRY(wk_emptied_put(k->nulled, &uncounted, err));
     }
     return SLUICE_OK;
 }
@@ -143,10 +157,12 @@ static sluice_status judge_value(keyless *k, uint64_t place, const st_named *pro
     if (as_member == k->records || wk_gives(&k->by_all, property) || has_default(&k->stored, property))
         return SLUICE_OK;
     const bool is_kept = wk_keeps(k->sync->diff.keep, &k->stored, property, &k->by_all);
-    const bool may_be_null = k->sync->keep.is_sparse || wk_replaces_member(&k->stored, property, &k->by_all);
+    const bool is_member = wk_replaces_member(&k->stored, property, &k->by_all);
+    const bool may_be_null = k->sync->keep.is_sparse || is_member;
     const bool is_cleared = !is_kept && !(may_be_null && wk_gives(&k->sync->diff.given, property));
     const bool is_nulled = !is_kept && !is_cleared && k->nulled;
-    if ((is_kept || is_nulled) && !k->notes_kept)
+    const bool is_lost_if_replaced = is_kept || is_nulled || (is_cleared && is_member && k->emptied);
+    if (is_lost_if_replaced && !k->notes_kept)
         return st_row_set_add(k->holders, place, err);
     if (is_nulled)
         return note_nulled(k, place, property, err);
@@ -216,7 +232,7 @@ static sluice_status count_added(void *context, const wk_diff_row *row, sluice_e
     wk_origin origin;
     PF_TRY(wk_origin_cursor_find(&k->origins, k->catalogue, row->place, &origin, err));
     const uint32_t input = load_origin_of(k->job, origin.chunk, origin.record).input;
-    if (pair->inputs > 0 && k->links.items[pair->inputs - 1].input == input)
+    if (!k->is_matching && pair->inputs > 0 && k->links.items[pair->inputs - 1].input == input)
         return SLUICE_OK;
     PF_TRY(PF_ARRAY_PUSH(&k->links, err, (input_link){input, pair->inputs}));
     pair->inputs = k->links.count;
@@ -269,6 +285,11 @@ static sluice_status add_change(void *added, const wk_event *event, sluice_error
     return st_row_set_add(added, wk_row_code(event->item, event->position), err);
 }
 
+static bool is_paired(const pair_rows *pair)
+{
+    return pair->stored_count == 1 && pair->added_count == 1;
+}
+
 static sluice_status count_parallel(keyless *k, sluice_error *err)
 {
     st_table_reader *reader = k->sync->diff.reader;
@@ -292,7 +313,7 @@ static sluice_status write_pairs(const load_job *job, const keyless *k, sluice_e
     load_sync_pairs_name(job, k->stored.type, name);
     PF_TRY(wk_events_begin(&job->runner.spool, name, &list, err));
     for (const pair_rows *pair = k->pairs.items; pair < k->pairs.items + k->pairs.count; pair++) {
-        if (pair->stored_count != 1 || pair->added_count != 1)
+        if (!is_paired(pair))
             continue;
         const wk_event event = {.item = (uint32_t)(pair->added >> 32),
                                 .position = (uint32_t)pair->added,
@@ -347,6 +368,63 @@ sluice_status load_sync_pair_edges(load_job *job, const load_sync_type *sync, sl
     return status;
 }
 
+/* ---- matching ---- */
+
+/* Extends the fingerprints of `ends` to the values that a row still has if its part has lost a member. */
+static sluice_status cover_common_values(load_job *job, keyless *k, sluice_error *err)
+{
+    const st_type_def *type = k->stored.type;
+    const uint32_t columns = (type->edge ? 2 : 0) + type->property_count;
+    load_given_columns given;
+    st_extent *skipped;
+
+    PF_TRY(load_sync_find_given(job, type, &given, err));
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, skipped, (size_t)columns + 1, err));
+    for (uint32_t column = 0; column < columns; column++) {
+        bool is_common = true;
+        for (uint32_t i = 0; i < job->spec->input_count && is_common; i++)
+            is_common = given.rows[i] == 0 || st_bit(load_columns_of_input(&given, i), column);
+        const bool is_covered = is_common || (int)column == k->stored.extra_column;
+        skipped[column] = is_covered ? k->sync->diff.kept[column] : k->ends.kept[column];
+    }
+    k->ends.kept = skipped;
+    k->ends.member_quorum = k->records;
+    return SLUICE_OK;
+}
+
+/* Matches a holder with an equal added row that no other holder has taken. */
+static sluice_status take_match(void *context, const wk_diff_row *row, sluice_error *err)
+{
+    keyless *k = context;
+    pair_rows *pair = find_pair(k, row);
+
+    if (pair->inputs == 0 || pf_number_map_find(&k->matches, row->place) != PF_NO_POSITION)
+        return SLUICE_OK;
+    const input_link link = k->links.items[pair->inputs - 1];
+    pair->inputs = link.next;
+    return pf_number_map_add(&k->matches, row->place, link.input, err);
+}
+
+/* Sets `matches` for the chosen holders. It follows find_replaced, and overwrites `pairs`. */
+static sluice_status match_holders(load_job *job, keyless *k, sluice_error *err)
+{
+    st_table_reader *reader = k->sync->diff.reader;
+
+    if (k->stored.type->edge)
+        PF_TRY(count_parallel(k, err));
+    for (const pair_rows *pair = k->pairs.items; pair < k->pairs.items + k->pairs.count; pair++)
+        if (is_paired(pair))
+            PF_TRY(pf_number_map_add(&k->matches, pair->holder, k->links.items[pair->inputs - 1].input, err));
+    k->pairs.count = 0;
+    pf_number_map_free(&k->positions);
+    k->positions = (pf_number_map){0};
+    k->is_matching = true;
+    PF_TRY(cover_common_values(job, k, err));
+    PF_TRY(wk_diff_each_row(&k->ends, reader, NULL, k->chosen, add_holder, k, err));
+    PF_TRY(wk_diff_each_row(&k->ends, NULL, k->catalogue, k->added, count_added, k, err));
+    return wk_diff_each_row(&k->ends, reader, NULL, k->chosen, take_match, k, err);
+}
+
 /* ---- the report ---- */
 
 static sluice_status list_inserted(keyless *k, const wk_catalogue *written, sluice_error *err)
@@ -371,6 +449,8 @@ static sluice_status note_losses(load_job *job, keyless *k, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(list_inserted(k, job->plan.added, err));
     PF_TRY(find_replaced(k, job->plan.added, err));
+    if (k->nulled && st_row_set_count(k->chosen) > 1)
+        PF_TRY(match_holders(job, k, err));
     k->notes_kept = true;
     return judge_rows(k, k->chosen, err);
 }

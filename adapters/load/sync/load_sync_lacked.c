@@ -9,18 +9,16 @@
  *   | none of the sync                   | lacked                                                                  |
  *   | some of this part                  | null                                                                    |
  *   | none of this file                  | lacked                                                                  |
- *   | only those of other parts          | lacked if the part clears over 10, or several in over half of its rows  |
+ *   | only those of other parts          | lacked if the part clears several values                                |
  *
- * The last row spares a small part of a rare member, which has only nulls by chance. It does not apply to nodes without a key, since
- * nothing shows which part has replaced such a node.
+ * A part may clear a single value, because an ordinary update of a rare member looks the same. For rows without a key,
+ * load_sync_keyless.c finds the part that clears a value.
  */
 #include "adapters/load/load_carried.h"
 #include "adapters/load/load_supplied.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/arrow/bits.h"
 #include "store/schema/equality.h"
-
-#define CHANCE_ROWS 10u /* that a part may clear by chance */
 
 typedef struct lack_judge {
     load_job *job;
@@ -143,11 +141,7 @@ static bool is_lacked_by(const lack_judge *judge, uint32_t source, uint64_t clea
     const uint32_t input = source - 1;
     if (!load_supplied_origin(judge->job, input) || part_gives(judge, input))
         return false;
-    if (!file_gives(judge, input))
-        return true;
-    if (!judge->type->edge && !wk_type_has_key(judge->type))
-        return false;
-    return cleared > CHANCE_ROWS || (cleared > 1 && cleared > judge->given.rows[input] / 2);
+    return cleared > 1 || !file_gives(judge, input);
 }
 
 /* ---- entries ---- */
