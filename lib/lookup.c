@@ -165,13 +165,16 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
                                 uint32_t i, sluice_value *ret_value, sluice_error *err)
 {
     int32_t *place = &rows->places[(size_t)fragment * rows->width + i];
+    const bool has_number = st_type_width(rows->type->properties[rows->columns[i]].type) > 0; /* which is copied */
     st_column column;
+    st_cell_room room;
+    room.used = 0;
     if (*place == NOT_LOOKED_UP)
         *place = st_layout_find(rows->type, opened, rows->columns[i]);
     if (*place == ABSENT)
         PF_TRY(st_table_reader_column(rows->reader, opened, batch, rows->columns[i], &column, err));
     else
-        PF_TRY(st_fragment_cell(opened, batch, (uint32_t)*place, row, &column, err));
+        PF_TRY(st_fragment_cell_in(opened, batch, (uint32_t)*place, row, has_number ? &room : NULL, &column, err));
     if ((st_type_kind(column.type) != ST_DECIMAL && st_type_kind(column.type) != ST_LIST) ||
         st_column_is_null(&column, row)) {
         *ret_value = lib_value_at(&column, row);

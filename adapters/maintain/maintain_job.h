@@ -154,17 +154,6 @@ sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, 
 
 /* optimize_size.c */
 bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two);
-
-/* What compression would do for a table. */
-typedef enum optimize_gain {
-    OPTIMIZE_GAINS_LITTLE,
-    OPTIMIZE_PAYS,
-    OPTIMIZE_GROWS_ANYWAY /* the row ids take clearly more than it saves */
-} optimize_gain;
-/* For a table without a setting. `work` is what optimize would do to it without compression. */
-sluice_status optimize_estimate_gain(pf_volume *volume, uint64_t table, const st_table_list *list,
-                                     const st_footprint *sizes, const maintain_work *work, optimize_gain *ret_gain,
-                                     sluice_error *err);
 /* Would these fragments clearly grow as one, with the compression that they have? Then it is not worth trying. */
 bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count);
 /* After all tables are chosen: omits the groups whose new files would exceed `room` bytes in all. */

@@ -49,17 +49,23 @@ typedef struct choosing {
     st_footprint *sizes;        /* per fragment */
     st_compression compression; /* of the new files */
     bool converts;              /* a fragment with another compression is due */
-    bool may_grow;
-    bool is_incompressible; /* compression would not make up for the row ids */
+    bool may_grow, has_vectors;
 } choosing;
 
-static bool needs_conversion(const choosing *c, const st_fragment_form *form)
+static bool needs_conversion(const choosing *c, uint32_t i)
 {
     const st_compression asked = c->job->spec->options->compression;
+    const st_fragment_form *form = &c->forms[i];
     /* The flag is recorded in every file, so that it outlasts any of them. */
     if (c->compression == ST_COMPRESSION_OFF)
-        return asked == ST_COMPRESSION_OFF ? form->compression != asked : form->compression == ST_COMPRESSION_ON;
-    return form->compression != ST_COMPRESSION_ON || (form->has_large_batches && asked == ST_COMPRESSION_ON);
+        return asked == ST_COMPRESSION_OFF ? form->compression != asked : st_form_is_compressed(form);
+    if (c->compression == ST_COMPRESSION_ON)
+        return form->compression != ST_COMPRESSION_ON || (asked == ST_COMPRESSION_ON && !form->is_packed);
+    /* Vectors stay plain, so their bytes do not count. */
+    return !st_form_is_compressed(form) && form->compression != ST_COMPRESSION_OFF &&
+           !c->list->fragments[i].fragment.attached &&
+           st_compression_packs(ST_COMPRESSION_UNSET, c->list->fragments[i].fragment.rows,
+                                c->has_vectors ? 0 : form->plain_bytes);
 }
 
 static bool is_thin(const choosing *c, uint32_t i)
@@ -71,8 +77,7 @@ static bool is_due(const choosing *c, uint32_t i)
 {
     const uint64_t dead = c->list->dead_count[i];
     return (dead > 0 && dead >= c->list->fragments[i].fragment.rows / DEAD_SHARE) ||
-           (is_thin(c, i) && st_footprint_is_half_dead(c->sizes[i])) ||
-           (c->converts && needs_conversion(c, &c->forms[i]));
+           (is_thin(c, i) && st_footprint_is_half_dead(c->sizes[i])) || (c->converts && needs_conversion(c, i));
 }
 
 static uint64_t live_rows(const st_table_list *list, uint32_t fragment)
@@ -96,8 +101,8 @@ static bool is_succeeded(const choosing *c, uint32_t i)
 
 static bool is_futile(const choosing *c, const uint32_t *group, uint32_t count)
 {
-    for (uint32_t i = 0; i < count && !c->is_incompressible; i++)
-        if (c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression != ST_COMPRESSION_ON)
+    for (uint32_t i = 0; i < count; i++)
+        if (c->compression != ST_COMPRESSION_OFF && !st_form_is_compressed(&c->forms[group[i]]))
             return false;
     return !c->may_grow && optimize_will_grow(c->list, c->sizes, group, count);
 }
@@ -283,7 +288,7 @@ static bool allows_growth(const choosing *c)
     bool purges = false, decompresses = false;
     for (uint32_t i = 0; i < c->list->count; i++) {
         purges |= c->due[i];
-        decompresses |= c->compression == ST_COMPRESSION_OFF && c->forms[i].compression == ST_COMPRESSION_ON;
+        decompresses |= c->compression == ST_COMPRESSION_OFF && st_form_is_compressed(&c->forms[i]);
     }
     return purges || options->compression != ST_COMPRESSION_UNSET || options->keeps_compression ||
            options->fragment_bytes > 0 || decompresses;
@@ -296,29 +301,18 @@ static sluice_status choose_groups(choosing *c, sluice_error *err)
     return end_group(c, err);
 }
 
-/* Whether compression pays for a table without a setting depends on the groups that it would otherwise get. */
 static sluice_status choose_with_compression(choosing *c, sluice_error *err)
 {
     const co_maintain_options *options = c->job->spec->options;
-    const bool may_convert = options->compression != ST_COMPRESSION_UNSET || !options->keeps_compression;
-    optimize_gain gain = OPTIMIZE_GAINS_LITTLE;
 
     c->compression = options->compression;
     PF_TRY(st_table_compression(c->base, c->type->table, &c->compression, err));
+    if (c->compression == ST_COMPRESSION_UNSET)
+        c->compression = ST_COMPRESSION_EAGER;
     c->may_grow = allows_growth(c);
-    c->converts = may_convert && c->compression != ST_COMPRESSION_UNSET;
-    if (c->converts || !may_convert)
-        return choose_groups(c, err);
-    c->compression = ST_COMPRESSION_DECLINED;
-    PF_TRY(choose_groups(c, err));
-    PF_TRY(optimize_estimate_gain(c->job->runner.spool.volume, c->type->table, c->list, c->sizes, c->work, &gain, err));
-    if (gain == OPTIMIZE_GAINS_LITTLE)
-        return SLUICE_OK;
-    c->work->list.count = c->work->fragments.count = 0;
-    c->is_incompressible = gain == OPTIMIZE_GROWS_ANYWAY && !c->may_grow;
-    c->converts = !c->is_incompressible;
-    if (c->converts)
-        c->compression = ST_COMPRESSION_ON;
+    c->converts = options->compression != ST_COMPRESSION_UNSET || !options->keeps_compression;
+    for (uint32_t i = 0; i < c->type->property_count; i++)
+        c->has_vectors |= st_vector_length(c->type->properties[i].type) > 0;
     return choose_groups(c, err);
 }
 

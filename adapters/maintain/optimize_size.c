@@ -1,9 +1,9 @@
 /*
- * How optimize keeps a table small: when compression pays, and which rewrites are given up.
+ * How optimize keeps a table small: which rewrites are given up.
  *
  * Rows of several commits, or with gaps between them, need their ids stored. Even compressed, those take about a byte for
- * each row, so a rewrite can grow a table. An estimate before the tasks decides whether compression has to make up for
- * that. After the tasks the files are measured, and if the table would still grow, the groups that grew are dropped.
+ * each row, so a rewrite can grow a table. An estimate before the tasks skips groups that are certain to grow.
+ * After the tasks the files are measured, and if the table would still grow, the groups that grew are dropped.
  * Their files are orphans, like those of a task that was tried twice.
  *
  * Sizes include runs and adjacency, and the lenders of thin fragments (store/state/footprint.h).
@@ -12,11 +12,9 @@
 #include "store/fragment/adjacency.h"
 #include "store/read/table_compression.h"
 
-#define PAYING_BYTES (UINT64_C(1) << 20) /* a smaller table has too little to gain */
-#define PAYING_RATIO (2.0 / 3)           /* of compressed to plain bytes */
-#define ID_BYTES     1.25                /* of a row's compressed id and commit */
-#define FILE_BYTES   1024                /* of a fragment without rows, at least */
-#define SLACK_BYTES  4096                /* one disk block: the names of two more columns must not stop a tiny table */
+#define ID_BYTES    1.25 /* of a row's compressed id and commit */
+#define FILE_BYTES  1024 /* of a fragment without rows, at least */
+#define SLACK_BYTES 4096 /* one disk block: the names of two more columns must not stop a tiny table */
 
 bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two)
 {
@@ -67,39 +65,6 @@ bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, co
         growth -= add->index.present && count > 1 ? derived : 0;
     }
     return growth > 0;
-}
-
-sluice_status optimize_estimate_gain(pf_volume *volume, uint64_t table, const st_table_list *list,
-                                     const st_footprint *sizes, const maintain_work *work, optimize_gain *ret_gain,
-                                     sluice_error *err)
-{
-    const st_fragment_info *largest = st_table_largest_file(list).info;
-    st_fragment_form form = {0};
-    double growth = 0, bytes = 0, ratio = 1;
-
-    for (uint32_t i = 0; i < list->count; i++)
-        if (!list->fragments[i].fragment.attached)
-            bytes += (double)(sizes[i].bytes - sizes[i].dead);
-    for (size_t i = 0; i < work->list.count; i++)
-        growth +=
-            estimate_growth(list, sizes, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
-    const bool grows = growth > SLACK_BYTES / 2.0;
-    *ret_gain = grows ? OPTIMIZE_PAYS : OPTIMIZE_GAINS_LITTLE;
-    if (!largest || bytes < (double)PAYING_BYTES)
-        return SLUICE_OK;
-    /* Other samples of the same rows must not give the next optimize another opinion. */
-    bool rewrites = false;
-    for (size_t i = 0; i < work->list.count; i++)
-        rewrites |= !work->list.items[i].only_unlists;
-    PF_TRY(st_fragment_read_form(volume, table, largest, &form, err));
-    if (form.compression == ST_COMPRESSION_DECLINED && !rewrites)
-        return SLUICE_OK;
-    PF_TRY(st_compression_estimate(volume, table, largest, &ratio, err));
-    if (ratio <= PAYING_RATIO)
-        *ret_gain = OPTIMIZE_PAYS;
-    else if (grows && bytes * (1 - ratio) < growth / 2) /* else a host would try it in every round */
-        *ret_gain = OPTIMIZE_GROWS_ANYWAY;
-    return SLUICE_OK;
 }
 
 sluice_status optimize_limit_output(maintain_work *work, st_snapshot *base, uint64_t room, sluice_error *err)

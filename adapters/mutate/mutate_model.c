@@ -501,7 +501,8 @@ sluice_status mut_of_row(mut_job *job, mut_type *type, uint32_t fragment, uint64
     st_fragment_locate(opened, position, &batch, &row);
     for (uint32_t i = 0; i < type->key_count; i++) {
         st_column column;
-        PF_TRY(st_reader_cell(type->reader, (st_row_at){opened, batch, row}, type->key_columns[i], &column, NULL, err));
+        PF_TRY(st_reader_cell(type->reader, (st_row_at){opened, batch, .row = row}, type->key_columns[i], &column, NULL,
+                              err));
         PF_TRY(st_append_from(type->keys[i], &column, row, err));
     }
     return find_key(job, type, ST_PLACE(fragment, position), ret_object, err);

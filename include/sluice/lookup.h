@@ -59,7 +59,7 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
 void sluice_rows_close(sluice_rows *rows);         /* NULL allowed */
 size_t sluice_rows_width(const sluice_rows *rows); /* values of a row */
 /* The row with this key: its members in the schema's order (of a type without key the row id). Fills one value for each
- * column; texts and bytes lie in the graph's files and stay valid until the handle is closed. *ret_found false (and
+ * column; texts and bytes stay valid until the handle is closed. *ret_found false (and
  * SLUICE_OK): there is none. USAGE: not a key of this type. */
 sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t members, sluice_value *ret_values,
                               bool *ret_found, sluice_error *err);

@@ -27,6 +27,7 @@ typedef struct batch_labels {
 
 typedef struct qy_fragment {
     st_fragment *file;
+    bool is_held;         /* in qy_graph.held */
     uint64_t recorded;    /* reads of its rows */
     uint64_t *unrecorded; /* bits for rows that were read, until the read set is needed; NULL while reads are few */
     uint64_t hashed;      /* rows that were hashed singly for the read set */
@@ -134,22 +135,23 @@ static sluice_status open_fragment(qy_graph *graph, qy_table *table, uint32_t nu
     return SLUICE_OK;
 }
 
-/* Reads into *room, and sets *cached to a copy unless the column is sparse. The values of a sparse one are mapped, so they
- * need no hold. */
-static sluice_status open_column(qy_graph *graph, qy_table *table, st_row_at at, uint32_t column, st_column *room,
-                                 const st_column **cached, sluice_error *err)
+/* Reads into *room, and sets *cached to a copy unless the column is sparse. A fragment is held once it has decoded anything, so that
+ * no other reader frees the values. */
+static sluice_status open_column(qy_graph *graph, qy_table *table, qy_fragment *fragment, st_row_at at, uint32_t column,
+                                 st_column *room, const st_column **cached, sluice_error *err)
 {
     const uint64_t before = st_fragment_unpacked(at.fragment); /* others may share the snapshot */
     bool is_sparse = false;
     st_column *opened;
     PF_TRY(st_reader_cell(table->reader, at, column, room, &is_sparse, err));
     graph->unpacked += st_fragment_unpacked(at.fragment) - before;
-    if (is_sparse)
-        return SLUICE_OK;
-    if (st_fragment_unpacked(at.fragment) > 0) {
+    if (!fragment->is_held && st_fragment_unpacked(at.fragment) > 0) {
         PF_TRY(PF_ARRAY_PUSH(&graph->held, err, at.fragment));
         st_fragment_hold(at.fragment);
+        fragment->is_held = true;
     }
+    if (is_sparse)
+        return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&graph->cache, opened, 1, err));
     *opened = *room;
     *cached = opened;
@@ -172,7 +174,8 @@ static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint
                        (unsigned long long)table->id);
     const st_column **cached = &fragment->columns[batch * width + column];
     if (!*cached)
-        PF_TRY(open_column(graph, table, (st_row_at){fragment->file, batch, *ret_row}, column, room, cached, err));
+        PF_TRY(open_column(graph, table, fragment, (st_row_at){fragment->file, batch, .row = *ret_row}, column, room,
+                           cached, err));
     *ret_column = *cached ? *cached : room;
     return SLUICE_OK;
 }
@@ -226,8 +229,8 @@ static sluice_status hash_batch(qy_graph *graph, qy_table *table, qy_fragment *f
         const st_column **cached = &fragment->columns[batch * width + column];
         st_column room;
         if (!*cached)
-            PF_TRY(open_column(graph, table, (st_row_at){fragment->file, batch, ST_EVERY_ROW}, column, &room, cached,
-                               err));
+            PF_TRY(open_column(graph, table, fragment, (st_row_at){fragment->file, batch, .row = ST_EVERY_ROW}, column,
+                               &room, cached, err));
         key[i] = *cached;
     }
     st_key_hash_rows(key, count, st_fragment_batch_rows(fragment->file, batch), fragment->hashes + (position - row));

@@ -25,6 +25,7 @@ typedef enum st_ipc_part { ST_IPC_MESSAGE, ST_IPC_BUFFER, ST_IPC_FOOTER } st_ipc
 
 typedef struct st_ipc_options {
     bool file;             /* with magic and footer; else a stream */
+    const char *magic;     /* of a file; NULL: ST_IPC_MAGIC */
     bool compress;         /* zstd */
     bool compress_ids;     /* without `compress`: row ids and commit ids are compressed all the same */
     bool compress_commits; /* commit ids are compressed in the first batch too */
@@ -50,8 +51,14 @@ sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint
 typedef struct st_ipc_rows {
     uint64_t first, count, total;
 } st_ipc_rows;
-/* Puts those rows as exactly one record batch. */
-sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns, st_ipc_rows rows, sluice_error *err);
+/* Another form of a column that is no struct. If it is used, it is the column's first buffer, and the others are empty. */
+typedef struct st_ipc_substitute {
+    pf_buffer bytes;  /* empty: there is none */
+    bool is_required; /* else it is used if it is smaller */
+} st_ipc_substitute;
+/* Puts those rows as exactly one record batch. `substitutes` is NULL, or has one for each column. */
+sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns, st_ipc_rows rows,
+                                const st_ipc_substitute *substitutes, sluice_error *err);
 /* About the bytes that it would have put so far without compression. */
 uint64_t st_ipc_plain_bytes(const st_ipc_writer *writer);
 /* Puts the end of the stream and, for a file, the footer with this custom metadata (NULL for none). */

@@ -63,7 +63,8 @@ struct st_ipc_writer {
     uint32_t count;
     uint32_t nodes, buffers; /* of a batch */
     uint64_t offset;         /* bytes put */
-    uint64_t saved;          /* by compression */
+    uint64_t plain_bytes;    /* of the buffers so far, before compression */
+    uint64_t body_bytes;     /* and as they are stored */
     st_arrow_batch batch;    /* arrays of `nodes` and `buffers` */
     piece *pieces;
     st_column_builder **unpacked; /* per node: the offsets of a list, its items; kept until the next batch */
@@ -160,9 +161,9 @@ static sluice_status allocate(st_ipc_writer *writer, sluice_error *err)
 
 sluice_status st_ipc_restart(st_ipc_writer *writer, sluice_error *err)
 {
-    writer->offset = writer->saved = writer->block_count = 0;
+    writer->offset = writer->plain_bytes = writer->body_bytes = writer->block_count = 0;
     if (writer->options.file) {
-        PF_TRY(put(writer, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH, err));
+        PF_TRY(put(writer, writer->options.magic, ST_IPC_MAGIC_LENGTH, err));
         PF_TRY(put_zeros_to(writer, ST_IPC_FILE_START, err));
     }
     PF_TRY(begin_message(writer, err));
@@ -188,6 +189,8 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
     if (!writer)
         return pf_fail_memory(err);
     writer->options = *options;
+    if (!options->magic)
+        writer->options.magic = ST_IPC_MAGIC;
     writer->compresses_row_ids = options->compress_ids;
     PF_GOTO(status, failed, copy_specs(writer, specs, count, err));
     PF_GOTO(status, failed, allocate(writer, err));
@@ -384,7 +387,6 @@ static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_e
     part->marked = part->content != DECIMALS && size >= part->length - part->length / SAVING_SHARE;
     if (part->marked)
         return SLUICE_OK;
-    writer->saved += part->length > size ? part->length - size : 0;
     memcpy(to, &mark, sizeof mark);
     writer->scratch.length += 8 + size;
     part->scratch = from;
@@ -493,22 +495,47 @@ static sluice_status add_block(st_ipc_writer *writer, const st_arrow_block *bloc
     return SLUICE_OK;
 }
 
-sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns, st_ipc_rows rows, sluice_error *err)
+static void substitute_columns(st_ipc_writer *writer, const st_ipc_substitute *substitutes)
+{
+    piece *first = writer->pieces;
+
+    PF_ASSERT(writer->options.packed);
+    for (uint32_t i = 0, nodes = 0, count = 0; i < writer->count; i++, first += count) {
+        const pf_buffer *bytes = &substitutes[i].bytes;
+        size_t length = 0;
+        st_ipc_count(&writer->specs[i], &nodes, &count);
+        for (uint32_t k = 0; k < count; k++)
+            length += stored_length(&first[k]);
+        if (bytes->length == 0 || (bytes->length >= length && !substitutes[i].is_required))
+            continue;
+        memset(first, 0, count * sizeof *first);
+        *first = (piece){.bytes = bytes->data, .length = bytes->length};
+    }
+}
+
+sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns, st_ipc_rows rows,
+                                const st_ipc_substitute *substitutes, sluice_error *err)
 {
     st_arrow_block block = {.offset = writer->offset};
 
     PF_TRY(lay_out(writer, columns, rows, err));
     const bool has_codec = needs_codec(writer);
     writer->batch.codec = has_codec ? ST_ARROW_ZSTD : ST_ARROW_PLAIN;
-    for (uint32_t i = 0; i < writer->buffers; i++) {
-        piece *part = &writer->pieces[i];
+    for (piece *part = writer->pieces; part < writer->pieces + writer->buffers; part++) {
+        writer->plain_bytes += part->length;
         if (has_codec && should_compress(writer, part->content))
             PF_TRY(compress_piece(writer, part, err));
         else
             part->marked = has_codec && part->length > 0;
-        writer->batch.buffers[i] = (st_arrow_buffer){block.body_length, stored_length(part)};
-        block.body_length += (stored_length(part) + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
     }
+    if (substitutes)
+        substitute_columns(writer, substitutes);
+    for (uint32_t i = 0; i < writer->buffers; i++) {
+        const size_t length = stored_length(&writer->pieces[i]);
+        writer->batch.buffers[i] = (st_arrow_buffer){block.body_length, length};
+        block.body_length += (length + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
+    }
+    writer->body_bytes += block.body_length;
     PF_TRY(begin_message(writer, err));
     PF_TRY(st_arrow_encode_batch(&writer->batch, block.body_length, &writer->message, err));
     PF_TRY(put_message(writer, err));
@@ -522,13 +549,13 @@ sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint
     uint64_t step = writer->options.packed ? rows : st_items_batch_rows(writer->specs, writer->count), first = 0;
 
     for (; rows - first > step; first += step)
-        PF_TRY(st_ipc_write_rows(writer, columns, (st_ipc_rows){first, step, rows}, err));
-    return st_ipc_write_rows(writer, columns, (st_ipc_rows){first, rows - first, rows}, err);
+        PF_TRY(st_ipc_write_rows(writer, columns, (st_ipc_rows){first, step, rows}, NULL, err));
+    return st_ipc_write_rows(writer, columns, (st_ipc_rows){first, rows - first, rows}, NULL, err);
 }
 
 uint64_t st_ipc_plain_bytes(const st_ipc_writer *writer)
 {
-    return writer->offset + writer->saved;
+    return writer->offset - writer->body_bytes + writer->plain_bytes;
 }
 
 /* ---- ending ---- */
@@ -553,6 +580,6 @@ sluice_status st_ipc_finish(st_ipc_writer *writer, const st_arrow_pairs *metadat
     uint32_t length = (uint32_t)writer->message.length;
     PF_TRY(see(writer, ST_IPC_FOOTER, writer->message.data, length, err));
     PF_TRY(pf_buffer_append(&writer->message, &length, sizeof length, err));
-    PF_TRY(pf_buffer_append(&writer->message, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH, err));
+    PF_TRY(pf_buffer_append(&writer->message, writer->options.magic, ST_IPC_MAGIC_LENGTH, err));
     return put(writer, writer->message.data, writer->message.length, err);
 }

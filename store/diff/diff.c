@@ -233,7 +233,8 @@ static sluice_status value_at(side *side_, const st_row_place *place, uint32_t p
     st_fragment *opened = NULL;
     PF_TRY(st_table_reader_fragment(side_->reader, place->fragment, &opened, err));
     st_fragment_locate(opened, place->position, &batch, ret_row);
-    return st_reader_cell(side_->reader, (st_row_at){opened, batch, *ret_row}, ends + property, ret_column, NULL, err);
+    return st_reader_cell(side_->reader, (st_row_at){opened, batch, .row = *ret_row}, ends + property, ret_column, NULL,
+                          err);
 }
 
 static sluice_status compare_values(diff *diff_, const st_column *before, uint64_t row_before, const st_column *after,
@@ -304,7 +305,7 @@ static sluice_status name_row(const diff *diff_, side *side_, const st_row_place
     st_fragment_locate(opened, place->position, &batch, &change->key_row);
     change->key = key;
     change->key_count = count;
-    const st_row_at at = {opened, batch, change->key_row};
+    const st_row_at at = {opened, batch, .row = change->key_row};
     return st_reader_key_cells(side_->reader, at, parallel ? both_ends : side_->columns, count, storage, key, err);
 }
 

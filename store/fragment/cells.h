@@ -3,7 +3,7 @@
  *
  * The result is a column of the whole batch, so rows keep their numbers. But it may be **sparse**: its validity is
  * complete, and of its values and offsets only those of the given rows may be read. SLUICE_TEST_SPARSE checks callers for
- * that (fragment_masks.c).
+ * that (fragment_masks.c). The rows of a packed column are decoded into memory that counts as unpacked (fragment_packed.c).
  */
 #ifndef STORE_FRAGMENT_CELLS_H
 #define STORE_FRAGMENT_CELLS_H
@@ -23,6 +23,15 @@ static inline sluice_status st_fragment_cell(st_fragment *fragment, uint32_t bat
     const uint32_t only = (uint32_t)row;
     return st_fragment_cells(fragment, batch, column, row == ST_EVERY_ROW ? NULL : &only, 1, ret_column, err);
 }
+/* Memory for the values of one row that a caller needs only briefly, such as a key. Only `used` must be set, to 0. */
+typedef struct st_cell_room {
+    size_t used;
+    alignas(16) uint8_t bytes[1280];
+} st_cell_room;
+/* st_fragment_cell, except that a packed value goes into `room` if it fits, and is then valid only as long as that. So any number
+ * of such reads leave nothing in memory. `room` may be NULL. */
+sluice_status st_fragment_cell_in(st_fragment *fragment, uint32_t batch, uint32_t column, uint64_t row,
+                                  st_cell_room *room, st_column *ret_column, sluice_error *err);
 /* Announces that all columns of a row will be read, so that they share requests. */
 sluice_status st_fragment_expect_row(st_fragment *fragment, uint32_t batch, uint64_t row, sluice_error *err);
 /* Reads no buffer if the batch has no null in this column. */

@@ -1,12 +1,9 @@
 /*
- * Fragments: immutable Arrow IPC files (.arrow) that hold the rows of one table.
+ * Fragments: immutable files (.arrow) that hold the rows of one table. A *plain* one is an Arrow IPC file, which other programs can
+ * open. A *packed* one has the same container, but its columns have smaller forms of their own (fragment_format.h).
  *
- * File: "ARROW1", schema message, record batches (64-byte aligned buffers, optionally zstd per buffer), footer. Fields
- * carry metadata sluice.property=<decimal id>; the schema carries sluice.format=fragment/1, sluice.table=<id>. The
- * footer's custom metadata carries XXH3-128 of every buffer of every batch (key sluice.checksums: hex, in file order),
- * the same of every message (sluice.messages), and the rows of each batch (sluice.rows). The *footer digest* is the
- * SHA-256 of the footer bytes and stands in the table's edit: it binds everything. pyarrow, polars, DuckDB read the
- * file unchanged.
+ * The footer has a checksum of every message and buffer. The *footer digest* is the SHA-256 of the footer, and is in the table's
+ * edit. So it covers every byte.
  *
  * Reading: mapped; a buffer is checked against its XXH3-128 when it is first touched, once per process and open handle
  * (cells.h checks less for a few rows); damage is CORRUPT and names the file by its relative path (made of ids only).
@@ -35,10 +32,10 @@ void st_fragment_drop_content(st_fragment_info *info);
 /* How a fragment is written (compression.h). Each setting but the first is recorded in the footer, and compresses _row_id
  * and _commit. */
 typedef enum st_compression {
-    ST_COMPRESSION_UNSET,    /* plain, until optimize finds that compression pays */
-    ST_COMPRESSION_ON,       /* compressed, in small batches */
-    ST_COMPRESSION_OFF,      /* plain by the user's choice */
-    ST_COMPRESSION_DECLINED, /* plain, since optimize has found that compression does not pay */
+    ST_COMPRESSION_UNSET, /* packed, unless it is small */
+    ST_COMPRESSION_ON,    /* each column is packed or compressed with zstd, whichever is smaller */
+    ST_COMPRESSION_OFF,   /* plain by the user's choice */
+    ST_COMPRESSION_EAGER, /* packed, unless it is tiny. It is how optimize writes a table without a setting */
 } st_compression;
 
 typedef struct st_fragment_writer st_fragment_writer;
@@ -51,7 +48,9 @@ sluice_status st_fragment_create(pf_volume *volume, uint64_t table, const char *
 /* The same, plain, at a path of the caller's own: for a copy that no edit names. */
 sluice_status st_fragment_create_at(pf_volume *volume, const char *path, uint64_t table, const st_column_spec *specs,
                                     uint32_t count, st_fragment_writer **ret_writer, sluice_error *err);
-/* Writes one record batch, or several if it compresses; columns in the order of specs, each of so many rows (0: nothing is
+/* Before the first row: every column that has a packed form gets it, and each st_fragment_write makes exactly one batch. */
+void st_fragment_pack_as_given(st_fragment_writer *writer);
+/* Writes one record batch, or several if it packs; columns in the order of specs, each of so many rows (0: nothing is
  * written). A type without properties has rows without a column. */
 sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err);
 /* What its type was when it was written (st_schema_encode_type): for whoever finds it alone. Longer ones are left out.
@@ -87,7 +86,9 @@ void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume);
 uint64_t st_fragment_unpacked(const st_fragment *fragment);
 /* Frees those, unless somebody else holds it too: no column that was read is valid any more. */
 void st_fragment_drop_unpacked(st_fragment *fragment);
-/* The same for a reader that may come back to the columns. One that it decompresses a fourth time goes to a mapped
+/* The same, but only for the single rows that were decoded (cells.h). Between requests, they are not worth keeping. */
+void st_fragment_drop_slices(st_fragment *fragment);
+/* As st_fragment_drop_unpacked, for a reader that may come back to the columns. One that it decompresses a fourth time goes to a mapped
  * temporary file, if there can be one, and stays until the fragment is closed. */
 void st_fragment_evict_unpacked(st_fragment *fragment);
 /* About how much memory it takes while it is open, beside what it unpacked. */
@@ -96,7 +97,7 @@ uint32_t st_fragment_batches(const st_fragment *fragment);
 uint64_t st_fragment_batch_rows(const st_fragment *fragment, uint32_t batch);
 uint32_t st_fragment_columns(const st_fragment *fragment);
 const st_column_spec *st_fragment_spec(const st_fragment *fragment, uint32_t column);
-/* Are its values compressed, and not only its ids? */
+/* Are its values packed or compressed, and not only its ids? */
 sluice_status st_fragment_is_compressed(st_fragment *fragment, bool *ret_compressed, sluice_error *err);
 /* Column index by stable property id, or by name for the ones of ours; -1 when the fragment does not have it. */
 int st_fragment_find_property(const st_fragment *fragment, uint64_t property);

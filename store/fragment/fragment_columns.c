@@ -62,8 +62,7 @@ static sluice_status want_messages(fetch *one, sluice_error *err)
     }
     for (uint32_t column = 0; column < one->fragment->own_columns; column++)
         wants_any |= one->choice->wants(one->choice->context, one->fragment, column);
-    const st_compression recorded = st_fragment_recorded_compression(one->fragment);
-    if (one->choice->wants_form && recorded == ST_COMPRESSION_UNSET && st_fragment_batches(one->fragment) > 0)
+    if (one->choice->wants_form && !fg_records_form(one->fragment) && st_fragment_batches(one->fragment) > 0)
         PF_TRY(fg_want_message(one->fragment, 0, err));
     for (uint32_t batch = 0; (wants_any || one->choice->wants_sizes) && batch < st_fragment_batches(one->fragment);
          batch++) {
@@ -266,6 +265,10 @@ sluice_status st_fragment_open_lenders(pf_volume *volume, st_fragment *fragment,
     loan loans[ST_LENDERS_MAX];
     size_t count = 0;
 
+    for (uint32_t end = 0; end < 2; end++)
+        if (st_fragment_codings(fragment)->ends[end].directory.name[0] &&
+            (!choice || choice->wants(choice->context, fragment, end)))
+            PF_TRY(fg_fetch_directory(fragment, volume, end, err));
     for (uint32_t i = 0; i < fg_lender_count(fragment); i++)
         count += find_loan(fragment, i, choice, &loans[count]);
     if (count > 0 && st_is_bucket(volume))

@@ -26,8 +26,8 @@ sluice_status st_fragment_open_columns(pf_volume *volume, uint64_t table, const 
 sluice_status st_fragments_prefetch(pf_volume *volume, uint64_t table, const st_fragment_info *const *infos,
                                     size_t count, const st_column_choice *choice, sluice_error *err);
 bool st_fragment_is_partial(const st_fragment *fragment);
-/* Opens those lenders of a thin fragment (borrows.h) that have a chosen column; `choice` NULL: any column. Otherwise a
- * lender is opened when its first column is read. */
+/* Opens the lenders (borrows.h) and the key directories (key_directory.h) of the chosen columns; `choice` NULL: of all. Otherwise
+ * each is opened when its first column is read. */
 sluice_status st_fragment_open_lenders(pf_volume *volume, st_fragment *fragment, const st_column_choice *choice,
                                        sluice_error *err);
 /* Downloads in parallel what that would for each of at most ST_PREFETCH_MAX thin fragments. */
@@ -43,8 +43,8 @@ sluice_status st_fragment_column_bytes(st_fragment *fragment, uint32_t column, u
 sluice_status st_fragment_open_partial(st_partial *partial, const char *path, uint64_t table,
                                        const st_fragment_info *info, st_fragment **ret_fragment, sluice_error *err);
 st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch);
-st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batch); /* its message and body */
-st_compression st_fragment_recorded_compression(const st_fragment *fragment);       /* by the footer alone */
+st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batch);    /* its message and body */
+const struct st_fragment_form *st_fragment_recorded_form(const st_fragment *fragment); /* by the footer alone */
 /* Reads the batch's message. */
 sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, uint32_t column, st_byte_range *ret_range,
                                        sluice_error *err);

@@ -8,6 +8,10 @@
  * sluice.compression is "off", "declined", or "on," and the decimal size without compression; it may be missing.
  * sluice.blocks has the XXH3-64 of each block (blocks.h) up to the end of the last batch; it may be missing too.
  * Messages and batches follow each other without gaps.
+ *
+ * A *packed* file has another magic, since Arrow's readers would misread it, and sluice.packed, its decimal size as a plain file.
+ * A column of a batch is packed (store/pack/pack.h) if its second buffer is empty. The first then has all of it.
+ * sluice.codings names the key directories of its endpoints (key_directory.h).
  */
 #ifndef STORE_FRAGMENT_FRAGMENT_FORMAT_H
 #define STORE_FRAGMENT_FRAGMENT_FORMAT_H
@@ -28,6 +32,10 @@
 #define ST_FRAGMENT_KEY_BLOCKS          "sluice.blocks"
 #define ST_FRAGMENT_BLOCK_HEX           16u
 #define ST_FRAGMENT_FOOTER_GUESS(bytes) (8192u + (bytes) / 2048u)
+
+#define ST_FRAGMENT_PACKED_MAGIC "SLUICE"
+#define ST_FRAGMENT_KEY_PACKED   "sluice.packed"
+#define ST_FRAGMENT_KEY_CODINGS  "sluice.codings"
 
 #define ST_FRAGMENT_KEY_COMPRESSION "sluice.compression"
 #define ST_FRAGMENT_ON              "on,"

@@ -9,11 +9,16 @@
 
 #include "store/arrow/ipc.h"
 #include "store/fragment/bounds.h"
+#include "store/fragment/cells.h"
 #include "store/fragment/compression.h"
+#include "store/fragment/fragment_format.h"
 #include "store/fragment/id_ranges.h"
+#include "store/fragment/key.h"
+#include "store/fragment/key_directory.h"
 #include "store/fragment/row_block.h"
 #include "store/fragment/sealed.h"
 #include "store/fragment/thin_footer.h"
+#include "store/pack/pack.h"
 
 typedef struct column_state {
     bool ready;
@@ -53,6 +58,20 @@ typedef struct fg_demand { /* how one column of a partial copy has been read */
     uint32_t next_batch;   /* after the last one that was missed as a whole */
 } fg_demand;
 
+typedef struct fg_coded {
+    st_codings codings;
+    uint64_t table;
+    st_key_directory *directories[2]; /* NULL: not open yet */
+    bool is_fetched[2];               /* all of it */
+} fg_coded;
+
+typedef struct fg_slices { /* the memory of single rows of packed columns */
+    st_ipc_owned owned;
+    uint8_t *unused; /* of its last block */
+    uint64_t room;
+    uint32_t period; /* counts how often they were dropped */
+} fg_slices;
+
 struct st_fragment {
     unsigned holds; /* besides the first */
     st_fetch mode;  /* also of its lenders */
@@ -75,10 +94,13 @@ struct st_fragment {
     st_id_ranges id_ranges; /* empty: the footer lists none */
     uint32_t id_column;     /* that they describe */
     column_state *states;
-    char *block_sums;     /* as in the footer; NULL: it has none */
-    bool *checked_blocks; /* with `block_sums` */
-    fg_demand *demands;   /* of each own column, if it was opened from a partial copy */
-    uint8_t **masked;     /* only in tests (fragment_masks.c): values and offsets of each column of each batch */
+    char *block_sums;          /* as in the footer; NULL: it has none */
+    bool *checked_blocks;      /* with `block_sums` */
+    fg_demand *demands;        /* of each own column, if it was opened from a partial copy */
+    uint8_t **masked;          /* only in tests (fragment_masks.c): values and offsets of each column of each batch */
+    struct fg_packed **packed; /* of each own column of each batch, once it is verified; NULL until the first is */
+    fg_coded *coded;           /* NULL: it names no key directory */
+    fg_slices slices;
     st_ipc_owned owned, spilled;
     uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
     bool is_streamed;                /* its reader frees decompressed columns as it goes */
@@ -110,6 +132,12 @@ static inline st_byte_range fg_batches_range(const st_fragment *file)
     return (st_byte_range){0, file->footer_at - ST_IPC_PREFIX};
 }
 
+/* Otherwise its first batch shows whether it is compressed. */
+static inline bool fg_records_form(const st_fragment *file)
+{
+    return file->form.compression != ST_COMPRESSION_UNSET || file->form.is_packed;
+}
+
 static inline uint32_t fg_lender_count(const st_fragment *fragment)
 {
     return fragment->thin ? fragment->thin->footer.borrows.count : 0;
@@ -119,6 +147,8 @@ static inline uint32_t fg_lender_count(const st_fragment *fragment)
 
 sluice_status fg_check_message(st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length, sluice_error *err);
 sluice_status fg_decode_batch(st_fragment *fragment, uint32_t number, sluice_error *err);
+sluice_status fg_check_buffers(st_fragment *file, uint32_t batch, uint32_t first, uint32_t end, sluice_error *err);
+bool fg_has_magic(const uint8_t *bytes); /* of a plain or a packed file */
 /* Reads and checks a column of a batch, without keeping it. */
 sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
                              st_column *ret_column, sluice_error *err);
@@ -130,6 +160,36 @@ sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t co
                               sluice_error *err);
 /* Does nothing if the lender is open. */
 sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err);
+
+/* ---- fragment_packed.c ---- */
+
+sluice_status fg_codings_parse(st_fragment *file, const st_arrow_pairs *metadata, uint64_t table, sluice_error *err);
+void fg_packed_free(st_fragment *file);
+/* These three take an own column, and the first a decoded batch. */
+bool fg_is_packed(const st_fragment *file, uint32_t batch, uint32_t column);
+/* Fetches and verifies it. *ret_packed is valid until the file is closed, or NULL if the column is not packed. */
+sluice_status fg_open_packed(st_fragment *file, uint32_t batch, uint32_t column, const st_packed **ret_packed,
+                             sluice_error *err);
+sluice_status fg_decode_packed(st_fragment *file, uint32_t batch, uint32_t column, st_ipc_owned *owned,
+                               st_column *ret_column, sluice_error *err);
+
+typedef struct fg_cells {
+    uint32_t batch, column;
+    const uint32_t *rows;
+    uint64_t count;
+    st_cell_room *room; /* or NULL */
+} fg_cells;
+typedef enum fg_outcome { FG_NOT_PACKED, FG_SLICED, FG_READ_WHOLE } fg_outcome;
+/* Sets *ret_column only with FG_SLICED. */
+sluice_status fg_read_slice(st_fragment *fragment, const fg_cells *wanted, st_column *ret_column,
+                            fg_outcome *ret_outcome, sluice_error *err);
+void fg_drop_slices(st_fragment *fragment);
+/* Opens the directory of a coded endpoint, and makes all of it present. */
+sluice_status fg_fetch_directory(st_fragment *file, pf_volume *volume, uint32_t end, sluice_error *err);
+
+/* ---- key_directory.c ---- */
+
+sluice_status fg_directory_fetch(st_key_directory *directory, pf_volume *volume, sluice_error *err);
 
 /* ---- fragment_find.c ---- */
 

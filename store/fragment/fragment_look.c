@@ -5,7 +5,7 @@
 #include "platform/bytes.h"
 #include "store/arrow/ipc.h"
 #include "store/fragment/fragment.h"
-#include "store/fragment/fragment_format.h"
+#include "store/fragment/fragment_impl.h"
 #include "store/fragment/sealed.h"
 #include "store/fragment/thin_footer.h"
 
@@ -73,9 +73,8 @@ static sluice_status look(const char *path, uint64_t table, const pf_map *map, s
 {
     const uint8_t *bytes = map->data;
     st_arrow_footer footer = {0};
-    if (map->length < ST_IPC_FILE_START + TAIL ||
-        memcmp(bytes + map->length - ST_IPC_MAGIC_LENGTH, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) != 0)
-        return st_sealed_damaged(err, path, "it is not an Arrow file");
+    if (map->length < ST_IPC_FILE_START + TAIL || !fg_has_magic(bytes + map->length - ST_IPC_MAGIC_LENGTH))
+        return st_sealed_damaged(err, path, "it does not end as a fragment");
     uint32_t length = pf_get_u32(bytes + map->length - TAIL);
     if (length > map->length - TAIL - ST_IPC_FILE_START)
         return st_sealed_damaged(err, path, "its footer has no valid length");

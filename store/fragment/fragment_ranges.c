@@ -103,7 +103,7 @@ void fg_want_small_batch(st_fragment *file, uint32_t batch)
 {
     const st_byte_range range = st_fragment_batch_range(file, batch);
 
-    if (file->form.compression == ST_COMPRESSION_ON && range.length < ST_PARTIAL_FROM_BYTES)
+    if (st_form_is_compressed(&file->form) && range.length < ST_PARTIAL_FROM_BYTES)
         st_ranged_want(&file->map, range);
 }
 
@@ -292,25 +292,59 @@ static sluice_status read_sparse(st_fragment *fragment, cells wanted, bool *ret_
     return SLUICE_OK;
 }
 
-sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t column, const uint32_t *rows,
-                                uint64_t count, st_column *ret_column, sluice_error *err)
+/* *ret_done is false if the column must be read whole. */
+static sluice_status read_few_rows(st_fragment *fragment, const fg_cells *few, st_column *ret_column, bool *ret_done,
+                                   sluice_error *err)
 {
+    const size_t at = (size_t)few->batch * fragment->columns + few->column;
+    fg_outcome outcome = FG_NOT_PACKED;
+
+    PF_TRY(fg_read_slice(fragment, few, ret_column, &outcome, err));
+    *ret_done = outcome == FG_SLICED;
+    if (outcome != FG_NOT_PACKED) {
+        fragment->states[at].is_sparse = *ret_done;
+        return SLUICE_OK;
+    }
+    if (fragment->mode != ST_FETCH_WHOLE)
+        PF_TRY(read_sparse(fragment, (cells){fragment, few->batch, few->column, few->rows, few->count}, ret_done, err));
+    if (!*ret_done)
+        PF_TRY(fg_read_by_blocks(fragment, few->batch, few->column, few->rows, few->count, ret_done, err));
+    *ret_column = fragment->cache[at];
+    return SLUICE_OK;
+}
+
+static inline sluice_status read_cells(st_fragment *fragment, const fg_cells *wanted, st_column *ret_column,
+                                       sluice_error *err)
+{
+    const uint32_t batch = wanted->batch, column = wanted->column;
     const size_t at = (size_t)batch * fragment->columns + column;
+    const bool are_few = wanted->rows && wanted->count <= ST_FEW_ROWS;
+    bool done = false;
 
     PF_ASSERT(column < fragment->columns);
     if (SLUICE_FAILPOINTS && fragment->masked)
-        return fg_read_masked(fragment, batch, column, count <= ST_FEW_ROWS ? rows : NULL, count, ret_column, err);
-    bool done = batch < fragment->batch_count && fragment->states[at].ready;
-    if (!done && !fragment->copy && rows && count <= ST_FEW_ROWS && batch < fragment->batch_count) {
-        if (fragment->mode != ST_FETCH_WHOLE)
-            PF_TRY(read_sparse(fragment, (cells){fragment, batch, column, rows, count}, &done, err));
-        if (!done)
-            PF_TRY(fg_read_by_blocks(fragment, batch, column, rows, count, &done, err));
+        return fg_read_masked(fragment, batch, column, are_few ? wanted->rows : NULL, wanted->count, ret_column, err);
+    if (batch < fragment->batch_count && fragment->states[at].ready) {
+        *ret_column = fragment->cache[at];
+        return SLUICE_OK;
     }
-    if (!done)
-        return st_fragment_column(fragment, batch, column, ret_column, err);
-    *ret_column = fragment->cache[at];
-    return SLUICE_OK;
+    if (batch < fragment->batch_count && are_few && !fragment->copy)
+        PF_TRY(read_few_rows(fragment, wanted, ret_column, &done, err));
+    return done ? SLUICE_OK : st_fragment_column(fragment, batch, column, ret_column, err);
+}
+
+sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t column, const uint32_t *rows,
+                                uint64_t count, st_column *ret_column, sluice_error *err)
+{
+    return read_cells(fragment, &(fg_cells){batch, column, rows, count, NULL}, ret_column, err);
+}
+
+sluice_status st_fragment_cell_in(st_fragment *fragment, uint32_t batch, uint32_t column, uint64_t row,
+                                  st_cell_room *room, st_column *ret_column, sluice_error *err)
+{
+    const uint32_t only = (uint32_t)row;
+    return read_cells(fragment, &(fg_cells){batch, column, row == ST_EVERY_ROW ? NULL : &only, 1, room}, ret_column,
+                      err);
 }
 
 static sluice_status expect_row_in(st_fragment *file, uint32_t batch, uint32_t row, sluice_error *err)

@@ -3,7 +3,7 @@
  *
  * Opening touches the end of the file only: size, the footer against the digest that the edit holds, and that all parts
  * which the footer names follow each other without gaps. A batch's message is checked and decoded when its first column
- * is asked for, a buffer when its own column is, in check_buffers(), which every way to its bytes goes through; the column is
+ * is asked for, a buffer when its own column is, in fg_check_buffers(), which every way to its bytes goes through; the column is
  * then kept. Single rows are checked by their blocks instead (fragment_blocks.c). Bytes behind a right digest may still be
  * anything: all that is relied on is checked once more as structure.
  * A lender (borrows.h) is opened when the first of its columns is read.
@@ -37,15 +37,20 @@ static sluice_status blame(const st_fragment *fragment, sluice_status status, co
 
 /* ---- opening ---- */
 
+bool fg_has_magic(const uint8_t *bytes)
+{
+    return memcmp(bytes, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) == 0 ||
+           memcmp(bytes, ST_FRAGMENT_PACKED_MAGIC, ST_IPC_MAGIC_LENGTH) == 0;
+}
+
 static sluice_status find_footer(st_fragment *fragment, const pf_sha256 *expected, const uint8_t **ret_footer,
                                  uint32_t *ret_length, sluice_error *err)
 {
     const uint8_t *data = fragment->map.data;
     uint64_t size = fragment->map.length;
 
-    if (size < ST_IPC_FILE_START + TAIL ||
-        memcmp(data + size - ST_IPC_MAGIC_LENGTH, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) != 0)
-        return st_sealed_damaged(err, fragment->path, "it is not an Arrow file");
+    if (size < ST_IPC_FILE_START + TAIL || !fg_has_magic(data + size - ST_IPC_MAGIC_LENGTH))
+        return st_sealed_damaged(err, fragment->path, "it does not end as a fragment");
     *ret_length = pf_get_u32(data + size - TAIL);
     if (*ret_length > size - TAIL - ST_IPC_FILE_START)
         return st_sealed_damaged(err, fragment->path, "its footer has no valid length");
@@ -222,10 +227,14 @@ static void take_form(st_fragment *fragment, const st_arrow_pairs *pairs)
     if (text_is(pairs, ST_FRAGMENT_KEY_COMPRESSION, ST_FRAGMENT_OFF))
         fragment->form.compression = ST_COMPRESSION_OFF;
     else if (text_is(pairs, ST_FRAGMENT_KEY_COMPRESSION, ST_FRAGMENT_DECLINED))
-        fragment->form.compression = ST_COMPRESSION_DECLINED;
+        fragment->form.compression = ST_COMPRESSION_EAGER;
     else if (text && strncmp(text, ST_FRAGMENT_ON, strlen(ST_FRAGMENT_ON)) == 0)
         fragment->form =
-            (st_fragment_form){ST_COMPRESSION_ON, strtoull(text + strlen(ST_FRAGMENT_ON), NULL, 10), false};
+            (st_fragment_form){ST_COMPRESSION_ON, .plain_bytes = strtoull(text + strlen(ST_FRAGMENT_ON), NULL, 10)};
+    text = st_arrow_pairs_find(pairs, ST_FRAGMENT_KEY_PACKED, &length);
+    fragment->form.is_packed = text && !fragment->copy;
+    if (text)
+        fragment->form.plain_bytes = strtoull(text, NULL, 10);
 }
 
 static bool has_same_schema(const st_fragment *fragment, const st_fragment *like)
@@ -285,6 +294,7 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
                             &fragment->thin->bounds, err));
     }
     take_form(fragment, &footer.metadata);
+    PF_GOTO(status, done, fg_codings_parse(fragment, &footer.metadata, table, err));
     PF_GOTO(status, done, take_batches(fragment, &footer, err));
     PF_GOTO(status, done, take_id_ranges(fragment, &footer.metadata, err));
     PF_GOTO(status, done, fg_blocks_prepare(fragment, &footer.metadata, err));
@@ -455,12 +465,13 @@ void st_fragment_hold(st_fragment *fragment)
 
 uint64_t st_fragment_unpacked(const st_fragment *fragment)
 {
-    return fragment->owned.unpacked + fragment->spilled.capacity * sizeof(void *); /* not 0 once it has spilled */
+    const uint64_t spilled = fragment->spilled.capacity * sizeof(void *); /* not 0 once it has spilled */
+    return fragment->owned.unpacked + fragment->slices.owned.unpacked + spilled;
 }
 
 bool st_fragment_may_be_kept(const st_fragment *fragment)
 {
-    return fragment->spilled.capacity == 0 && (fragment->owned.unpacked == 0 || !st_unpacked_is_over_budget());
+    return fragment->spilled.capacity == 0 && (st_fragment_unpacked(fragment) == 0 || !st_unpacked_is_over_budget());
 }
 
 bool st_fragment_is_shared(const st_fragment *fragment)
@@ -473,6 +484,8 @@ static void drop_unpacked(st_fragment *fragment, bool evicts, bool is_in_use)
     const size_t columns = fragment->columns;
 
     fragment->is_streamed = true;
+    if (!is_in_use)
+        fg_drop_slices(fragment);
     if (fragment->owned.unpacked == 0 || is_in_use)
         return;
     st_unpacked_remove(fragment->owned.unpacked);
@@ -507,6 +520,7 @@ void st_fragment_close(st_fragment *fragment)
     for (uint32_t i = 0; i < fg_lender_count(fragment); i++)
         st_fragment_close(fragment->thin->lenders[i]);
     fg_thin_free(fragment->thin);
+    fg_packed_free(fragment);
     if (fragment->like) {
         st_fragment_close(fragment->like);
     } else {
@@ -702,9 +716,9 @@ st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batc
     return (st_byte_range){block->offset, block->metadata_length + block->body_length};
 }
 
-st_compression st_fragment_recorded_compression(const st_fragment *fragment)
+const st_fragment_form *st_fragment_recorded_form(const st_fragment *fragment)
 {
-    return fragment->form.compression;
+    return &fragment->form;
 }
 
 sluice_status st_fragment_get_form(st_fragment *fragment, st_fragment_form *ret_form, sluice_error *err)
@@ -716,12 +730,12 @@ sluice_status st_fragment_get_form(st_fragment *fragment, st_fragment_form *ret_
         ret_form->plain_bytes += fragment->thin->footer.plain_bytes;
         ret_form->has_large_batches = fragment->thin->footer.has_large_batches;
     }
-    if (fragment->thin || ret_form->compression != ST_COMPRESSION_UNSET || fragment->batch_count == 0)
+    if (fragment->thin || fg_records_form(fragment) || fragment->batch_count == 0)
         return SLUICE_OK;
     PF_TRY(fg_decode_batch(fragment, 0, err)); /* releases up to 0.4.0 record no setting */
     if (fragment->batches[0].layout.codec == ST_ARROW_ZSTD)
-        *ret_form =
-            (st_fragment_form){ST_COMPRESSION_ON, fragment->map.length, fragment->rows > ST_COMPRESSED_BATCH_ROWS};
+        *ret_form = (st_fragment_form){ST_COMPRESSION_ON, fragment->map.length,
+                                       .has_large_batches = fragment->rows > ST_COMPRESSED_BATCH_ROWS};
     return SLUICE_OK;
 }
 
@@ -738,7 +752,7 @@ uint64_t st_fragment_memory(const st_fragment *fragment)
 
 /* ---- columns ---- */
 
-static sluice_status check_buffers(st_fragment *file, uint32_t batch, uint32_t first, uint32_t end, sluice_error *err)
+sluice_status fg_check_buffers(st_fragment *file, uint32_t batch, uint32_t first, uint32_t end, sluice_error *err)
 {
     for (uint32_t i = first; i < end; i++) {
         const st_checksum expected = {.digest = file->checksums[(size_t)batch * file->buffers_per_batch + i]};
@@ -767,9 +781,11 @@ static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_
                                  st_ipc_owned *owned, st_column *ret_column, sluice_error *err)
 {
     PF_TRY(fg_resolve_column(&fragment, number, &column, err));
+    if (fg_is_packed(fragment, number, column))
+        return fg_decode_packed(fragment, number, column, owned, ret_column, err);
     if (!is_row_block(fragment))
-        PF_TRY(check_buffers(fragment, number, fragment->buffers[column],
-                             fg_last_buffer(fragment, column) + 1 - skipped, err));
+        PF_TRY(fg_check_buffers(fragment, number, fragment->buffers[column],
+                                fg_last_buffer(fragment, column) + 1 - skipped, err));
     const stored_batch *from = &fragment->batches[number];
     const st_ipc_body body = {.bytes = fragment->map.data + from->block.offset + from->block.metadata_length,
                               .length = from->block.body_length,
@@ -829,8 +845,8 @@ static bool must_spill(const st_fragment *fragment, const st_fragment *file, uin
 {
     const bool holds_others =
         fragment->owned.unpacked > 0 && (fragment->owned_first < batch || fragment->owned_end > batch + 1);
-    return file->batches[batch].layout.codec == ST_ARROW_ZSTD && (holds_others || !fragment->is_streamed) &&
-           st_unpacked_must_spill();
+    const bool needs_memory = file->form.is_packed || file->batches[batch].layout.codec == ST_ARROW_ZSTD;
+    return needs_memory && (holds_others || !fragment->is_streamed) && st_unpacked_must_spill();
 }
 
 sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t column, st_column *ret_column,

@@ -6,11 +6,13 @@
 
 static sluice_status verify_start(st_fragment *fragment, sluice_error *err)
 {
-    static const uint8_t start[ST_IPC_FILE_START] = ST_IPC_MAGIC;
+    static const char plain[ST_IPC_FILE_START] = ST_IPC_MAGIC, packed[ST_IPC_FILE_START] = ST_FRAGMENT_PACKED_MAGIC;
+    const char *magic = fragment->form.is_packed ? packed : plain;
+    const uint8_t *last = fragment->map.data + fragment->map.length - ST_IPC_MAGIC_LENGTH;
     uint64_t end = fragment->batch_count ? fragment->batches[0].block.offset : fragment->footer_at - ST_IPC_PREFIX;
 
-    if (memcmp(fragment->map.data, start, sizeof start) != 0)
-        return st_sealed_damaged(err, fragment->path, "it does not begin as an Arrow file");
+    if (memcmp(fragment->map.data, magic, ST_IPC_FILE_START) != 0 || memcmp(last, magic, ST_IPC_MAGIC_LENGTH) != 0)
+        return st_sealed_damaged(err, fragment->path, "it has the wrong magic");
     return fg_check_message(fragment, 0, ST_IPC_FILE_START, end - ST_IPC_FILE_START, err);
 }
 

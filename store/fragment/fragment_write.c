@@ -1,9 +1,11 @@
 /*
- * Writing fragments: Arrow IPC files whose every byte is bound by the digest of the footer.
+ * Writing fragments, whose every byte is bound by the digest of the footer. The first rows decide whether a file is packed, so nothing
+ * is put before them.
  *
  * Each buffer is hashed once, while it is put, so the file need not be read back. A writer that failed stays failed,
  * since half a batch may have been put; its file is litter that nothing names.
  */
+#include "platform/array.h"
 #include "platform/test_switch.h"
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
@@ -11,6 +13,7 @@
 #include "store/fragment/bounds.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/fragment_packer.h"
 #include "store/fragment/id_ranges.h"
 #include "store/fragment/sealed.h"
 #include "store/fragment/thin_footer.h"
@@ -24,7 +27,11 @@
 struct st_fragment_writer {
     st_output output;
     pf_buffer memory; /* instead, for one that is attached */
-    st_ipc_writer *ipc;
+    uint64_t table;
+    st_column_spec *specs;
+    st_ipc_writer *ipc; /* NULL before the first rows */
+    fg_packer packer;   /* of a packed file */
+    bool may_pack, is_packed;
     pf_buffer checksums, messages, blocks; /* hexadecimal */
     pf_buffer rows;                        /* of the batches */
     pf_buffer type;                        /* as st_fragment_describe said */
@@ -34,7 +41,7 @@ struct st_fragment_writer {
     bool lists_ids;           /* of this column: */
     uint32_t id_column;
     st_id_ranges id_ranges;
-    pf_buffer id_text;
+    pf_buffer id_text, codings_text;
     st_fragment_info info;
     uint32_t columns;
     st_compression compression;
@@ -96,6 +103,10 @@ static void writer_free(st_fragment_writer *writer)
     st_output_abandon(&writer->output);
     pf_buffer_free(&writer->memory);
     st_ipc_writer_free(writer->ipc);
+    fg_packer_free(&writer->packer);
+    for (uint32_t i = 0; i < writer->columns; i++)
+        st_column_spec_free(&writer->specs[i]);
+    free(writer->specs);
     pf_buffer_free(&writer->checksums);
     pf_buffer_free(&writer->messages);
     pf_buffer_free(&writer->blocks);
@@ -105,6 +116,7 @@ static void writer_free(st_fragment_writer *writer)
     pf_buffer_free(&writer->bounded);
     PF_ARRAY_FREE(&writer->id_ranges);
     pf_buffer_free(&writer->id_text);
+    pf_buffer_free(&writer->codings_text);
     free(writer);
 }
 
@@ -121,13 +133,19 @@ static bool compresses(const st_fragment_writer *writer)
     return writer->compression == ST_COMPRESSION_ON;
 }
 
-static sluice_status begin(st_fragment_writer *writer, uint64_t table, const st_column_spec *specs, uint32_t count,
-                           sluice_error *err)
+/* `columns` have the first rows. */
+static sluice_status begin(st_fragment_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err)
 {
+    const uint64_t bytes = rows > 0 ? st_compressible_bytes(columns, writer->columns, 0, rows) : 0;
+
+    writer->is_packed |= writer->may_pack && st_compression_packs(writer->compression, rows, bytes);
+    if (writer->is_packed)
+        PF_TRY(fg_packer_prepare(&writer->packer, writer->columns, err));
     st_ipc_options options = {.file = true,
+                              .magic = writer->is_packed ? ST_FRAGMENT_PACKED_MAGIC : ST_IPC_MAGIC,
                               .packed = true,
                               .compress = compresses(writer),
-                              .compress_ids = writer->compression != ST_COMPRESSION_UNSET,
+                              .compress_ids = writer->compression != ST_COMPRESSION_UNSET || writer->is_packed,
                               .compress_commits = writer->thin != NULL,
                               .context = writer,
                               .put = put,
@@ -137,10 +155,12 @@ static sluice_status begin(st_fragment_writer *writer, uint64_t table, const st_
     sluice_status status;
     char text[24];
 
-    int length = snprintf(text, sizeof text, "%" PRIu64, table);
+    int length = snprintf(text, sizeof text, "%" PRIu64, writer->table);
     PF_GOTO(status, done, st_arrow_pairs_add(&metadata, ST_FRAGMENT_KEY_FORM, format, strlen(format), err));
     PF_GOTO(status, done, st_arrow_pairs_add(&metadata, ST_FRAGMENT_KEY_TABLE, text, (size_t)length, err));
-    status = st_ipc_writer_new(&options, specs, count, &metadata, &writer->ipc, err);
+    PF_GOTO(status, done, st_ipc_writer_new(&options, writer->specs, writer->columns, &metadata, &writer->ipc, err));
+    if (writer->lists_ids)
+        st_ipc_compress_row_ids(writer->ipc);
 done:
     st_arrow_pairs_free(&metadata);
     return status;
@@ -165,15 +185,21 @@ static sluice_status create(pf_volume *volume, const char *path, uint64_t table,
         has_column(specs, count, ST_FRAGMENT_ROW_ID) && has_column(specs, count, ST_FRAGMENT_COMMIT);
     writer->info.attached = volume == NULL;
     writer->thin = thin;
-    writer->columns = count;
+    writer->table = table;
+    writer->may_pack = volume && name[0] && !thin;
+    writer->is_packed = thin && thin->is_packed;
     writer->compression = compression;
+    PF_GOTO(status, failed, PF_NEW(writer->specs, (size_t)count + 1, err));
+    for (; writer->columns < count; writer->columns++)
+        PF_GOTO(status, failed, st_column_spec_copy(&specs[writer->columns], &writer->specs[writer->columns], err));
     for (uint32_t i = 0; volume && i < count; i++)
         PF_GOTO(status, failed, pf_buffer_append(&writer->bounded, &(uint8_t){specs[i].property != 0}, 1, err));
     if (volume)
         PF_GOTO(status, failed, st_output_create(volume, path, &writer->output, err));
     writer->output.see = volume && name[0] && !pf_test_without("block-sums") ? hash_blocks : NULL;
     writer->output.context = writer;
-    PF_GOTO(status, failed, begin(writer, table, specs, count, err));
+    if (!volume)
+        PF_GOTO(status, failed, begin(writer, NULL, 0, err));
     *ret_writer = writer;
     return SLUICE_OK;
 failed:
@@ -216,7 +242,23 @@ void st_fragment_list_row_ids(st_fragment_writer *writer, uint32_t id_column)
     PF_ASSERT(writer->info.explicit_ids && writer->info.rows == 0 && !writer->info.attached && !writer->thin);
     writer->lists_ids = true;
     writer->id_column = id_column;
-    st_ipc_compress_row_ids(writer->ipc);
+}
+
+void st_fragment_pack_as_given(st_fragment_writer *writer)
+{
+    PF_ASSERT(!writer->ipc);
+    writer->is_packed = writer->packer.is_required = true;
+}
+
+void st_fragment_code_endpoint(st_fragment_writer *writer, uint32_t end, const st_key_coder *coder)
+{
+    PF_ASSERT(!writer->ipc && !writer->thin && end < 2 && st_type_has_offsets(writer->specs[end].type));
+    writer->packer.coders[end] = coder;
+}
+
+st_codings st_fragment_writer_codings(const st_fragment_writer *writer)
+{
+    return fg_packer_codings(&writer->packer);
 }
 
 static sluice_status note_rows(st_fragment_writer *writer, uint64_t rows, sluice_error *err)
@@ -228,7 +270,9 @@ static sluice_status note_rows(st_fragment_writer *writer, uint64_t rows, sluice
 static sluice_status write_batch(st_fragment_writer *writer, const st_column *columns, st_ipc_rows rows,
                                  sluice_error *err)
 {
-    PF_TRY(st_ipc_write_rows(writer->ipc, columns, rows, err));
+    if (writer->is_packed)
+        PF_TRY(fg_packer_pack(&writer->packer, columns, rows, err));
+    PF_TRY(st_ipc_write_rows(writer->ipc, columns, rows, writer->packer.substitutes, err));
     PF_TRY(note_rows(writer, rows.count, err));
     if (writer->lists_ids) {
         const uint64_t *ids = columns[writer->id_column].values;
@@ -241,13 +285,28 @@ static sluice_status write_batch(st_fragment_writer *writer, const st_column *co
     return SLUICE_OK;
 }
 
+/* Of the batch that begins at `first`. Coded endpoints take few bytes. */
+static uint64_t count_batch_rows(const st_fragment_writer *writer, const st_column *columns, uint64_t first,
+                                 uint64_t rows)
+{
+    const uint32_t coded = writer->packer.coders[0] && writer->packer.coders[1] ? 2 : 0;
+
+    if (!(writer->is_packed || compresses(writer)) || writer->thin || writer->packer.is_required)
+        return rows;
+    return st_compression_batch_rows(columns + coded, writer->columns - coded, first, rows);
+}
+
 sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err)
 {
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
+    for (uint32_t i = 0; i < writer->columns && rows > 0; i++)
+        if (columns[i].type != writer->specs[i].type || columns[i].length != rows)
+            return writer->failed = pf_fail(err, SLUICE_INTERNAL, "a column does not fit its fragment");
+    if (!writer->ipc && rows > 0)
+        writer->failed = begin(writer, columns, rows, err);
     for (uint64_t first = 0, count; first < rows && writer->failed == SLUICE_OK; first += count) {
-        count = compresses(writer) && !writer->thin ? st_compression_batch_rows(columns, writer->columns, first, rows)
-                                                    : rows;
+        count = count_batch_rows(writer, columns, first, rows);
         writer->failed = write_batch(writer, columns, (st_ipc_rows){first, count, rows}, err);
     }
     writer->info.rows += rows;
@@ -271,16 +330,19 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
     static char rows[] = ST_FRAGMENT_KEY_ROWS, heads[] = ST_FRAGMENT_KEY_HEADS, sums[] = ST_FRAGMENT_KEY_SUMS,
                 type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY, compression[] = ST_FRAGMENT_KEY_COMPRESSION;
     static char thin[] = ST_THIN_KEY, thin_bounds[] = ST_THIN_KEY_BOUNDS, blocks[] = ST_FRAGMENT_KEY_BLOCKS;
-    static char id_ranges[] = ST_ID_RANGES_KEY;
-    char setting[32];
+    static char id_ranges[] = ST_ID_RANGES_KEY, packed[] = ST_FRAGMENT_KEY_PACKED, coded[] = ST_FRAGMENT_KEY_CODINGS;
+    const st_codings codings = fg_packer_codings(&writer->packer);
+    char setting[32], plain_bytes[24];
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
+    if (!writer->ipc)
+        PF_TRY(begin(writer, NULL, 0, err));
     PF_TRY(st_id_ranges_format(&writer->id_ranges, &writer->id_text, err));
     const size_t batch_bytes =
         writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length;
     if (batch_bytes + writer->id_text.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[10] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
+    st_arrow_pair pairs[12] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
                                pair_of(sums, &writer->checksums)};
     uint32_t count = 3;
     finish_blocks(writer);
@@ -296,6 +358,14 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
         pairs[count++] = pair_of(thin, &writer->thin->footer);
     if (writer->thin && writer->thin->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)
         pairs[count++] = pair_of(thin_bounds, &writer->thin->bounds);
+    if (writer->is_packed) {
+        const int length = snprintf(plain_bytes, sizeof plain_bytes, "%" PRIu64, st_ipc_plain_bytes(writer->ipc));
+        pairs[count++] = (st_arrow_pair){packed, plain_bytes, sizeof packed - 1, (uint32_t)length};
+    }
+    if (!st_codings_equal(&codings, &(st_codings){0})) {
+        PF_TRY(st_fields_encode(st_codings_fields, &codings, &writer->codings_text, err));
+        pairs[count++] = pair_of(coded, &writer->codings_text);
+    }
     if (writer->compression != ST_COMPRESSION_UNSET) {
         const char *plain = writer->compression == ST_COMPRESSION_OFF ? ST_FRAGMENT_OFF : ST_FRAGMENT_DECLINED;
         const int length = compresses(writer) ? snprintf(setting, sizeof setting, ST_FRAGMENT_ON "%" PRIu64,

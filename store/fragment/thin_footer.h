@@ -34,6 +34,7 @@ typedef struct st_thin_file {
     const st_column_spec *specs; /* of its own columns */
     uint32_t count;
     st_compression compression;
+    bool is_packed;   /* as its source is, whose batches it has */
     pf_buffer footer; /* an encoded st_thin_footer */
     pf_buffer bounds; /* of each borrowed column of each batch (bounds.h) */
 } st_thin_file;

@@ -2,6 +2,7 @@
  * Opening a graph. Reading classifies the filesystem and writes nothing; nothing that is merely advisory denies
  * opening, and no log is read before it is asked for, so that a damaged branch is that branch's matter alone.
  */
+#include "store/fragment/key_directory.h"
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
@@ -255,6 +256,7 @@ void st_graph_close(st_graph *graph)
     for (unsigned i = ST_KEPT_KINDS; i-- > 0;)
         if (graph->kept[i].data)
             graph->kept[i].release(graph->kept[i].data);
+    st_directories_forget(graph->volume);
     st_ref_forget(graph);
     close_logs(graph);
     lk_lockfile_close(graph->control_locks);

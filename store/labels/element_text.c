@@ -58,8 +58,8 @@ sluice_status st_element_column(st_element element, uint32_t column, st_column *
     uint32_t batch = 0;
     PF_TRY(st_table_reader_fragment(element.reader, (uint32_t)(element.place >> 32), &fragment, err));
     st_fragment_locate(fragment, (uint32_t)element.place, &batch, ret_row ? ret_row : &(uint64_t){0});
-    return st_reader_cell(element.reader, (st_row_at){fragment, batch, ret_row ? *ret_row : ST_EVERY_ROW}, column,
-                          ret_column, NULL, err);
+    return st_reader_cell(element.reader, (st_row_at){fragment, batch, .row = ret_row ? *ret_row : ST_EVERY_ROW},
+                          column, ret_column, NULL, err);
 }
 
 sluice_status st_element_cell(st_element element, int column, st_datum *ret_cell, sluice_error *err)

@@ -154,7 +154,7 @@ static sluice_status load(binding *bound, st_element element, uint64_t *ret_row,
     uint32_t batch = 0;
     PF_TRY(st_table_reader_fragment(element.reader, (uint32_t)(element.place >> 32), &fragment, err));
     st_fragment_locate(fragment, (uint32_t)element.place, &batch, ret_row ? ret_row : &(uint64_t){0});
-    const st_row_at at = {fragment, batch, ret_row ? *ret_row : ST_EVERY_ROW};
+    const st_row_at at = {fragment, batch, .row = ret_row ? *ret_row : ST_EVERY_ROW};
     for (uint32_t i = 0; i < MEMBERS + bound->rule->count; i++)
         if (bound->at[i] >= 0)
             PF_TRY(st_reader_cell(element.reader, at, (uint32_t)bound->at[i], &bound->columns[i], NULL, err));

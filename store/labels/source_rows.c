@@ -257,7 +257,8 @@ sluice_status st_stored_row_read(st_snapshot *snapshot, const st_type_def *type,
     for (uint32_t i = 0; i < width; i++) {
         if (needed && !needed[i])
             continue;
-        PF_TRY(st_reader_cell(ret_row->reader, (st_row_at){fragment, batch, ret_row->row}, i, &views[i], NULL, err));
+        PF_TRY(st_reader_cell(ret_row->reader, (st_row_at){fragment, batch, .row = ret_row->row}, i, &views[i], NULL,
+                              err));
         if (!st_type_reads_as(views[i].type, st_stored_type(st_snapshot_view(snapshot)->schema, type, i)))
             return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                            (unsigned long long)type->table);

@@ -11,7 +11,8 @@
 typedef struct st_row_at {
     st_fragment *fragment;
     uint32_t batch;
-    uint64_t row; /* in the batch */
+    uint64_t row;       /* in the batch */
+    st_cell_room *room; /* as for st_fragment_cell_in; may be NULL */
 } st_row_at;
 
 /* As st_table_reader_column. Sets *is_sparse, unless that is NULL, if the column is sparse, and never clears it. */

@@ -30,7 +30,7 @@ static void use_word(st_endpoint_key *key)
 sluice_status st_endpoint_keys(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t end,
                                st_endpoint_key *ret_key, sluice_error *err)
 {
-    return read_keys(reader, (st_row_at){fragment, batch, ST_EVERY_ROW}, end, ret_key, err);
+    return read_keys(reader, (st_row_at){fragment, batch, .row = ST_EVERY_ROW}, end, ret_key, err);
 }
 
 sluice_status st_endpoint_key_at(st_table_reader *reader, st_fragment *fragment, uint64_t place, uint32_t end,
@@ -48,7 +48,8 @@ sluice_status st_endpoint_key_at(st_table_reader *reader, st_fragment *fragment,
     if (batch == UINT32_MAX)
         return pf_fail(err, SLUICE_CORRUPT, "an index of table %llu names a row that its fragment does not have",
                        (unsigned long long)reader->table);
-    return read_keys(reader, (st_row_at){fragment, batch, ret_key->row}, end, ret_key, err);
+    ret_key->room.used = 0;
+    return read_keys(reader, (st_row_at){fragment, batch, ret_key->row, &ret_key->room}, end, ret_key, err);
 }
 
 static st_type first_member(const st_type_def *nodes)

@@ -1,10 +1,11 @@
 /*
  * Internal to the store: the key of a node, as its own row or an edge's endpoint holds it. The columns are valid as long
- * as their fragment (ST_READER_KEPT).
+ * as their fragment (ST_READER_KEPT), and as this struct.
  */
 #ifndef STORE_READ_ENDPOINT_KEY_H
 #define STORE_READ_ENDPOINT_KEY_H
 
+#include "store/fragment/cells.h"
 #include "store/read/reader.h"
 
 typedef struct st_endpoint_key { /* it points into itself, so do not copy it */
@@ -14,6 +15,7 @@ typedef struct st_endpoint_key { /* it points into itself, so do not copy it */
     uint64_t unpacked; /* bytes that were decompressed to read it */
     st_column members[ST_KEY_MEMBERS_MAX];
     uint64_t word;
+    st_cell_room room;
 } st_endpoint_key;
 
 /* Of all rows of a batch. `end` applies to edges. Nodes that are known by their row ids have no members. */

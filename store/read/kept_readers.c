@@ -221,6 +221,8 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
             close_detached(&reader->opened[i]);
         if (!reader->opened[i].fragment || info->attached)
             continue;
+        st_fragment_drop_slices(reader->opened[i].fragment);
+        (void)st_table_reader_unpacked(reader, i);
         if (!reader->opened[i].stands_in && may_stay_open(reader->opened[i].fragment, most - mapped)) {
             mapped += st_fragment_mapped_bytes(reader->opened[i].fragment);
             continue;

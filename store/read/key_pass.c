@@ -223,8 +223,8 @@ sluice_status st_row_key_read(st_table_reader *reader, const uint32_t *columns, 
     uint32_t batch = 0;
     PF_TRY(st_table_reader_fragment(reader, fragment, &opened, err));
     st_fragment_locate(opened, position, &batch, &ret_key->row);
-    return st_reader_key_cells(reader, (st_row_at){opened, batch, ret_key->row}, columns, count, ret_key->storage,
-                               ret_key->columns, err);
+    return st_reader_key_cells(reader, (st_row_at){opened, batch, .row = ret_key->row}, columns, count,
+                               ret_key->storage, ret_key->columns, err);
 }
 
 /* ---- sets ---- */

@@ -46,7 +46,10 @@ static sluice_status confirm(const probe *probe_, uint32_t i, uint64_t position,
     PF_ASSERT(count == probe_->count);
     PF_TRY(st_table_reader_fragment(probe_->reader, i, &fragment, err));
     st_fragment_locate(fragment, position, &batch, &row);
-    PF_TRY(st_reader_key_cells(probe_->reader, (st_row_at){fragment, batch, row}, columns, count, storage, key, err));
+    st_cell_room room;
+    room.used = 0;
+    PF_TRY(st_reader_key_cells(probe_->reader, (st_row_at){fragment, batch, row, &room}, columns, count, storage, key,
+                               err));
     *ret_equal = st_key_equal(key, row, probe_->columns, probe_->row, count);
     return SLUICE_OK;
 }

@@ -17,7 +17,7 @@ sluice_status st_row_cursor_load(st_row_cursor *cursor, uint64_t place, sluice_e
     PF_TRY(st_table_reader_fragment(cursor->reader, (uint32_t)(place >> 32), &fragment, err));
     st_fragment_locate(fragment, (uint32_t)place, &batch, &cursor->row);
     for (uint32_t i = 0; i < count; i++)
-        PF_TRY(st_reader_cell(cursor->reader, (st_row_at){fragment, batch, cursor->row}, i, &cursor->columns[i],
+        PF_TRY(st_reader_cell(cursor->reader, (st_row_at){fragment, batch, .row = cursor->row}, i, &cursor->columns[i],
                               &is_sparse, err));
     cursor->first = place - cursor->row;
     cursor->end = is_sparse ? 0 : cursor->first + st_fragment_batch_rows(fragment, batch);

@@ -269,7 +269,7 @@ static sluice_status may_share(st_fragment *kept, bool *ret_may, sluice_error *e
 {
     st_fragment_form form;
     PF_TRY(st_fragment_get_form(kept, &form, err));
-    *ret_may = form.compression != ST_COMPRESSION_ON ||
+    *ret_may = !st_form_is_compressed(&form) ||
                (!form.has_large_batches && form.plain_bytes <= st_unpacked_budget() && !st_unpacked_is_over_budget());
     return SLUICE_OK;
 }
@@ -314,7 +314,7 @@ static sluice_status borrow_fragment(st_scan *scan, uint32_t i, sluice_error *er
         scan->loan = LENT_AGAIN;
     } else {
         PF_TRY(open_fragment(scan, i, err));
-        if (*kept || st_fragment_recorded_compression(scan->fragment) != ST_COMPRESSION_ON ||
+        if (*kept || !st_form_is_compressed(st_fragment_recorded_form(scan->fragment)) ||
             st_fragment_is_partial(scan->fragment) || pf_mappings_over_budget())
             return SLUICE_OK;
         *kept = scan->fragment;

@@ -340,6 +340,7 @@ void st_snapshot_close(st_snapshot *snapshot)
     if (!snapshot)
         return;
     st_snapshot_close_readers(snapshot);
+    st_directories_trim(st_graph_volume(snapshot->graph));
     free(snapshot->readers);
     unpin(snapshot);
     free(snapshot);

@@ -60,7 +60,7 @@ sluice_status st_reader_cell(st_table_reader *reader, st_row_at at, uint32_t col
     const int stored = st_layout_find(reader->type, at.fragment, column);
     if (stored < 0)
         return st_reader_absent(reader, column, ret_column, err);
-    PF_TRY(st_fragment_cell(at.fragment, at.batch, (uint32_t)stored, at.row, ret_column, err));
+    PF_TRY(st_fragment_cell_in(at.fragment, at.batch, (uint32_t)stored, at.row, at.room, ret_column, err));
     if (is_sparse && st_fragment_is_sparse(at.fragment, at.batch, (uint32_t)stored))
         *is_sparse = true;
     return SLUICE_OK;
@@ -69,7 +69,7 @@ sluice_status st_reader_cell(st_table_reader *reader, st_row_at at, uint32_t col
 sluice_status st_table_reader_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t column,
                                      st_column *ret_column, sluice_error *err)
 {
-    return st_reader_cell(reader, (st_row_at){fragment, batch, ST_EVERY_ROW}, column, ret_column, NULL, err);
+    return st_reader_cell(reader, (st_row_at){fragment, batch, .row = ST_EVERY_ROW}, column, ret_column, NULL, err);
 }
 
 sluice_status st_reader_key_cells(st_table_reader *reader, st_row_at at, const uint32_t *columns, uint32_t count,
@@ -85,8 +85,8 @@ sluice_status st_reader_key_cells(st_table_reader *reader, st_row_at at, const u
 sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_t batch, const uint32_t *columns,
                          uint32_t count, st_column *ret_columns, const st_column **ret_key, sluice_error *err)
 {
-    return st_reader_key_cells(reader, (st_row_at){fragment, batch, ST_EVERY_ROW}, columns, count, ret_columns, ret_key,
-                               err);
+    return st_reader_key_cells(reader, (st_row_at){fragment, batch, .row = ST_EVERY_ROW}, columns, count, ret_columns,
+                               ret_key, err);
 }
 
 /* ---- the reader ---- */

@@ -180,8 +180,8 @@ sluice_status st_searcher_read(st_searcher *searcher, uint32_t fragment, uint64_
         searcher->unpacked_batch = batch;
     }
     bool is_sparse = false;
-    PF_TRY(st_reader_cell(searcher->reader, (st_row_at){opened, batch, row}, property + (searcher->type->edge ? 2 : 0),
-                          &ret_stored->column, &is_sparse, err));
+    PF_TRY(st_reader_cell(searcher->reader, (st_row_at){opened, batch, .row = row},
+                          property + (searcher->type->edge ? 2 : 0), &ret_stored->column, &is_sparse, err));
     ret_stored->first = position - row;
     ret_stored->end = is_sparse ? position + 1 : ret_stored->first + st_fragment_batch_rows(opened, batch);
     return SLUICE_OK;

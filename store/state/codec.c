@@ -81,6 +81,7 @@ static sluice_status check_lenders(void *value, sluice_error *err)
 
 const st_field st_add_files_fields[] = {
     ST_FIELD_OBJECT(st_edit_add, borrows, st_borrows_fields, "borrows", .presence = ST_OPTIONAL),
+    ST_FIELD_INLINE(st_edit_add, codings, st_codings_fields),
     ST_FIELD_LIST(st_edit_add, runs, run_count, "runs", .fields = st_run_ref_fields),
     ST_FIELD_OBJECT(st_edit_add, index, index_fields, "index", .presence = ST_OPTIONAL,
                     ST_FLAG(st_edit_add, index.present)),

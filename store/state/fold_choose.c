@@ -94,7 +94,7 @@ static sluice_status inspect_file(const fold_choice *choice, candidate *file, sl
 /* The memory of one decompressed batch. */
 static uint64_t measure_batch(const st_fragment_form *form)
 {
-    if (form->compression != ST_COMPRESSION_ON)
+    if (!st_form_is_compressed(form))
         return 0;
     return form->has_large_batches || form->plain_bytes < ST_COMPRESSED_BATCH_BYTES ? form->plain_bytes
                                                                                     : ST_COMPRESSED_BATCH_BYTES;

@@ -12,6 +12,7 @@
 #include "store/fragment/borrows.h"
 #include "store/fragment/deletion.h" /* st_dead_ref */
 #include "store/fragment/fragment.h"
+#include "store/fragment/key_directory.h"
 #include "store/fragment/run.h"
 #include "store/graph/graph.h"
 
@@ -36,6 +37,7 @@ typedef struct st_index_ref {
 typedef struct st_edit_add {
     st_fragment_info fragment;
     st_borrows borrows; /* of a thin fragment, whose runs may also be those of older ones */
+    st_codings codings; /* the key directories of its endpoints, as in its footer */
     st_run_ref *runs;
     uint32_t run_count;
     st_index_ref index;

@@ -201,6 +201,7 @@ static sluice_status inherit_form(st_thin_writer *writer, sluice_error *err)
     PF_TRY(st_fragment_get_form(writer->source, &form, err));
     const uint64_t stored = writer->setup.source->fragment.bytes + st_borrows_used(st_fragment_borrows(writer->source));
     writer->file.compression = form.compression;
+    writer->file.is_packed = form.is_packed;
     writer->footer.has_large_batches = form.has_large_batches;
     writer->footer.plain_bytes = (uint64_t)((double)used * ((double)form.plain_bytes / (double)stored));
     return SLUICE_OK;

@@ -155,7 +155,7 @@ static bool is_too_large(const borrowing *b, const st_fragment_form *form)
             continue;
         all += b->sizes[i].all;
         batch += b->sizes[i].largest_batch;
-        if (form->compression == ST_COMPRESSION_ON && st_vector_length(b->type->properties[i].type) == 0)
+        if (st_form_is_compressed(form) && st_vector_length(b->type->properties[i].type) == 0)
             compressed += b->sizes[i].largest_batch;
     }
     return batch > BATCH_BYTES_MAX || compressed > COMPRESSED_BYTES_MAX || all > FILE_BYTES_MAX || !has_room_for(batch);

@@ -385,7 +385,7 @@ static sluice_status read_column(wk_side *side, uint32_t fragment, uint32_t batc
         return st_fragment_column(at->fragment, batch, column, ret_column, err);
     }
     PF_TRY(st_table_reader_fragment(side->reader, fragment, &readers, err));
-    return st_reader_cell(side->reader, (st_row_at){readers, batch, row}, column, ret_column, is_sparse, err);
+    return st_reader_cell(side->reader, (st_row_at){readers, batch, .row = row}, column, ret_column, is_sparse, err);
 }
 
 /* The fragment must be open. */

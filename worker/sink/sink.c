@@ -1,5 +1,6 @@
 #include "worker/sink/sink.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/fragment/sorter.h"
@@ -20,9 +21,6 @@ struct wk_sink {
     uint32_t plan_count;
     st_sorter *sorter;
     uint64_t *hashes;
-    st_column_spec *specs; /* as they are stored; their insides are the setup's */
-    st_column *stored;     /* one batch of them */
-    int32_t *narrow[2];    /* the values of a narrow endpoint */
 };
 
 /* ---- the runs of a type ---- */
@@ -169,10 +167,10 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
                                setup->mark) < (int)sizeof s->name);
         if (setup->scratch) {
             wk_spool_path(setup->spool, s->name, path);
-            status = st_fragment_create_at(setup->volume, path, setup->type->table, s->specs, setup->count, &s->writer,
-                                           &error);
+            status = st_fragment_create_at(setup->volume, path, setup->type->table, setup->specs, setup->count,
+                                           &s->writer, &error);
         } else {
-            status = st_fragment_create(setup->volume, setup->type->table, s->name, s->specs, setup->count,
+            status = st_fragment_create(setup->volume, setup->type->table, s->name, setup->specs, setup->count,
                                         setup->compression, &s->writer, &error);
         }
     }
@@ -180,79 +178,9 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
         return pf_fail(err, SLUICE_INTERNAL, "a fragment was tried %u times without success", WK_SINK_NAMES);
     if (status != SLUICE_OK && err)
         *err = error;
-    return status;
-}
-
-/* Puts an int64 column without nulls into `to`. False: it does not fit. */
-static bool narrow_values(const st_column *column, int32_t *restrict to)
-{
-    const int64_t *restrict values = column->values;
-    uint64_t lost = 0;
-
-    for (uint64_t i = 0; i < column->length; i++) {
-        to[i] = (int32_t)values[i];
-        lost |= (uint64_t)values[i] + (UINT64_C(1) << 31);
-    }
-    return lost >> 32 == 0;
-}
-
-/* Fills s->stored. False: an endpoint that was narrow is so no more. */
-static bool narrow_batch(wk_sink *s, const st_column *columns)
-{
-    bool fits = true;
-
-    for (uint32_t i = 0; i < s->setup.count; i++)
-        s->stored[i] = columns[i];
-    for (unsigned i = 0; i < 2; i++) {
-        if (!s->narrow[i] || s->specs[i].type != ST_INT32)
-            continue;
-        if (columns[i].type == ST_INT64 && columns[i].nulls == 0 && narrow_values(&columns[i], s->narrow[i])) {
-            s->stored[i] = (st_column){.type = ST_INT32, .length = columns[i].length, .values = s->narrow[i]};
-        } else {
-            s->specs[i].type = ST_INT64;
-            fits = false;
-        }
-    }
-    return fits;
-}
-
-static sluice_status copy_wide(wk_sink *s, st_fragment *fragment, uint32_t batch, sluice_error *err)
-{
-    st_column_builder *wide[2] = {0};
-    sluice_status status;
-
-    for (uint32_t i = 0; i < s->setup.count; i++) {
-        PF_GOTO(status, done, st_fragment_column(fragment, batch, i, &s->stored[i], err));
-        if (i >= 2 || s->stored[i].type == s->specs[i].type)
-            continue;
-        PF_GOTO(status, done, st_column_builder_new(&s->specs[i], &wide[i], err));
-        PF_GOTO(status, done, st_append_slice(wide[i], &s->stored[i], 0, s->stored[i].length, err));
-        st_builder_view(wide[i], &s->stored[i]);
-    }
-    status = st_fragment_write(s->writer, s->stored, st_fragment_batch_rows(fragment, batch), err);
-done:
-    st_column_builder_free(wide[0]);
-    st_column_builder_free(wide[1]);
-    st_fragment_drop_unpacked(fragment);
-    return status;
-}
-
-/* Writes the rows so far again, with the setup's types. */
-static sluice_status begin_again(wk_sink *s, sluice_error *err)
-{
-    st_fragment_info info;
-    st_fragment *fragment = NULL;
-
-    PF_TRY(finish_fragment(s, &info, err));
-    memcpy(s->specs, s->setup.specs, s->setup.count * sizeof *s->specs);
-    s->tries++;
-    PF_TRY(create_fragment(s, err));
-    sluice_status status = s->setup.scratch
-                               ? wk_fragment_open(s->setup.spool, s->setup.type->table, &info, &fragment, err)
-                               : st_fragment_open(s->setup.volume, s->setup.type->table, &info, &fragment, err);
-    for (uint32_t batch = 0; status == SLUICE_OK && batch < st_fragment_batches(fragment); batch++)
-        status = copy_wide(s, fragment, batch, err);
-    st_fragment_close(fragment);
+    for (uint32_t end = 0; status == SLUICE_OK && end < 2; end++)
+        if (setup->coders[end])
+            st_fragment_code_endpoint(s->writer, end, setup->coders[end]);
     return status;
 }
 
@@ -319,13 +247,9 @@ sluice_status wk_sink_check_sizes(const st_type_def *type, const st_column *colu
 static sluice_status write_batch(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
 {
     PF_TRY(wk_sink_check_sizes(s->setup.type, columns, s->setup.count, rows, NULL, err));
-    if (!narrow_batch(s, columns) && s->writer != NULL) {
-        PF_TRY(begin_again(s, err));
-        (void)narrow_batch(s, columns);
-    }
     if (s->writer == NULL)
         PF_TRY(create_fragment(s, err));
-    return st_fragment_write(s->writer, s->stored, rows, err);
+    return st_fragment_write(s->writer, columns, rows, err);
 }
 
 sluice_status wk_sink_write(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
@@ -409,6 +333,7 @@ sluice_status wk_sink_finish(wk_sink *s, st_edit_add *ret_add, sluice_error *err
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_FRAGMENT_WRITE, err));
     if (!s->setup.only_run) {
         PF_TRY(st_layout_describe(s->setup.schema, s->setup.type, s->writer, err));
+        ret_add->codings = st_fragment_writer_codings(s->writer);
         PF_TRY(finish_fragment(s, &ret_add->fragment, err));
     }
     ret_add->runs = calloc(s->plan_count + 1, sizeof *ret_add->runs);
@@ -419,28 +344,6 @@ sluice_status wk_sink_finish(wk_sink *s, st_edit_add *ret_add, sluice_error *err
 }
 
 /* ---- making ---- */
-
-static sluice_status make_buffers(wk_sink *s, sluice_error *err)
-{
-    const wk_sink_setup *setup = &s->setup;
-
-    s->hashes = malloc(WK_SINK_ROWS * sizeof *s->hashes);
-    s->specs = calloc((size_t)setup->count + 1, sizeof *s->specs);
-    s->stored = calloc((size_t)setup->count + 1, sizeof *s->stored);
-    if (!s->hashes || !s->specs || !s->stored)
-        return pf_fail_memory(err);
-    const bool has_endpoints = setup->type->edge && !setup->scratch && !setup->only_run; /* that may be narrow */
-    for (uint32_t i = 0; i < setup->count; i++) {
-        s->specs[i] = setup->specs[i];
-        if (i >= 2 || !has_endpoints || s->specs[i].type != ST_INT64)
-            continue;
-        s->specs[i].type = ST_INT32;
-        s->narrow[i] = malloc(WK_SINK_ROWS * sizeof *s->narrow[i]);
-        if (!s->narrow[i])
-            return pf_fail_memory(err);
-    }
-    return SLUICE_OK;
-}
 
 static void drop_end_plans(wk_sink *s)
 {
@@ -478,7 +381,7 @@ sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluic
     PF_GOTO(status, failed,
             st_sorter_open(setup->volume, setup->spool ? setup->spool->folder : NULL, s->plan_count, setup->expected,
                            &s->sorter, err));
-    PF_GOTO(status, failed, make_buffers(s, err));
+    PF_GOTO(status, failed, PF_RESIZE(s->hashes, WK_SINK_ROWS, err));
     *ret_sink = s;
     return SLUICE_OK;
 failed:
@@ -492,10 +395,6 @@ void wk_sink_close(wk_sink *s)
         return;
     st_sorter_close(s->sorter);
     free(s->hashes);
-    free(s->specs);
-    free(s->stored);
-    free(s->narrow[0]);
-    free(s->narrow[1]);
     free(s->plans);
     st_fragment_abandon(s->writer);
     free(s);

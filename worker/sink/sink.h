@@ -4,9 +4,6 @@
  *
  * Crash rule: each task has its own sequence of file names. A try that died leaves its names taken, and the next try
  * continues after them.
- *
- * The first batch decides whether an int64 endpoint is stored narrow, as int32. If a later batch does not fit, the fragment starts
- * again under the next name with both endpoints wide, as if an earlier try had died.
  */
 #ifndef WORKER_SINK_SINK_H
 #define WORKER_SINK_SINK_H
@@ -37,16 +34,17 @@ typedef struct wk_sink_setup {
     const st_type_def *type;
     const st_column_spec *specs; /* the type's layout, perhaps with _row_id and _commit behind it; outlive the sink */
     uint32_t count;
-    char prefix[48];            /* of its files' names: "<attempt id>-" ... */
-    uint64_t number;            /* the first of WK_SINK_NAMES */
-    const wk_spool *spool;      /* where entries of runs go that do not fit into memory; NULL: a temporary file */
-    uint64_t expected;          /* about how many rows; 0: not known */
-    st_compression compression; /* from st_table_compression */
+    char prefix[48];               /* of its files' names: "<attempt id>-" ... */
+    uint64_t number;               /* the first of WK_SINK_NAMES */
+    const wk_spool *spool;         /* where entries of runs go that do not fit into memory; NULL: a temporary file */
+    uint64_t expected;             /* about how many rows; 0: not known */
+    st_compression compression;    /* from st_table_compression */
+    const st_key_coder *coders[2]; /* of the endpoints, or NULL; they outlive the sink */
     bool no_ends; /* it gets no endpoint runs: its adjacency will serve as them (worker/maintain/neighbourhood.h) */
     bool no_runs; /* other sinks write them, with `only_run` */
     /* If set, the sink writes this run and no fragment. `specs` are the run's columns, in its order. */
     const wk_run_plan *only_run;
-    bool scratch; /* it is only read, by wk_fragment_open: a plain, wide file of the spool, without runs, not synced */
+    bool scratch;     /* it is only read, by wk_fragment_open: a plain file of the spool, without runs, not synced */
     const char *mark; /* NULL, or for the fragment's name (platform/volume/duplicates.h); outlives the sink */
 } wk_sink_setup;
 

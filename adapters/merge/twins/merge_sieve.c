@@ -80,7 +80,7 @@ static sluice_status read_column(scan *s, uint32_t index, const st_column **ret_
     *ret_cells = &column->cells;
     if (column->end == s->end)
         return SLUICE_OK;
-    const st_row_at at = {s->fragment, s->batch, s->row.place - s->first};
+    const st_row_at at = {s->fragment, s->batch, .row = s->row.place - s->first};
     bool is_sparse = false;
     PF_TRY(st_reader_cell(s->reader, at, index, &column->cells, &is_sparse, err));
     column->end = is_sparse ? 0 : s->end;

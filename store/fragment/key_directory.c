@@ -1,0 +1,321 @@
+/*
+ * Reads key directories (key_directory.h).
+ *
+ * Lock rules: `listing` protects the list of open directories and their holds, and nothing else is done under it. A directory's
+ * mutex protects its file, and is taken only to load batches. A loaded batch is read without any lock.
+ */
+#include "store/fragment/key_directory.h"
+#include "platform/array.h"
+#include "store/fragment/attached.h"
+#include "store/fragment/fragment_impl.h"
+#include "store/fragment/key.h"
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define IDLE_MAX 4u  /* directories without a user that stay open */
+#define AT_ONCE  64u /* keys whose cache misses overlap */
+
+struct st_key_directory {
+    st_key_directory *next;
+    const pf_volume *volume; /* only compared; NULL: it is not listed */
+    bool was_listed;         /* else it has one user */
+    uint32_t holds;
+    uint64_t table;
+    st_directory_ref ref;
+    pthread_mutex_t mutex;
+    st_fragment *file;
+    st_type type;
+    _Atomic(const st_texts *) batches[]; /* NULL: not loaded */
+};
+
+/* ---- sharing ---- */
+
+static atomic_flag listing = ATOMIC_FLAG_INIT;
+static _Atomic(st_key_directory *) listed; /* the one that was opened last comes first */
+
+/* Gives up, since the child of a program that forked with threads may find the lock held for ever. Nothing is shared there. */
+static bool try_lock_listing(void)
+{
+    for (unsigned tries = 0; tries < 1u << 16; tries++)
+        if (!atomic_flag_test_and_set(&listing))
+            return true;
+    return false;
+}
+
+static void lock_listing(void)
+{
+    while (atomic_flag_test_and_set(&listing)) {
+    }
+}
+
+static void destroy(st_key_directory *directory)
+{
+    st_fragment_close(directory->file);
+    PF_ALWAYS(pthread_mutex_destroy(&directory->mutex) == 0);
+    free(directory);
+}
+
+typedef enum unlisting { SURPLUS_IDLE, IDLE_OF_VOLUME, ALL_OF_VOLUME } unlisting;
+
+/* Is called with the lock, and releases it. */
+static void unlist(unlisting which, const pf_volume *volume)
+{
+    st_key_directory *kept = NULL, **last = &kept, *closed = NULL;
+    uint32_t idle = 0;
+
+    for (st_key_directory *at = listed, *next; at; at = next) {
+        const bool is_idle = at->holds == 0, is_chosen = at->volume == volume && (is_idle || which == ALL_OF_VOLUME);
+        next = at->next;
+        if (which == SURPLUS_IDLE ? !is_idle || ++idle <= IDLE_MAX : !is_chosen) {
+            *last = at;
+            last = &at->next;
+        } else if (is_idle) {
+            at->next = closed;
+            closed = at;
+        } else {
+            at->volume = NULL;
+        }
+    }
+    *last = NULL;
+    listed = kept;
+    atomic_flag_clear(&listing);
+    for (st_key_directory *next; closed; closed = next) {
+        next = closed->next;
+        destroy(closed);
+    }
+}
+
+void st_directories_trim(const pf_volume *volume)
+{
+    if (listed && try_lock_listing())
+        unlist(IDLE_OF_VOLUME, volume);
+}
+
+void st_directories_forget(const pf_volume *volume)
+{
+    if (listed && try_lock_listing())
+        unlist(ALL_OF_VOLUME, volume);
+}
+
+static st_key_directory *hold_listed(const pf_volume *volume, uint64_t table, const st_directory_ref *ref)
+{
+    if (!try_lock_listing())
+        return NULL;
+    st_key_directory *found = listed;
+    while (found && !(found->volume == volume && found->table == table && st_directory_refs_equal(&found->ref, ref)))
+        found = found->next;
+    if (found)
+        found->holds++;
+    atomic_flag_clear(&listing);
+    return found;
+}
+
+void st_directory_close(st_key_directory *directory)
+{
+    if (!directory)
+        return;
+    if (!directory->was_listed) {
+        destroy(directory);
+        return;
+    }
+    lock_listing();
+    const bool is_abandoned = --directory->holds == 0 && !directory->volume;
+    unlist(SURPLUS_IDLE, NULL);
+    if (is_abandoned)
+        destroy(directory);
+}
+
+/* ---- opening ---- */
+
+st_fragment_info st_directory_info(const st_directory_ref *ref)
+{
+    st_fragment_info info = {.rows = ref->keys, .bytes = ref->bytes, .footer = ref->footer};
+
+    memcpy(info.name, ref->name, sizeof ref->name);
+    return info;
+}
+
+static sluice_status check_shape(const st_fragment *file, sluice_error *err)
+{
+    bool is_valid = file->form.is_packed && !file->thin && file->columns == 1 && !file->specs[0].nullable &&
+                    (file->specs[0].type == ST_STRING || file->specs[0].type == ST_BYTES);
+
+    for (uint32_t i = 0; is_valid && i < file->batch_count; i++)
+        is_valid = file->batches[i].first_row == (uint64_t)i * ST_DIRECTORY_BATCH &&
+                   file->batches[i].rows <= ST_DIRECTORY_BATCH;
+    return is_valid ? SLUICE_OK : st_sealed_damaged(err, file->path, "it is not a key directory");
+}
+
+static sluice_status open_unlisted(pf_volume *volume, uint64_t table, const st_directory_ref *ref, st_fetch mode,
+                                   st_key_directory **ret_directory, sluice_error *err)
+{
+    const st_fragment_info info = st_directory_info(ref);
+    st_fragment *file = NULL;
+
+    PF_TRY(st_fragment_open_like(volume, table, &info, NULL, mode, &file, err));
+    const sluice_status status = check_shape(file, err);
+    st_key_directory *directory =
+        status == SLUICE_OK ? calloc(1, sizeof *directory + file->batch_count * sizeof *directory->batches) : NULL;
+    if (!directory) {
+        st_fragment_close(file);
+        return status == SLUICE_OK ? pf_fail_memory(err) : status;
+    }
+    *directory = (st_key_directory){.holds = 1, .table = table, .ref = *ref, .file = file, .type = file->specs[0].type};
+    PF_ALWAYS(pthread_mutex_init(&directory->mutex, NULL) == 0);
+    *ret_directory = directory;
+    return SLUICE_OK;
+}
+
+sluice_status st_directory_open(pf_volume *volume, uint64_t table, const st_directory_ref *ref, st_fetch mode,
+                                st_key_directory **ret_directory, sluice_error *err)
+{
+    st_key_directory *directory = hold_listed(volume, table, ref);
+
+    if (!directory) {
+        PF_TRY(open_unlisted(volume, table, ref, mode, &directory, err));
+        directory->was_listed = try_lock_listing();
+        if (directory->was_listed) {
+            directory->volume = volume;
+            directory->next = listed;
+            listed = directory;
+            atomic_flag_clear(&listing);
+        }
+    }
+    *ret_directory = directory;
+    return SLUICE_OK;
+}
+
+/* ---- batches ---- */
+
+/* With the mutex. */
+static sluice_status load_batches(st_key_directory *directory, uint32_t first, uint32_t last, sluice_error *err)
+{
+    st_fragment *file = directory->file;
+    const st_byte_range start = st_fragment_batch_range(file, first), end = st_fragment_batch_range(file, last);
+    const st_byte_range range = {start.offset, end.offset + end.length - start.offset};
+
+    PF_TRY(st_ranged_fetch(&file->map, range, err));
+    st_ranged_expect(&file->map, range);
+    for (uint32_t i = first; i <= last; i++) {
+        const st_packed *packed = NULL;
+        PF_TRY(fg_open_packed(file, i, 0, &packed, err));
+        if (!packed || packed->header.form != ST_PACK_TEXTS)
+            return st_sealed_damaged(err, file->path, "batch %u has no packed keys", i);
+        directory->batches[i] = &packed->texts;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_directory_load(st_key_directory *directory, pf_volume *volume, uint64_t first, uint64_t end,
+                                sluice_error *err)
+{
+    if (first >= end || end > directory->ref.keys)
+        return st_sealed_damaged(err, directory->file->path, "it has no key of rank %llu", (unsigned long long)first);
+    uint32_t batch = (uint32_t)(first / ST_DIRECTORY_BATCH);
+    const uint32_t last = (uint32_t)((end - 1) / ST_DIRECTORY_BATCH);
+    while (batch <= last && directory->batches[batch])
+        batch++;
+    if (batch > last)
+        return SLUICE_OK;
+    PF_ALWAYS(pthread_mutex_lock(&directory->mutex) == 0);
+    st_fragment_set_volume(directory->file, volume);
+    const sluice_status status = load_batches(directory, batch, last, err);
+    st_fragment_set_volume(directory->file, NULL);
+    PF_ALWAYS(pthread_mutex_unlock(&directory->mutex) == 0);
+    return status;
+}
+
+sluice_status fg_directory_fetch(st_key_directory *directory, pf_volume *volume, sluice_error *err)
+{
+    st_fragment *file = directory->file;
+
+    PF_ALWAYS(pthread_mutex_lock(&directory->mutex) == 0);
+    st_fragment_set_volume(file, volume);
+    const sluice_status status = st_ranged_fetch(&file->map, (st_byte_range){0, file->map.length}, err);
+    st_fragment_set_volume(file, NULL);
+    PF_ALWAYS(pthread_mutex_unlock(&directory->mutex) == 0);
+    return status;
+}
+
+static inline sluice_status find_batch(st_key_directory *directory, pf_volume *volume, uint64_t rank,
+                                       const st_texts **ret_batch, sluice_error *err)
+{
+    if (rank >= directory->ref.keys || !directory->batches[rank / ST_DIRECTORY_BATCH])
+        PF_TRY(st_directory_load(directory, volume, rank, rank + 1, err));
+    *ret_batch = directory->batches[rank / ST_DIRECTORY_BATCH];
+    return SLUICE_OK;
+}
+
+/* ---- keys ---- */
+
+uint64_t st_directory_hash(const st_key_directory *directory, uint64_t rank)
+{
+    const st_texts *batch = directory->batches[rank / ST_DIRECTORY_BATCH];
+    uint8_t text[ST_KEY_BYTES_MAX + ST_PACK_SLACK];
+    int32_t offsets[2] = {0, 0};
+    st_text_output out = {offsets, text, text, text + ST_KEY_BYTES_MAX};
+    const st_column key = {.type = directory->type, .length = 1, .offsets = offsets, .data = text}, *members = &key;
+
+    PF_ASSERT(batch);
+    (void)st_texts_decode(batch, st_texts_locate(batch, rank % ST_DIRECTORY_BATCH), &out);
+    return st_key_hash_row(&members, 1, 0);
+}
+
+sluice_status st_directory_measure(st_key_directory *directory, pf_volume *volume, const uint64_t *ranks,
+                                   uint64_t count, uint64_t *ret_bytes, sluice_error *err)
+{
+    *ret_bytes = 0;
+    for (uint64_t i = 0; i < count; i++) {
+        const st_texts *batch = NULL;
+        PF_TRY(find_batch(directory, volume, ranks[i], &batch, err));
+        *ret_bytes += st_texts_measure(batch, st_texts_locate(batch, ranks[i] % ST_DIRECTORY_BATCH));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_directory_gather(st_key_directory *directory, pf_volume *volume, const uint64_t *ranks, uint64_t count,
+                                  st_text_output *out, sluice_error *err)
+{
+    const st_texts *batches[AT_ONCE];
+    st_datum stored[AT_ONCE];
+    st_text_output to = *out;
+
+    for (uint64_t done = 0, some; done < count; done += some) {
+        some = count - done < AT_ONCE ? count - done : AT_ONCE;
+        for (uint64_t i = 0; i < some; i++) {
+            PF_TRY(find_batch(directory, volume, ranks[done + i], &batches[i], err));
+            stored[i] = st_texts_locate(batches[i], ranks[done + i] % ST_DIRECTORY_BATCH);
+            __builtin_prefetch(stored[i].bytes);
+        }
+        for (uint64_t i = 0; i < some; i++)
+            if (!st_texts_decode(batches[i], stored[i], &to))
+                return st_sealed_damaged(err, directory->file->path,
+                                         "a key is malformed, or longer than its edge says");
+    }
+    *out = to;
+    return SLUICE_OK;
+}
+
+static sluice_status verify_order(st_key_directory *directory, pf_volume *volume, sluice_error *err)
+{
+    PF_TRY(st_directory_load(directory, volume, 0, directory->ref.keys, err));
+    for (uint64_t rank = 0, previous = 0; rank < directory->ref.keys; rank++) {
+        const uint64_t hash = st_directory_hash(directory, rank);
+        if (hash < previous)
+            return st_sealed_damaged(err, directory->file->path, "key %llu is out of order", (unsigned long long)rank);
+        previous = hash;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_directory_verify(pf_volume *volume, uint64_t table, const st_directory_ref *ref, sluice_error *err)
+{
+    st_key_directory *directory = NULL;
+
+    PF_TRY(open_unlisted(volume, table, ref, ST_FETCH_WHOLE, &directory, err));
+    sluice_status status = st_fragment_verify(directory->file, err);
+    if (status == SLUICE_OK)
+        status = verify_order(directory, volume, err);
+    destroy(directory);
+    return status;
+}
