@@ -1,13 +1,14 @@
 /*
- * The adjacency of a load's own edges (--index), published by the load's commit.
+ * The adjacency of a load's own edges, published by the load's commit. With --index, all of them get it. Without, only
+ * the types with many edges do, in place of endpoint runs and without far endpoints.
  *
  * Once the probes hold, the fragments that a plan adds are put into covers, type by type in the order of the input, and
  * built by adapters/common/covers.h. Every process finds the same covers: workers have equal shares of the
  * memory. Adjacency depends on nothing but its fragments and has the rows that were left out, too; so a later plan
  * takes the files of an earlier one, unless the fragments are the plan's own.
  *
- * Large fragments that are certain to be covered are staged without endpoint runs, which would sort the same keys a
- * second time. Their adjacency is built before the probes, which read it in place of the runs.
+ * If the fragments of a type with many edges are committed as they are staged, they are staged without endpoint runs.
+ * Their adjacency is built before the probes, which read it in place of the runs.
  *
  * Crash rule: files and folder are synced before an edit names them, and are litter of the attempt until then.
  */
@@ -24,19 +25,40 @@ static uint64_t edges_of(const load_job *job, const load_cover *at, uint32_t ite
     return staged->table == at->table ? staged->add.fragment.rows : 0;
 }
 
+/* Do the covers of this type serve as the runs of all its fragments? Naming them in the fragments changes no answer. */
+static bool replaces_runs(const load_job *job, const load_cover *at)
+{
+    uint64_t edges = 0;
+
+    for (uint32_t item = 0; item < job->plan.added->count; item++) {
+        if (edges_of(job, at, item) > 0 && !wk_has_own_end_runs(&job->plan.added->items[item].add))
+            return true;
+        edges += edges_of(job, at, item);
+    }
+    return job->spec->options->index && wk_neighbourhood_is_runs(edges);
+}
+
 /* The cover behind this one, or the first behind a zeroed one. */
 static bool next_cover(const load_job *job, load_cover *at)
 {
     const st_schema *schema = job->payload.schema;
     uint64_t most = wk_neighbourhood_edges(WK_COVER_EDGES), edges = 0;
+    uint32_t fragments = 0;
 
     for (; at->type < schema->type_count; at->type++, at->end = 0) {
         if (!schema->types[at->type].edge)
             continue;
         at->table = schema->types[at->type].table;
+        if (at->end == 0)
+            at->replaces_runs = replaces_runs(job, at);
+        if (!at->replaces_runs && !job->spec->options->index)
+            continue;
         for (at->first = at->end; at->end < job->plan.added->count; at->end++) {
             uint64_t more = edges_of(job, at, at->end);
             if (edges > 0 && edges + more > most)
+                break;
+            fragments += more > 0;
+            if (at->replaces_runs && fragments > WK_COVER_FRAGMENTS)
                 break;
             edges += more;
         }
@@ -68,6 +90,7 @@ static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhoo
         if (edges_of(job, at, item) > 0)
             fragments[work->count++] = &job->plan.added->items[item].add;
     work->table = at->table;
+    work->omits_far = !job->spec->options->index;
     work->number = ((uint64_t)job->plan.number << 40) + (uint64_t)file * NAMES_PER_TASK;
     work->tries = NAMES_PER_TASK;
     pf_id_text(&job->runner.spool.attempt, attempt);
@@ -110,6 +133,7 @@ static sluice_status name_in_fragments(load_job *job, const load_cover *at, slui
     wk_cover cover;
 
     PF_TRY(ad_cover_result(&job->runner, &covering, at->ordinal - 1, &cover, err));
+    cover.replaces_runs = at->replaces_runs;
     for (uint32_t item = at->first; item < at->end; item++) {
         if (edges_of(job, at, item) == 0)
             continue;
@@ -153,7 +177,7 @@ sluice_status load_index_run(load_job *job, sluice_error *err)
 
 sluice_status load_index_for_probes(load_job *job, bool leads, sluice_error *err)
 {
-    if (!load_is_certain_to_index(job))
+    if (!load_can_cover_early(job))
         return SLUICE_OK;
     for (load_cover at = {0}; next_cover(job, &at);)
         for (uint32_t item = at.first; item < at.end; item++)

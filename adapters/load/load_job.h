@@ -81,6 +81,7 @@ typedef struct load_cover { /* the fragments of one type among the plan's items 
     uint32_t type, first, end;
     uint64_t table;
     uint32_t ordinal; /* from 1 */
+    bool replaces_runs; /* as all covers of its type do */
 } load_cover;
 
 typedef struct load_plan {
@@ -168,8 +169,8 @@ static_assert(sizeof(load_answer) <= WK_RESULT_MAX, "it is the result of a job")
 extern const co_job_type load_job_type;
 
 /* load_state.c */
-/* Will every staged edge get adjacency, in files that can serve as runs? */
-bool load_is_certain_to_index(const load_job *job);
+/* Are the fragments that the load will commit known before its probes? Then adjacency can serve as their runs. */
+bool load_can_cover_early(const load_job *job);
 void load_payload_drop(load_job *job); /* with its plan */
 void load_plan_drop(load_job *job);
 void load_dead_drop(load_job *job);

@@ -120,6 +120,7 @@ static sluice_status cover(const load_job *job, uint64_t table, uint32_t first, 
         PF_TRY(wk_neighbourhood_write(&work, in ? &made.index.in : &made.index.out, err));
         PF_TRY(PF_FAILPOINT(LOAD_AFTER_ADJACENCY, err));
     }
+    made.replaces_runs = wk_neighbourhood_is_runs(made.index.out.entries);
     for (unsigned i = 0; i < 2; i++) {
         if (items[i].add.fragment.rows == 0)
             continue;

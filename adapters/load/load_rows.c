@@ -149,13 +149,25 @@ uint64_t load_file_number(const load_job *job, uint32_t task)
     return job->spec->first_number + ((uint64_t)job->payload.number << 40) + (uint64_t)task * WK_SINK_NAMES;
 }
 
+/* Will adjacency serve as the endpoint runs of all of the type's fragments? */
+static bool omits_end_runs(const load_job *job, const st_type_def *type)
+{
+    uint64_t records = 0;
+
+    if (!type->edge || !load_can_cover_early(job))
+        return false;
+    for (uint32_t i = 0; i < job->spec->input_count; i++)
+        if (job->files[i].columns.type->table == type->table)
+            records += load_input_records(job, i);
+    return wk_neighbourhood_is_runs(records);
+}
+
 static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs, wk_staged *staged, wk_staged *names,
                            sluice_error *err)
 {
     const uint32_t input = staged->argument, chunk = staged->chunk;
     const load_file *file = &job->files[input];
     char absent[WK_SPOOL_NAME], lines[WK_SPOOL_NAME];
-    uint64_t records = 0;
     bool behind = false;
 
     if (file->fault.present) {
@@ -166,11 +178,9 @@ static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs,
     PF_TRY(is_behind_stop(job, input, chunk, &behind, err));
     if (behind)
         return SLUICE_OK;
-    for (uint32_t i = 0; i < job->tasks[task].inputs; i++) {
+    for (uint32_t i = 0; i < job->tasks[task].inputs; i++)
         inputs[i] = (wk_stage_input){load_chunk_view(job, input + i, chunk), &file[i].shape,
                                      job->spec->inputs[input + i].has_header};
-        records += inputs[i].view.place->records;
-    }
     load_side_file(job, "absent", task, absent);
     load_side_file(job, "lines", task, lines);
     wk_stage request = {.spool = &job->runner.spool,
@@ -186,7 +196,7 @@ static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs,
                         .ret_names = names,
                         .advance = job->runner.executor->advance,
                         .advance_context = job->runner.executor->context};
-    request.no_ends = load_is_certain_to_index(job) && wk_neighbourhood_is_runs(records);
+    request.no_ends = omits_end_runs(job, file->columns.type);
     PF_TRY(use_names(job, file, &request, err));
     return wk_stage_chunk(&request, staged, err);
 }

@@ -14,10 +14,10 @@ void load_side_file(const load_job *job, const char *kind, uint32_t task, char r
     (void)snprintf(ret_name, WK_SPOOL_NAME, "%s-%u-%u", kind, job->payload.number, task);
 }
 
-bool load_is_certain_to_index(const load_job *job)
+bool load_can_cover_early(const load_job *job)
 {
     const load_spec *spec = job->spec;
-    return spec->options->index && spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
+    return spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
            !spec->parts;
 }
 

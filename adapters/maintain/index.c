@@ -6,6 +6,9 @@
  * as it is while most of its edges are still listed; the fragments of smaller ones are covered anew together with those
  * that are not covered at all, by size class (maintain_outweighs). So an edge is indexed a logarithmic number of times,
  * and files stay few.
+ *
+ * In a table with many edges, adjacency replaces the endpoint runs. A pair then covers at most WK_COVER_FRAGMENTS, and is
+ * also kept if it has that many. A pair counts as absent if it lacks far endpoints, or if many of its edges have runs too.
  */
 #include "adapters/maintain/maintain_job.h"
 #include "platform/check.h"
@@ -84,6 +87,8 @@ done:
 typedef struct pair { /* an index that fragments of the list name */
     const st_index_ref *ref;
     uint64_t listed; /* edges of fragments that it covers and that are listed */
+    uint64_t with_runs; /* those of them that have endpoint runs of their own */
+    uint32_t fragments; /* that are listed */
     bool kept, is_lost;
 } pair;
 
@@ -98,6 +103,7 @@ typedef struct choosing {
     uint64_t edges;
     uint32_t groups;
     uint64_t most;  /* edges of one file */
+    bool replaces_runs;
     bool uncovered; /* a candidate that no readable index covers */
 } choosing;
 
@@ -128,11 +134,19 @@ static sluice_status find_pairs(choosing *c, sluice_error *err)
             found->ref = ref;
             found->is_lost = c->job->survey.damage.data[i] & LOST_ADJACENCY;
         }
-        if (found && !found->is_lost) /* else it counts as absent */
-            found->listed += c->list->fragments[i].fragment.rows;
+        if (!found)
+            continue;
+        found->fragments++;
+        found->listed += c->list->fragments[i].fragment.rows;
+        if (wk_has_own_end_runs(&c->list->fragments[i]))
+            found->with_runs += c->list->fragments[i].fragment.rows;
     }
-    for (uint32_t i = 0; i < c->pair_count; i++)
-        c->pairs[i].kept = c->pairs[i].listed >= c->most / 2 && is_mostly_listed(&c->pairs[i]);
+    for (pair *at = c->pairs; at < c->pairs + c->pair_count; at++) {
+        if (at->is_lost || !st_adjacency_is_named_with_far(&at->ref->out) || wk_neighbourhood_is_runs(at->with_runs))
+            at->listed = 0;
+        const bool is_full = at->listed >= c->most / 2 || (c->replaces_runs && at->fragments >= WK_COVER_FRAGMENTS);
+        at->kept = at->listed > 0 && is_full && is_mostly_listed(at);
+    }
     return SLUICE_OK;
 }
 
@@ -162,7 +176,7 @@ static sluice_status end_group(choosing *c, bool add, sluice_error *err)
     if (c->count == 0)
         return SLUICE_OK;
     c->groups++;
-    maintain_item item = {.table = c->type->table, .task = MAINTAIN_COVER, .count = c->count, .covered = c->edges};
+    maintain_item item = {.table = c->type->table, .task = MAINTAIN_COVER, .count = c->count, .covered = c->edges, .no_ends = c->replaces_runs};
     for (uint32_t i = 0; i < c->count; i++)
         item.bytes += c->list->fragments[c->group[i]].fragment.bytes;
     if (add)
@@ -182,7 +196,8 @@ static sluice_status group_candidates(choosing *c, bool add, sluice_error *err)
         if (at->fragment.attached || (covered && covered->kept))
             continue;
         c->uncovered |= !covered || covered->listed == 0;
-        if (c->count > 0 && c->edges + at->fragment.rows > c->most)
+        const bool is_full = c->replaces_runs && c->count == WK_COVER_FRAGMENTS;
+        if (is_full || c->edges + at->fragment.rows > c->most)
             PF_TRY(end_group(c, add, err));
         c->group[c->count++] = i;
         c->edges += at->fragment.rows;
@@ -193,6 +208,7 @@ static sluice_status group_candidates(choosing *c, bool add, sluice_error *err)
 static sluice_status choose_adjacency(choosing *c, sluice_error *err)
 {
     uint32_t smaller = 0;
+    c->replaces_runs = wk_neighbourhood_is_runs_of(c->list);
     PF_TRY(find_pairs(c, err));
     keep_by_size_class(c);
     PF_TRY(group_candidates(c, false, err));
@@ -319,6 +335,7 @@ static sluice_status renew(pf_volume *volume, const st_edit_add *listed, const r
     wk_cover cover = fresh->cover;
     if (!cover.index.present && add->index.present)
         PF_TRY(find_cover(volume, edit->table, &add->index, &cover, err));
+    cover.replaces_runs |= !wk_has_own_end_runs(listed);
     return cover.index.present ? wk_neighbourhood_attach(&cover, add, err) : SLUICE_OK;
 }
 

@@ -90,6 +90,7 @@ static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhoo
     PF_TRY(PF_NEW(fragments, item->count, err));
     work->fragments = fragments;
     work->table = item->table;
+    work->omits_far = item->omits_far;
     work->tries = WK_SINK_NAMES;
     maintain_names(job, number, work->prefix, &work->number);
     PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
@@ -146,6 +147,7 @@ static sluice_status run_work(maintain_job *job, sluice_error *err)
     for (uint32_t i = 0; i < work->covers.count; i++) {
         maintain_result *result = &work->results[work->covers.items[i]];
         PF_TRY(ad_cover_result(&job->runner, &covering, i, &result->cover, err));
+        result->cover.replaces_runs = work->list.items[work->covers.items[i]].no_ends;
         if (result->edit.add_count > 0)
             PF_TRY(wk_neighbourhood_attach(&result->cover, result->edit.adds, err));
     }

@@ -28,7 +28,7 @@ static sluice_status measure(st_snapshot *snapshot, uint64_t table, co_maintain_
     const st_table_list *list = st_table_reader_list(reader);
     ret_size->fragments = list->count;
     for (uint32_t i = 0; i < list->count; i++)
-        ret_size->indexed += list->fragments[i].index.present;
+        ret_size->indexed += st_adjacency_is_named_with_far(&list->fragments[i].index.out);
     return st_list_stored_bytes(list, &ret_size->bytes, err);
 }
 

@@ -102,11 +102,11 @@ static bool is_futile(const choosing *c, const uint32_t *group, uint32_t count)
     return !c->may_grow && optimize_will_grow(c->list, c->sizes, group, count);
 }
 
-/* What had adjacency gets it again. */
+/* A group keeps the adjacency and far endpoints that any member had. A large one gets adjacency in any case. */
 static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t count, sluice_error *err)
 {
     maintain_item item = {.table = c->type->table, .task = MAINTAIN_COMPACT, .count = count, .may_grow = c->may_grow};
-    bool indexed = false, compresses = c->compression == ST_COMPRESSION_ON;
+    bool indexed = false, has_far = false, compresses = c->compression == ST_COMPRESSION_ON;
     if (count == 0 || (count == 1 && !c->due[group[0]]))
         return SLUICE_OK;
     if (is_futile(c, group, count)) { /* a member with many deleted rows may still shrink alone */
@@ -118,14 +118,17 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
         item.size.bytes += c->sizes[group[i]].bytes;
         item.size.dead += c->sizes[group[i]].dead;
         indexed |= c->list->fragments[group[i]].index.present;
+        has_far |= st_adjacency_is_named_with_far(&c->list->fragments[group[i]].index.out);
         compresses |= c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression == ST_COMPRESSION_ON;
     }
     item.only_unlists = is_succeeded(c, group[0]);
     item.compression = (uint8_t)(compresses ? ST_COMPRESSION_ON : c->compression);
     const uint64_t rows = live_rows_of(c->list, group, count);
+    indexed |= c->type->edge && wk_neighbourhood_is_runs(rows);
     if (indexed && rows <= c->rows_aim + c->rows_aim / 2) /* more do not fit into a worker's part of the memory */
         item.covered = rows;
-    item.no_ends = item.covered > 0 && wk_neighbourhood_is_runs(rows);
+    item.omits_far = !has_far;
+    item.no_ends = item.covered > 0 && (item.omits_far || wk_neighbourhood_is_runs_of(c->list));
     return maintain_work_add(c->work, item, group, err);
 }
 

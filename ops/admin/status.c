@@ -7,6 +7,7 @@
 #include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "platform/volume/allowance.h"
+#include "store/fragment/adjacency.h"
 #include "store/graph/format.h"
 #include "store/state/footprint.h"
 #include <stdio.h>
@@ -133,7 +134,7 @@ static sluice_status gather_types(graph_status *status, branch_status *branch, c
         *type = (type_status){
             .name = strdup(entry->name), .edge = entry->edge, .rows = entry->rows, .fragments = list.count};
         for (uint32_t k = 0; k < list.count; k++)
-            type->indexed += list.fragments[k].index.present;
+            type->indexed += st_adjacency_is_named_with_far(&list.fragments[k].index.out);
         sluice_status gathered = st_list_stored_bytes(&list, &type->bytes, err);
         if (gathered == SLUICE_OK)
             gathered =

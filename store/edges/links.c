@@ -270,19 +270,28 @@ static sluice_status match(probe at, sluice_error *err)
 
 /* ---- by key ---- */
 
-/* Adjacency stores a node's far keys side by side, so here it is faster than the topology. */
-sluice_status st_links_words(st_links *links, uint32_t end, const st_column *near, const uint64_t **ret_words,
-                             uint64_t *ret_count, sluice_error *err)
+/* Appends the far keys that adjacency stores to links->words, and sets links->found to the node's other edges. */
+static sluice_status match_words(probe at, sluice_error *err)
 {
-    probe at = probe_of(links, end, near, 0, UINT64_MAX);
-    PF_ASSERT(links->exact[0] && links->exact[1]);
+    st_links *links = at.links;
     for (bool intact = false; !intact;) {
         intact = true;
         links->words.count = links->found.count = 0;
-        PF_TRY(st_nearby_far_words(links->edges, end, at.hash, &links->words, &intact, err));
+        PF_TRY(st_nearby_far_words(links->edges, at.end, at.hash, &links->words, &links->found, &intact, err));
     }
     links->gathered = ST_BY_ADJACENCY;
-    PF_TRY(st_nearby_covered(links->edges) > 0 ? match_in_runs(&at, err) : match(at, err));
+    return st_nearby_covered(links->edges) > 0 ? match_in_runs(&at, err) : match(at, err);
+}
+
+/* Adjacency with far endpoints stores a node's far keys side by side, so here it is faster than the topology. */
+sluice_status st_links_words(st_links *links, uint32_t end, const st_column *near, const uint64_t **ret_words,
+                             uint64_t *ret_count, sluice_error *err)
+{
+    const probe at = probe_of(links, end, near, 0, UINT64_MAX);
+    PF_ASSERT(links->exact[0] && links->exact[1]);
+    links->words.count = 0;
+    PF_TRY(st_nearby_follow(links->edges, err));
+    PF_TRY(st_nearby_has_far(links->edges) ? match_words(at, err) : match(at, err));
     for (size_t i = 0; i < links->found.count; i++) {
         st_endpoint_key far;
         PF_TRY(st_links_key(links, NULL, &links->found.items[i], !end, &far, err));
@@ -502,7 +511,8 @@ sluice_status st_links_seek(st_links *links, const st_frontier *frontier, sluice
     const uint64_t rows = ready ? links->topology.live_edges : st_nearby_covered(links->edges);
     links->gathered = scan_is_faster(frontier, rows) ? ST_BY_RUNS : ready ? ST_BY_TOPOLOGY : ST_BY_ADJACENCY;
     links->next = 0;
-    PF_TRY(gather(links, frontier, ready ? most_edges(rows) : ST_NEARBY_EDGES_MAX, err));
+    const bool may_scan = ready || !st_nearby_has_far(links->edges);
+    PF_TRY(gather(links, frontier, may_scan ? most_edges(rows) : ST_NEARBY_EDGES_MAX, err));
     PF_ARRAY_SORT(&links->found, by_place);
     return SLUICE_OK;
 }
@@ -543,6 +553,8 @@ sluice_status st_links_next(st_links *links, const st_frontier *frontier, uint32
     *ret_count = links->next - first;
     *ret_edges = *ret_count > 0 ? &links->found.items[first] : NULL;
     *ret_scans = false;
+    if (*ret_count > 0 && !(*ret_edges)->has_far)
+        return st_links_charge(links, frontier->counts[0] + frontier->counts[1] + OPEN_LOOKUPS, err);
     if (was_gathered(links, fragment))
         return SLUICE_OK;
     links->in_run.count = 0;

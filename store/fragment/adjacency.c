@@ -54,8 +54,12 @@ static sluice_status take_footer(st_adjacency *adjacency, const uint8_t *bytes, 
     return SLUICE_OK;
 }
 
-static bool is_possible(const st_adjacency_packing *packing)
+static bool is_possible(const st_adjacency_packing *packing, uint32_t version)
 {
+    const bool may_omit_far = version > ST_ADJACENCY_WITH_FAR && packing->far_bits == 0 && packing->least == 0;
+
+    if (packing->omits_far > may_omit_far)
+        return false;
     return packing->far_bits <= 64 && packing->near_bits <= 64 && packing->ordinal_bits <= 32 &&
            packing->position_bits >= 1 && packing->position_bits <= 32 &&
            st_all_zero(packing->zeros, sizeof packing->zeros);
@@ -96,7 +100,7 @@ static sluice_status read_footer(st_adjacency *adjacency, uint64_t table, const 
         adjacency->footer.packing.near_least = 0;
     }
     if (found->edges > ST_ADJACENCY_EDGES_MAX || found->nodes > found->edges ||
-        found->covers > ST_ADJACENCY_COVERS_MAX || !is_possible(&found->packing))
+        found->covers > ST_ADJACENCY_COVERS_MAX || !is_possible(&found->packing, found->version))
         return st_sealed_damaged(err, adjacency->path, "its counts are impossible");
     expected = *found;
     expected.table = table;
@@ -184,6 +188,16 @@ const st_adjacency_cover *st_adjacency_covers(const st_adjacency *adjacency, uin
 uint64_t st_adjacency_edges(const st_adjacency *adjacency)
 {
     return adjacency->footer.edges;
+}
+
+bool st_adjacency_has_far(const st_adjacency *adjacency)
+{
+    return !adjacency->footer.packing.omits_far;
+}
+
+bool st_adjacency_is_named_with_far(const st_run_info *file)
+{
+    return file->name[0] != '\0' && !strstr(file->name, ST_ADJACENCY_NEAR_ONLY);
 }
 
 /* ---- reading ---- */

@@ -8,6 +8,9 @@
  * the hashes of their keys (store/fragment/key.h), not by row ids, so nothing but the covered fragments can make it
  * wrong. A hash may stand for several keys, unless it is exact: then the key follows from it. Deleted edges are in it:
  * the reader knows which are.
+ *
+ * A file may omit the far endpoints, which are then read from the fragments. Its name shows that too, so that a list
+ * alone tells which fragments `index` would improve.
  */
 #ifndef STORE_FRAGMENT_ADJACENCY_H
 #define STORE_FRAGMENT_ADJACENCY_H
@@ -17,11 +20,12 @@
 #include "store/fragment/sealed.h"
 
 #define ST_ADJACENCY_EDGES_MAX UINT32_MAX
+#define ST_ADJACENCY_NEAR_ONLY ".n." /* before the extension of a file without far endpoints */
 
 typedef enum st_adjacency_direction { ST_ADJACENCY_OUT, ST_ADJACENCY_IN } st_adjacency_direction;
 
 typedef struct st_adjacent { /* one edge */
-    uint64_t far;            /* hash of the key at its far end */
+    uint64_t far;            /* hash of the key at its far end; st_mix(0) if the file omits it */
     uint32_t ordinal;        /* of the fragment that holds it, among the covered ones */
     uint32_t position;
 } st_adjacent;
@@ -37,6 +41,7 @@ typedef struct st_adjacency_cover { /* a covered fragment, by its number */
 typedef struct st_far_ends {
     const uint64_t *const *hashes; /* by ordinal and position; NULL: they are carried */
     int64_t least, greatest;       /* of the carried keys */
+    bool are_omitted;              /* the file stores none, and the other members are zero */
 } st_far_ends;
 #define ST_CARRIED_POSITION_BITS 22u
 
@@ -62,6 +67,9 @@ sluice_status st_adjacency_open(pf_volume *volume, uint64_t table, const st_run_
 void st_adjacency_close(st_adjacency *adjacency); /* NULL allowed */
 const st_adjacency_cover *st_adjacency_covers(const st_adjacency *adjacency, uint32_t *ret_count);
 uint64_t st_adjacency_edges(const st_adjacency *adjacency);
+bool st_adjacency_has_far(const st_adjacency *adjacency);
+/* The same by the name of a file. An unused st_run_info has none. */
+bool st_adjacency_is_named_with_far(const st_run_info *file);
 /* The entries of a near hash: [*ret_first, *ret_end), ascending by (ordinal, position); both 0 when there are none. */
 sluice_status st_adjacency_find(st_adjacency *adjacency, uint64_t hash, uint64_t *ret_first, uint64_t *ret_end,
                                 sluice_error *err);

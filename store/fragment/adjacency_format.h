@@ -1,5 +1,5 @@
 /*
- * Adjacency files, format adjacency/3, all numbers little-endian (docs/internals/format.md has the same byte by byte).
+ * Adjacency files, format adjacency/4, all numbers little-endian (docs/internals/format.md has the same byte by byte).
  * A node is a distinct near hash. Each part begins at the next multiple of 64.
  *
  *   0   header, 64 bytes: magic, u32 version, u32 direction, u64 table, u64 edges, u64 nodes, zeros
@@ -11,6 +11,7 @@
  *       fragments (64 bytes of name, zero padded, u64 rows), then the first near hash of each stretch, then u64 footer
  *       length and the end magic
  *
+ * A file without far endpoints has version 4. One that has them is the same in version 3, and is written as that.
  * Version 2, which graphs of format 1 stored, has nodes of 64 bits, no marks, and at O the first entry of every node and
  * the number of entries. Version 1 also says no packing: its entries are a hash of 64 bits and twice 32. The footer is
  * bound by its SHA-256, which the list holds, and binds everything else.
@@ -20,7 +21,8 @@
 
 #include "store/fragment/adjacency.h"
 
-#define ST_ADJACENCY_VERSION    3u
+#define ST_ADJACENCY_VERSION    4u
+#define ST_ADJACENCY_WITH_FAR   3u  /* the last version that always has far endpoints */
 #define ST_ADJACENCY_UNMARKED   2u  /* the last version without marks */
 #define ST_ADJACENCY_SAMPLE     64u /* nodes between two whose first entry is stored */
 #define ST_ADJACENCY_HEADER     64u
@@ -36,7 +38,8 @@ typedef struct st_adjacency_packing {
     uint8_t far_bits; /* 64: the hash; fewer: the word that it is the hash of (mix.h), less `least` */
     uint8_t ordinal_bits, position_bits;
     uint8_t near_bits; /* as far_bits, with `near_least`; both from version 3 on */
-    uint8_t zeros[4];
+    uint8_t omits_far; /* 1: entries have no far endpoint, and far_bits and `least` are 0; from version 4 on */
+    uint8_t zeros[3];
     uint64_t near_least;
 } st_adjacency_packing;
 

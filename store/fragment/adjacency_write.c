@@ -72,8 +72,10 @@ static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uin
     }
     st_adjacency_packing packing = {.ordinal_bits = (uint8_t)st_width_of(count > 0 ? count - 1 : 0),
                                     .position_bits = (uint8_t)st_width_of(last),
-                                    .near_bits = 64};
-    choose_bits(range, &packing.far_bits, &packing.least);
+                                    .near_bits = 64,
+.omits_far = far.are_omitted};
+    if (!far.are_omitted)
+        choose_bits(range, &packing.far_bits, &packing.least);
     return packing;
 }
 
@@ -173,7 +175,10 @@ static sluice_status pack_entries(writing *w, const st_run_entry *near, uint64_t
     uint8_t bytes[(BATCH + 1) * 16];
     st_bit_writer bits = resume_bits(w, bytes);
 
-    for (uint64_t i = 0; !far && i < count; i++) {
+    for (uint64_t i = 0; packing.omits_far && i < count; i++)
+        st_put_bits(&bits, near[i].position >> 32 | (near[i].position & UINT32_MAX) << packing.ordinal_bits,
+                    st_adjacency_entry_bits(&packing));
+    for (uint64_t i = 0; !far && !packing.omits_far && i < count; i++) {
         const uint64_t row = near[i].position >> 32, position = row & ((1u << ST_CARRIED_POSITION_BITS) - 1);
         const uint64_t place = row >> ST_CARRIED_POSITION_BITS | position << packing.ordinal_bits;
         st_put_bits(&bits, (uint32_t)(near[i].position - packing.least) | place << packing.far_bits,
@@ -385,7 +390,7 @@ static sluice_status write_file(writing *w, pf_volume *volume, const char *name,
     if (strlen(name) >= sizeof info.name)
         return pf_fail(err, SLUICE_INTERNAL, "the name of an adjacency file is too long");
     PF_TRY(st_sealed_path(w->layout.table, "indexes", name, path, err));
-    w->layout.version = ST_ADJACENCY_VERSION;
+    w->layout.version = w->layout.packing.omits_far ? ST_ADJACENCY_VERSION : ST_ADJACENCY_WITH_FAR;
     st_adjacency_lay_out(&w->layout); /* at its largest, until the nodes are packed */
     w->output = &output;
     PF_GOTO(status, done, PF_NEW(w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));

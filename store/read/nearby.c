@@ -33,6 +33,7 @@ typedef struct st_nearby {
     PF_ARRAY(pair) pairs;
     PF_ARRAY(uint32_t) pair_of; /* per fragment of the list; NOT_LISTED: not covered */
     uint64_t rows, covered, note_bytes;
+    bool has_far;
     pf_cache evictable; /* registered while it has notes */
 } st_nearby;
 
@@ -126,6 +127,7 @@ static sluice_status add_fragment(st_nearby *nearby, sluice_error *err)
         close_files(&nearby->pairs.items[at]); /* opening them matches the list again */
         nearby->pairs.items[at].rows += add->fragment.rows;
         nearby->covered += add->fragment.rows;
+        nearby->has_far |= st_adjacency_is_named_with_far(&add->index.out);
     }
     return SLUICE_OK;
 }
@@ -156,6 +158,11 @@ uint64_t st_nearby_covered(const st_table_reader *reader)
 bool st_nearby_covers_all(const st_table_reader *reader)
 {
     return reader->nearby->covered == reader->nearby->rows;
+}
+
+bool st_nearby_has_far(const st_table_reader *reader)
+{
+    return reader->nearby->has_far;
 }
 
 static bool is_dead(const st_nearby *nearby, uint32_t fragment, uint32_t position)
@@ -202,19 +209,19 @@ static sluice_status open_file(st_nearby *nearby, pair *covering, st_adjacency_d
     return match_fragments(nearby, covering, *file, err);
 }
 
-static sluice_status gather_one(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash,
-                                st_nearby_edges *edges, sluice_error *err)
+static sluice_status gather_one(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash, uint64_t most, st_nearby_edges *edges, sluice_error *err)
 {
     st_adjacency *file = covering->files[direction];
+    const bool has_far = st_adjacency_has_far(file);
     uint64_t entry = 0, end = 0;
     PF_TRY(st_adjacency_find(file, hash, &entry, &end, err));
-    for (; entry < end && edges->count < ST_NEARBY_EDGES_MAX; entry++) {
+    for (; entry < end && edges->count < most; entry++) {
         st_adjacent found;
         PF_TRY(st_adjacency_get(file, entry, &found, err));
         uint32_t fragment = covering->fragments[found.ordinal];
         const uint64_t place = (uint64_t)fragment << 32 | found.position;
         if (!is_dead(nearby, fragment, found.position))
-            PF_TRY(PF_ARRAY_PUSH(edges, err, (st_nearby_edge){place, hash, found.far, direction, true}));
+            PF_TRY(PF_ARRAY_PUSH(edges, err, (st_nearby_edge){place, hash, found.far, direction, has_far}));
     }
     return SLUICE_OK;
 }
@@ -225,7 +232,7 @@ static sluice_status gather_from(st_nearby *nearby, pair *covering, st_adjacency
     PF_TRY(open_file(nearby, covering, direction, err));
     for (uint64_t i = 0; i < count && edges->count < ST_NEARBY_EDGES_MAX; i++)
         if (i == 0 || hashes[i] != hashes[i - 1])
-            PF_TRY(gather_one(nearby, covering, direction, hashes[i], edges, err));
+            PF_TRY(gather_one(nearby, covering, direction, hashes[i], ST_NEARBY_EDGES_MAX, edges, err));
     return SLUICE_OK;
 }
 
@@ -274,11 +281,13 @@ static uint64_t drop_dead(const notes *noted, uint64_t first, uint64_t end, uint
 }
 
 static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash,
-                              st_nearby_words *words, sluice_error *err)
+                              st_nearby_words *words, st_nearby_edges *edges, sluice_error *err)
 {
     uint64_t entry = 0, end = 0;
     PF_TRY(open_file(nearby, covering, direction, err));
     st_adjacency *file = covering->files[direction];
+    if (!st_adjacency_has_far(file))
+        return gather_one(nearby, covering, direction, hash, UINT64_MAX, edges, err);
     PF_TRY(st_adjacency_find(file, hash, &entry, &end, err));
     if (entry == end)
         return SLUICE_OK;
@@ -326,8 +335,7 @@ static sluice_status after(st_nearby *nearby, pair *covering, sluice_status stat
     return status;
 }
 
-sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_t hash, st_nearby_words *words,
-                                  bool *intact, sluice_error *err)
+sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_t hash, st_nearby_words *words, st_nearby_edges *edges, bool *intact, sluice_error *err)
 {
     PF_TRY(st_nearby_follow(reader, err));
     st_nearby *nearby = reader->nearby;
@@ -335,7 +343,7 @@ sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_
         pair *covering = &nearby->pairs.items[i];
         sluice_error error; /* filled by whoever fails */
         if (!covering->off)
-            PF_TRY(after(nearby, covering, words_of(nearby, covering, end, hash, words, &error), &error, intact, err));
+            PF_TRY(after(nearby, covering, words_of(nearby, covering, end, hash, words, edges, &error), &error, intact, err));
     }
     return SLUICE_OK;
 }

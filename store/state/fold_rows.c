@@ -504,7 +504,7 @@ static sluice_status write_adjacency(const st_row_mover *mover, bool is_out, con
     (void)snprintf(suffix, sizeof suffix, "%x.%s", (unsigned)mover->list->table, is_out ? "out" : "in");
     name_file(out, suffix, name, sizeof name);
     return st_adjacency_write(mover->volume, mover->list->table, name, is_out ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN,
-                              &cover, 1, near, out->rows, (st_far_ends){&far, INT64_MAX, INT64_MIN}, ret_file, err);
+                              &cover, 1, near, out->rows, (st_far_ends){.hashes = &far}, ret_file, err);
 }
 
 static sluice_status write_run(void *context, const st_run_source *entries, uint64_t count, sluice_error *err)

@@ -4,6 +4,7 @@
  */
 #include "platform/check.h"
 #include "platform/reason.h"
+#include "store/format/mix.h"
 #include "store/fragment/adjacency.h"
 #include "store/verify/verify.h"
 #include <stdio.h>
@@ -22,7 +23,7 @@ static sluice_status check_file(const st_verify *verify, uint64_t table, const s
     return status;
 }
 
-static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction direction, st_fragment *fragment,
+static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction direction, bool has_far, st_fragment *fragment,
                                uint32_t batch, uint64_t at, const char *path, uint64_t *sum, sluice_error *err)
 {
     int ends[2] = {st_fragment_find_name(fragment, "from"), st_fragment_find_name(fragment, "to")};
@@ -38,9 +39,10 @@ static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction di
     if (!hashes)
         return pf_fail_memory(err);
     st_key_hash_rows(&near, 1, rows, hashes);
-    st_key_hash_rows(&far, 1, rows, hashes + rows);
+    if (has_far)
+        st_key_hash_rows(&far, 1, rows, hashes + rows);
     for (uint64_t row = 0; row < rows; row++) {
-        st_adjacent edge = {.far = hashes[rows + row], .ordinal = add->index.ordinal, .position = (uint32_t)(at + row)};
+        st_adjacent edge = {.far = has_far ? hashes[rows + row] : st_mix(0), .ordinal = add->index.ordinal, .position = (uint32_t)(at + row)};
         *sum += st_adjacent_digest(hashes[row], &edge);
     }
     free(hashes);
@@ -87,10 +89,12 @@ static sluice_status check_cover(st_verify *verify, uint64_t table, const st_edi
     if (ordinal >= count || strcmp(covers[ordinal].fragment, add->fragment.name) != 0 ||
         covers[ordinal].rows != add->fragment.rows)
         return pf_fail_file(err, path, ": covered fragment %u does not match the list", ordinal);
+    if (st_adjacency_has_far(adjacency) != st_adjacency_is_named_with_far(info))
+        return pf_fail_file(err, path, ": its name and its footer disagree on whether it has far endpoints");
     PF_TRY(get_sums(verify, info, direction, adjacency, &sums, err));
     PF_TRY(st_fragment_open(st_graph_volume(verify->graph), table, &add->fragment, &fragment, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
-        status = add_batch(add, direction, fragment, batch, at, path, &sum, err);
+        status = add_batch(add, direction, st_adjacency_has_far(adjacency), fragment, batch, at, path, &sum, err);
         at += st_fragment_batch_rows(fragment, batch);
         st_fragment_drop_unpacked(fragment);
     }

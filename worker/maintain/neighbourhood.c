@@ -15,6 +15,7 @@
 #define MEMORY_PART 2u
 #define EDGES_LEAST UINT64_C(65536)
 #define CHOICE_ROWS 1024u
+#define LARGE_EDGES (UINT64_C(256) << 10)
 
 uint64_t wk_neighbourhood_edges(uint64_t most)
 {
@@ -26,7 +27,7 @@ typedef struct building {
     st_adjacency_cover *covers;
     st_sorter *near;
     pf_buffer batch;   /* of near hashes */
-    uint64_t **hashes; /* of the far endpoints, per fragment, by position; NULL while they are carried */
+    uint64_t **hashes; /* of the far endpoints, per fragment, by position; NULL if they are carried or omitted */
     st_far_ends far;
     bool too_wide; /* to be carried */
     uint64_t edges;
@@ -64,18 +65,19 @@ static bool admit_keys(st_far_ends *far, const st_column *keys)
     return (uint64_t)greatest - (uint64_t)least <= UINT32_MAX;
 }
 
-/* Gives the sorter the edges in the piece's range. They are chosen without a branch, since the outcomes are random. */
-static sluice_status add_near(building *b, const uint64_t *hashes, const st_column *far, sluice_error *err)
+/* Gives the sorter the edges in the piece's range. They are chosen without a branch, since the outcomes are random.
+ * `carried`: their far keys, or NULL. */
+static sluice_status add_near(building *b, const uint64_t *hashes, uint64_t rows, const st_column *carried, sluice_error *err)
 {
     const uint64_t width = UINT64_MAX / b->piece_count, low = b->piece * (width + 1);
-    const uint64_t span = width < ~low ? width : ~low, key_bytes = st_type_width(far->type);
-    const uint64_t place = b->ordinal << (b->hashes ? 32 : ST_CARRIED_POSITION_BITS) | b->position;
-    const uint8_t *keys = far->values;
+    const uint64_t span = width < ~low ? width : ~low, key_bytes = carried ? st_type_width(carried->type) : 0;
+    const uint64_t place = b->ordinal << (carried ? ST_CARRIED_POSITION_BITS : 32) | b->position;
+    const uint8_t *keys = carried ? carried->values : NULL;
     st_run_entry entries[CHOICE_ROWS];
     uint32_t chosen[CHOICE_ROWS];
 
-    for (uint64_t row = 0; row < far->length;) {
-        const uint64_t end = far->length - row < CHOICE_ROWS ? far->length : row + CHOICE_ROWS;
+    for (uint64_t row = 0; row < rows;) {
+        const uint64_t end = rows - row < CHOICE_ROWS ? rows : row + CHOICE_ROWS;
         uint64_t count = 0;
         for (; row < end; row++) {
             chosen[count] = (uint32_t)row;
@@ -84,7 +86,7 @@ static sluice_status add_near(building *b, const uint64_t *hashes, const st_colu
         for (uint64_t i = 0; i < count; i++) {
             const uint64_t at = chosen[i];
             entries[i].hash = hashes[at];
-            entries[i].position = b->hashes ? place + at : (place + at) << 32 | pf_get_u32(keys + at * key_bytes);
+            entries[i].position = keys ? (place + at) << 32 | pf_get_u32(keys + at * key_bytes) : place + at;
         }
         PF_TRY(st_sorter_add_entries(b->near, 0, entries, count, err));
     }
@@ -97,17 +99,18 @@ static sluice_status hash_batch(void *context, const st_column ends[2], sluice_e
     building *b = context;
     const bool out = b->work->direction == ST_ADJACENCY_OUT;
     const st_column *near = &ends[!out], *far = &ends[out];
+    const bool carries = !b->hashes && !b->work->omits_far;
 
-    PF_ALWAYS(far->length <= b->covers[b->ordinal].rows - b->position);
+    PF_ALWAYS(near->length <= b->covers[b->ordinal].rows - b->position);
     if (b->hashes)
         st_key_hash_rows(&far, 1, far->length, b->hashes[b->ordinal] + b->position);
-    else if ((b->too_wide = !admit_keys(&b->far, far)))
+    else if (carries && (b->too_wide = !admit_keys(&b->far, far)))
         return SLUICE_CANCELLED;
     PF_TRY(pf_buffer_reserve(&b->batch, near->length * sizeof(uint64_t), err));
     uint64_t *hashes = (void *)b->batch.data;
     st_key_hash_rows(&near, 1, near->length, hashes);
-    PF_TRY(add_near(b, hashes, far, err));
-    b->position += far->length;
+    PF_TRY(add_near(b, hashes, near->length, carries ? far : NULL, err));
+    b->position += near->length;
     return SLUICE_OK;
 }
 
@@ -116,7 +119,7 @@ static sluice_status hash_fragment(building *b, sluice_error *err)
     const wk_neighbourhood *work = b->work;
     const st_fragment_info *info = &work->fragments[b->ordinal]->fragment;
     st_fragment *fragment = NULL;
-    st_column ends[2];
+    st_column ends[2] = {0};
     sluice_status status = SLUICE_OK;
 
     b->position = 0;
@@ -128,8 +131,10 @@ static sluice_status hash_fragment(building *b, sluice_error *err)
         return wk_compact_ends(&work->compaction, hash_batch, b, err);
     PF_TRY(st_fragment_open(work->volume, work->table, info, &fragment, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
-        PF_GOTO(status, done, end_column(fragment, batch, "from", work->table, &ends[0], err));
-        PF_GOTO(status, done, end_column(fragment, batch, "to", work->table, &ends[1], err));
+        if (!work->omits_far || work->direction == ST_ADJACENCY_OUT)
+            PF_GOTO(status, done, end_column(fragment, batch, "from", work->table, &ends[0], err));
+        if (!work->omits_far || work->direction == ST_ADJACENCY_IN)
+            PF_GOTO(status, done, end_column(fragment, batch, "to", work->table, &ends[1], err));
         PF_GOTO(status, done, hash_batch(b, ends, err));
         st_fragment_drop_unpacked(fragment);
     }
@@ -147,7 +152,7 @@ static sluice_status write_file(void *context, const st_run_source *near, uint64
     sluice_status status = SLUICE_ALREADY_EXISTS;
     for (uint32_t i = 0; i < work->tries && status == SLUICE_ALREADY_EXISTS; i++) {
         char name[sizeof b->info->name];
-        (void)snprintf(name, sizeof name, "%s%" PRIu64 ".%s", work->prefix, work->number + i,
+        (void)snprintf(name, sizeof name, "%s%" PRIu64 "%s%s", work->prefix, work->number + i, work->omits_far ? ST_ADJACENCY_NEAR_ONLY : ".",
                        work->direction == ST_ADJACENCY_OUT ? "out" : "in");
         if (b->pieces)
             status = st_adjacency_join(work->volume, work->table, name, work->direction, b->covers, work->count,
@@ -189,7 +194,8 @@ static sluice_status list_covers(building *b, sluice_error *err)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "adjacency of too many edges");
         (void)snprintf(b->covers[i].fragment, sizeof b->covers[i].fragment, "%s", info->name);
         b->covers[i].rows = info->rows;
-        b->too_wide |= info->rows > 1u << ST_CARRIED_POSITION_BITS || i >> (32 - ST_CARRIED_POSITION_BITS);
+        if (!b->work->omits_far)
+            b->too_wide |= info->rows > 1u << ST_CARRIED_POSITION_BITS || i >> (32 - ST_CARRIED_POSITION_BITS);
     }
     return SLUICE_OK;
 }
@@ -203,7 +209,10 @@ static sluice_status hash_cover(building *b, sluice_error *err)
 
     st_sorter_close(b->near);
     b->near = NULL;
-    b->far = (st_far_ends){(const uint64_t *const *)b->hashes, INT64_MAX, INT64_MIN};
+    if (work->omits_far)
+        b->far = (st_far_ends){.are_omitted = true};
+    else
+        b->far = (st_far_ends){.hashes = (const uint64_t *const *)b->hashes, .least = INT64_MAX, .greatest = INT64_MIN};
     PF_TRY(st_sorter_open(work->volume, work->spool ? work->spool->folder : NULL, 1, expected, &b->near, err));
     sluice_status status = SLUICE_OK;
     for (b->ordinal = 0; b->ordinal < work->count && status == SLUICE_OK && !b->too_wide; b->ordinal++)
@@ -257,14 +266,31 @@ sluice_status wk_neighbourhood_join(const wk_neighbourhood *work, const pf_map *
     return status;
 }
 
-bool wk_neighbourhood_is_runs(uint64_t rows)
+bool wk_neighbourhood_is_runs(uint64_t edges)
 {
 #if SLUICE_FAILPOINTS
     const char *text = getenv("SLUICE_TEST_ADJACENCY_RUNS");
     if (text && strcmp(text, "1") == 0)
-        return true;
+        return edges > 0;
 #endif
-    return rows >= WK_COVER_EDGES / 16;
+    return edges >= LARGE_EDGES;
+}
+
+bool wk_neighbourhood_is_runs_of(const st_table_list *list)
+{
+    uint64_t edges = 0;
+    for (uint32_t i = 0; i < list->count; i++)
+        if (!list->fragments[i].fragment.attached)
+            edges += list->fragments[i].fragment.rows;
+    return wk_neighbourhood_is_runs(edges);
+}
+
+bool wk_has_own_end_runs(const st_edit_add *add)
+{
+    for (uint32_t i = 0; i < add->run_count; i++)
+        if (add->runs[i].use == ST_RUN_FROM)
+            return !st_run_is_adjacency(&add->runs[i].info, NULL);
+    return false;
 }
 
 bool wk_lacks_end_runs(const st_edit_add *add)
@@ -300,7 +326,7 @@ sluice_status wk_neighbourhood_attach(const wk_cover *cover, st_edit_add *add, s
         const st_run_info *file = run->use == ST_RUN_TO ? &add->index.in : &add->index.out;
         st_run_info shared;
         if ((run->use != ST_RUN_FROM && run->use != ST_RUN_TO) ||
-            !(lacks || wk_neighbourhood_is_runs(add->fragment.rows) || st_run_is_adjacency(&run->info, NULL)))
+            !(lacks || cover->replaces_runs || st_run_is_adjacency(&run->info, NULL)))
             continue;
         if (cover->serves_as_runs && st_adjacency_name_run(file, add->index.ordinal, add->fragment.rows, &shared))
             run->info = shared;
