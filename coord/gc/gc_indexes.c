@@ -1,7 +1,7 @@
 /*
  * Collecting index files (store/index/files.h). A file goes if its fragment is gone, if the head of no branch has its
  * definition, if a file of the current layout has replaced it, or if it is the temporary file of a dead builder. Removing
- * too much only costs a rebuild.
+ * too much only costs a rebuild. The topology files of earlier releases have no definition, so they go too.
  *
  * An index file holds values of its fragment's rows, so none may outlive its fragment. A builder pins its fragment until
  * the file has its name, and the files are listed after the fragments have been removed: so the listing has every file
@@ -11,8 +11,8 @@
 #include "coord/gc/gc_job.h"
 #include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
-#include "store/edges/topology.h"
 #include "store/format/document.h"
+#include "store/index/files.h"
 #include <stdio.h>
 
 typedef struct collection {
@@ -49,13 +49,8 @@ static sluice_status mark_branch(void *context, const char *name, uint64_t incar
         return SLUICE_OK;
     PF_TRY(st_graph_log(graph, incarnation, &log, err));
     PF_TRY(st_view_load(graph, log, true, &head, err));
-    sluice_status status = SLUICE_OK;
-    for (uint32_t t = 0; t < head->schema->type_count && status == SLUICE_OK; t++) {
+    for (uint32_t t = 0; t < head->schema->type_count; t++) {
         const st_type_def *type = &head->schema->types[t];
-        const st_index_entry *topology = NULL;
-        status = st_topology_current_file(graph, head, type, &all->files, &topology, err);
-        if (topology)
-            all->declared[topology - all->files.items] = true;
         for (uint32_t i = 0; i < type->index_count; i++) {
             const st_index index = st_index_of(graph, type, &type->indexes[i]);
             st_index earlier;
@@ -65,7 +60,7 @@ static sluice_status mark_branch(void *context, const char *name, uint64_t incar
         }
     }
     st_view_free(head);
-    return status;
+    return SLUICE_OK;
 }
 
 static int by_path(const void *path, const void *object)

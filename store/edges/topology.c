@@ -6,7 +6,6 @@
 #include "store/edges/topology_impl.h"
 
 #define LOOKUP_ROWS     32u        /* that are built in the time of one lookup by key */
-#define FILE_GAIN       16u        /* edges of a file that are checked in the time of building one */
 #define LEAST_ROWS      8192       /* the fixed cost */
 #define UNNOTICED_ROWS  (1u << 19) /* any statement may wait for so many, */
 #define STATEMENT_SHARE 8u         /* and for this many times its own lookups */
@@ -34,7 +33,7 @@ static void discard_idle(tp_handle *handle, int64_t now)
     handle->swept_ns = now;
     for (uint32_t i = 0; i < TP_CHAINS; i++)
         for (tp_kept *kept = handle->chains[i]; kept; kept = kept->next)
-            if (kept->base.header && now - kept->used_ns > IDLE_NS)
+            if (kept->base.fragments > 0 && now - kept->used_ns > IDLE_NS)
                 tp_discard(kept);
 }
 
@@ -98,16 +97,16 @@ sluice_status st_topology_prepare(st_topology *topology, const st_topology_deman
 {
     tp_kept *kept = topology->kept;
     const st_type_def *edge = topology->edges->type, *types = topology->edges->schema->types;
-    const uint64_t live = topology->live_edges, lookups = kept->lookups;
+    const uint64_t live = topology->live_edges;
     /* Following costs at least this difference, which short reads on alternating branches must not pay each time. */
     const uint64_t distance = live > kept->live_edges ? live - kept->live_edges : kept->live_edges - live;
-    if (!topology->user || (kept->base.header ? distance > LEAST_ROWS && !pays(kept, demand, distance)
-                                              : !pays(kept, demand, live / FILE_GAIN)))
+    if (!topology->user || (kept->base.fragments > 0 ? distance > LEAST_ROWS && !pays(kept, demand, distance)
+                                              : !pays(kept, demand, live)))
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(topology->snapshot, types[edge->from].table, &topology->nodes[0], err));
     PF_TRY(st_table_reader_get(topology->snapshot, types[edge->to].table, &topology->nodes[1], err));
-    if (kept->base.header)
-        return tp_show(topology, TP_KEPT, demand, err);
+    if (kept->base.fragments > 0)
+        return tp_show(topology, demand, err);
     if (topology->edge_rows == 0) {
         topology->edge_rows = rows_of(topology->edges);
         topology->node_rows =
@@ -115,13 +114,9 @@ sluice_status st_topology_prepare(st_topology *topology, const st_topology_deman
     }
     if (topology->edge_rows == 0 || topology->edge_rows + topology->node_rows >= TP_ROWS_MAX)
         return SLUICE_OK;
-    const bool builds = pays(kept, demand, topology->node_rows + topology->edge_rows);
-    if (builds || (!kept->sought_file && pays(kept, demand, topology->node_rows + topology->edge_rows / FILE_GAIN))) {
-        PF_TRY(tp_show(topology, TP_FILE, demand, err));
-        kept->sought_file = true;
-        kept->lookups = lookups; /* a missing file does not start the count again, as any other discard does */
-    }
-    return builds && !kept->base.header ? tp_show(topology, TP_FRAGMENTS, demand, err) : SLUICE_OK;
+    if (!pays(kept, demand, topology->node_rows + topology->edge_rows))
+        return SLUICE_OK;
+    return tp_show(topology, demand, err);
 }
 
 /* ---- reading ---- */
@@ -189,11 +184,11 @@ static inline node_edges edges_of(const st_topology *topology, uint32_t end, uin
     const tp_base *base = &kept->base;
     node_edges edges = {base->links[end], base->links[end], kept->mark_count > 0 ? kept->marks[end][number] : 0,
                         kept->added_count > 0 ? kept->heads[end][number] : 0};
-    if (number < base->header->nodes[end]) {
+    if (number < base->nodes[end]) {
         edges.next += base->starts[end][number];
         edges.end += base->starts[end][number + 1];
     }
-    if (kept->cut < base->header->edges && edges.next < edges.end && edges.end[-1].edge >= kept->cut)
+    if (kept->cut < base->edges && edges.next < edges.end && edges.end[-1].edge >= kept->cut)
         edges.end = first_from(&edges, kept->cut);
     return edges;
 }
@@ -207,12 +202,12 @@ void st_topology_prefetch(const st_topology *topology, uint32_t end, uint64_t *n
     for (size_t i = 0; i < count; i++)
         nodes[i] = number_of(kept->nodes[end], nodes[i]);
     for (size_t i = 0; i < count; i++)
-        if (nodes[i] < kept->base.header->nodes[end]) {
+        if (nodes[i] < kept->base.nodes[end]) {
             __builtin_prefetch(&links[starts[nodes[i]]]);
             __builtin_prefetch(&links[starts[nodes[i] + 1]]);
         }
     for (size_t i = 0; i < count; i++)
-        if (nodes[i] < kept->base.header->nodes[end])
+        if (nodes[i] < kept->base.nodes[end])
             for (uint32_t first = starts[nodes[i]], k = first; k < starts[nodes[i] + 1] && k - first < PREFETCHED; k++)
                 if (!is_plain(kept->nodes[!end], links[k].far))
                     __builtin_prefetch(&kept->nodes[!end]->last[links[k].far]);
@@ -320,9 +315,9 @@ st_base_arrays st_topology_base_of(const st_topology *topology)
     PF_ASSERT(st_topology_is_ready(topology));
     const tp_kept *kept = topology->kept;
     st_base_arrays base = {
-        .edges = kept->base.header->edges, .rows = kept->cut, .dead = kept->mark_count > 0 ? kept->marked : NULL};
+        .edges = kept->base.edges, .rows = kept->cut, .dead = kept->mark_count > 0 ? kept->marked : NULL};
     for (uint32_t end = 0; end < 2; end++) {
-        base.nodes[end] = kept->base.header->nodes[end];
+        base.nodes[end] = kept->base.nodes[end];
         base.starts[end] = kept->base.starts[end];
         base.links[end] = kept->base.links[end];
         base.dead_counts[end] = kept->marks[end];

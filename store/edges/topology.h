@@ -11,7 +11,6 @@
 #define STORE_EDGES_TOPOLOGY_H
 
 #include "platform/array.h"
-#include "store/index/files.h"
 #include "store/read/snapshot.h"
 #include "store/read/watch.h"
 
@@ -96,10 +95,5 @@ typedef struct st_base_arrays { /* pairs are by end */
 st_base_arrays st_topology_base_of(const st_topology *topology);
 /* The two node numbers of the edge at this place. */
 const uint32_t *st_topology_overlay_ends(const st_topology *topology, uint64_t edge);
-
-/* For gc: sets *ret_file to the listed file of this table, if the view has all fragments that it was made from; else to NULL. */
-sluice_status st_topology_current_file(st_graph *graph, const st_view *view, const st_type_def *edge,
-                                       const st_index_listing *files, const st_index_entry **ret_file,
-                                       sluice_error *err);
 
 #endif

@@ -17,7 +17,6 @@
 #define MARK_LINKS    32u   /* that are counted in the time of finding one edge's nodes */
 #define PLAIN_ROWS    32u
 #define EXCESS_BYTES  (UINT64_C(8) << 20) /* beyond the ceiling, for blocks that are too small to spill */
-#define SETTLED_ROWS  65536u              /* a larger fragment is rewritten only by optimize */
 
 typedef struct job {
     const st_topology *view;
@@ -88,7 +87,6 @@ void tp_discard(tp_kept *kept)
     while (kept->block_count > 0)
         free_block(kept, 0);
     pf_cache_unregister(&kept->evictable);
-    pf_unmap(&kept->file);
     free(kept->edges.fragments.items);
     free(kept->sides[0].list.fragments.items);
     free(kept->sides[1].list.fragments.items);
@@ -100,6 +98,17 @@ void tp_discard(tp_kept *kept)
 static uint32_t first_row(const tp_list *list, size_t fragment)
 {
     return fragment < list->fragments.count ? list->fragments.items[fragment].first : list->rows;
+}
+
+/* Rows in the log may have no footer. */
+static pf_xxh128 next_digest(pf_xxh128 before, const st_edit_add *add)
+{
+    const st_fragment_info *info = &add->fragment;
+    const pf_xxh128 parts[] = {before,
+                               info->attached ? pf_xxh128_of(info->content, info->bytes)
+                                              : pf_xxh128_of(&info->footer, sizeof info->footer),
+                               {info->rows, info->explicit_ids ? 0 : add->first_row}};
+    return pf_xxh128_of(parts, sizeof parts);
 }
 
 /* A node's number depends on which properties are its key. */
@@ -122,7 +131,7 @@ static sluice_status follow_list(job *j, tp_list *list, const st_table_reader *r
     for (uint32_t i = common; i < reader->list.count; i++) {
         const st_edit_add *add = &reader->list.fragments[i];
         const pf_xxh128 digest =
-            tp_digest(i > 0 ? list->fragments.items[i - 1].digest : first_digest(reader->type), add);
+            next_digest(i > 0 ? list->fragments.items[i - 1].digest : first_digest(reader->type), add);
         common +=
             i < before && (pf_xxh128_equal(digest, list->fragments.items[i].digest) || PF_SABOTAGE(stale_topology));
         PF_TRY(PF_ARRAY_PUSH(&list->fragments, j->err, (tp_fragment){.digest = digest, .first = (uint32_t)rows}));
@@ -360,7 +369,7 @@ static sluice_status count_marks(job *j)
 {
     const tp_base *base = &j->kept->base;
     for (uint32_t end = 0; end < 2; end++)
-        for (uint32_t node = 0; node < base->header->nodes[end]; node++) {
+        for (uint32_t node = 0; node < base->nodes[end]; node++) {
             uint32_t count = 0;
             for (uint32_t i = base->starts[end][node]; i < base->starts[end][node + 1]; i++)
                 count += tp_is_marked(j->kept, base->links[end][i].edge);
@@ -376,7 +385,7 @@ static sluice_status unmark_from(job *j, uint32_t fragment)
 {
     tp_kept *kept = j->kept;
     const uint32_t before = kept->mark_count;
-    memset(kept->fragment_marks + fragment, 0, (kept->base.header->fragments - fragment) * sizeof(uint32_t));
+    memset(kept->fragment_marks + fragment, 0, (kept->base.fragments - fragment) * sizeof(uint32_t));
     for (uint32_t row = first_row(&kept->edges, fragment); row < kept->cut && kept->mark_count > 0; row++) {
         kept->mark_count -= tp_is_marked(kept, row);
         kept->marked[row / 64] &= ~(UINT64_C(1) << row % 64);
@@ -426,15 +435,15 @@ static uint32_t overlay_capacity(const st_topology *view)
 }
 
 /* How many of the base's fragments are listed. */
-static uint32_t listed_fragments(job *j, uint32_t overlay)
+static uint32_t listed_fragments(job *j)
 {
     const tp_list *list = &j->kept->edges;
     const tp_base *base = &j->kept->base;
     uint32_t count =
-        base->header->fragments < list->fragments.count ? base->header->fragments : (uint32_t)list->fragments.count;
+        base->fragments < list->fragments.count ? base->fragments : (uint32_t)list->fragments.count;
     while (count > 0 && !pf_xxh128_equal(base->digests[count - 1], list->fragments.items[count - 1].digest))
         count--;
-    j->unfit |= first_row(list, count) > base->header->edges || list->rows - first_row(list, count) > overlay;
+    j->unfit |= first_row(list, count) > base->edges || list->rows - first_row(list, count) > j->kept->added_capacity;
     return count;
 }
 
@@ -442,7 +451,7 @@ static sluice_status follow_edges(job *j, uint32_t common)
 {
     tp_kept *kept = j->kept;
     const tp_list *list = &kept->edges;
-    const uint32_t listed = listed_fragments(j, kept->added_capacity), cut = first_row(list, listed);
+    const uint32_t listed = listed_fragments(j), cut = first_row(list, listed);
     if (j->unfit)
         return SLUICE_OK;
     if (cut != kept->cut || common < listed) {
@@ -474,14 +483,14 @@ static sluice_status keep_ends(job *j, const batch *rows)
 static sluice_status sort_edges(job *j, uint32_t end)
 {
     const tp_base *base = &j->kept->base;
-    const uint32_t count = base->header->edges;
+    const uint32_t count = base->edges;
     uint32_t *starts = base->starts[end];
     for (uint32_t row = 0; row < count; row++) {
         starts[j->ends[row][end]]++;
         if (row % (64 * BATCH) == 0)
             PF_TRY(st_watch_step(j->demand->watch, BATCH, j->err));
     }
-    for (uint32_t i = 0; i < base->header->nodes[end]; i++)
+    for (uint32_t i = 0; i < base->nodes[end]; i++)
         starts[i + 1] += starts[i];
     for (uint32_t row = count; row-- > 0;) {
         if (row >= 2 * AHEAD) {
@@ -495,79 +504,61 @@ static sluice_status sort_edges(job *j, uint32_t end)
     return SLUICE_OK;
 }
 
+/* They are one block, so that they spill together. */
+static void take_base_arrays(job *j, tp_base *base)
+{
+    const uint64_t starts = (uint64_t)base->nodes[0] + base->nodes[1] + 2;
+    base->digests = take(j, base->fragments * sizeof(pf_xxh128) + 2 * sizeof(tp_link) * base->edges + starts * sizeof(uint32_t), 1);
+    if (!base->digests)
+        return;
+    base->links[0] = (tp_link *)(base->digests + base->fragments);
+    base->links[1] = base->links[0] + base->edges;
+    base->starts[0] = (uint32_t *)(base->links[1] + base->edges);
+    base->starts[1] = base->starts[0] + base->nodes[0] + 1;
+}
+
 /* Nodes are numbered first, so that a scan of them reads the base in order. */
 static sluice_status build_base(job *j)
 {
     tp_kept *kept = j->kept;
     const st_table_list *list = &j->view->edges->list;
-    const bool stored = tp_file_is_wanted(j->view);
-    uint32_t fragments = list->count;
     uint64_t dead = 0;
     for (uint32_t i = 0; i < list->count; i++)
         dead += list->dead_count[i];
-    while (stored && fragments > 1 && list->fragments[fragments - 1].fragment.rows <= SETTLED_ROWS &&
-           kept->edges.rows - first_row(&kept->edges, fragments - 1) < kept->edges.rows / OVERLAY_SHARE / 4)
-        fragments--; /* gc would remove the file as soon as one of these is merged */
     for (uint32_t side = 0; side < side_count(j->view); side++)
         make_nodes(j, side, 2 * dead / side_count(j->view));
     PF_TRY(follow_nodes(j));
     const uint32_t temporary = kept->block_count;
     TAKE(j, j->ends, kept->edges.rows);
-    PF_TRY(number_rows(j, j->view->edges, 0, 0, fragments, keep_ends));
-    const tp_header header = {.fragments = fragments,
-                              .edges = first_row(&kept->edges, fragments),
-                              .nodes = {kept->nodes[0]->count, kept->nodes[1]->count}};
-    void *bytes = take(j, tp_base_bytes(&header), 1);
-    if (!bytes || !j->ends)
+    PF_TRY(number_rows(j, j->view->edges, 0, 0, list->count, keep_ends));
+    tp_base *base = &kept->base;
+    *base = (tp_base){.fragments = list->count,
+                      .edges = kept->edges.rows,
+                      .nodes = {kept->nodes[0]->count, kept->nodes[1]->count}};
+    take_base_arrays(j, base);
+    if (j->unfit)
         return SLUICE_OK;
-    kept->base = tp_base_at(memcpy(bytes, &header, sizeof header));
-    for (uint32_t i = 0; i < fragments; i++)
-        kept->base.digests[i] = kept->edges.fragments.items[i].digest;
+    for (uint32_t i = 0; i < base->fragments; i++)
+        base->digests[i] = kept->edges.fragments.items[i].digest;
     PF_TRY(sort_edges(j, 0));
     PF_TRY(sort_edges(j, 1));
     free_block(kept, temporary);
-    if (stored)
-        tp_file_store(j->view);
     return SLUICE_OK;
 }
 
-/* A node that the file lacks gets a new number. */
-static sluice_status load_base(job *j)
-{
-    const tp_base *base = &j->kept->base;
-    (void)listed_fragments(j, overlay_capacity(j->view));
-    for (uint32_t end = 0; end < 2 && !j->unfit; end++) {
-        if (end < side_count(j->view))
-            make_nodes(j, end, base->header->nodes[end]);
-        tp_nodes *nodes = j->kept->nodes[end];
-        nodes->count = base->header->nodes[end];
-        for (uint32_t i = 0; i < nodes->count && !j->unfit; i++) {
-            if (i + AHEAD < nodes->count)
-                __builtin_prefetch(&nodes->slots[base->hashes[end][i + AHEAD] * nodes->multiplier >> nodes->shift]);
-            if (i % BATCH == 0)
-                PF_TRY(st_watch_step(j->demand->watch, BATCH, j->err));
-            if (base->starts[end][i] == base->starts[end][i + 1] || nodes->hashes[i] != 0)
-                continue;
-            *tp_slot(nodes, base->hashes[end][i]) = i + 1;
-            nodes->hashes[i] = base->hashes[end][i];
-        }
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status show(job *j, tp_source source)
+static sluice_status show(job *j)
 {
     tp_kept *kept = j->kept;
     uint32_t common = 0;
     PF_TRY(follow_list(j, &kept->edges, j->view->edges, &common));
-    if (source != TP_KEPT) {
-        PF_TRY(source == TP_FILE ? load_base(j) : build_base(j));
+    if (kept->base.fragments == 0) {
+        PF_TRY(build_base(j));
         if (j->unfit)
             return SLUICE_OK;
         kept->added_capacity = overlay_capacity(j->view);
-        TAKE(j, kept->edges.pages, kept->base.header->edges / TP_PAGE_ROWS);
-        TAKE(j, kept->marked, kept->base.header->edges / 64);
-        TAKE(j, kept->fragment_marks, kept->base.header->fragments);
+        TAKE(j, kept->edges.pages, kept->base.edges / TP_PAGE_ROWS);
+        TAKE(j, kept->marked, kept->base.edges / 64);
+        TAKE(j, kept->fragment_marks, kept->base.fragments);
         for (uint32_t end = 0; end < 2; end++) {
             TAKE(j, kept->heads[end], kept->nodes[end]->capacity);
             TAKE(j, kept->marks[end], kept->nodes[end]->capacity);
@@ -578,12 +569,11 @@ static sluice_status show(job *j, tp_source source)
     return follow_nodes(j);
 }
 
-sluice_status tp_show(const st_topology *view, tp_source source, const st_topology_demand *demand, sluice_error *err)
+sluice_status tp_show(const st_topology *view, const st_topology_demand *demand, sluice_error *err)
 {
     job j = {.view = view, .kept = view->kept, .demand = demand, .err = err};
-    PF_ASSERT((source == TP_KEPT) == (j.kept->base.header != NULL));
-    j.unfit = (source != TP_KEPT && has_too_much_excess(j.kept->handle)) || (source == TP_FILE && !tp_file_open(view));
-    const sluice_status status = j.unfit ? SLUICE_OK : show(&j, source);
+    j.unfit = j.kept->base.fragments == 0 && has_too_much_excess(j.kept->handle);
+    const sluice_status status = j.unfit ? SLUICE_OK : show(&j);
     if (status != SLUICE_OK || j.unfit) {
         tp_discard(j.kept);
         return status;

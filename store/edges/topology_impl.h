@@ -3,7 +3,6 @@
  *
  *   topology.c         when it is made; reading it
  *   topology_build.c   making the base, and following another snapshot
- *   topology_file.c    the base as bytes, and as a file that processes share
  *
  * A *row number* counts through a table's fragment list. A *node number* stands for the hash of a key, so it survives
  * updates and compaction. The *base* has the edges of the first fragments as compressed sparse rows, and never changes. The
@@ -60,16 +59,10 @@ typedef struct tp_nodes {
 
 typedef st_base_link tp_link;
 
-typedef struct tp_header {
-    pf_xxh128 checksum; /* of all later bytes; only in a file */
-    char magic[8];
-    uint32_t fragments, edges, nodes[2];
-} tp_header;
-
-typedef struct tp_base { /* one block of bytes, in this order */
-    tp_header *header;
+typedef struct tp_base { /* its arrays are one block */
+    uint32_t fragments; /* 0: there is no topology */
+    uint32_t edges, nodes[2];
     pf_xxh128 *digests;  /* by fragment */
-    uint64_t *hashes[2]; /* by node number; only in a file, and 0 for a node without an edge at that end */
     tp_link *links[2];   /* by node, then by edge */
     uint32_t *starts[2]; /* by node number, and one more: its first link */
 } tp_base;
@@ -91,9 +84,7 @@ typedef struct tp_kept {
     uint64_t user, live_edges; /* of the shown snapshot */
     uint64_t lookups;          /* by key, since it was last shown or discarded */
     int64_t used_ns;
-    bool sought_file;
-    tp_base base; /* without a header: there is no topology */
-    pf_map file;
+    tp_base base;
     tp_nodes sides[2], *nodes[2]; /* ends of the same type share the first side */
     tp_list edges;
     uint32_t cut;    /* the base's edges from this row number on are not in the list */
@@ -138,20 +129,8 @@ static inline bool tp_is_marked(const tp_kept *kept, uint32_t edge)
 
 /* ---- topology_build.c ---- */
 
-typedef enum tp_source { TP_KEPT, TP_FILE, TP_FRAGMENTS } tp_source;
-/* Makes the topology show the snapshot, with a base from that source. If it cannot, or fails, it is discarded. */
-sluice_status tp_show(const st_topology *view, tp_source source, const st_topology_demand *demand, sluice_error *err);
+/* Makes the topology show the snapshot, and builds its base if it has none. If it cannot, or fails, it is discarded. */
+sluice_status tp_show(const st_topology *view, const st_topology_demand *demand, sluice_error *err);
 void tp_discard(tp_kept *kept);
-
-/* ---- topology_file.c ---- */
-
-pf_xxh128 tp_digest(pf_xxh128 before, const st_edit_add *add);
-uint64_t tp_base_bytes(const tp_header *header);
-tp_base tp_base_at(void *bytes); /* which begin with the header */
-/* Maps and checks the table's file. False if it is missing or damaged. */
-bool tp_file_open(const st_topology *view);
-bool tp_file_is_wanted(const st_topology *view);
-/* A failure only costs the next process a build. */
-void tp_file_store(const st_topology *view);
 
 #endif

@@ -76,9 +76,8 @@ sluice_status st_index_each_wanted(st_graph *graph, const st_view *view, st_inde
 typedef struct output {
     pf_file *file;
     uint64_t written;
-    const st_index *index; /* of the fragment; NULL: the file is `bytes` */
+    const st_index *index;
     const st_fragment_info *fragment;
-    st_datum bytes;
 } output;
 
 static sluice_status write_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
@@ -111,8 +110,7 @@ static sluice_status make_folders(pf_volume *volume, const char *path, sluice_er
 /* Syncing uploads the file to an object store. */
 static sluice_status write_file(output *out, sluice_error *err)
 {
-    PF_TRY(out->index ? ix_build(out->index, out->fragment, write_bytes, out, err)
-                      : write_bytes(out, out->bytes.bytes, out->bytes.length, err));
+    PF_TRY(ix_build(out->index, out->fragment, write_bytes, out, err));
     PF_TRY(PF_FAILPOINT(INDEX_BEFORE_PUBLISH, err));
     return pf_sync(out->file, err);
 }
@@ -137,11 +135,15 @@ done:
     return unless_exists(status, err);
 }
 
-static sluice_status store(st_graph *graph, const char *path, output out, sluice_error *err)
+sluice_status st_index_store(const st_index *index, const st_fragment_info *fragment, sluice_error *err)
 {
-    pf_volume *volume = st_graph_volume(graph);
+    pf_volume *volume = st_graph_volume(index->graph);
+    output out = {.index = index, .fragment = fragment};
+    char path[ST_INDEX_PATH];
     sluice_status status;
 
+    PF_ASSERT(!fragment->attached);
+    st_index_path(index, fragment->name, path);
     if (st_is_bucket(volume)) {
         (void)st_bucket_evict(volume, path);
         PF_GOTO(status, done, pf_create(volume, path, &out.file, err));
@@ -153,20 +155,6 @@ static sluice_status store(st_graph *graph, const char *path, output out, sluice
 done:
     (void)pf_close(out.file, NULL); /* it is synced, or abandoned */
     return status;
-}
-
-sluice_status st_index_store(const st_index *index, const st_fragment_info *fragment, sluice_error *err)
-{
-    char path[ST_INDEX_PATH];
-    PF_ASSERT(!fragment->attached);
-    st_index_path(index, fragment->name, path);
-    return store(index->graph, path, (output){.index = index, .fragment = fragment}, err);
-}
-
-sluice_status st_index_store_bytes(st_graph *graph, const char *path, const void *bytes, size_t length,
-                                   sluice_error *err)
-{
-    return store(graph, path, (output){.bytes = {bytes, length}}, err);
 }
 
 bool st_index_is_being_written(pf_volume *volume, const char *path)

@@ -36,9 +36,6 @@ sluice_status st_index_each_file(const st_index *index, const st_table_list *lis
 
 /* Builds and stores the file of a fragment, replacing one that exists. Concurrent builders write the same bytes. */
 sluice_status st_index_store(const st_index *index, const st_fragment_info *fragment, sluice_error *err);
-/* Stores another kind of derived file in the same way. */
-sluice_status st_index_store_bytes(st_graph *graph, const char *path, const void *bytes, size_t length,
-                                   sluice_error *err);
 
 typedef enum st_index_depth {
     ST_INDEX_FOOTER,

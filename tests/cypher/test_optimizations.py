@@ -169,7 +169,7 @@ class Optimizations(unittest.TestCase):
         self.tally: collections.Counter[str] = collections.Counter()
         self.texts: list[str] = []
         sluice.Graph.create(f"{self.path}/plain", schema).close()
-        os.environ["SLUICE_TEST_TOPOLOGY"] = str((SEED + (schema is None)) % 3)  # when it pays, always, also as files
+        os.environ["SLUICE_TEST_TOPOLOGY"] = str((SEED + (schema is None)) % 2)  # when it pays, or always
         writes = Writes(self.chance, schema is None)
         with mock.patch.dict(os.environ, SLUICE_NO_ATTACH="1"):  # each commit makes a fragment
             for write in writes.first():

@@ -130,7 +130,7 @@ static void a_topology_survives_commits_and_marks_only_its_snapshots_dead_edges(
     const world w = linked(schemas[0], 800);
     (void)state;
     (void)expect_rows(w.graph, all_degrees, NULL, "[800]");
-    assert_non_null(kept_of(w)->base.header);
+    assert_true(kept_of(w)->base.fragments > 0);
     const uint64_t drawn = kept_of(w)->nodes[0]->multiplier; /* by each build */
     (void)expect_rows(w.graph, "MATCH ()-[e {w: 70}]->() DELETE e CREATE (:P {n: -1, s: ''})", NULL, "");
     (void)expect_rows(w.graph, "MATCH ()-[e]->() WHERE e.w > 700 DELETE e", NULL, "");
@@ -155,7 +155,7 @@ static void a_topology_spills_only_within_a_quota(void **state)
         (void)expect_rows(
             w.graph, "MATCH (a:P) WITH a LIMIT 200 MATCH (a)-->(b)-->() WHERE b.n < 0 OR b.n >= 0 RETURN count(*) > 0",
             &(co_query_options){.memory = 600 << 10}, "[true]");
-        assert_int_equal(kept_of(w)->base.header != NULL, quota > 1 << 10);
+        assert_int_equal(kept_of(w)->base.fragments > 0, quota > 1 << 10);
         assert_int_equal(kept_of(w)->handle->budget->mapped > 0, quota > 1 << 10);
     }
     pf_allowance_set(NULL);

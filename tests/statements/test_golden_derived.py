@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""A stored graph with batch bounds and a topology file of version 1: both are used, and are still written alike.
+"""A stored graph with batch bounds and a topology file. The bounds are used and written alike; gc removes the file.
 
-`test_golden_derived.py --write DIRECTORY` makes such a graph. A change of format needs a new version and fixture.
+`test_golden_derived.py --write DIRECTORY` makes a graph with bounds. A change of format needs a new version and fixture.
 """
 
-import os
 import re
 import sys
 import tarfile
@@ -29,7 +28,6 @@ def write(path: str) -> None:
             graph.load({"P": rows}, workers=0)
         rows.write_text("from,to\n" + "".join(f"{i},{i + 1}\n" for i in range(100)))
         graph.load({"E": rows}, workers=0)
-        graph.query(HOPS).all()
 
 
 class Golden(ProgramTest):
@@ -55,16 +53,16 @@ class Golden(ProgramTest):
         write(self.path("H"))
         self.assertEqual((len(self.bounds("G")), self.bounds("H")), (2, self.bounds("G")))
 
-    def test_topology(self) -> None:
-        [file] = Path(self.path("G")).glob("derived/*/*/*")
-        stored, written = file.read_bytes(), file.stat().st_mtime_ns
-        self.assertEqual((self.rows(HOPS), file.stat().st_mtime_ns), ([(3,)], written))
-        file.unlink()
-        self.assertEqual((self.rows(HOPS), file.read_bytes()), ([(3,)], stored))
+    def test_gc_removes_the_topology_file(self) -> None:
+        derived = Path(self.path("G"), "derived")
+        self.assertEqual(len(list(derived.glob("*/*/*"))), 1)
+        self.assertEqual(self.rows(HOPS), [(3,)])
+        self.done("gc", "G")
+        self.assertEqual(list(derived.iterdir()), [])
+        self.done("verify", "G")
 
 
 if __name__ == "__main__":
-    os.environ["SLUICE_TEST_TOPOLOGY"] = "2"
     if sys.argv[1:2] == ["--write"]:
         write(sys.argv[2])
     else:

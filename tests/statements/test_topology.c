@@ -1,10 +1,10 @@
 /*
- * A topology gives the edges that lookups by key give, in the same order: after any commit, at any past state, from its
- * file, and after a crash while that is stored.
+ * A topology gives the edges that lookups by key give, in the same order: after any commit, and at any past
+ * state.
  */
 #include "platform/failpoint.h"
 #include "statement_fixture.h"
-#include "store/index/files.h"
+#include "store/edges/topology_impl.h"
 #include "tests/support/seeds.h"
 #include <stdio.h>
 
@@ -67,13 +67,14 @@ static pf_sim_disk *linked_disk(const char *schema)
     return disk;
 }
 
-static size_t stored_files(st_graph *graph)
+static unsigned count_topologies(st_graph *graph)
 {
-    sluice_error err = {0};
-    st_index_listing files = {0};
-    ASSERT_OK(st_index_list(graph, &files, &err));
-    free(files.items);
-    return files.count;
+    const tp_handle *handle = st_graph_kept(graph, ST_KEPT_TOPOLOGIES)->data;
+    unsigned count = 0;
+    for (uint32_t i = 0; i < TP_CHAINS; i++)
+        for (const tp_kept *kept = handle->chains[i]; kept; kept = kept->next)
+            count += kept->base.fragments > 0;
+    return count;
 }
 
 static void it_follows_every_snapshot(void **state)
@@ -96,34 +97,10 @@ static void it_follows_every_snapshot(void **state)
             if (step % 12 == 0)
                 (void)read_anew(disk, "", at, by_key.rows);
         }
-        assert_true(stored_files(graph) >= 2);
+        assert_true(count_topologies(graph) >= 2);
         st_graph_close(graph);
         pf_sim_disk_free(disk);
     }
-}
-
-static void a_power_loss_while_it_is_stored_changes_no_answer(void **state)
-{
-    pf_sim_disk *origin = linked_disk(schemas[0]);
-    const answer by_key = read_anew(origin, "topology", NULL, NULL);
-    bool struck = true;
-    (void)state;
-    for (uint64_t call = 1; struck; call++) {
-        sluice_error err = {0};
-        pf_sim_disk *disk = NULL;
-        ASSERT_OK(pf_sim_disk_clone(origin, call, &disk, &err));
-        st_graph *graph = statement_open(disk);
-        pf_sim_crash_at(st_graph_volume(graph), call, false, PF_SIM_POWER_LOSS, PF_SIM_RANDOM);
-        (void)attempt_statement(graph, "MATCH (:P {n: 1})-[:E]->(b) RETURN max(b.n)", NULL);
-        struck = pf_sim_is_dead(st_graph_volume(graph));
-        st_graph_close(graph);
-        graph = statement_open(disk);
-        assert_true(struck || stored_files(graph) == 1);
-        (void)expect_rows(graph, everything, NULL, by_key.rows);
-        st_graph_close(graph);
-        pf_sim_disk_free(disk);
-    }
-    pf_sim_disk_free(origin);
 }
 
 #define COUNT_EDGES "MATCH (:P {n: 1})-[:E]->() RETURN count(*)"
@@ -151,7 +128,7 @@ static void expect_conflict(bool after_plan)
     ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &options.transaction, &err));
     (void)expect_rows(graph, "MATCH (:P {n: 1})-[:E]->() WITH count(*) AS c CREATE (:Q {n: c, s: ''}) RETURN c",
                       &options, "[19]");
-    assert_int_equal(stored_files(graph), 1); /* so the edges came from a topology */
+    assert_int_equal(count_topologies(graph), 1);
     if (after_plan)
         pf_failpoints_watch(add_edge_after_plan, rival);
     else
@@ -178,8 +155,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_follows_every_snapshot),
-        cmocka_unit_test(a_power_loss_while_it_is_stored_changes_no_answer),
         cmocka_unit_test(a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed),
     };
-    return setenv("SLUICE_TEST_TOPOLOGY", "2", 1) || cmocka_run_group_tests(tests, NULL, NULL);
+    return setenv("SLUICE_TEST_TOPOLOGY", "1", 1) || cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,7 +32,6 @@ ROUNDS, RATE, LIMIT = 10, 50, ("--memory", "256M")
 REPEAT_SECONDS = 10  # a case that has taken longer starts no further run
 PATIENCE_SECONDS = 240  # for one program, so that a job that starves costs only its own result
 UPSERT, RANK, READS, EMBED = "columns: upsert", "columns: PageRank with SET", "columns: reads", "embed: CPU time"
-TOPOLOGY = "columns: first PageRank, which stores the topology"
 LOAD, FRESH, UPDATED = "sluice load", "fresh load", "after ten updates"
 SETTER, INSERTER, BOTH = "sluice, beside updates", "sluice, beside inserts", "sluice, beside both"
 SNAPSHOT = "sluice, with snapshot beside inserts"
@@ -256,12 +255,6 @@ class Columns(Section):
 
         self.update(RANK, subject, number, ["query", call + "SET node.score = score"], check)
 
-    def store_topology(self, subject: str, number: int) -> None:
-        """The first algorithm with write access stores this cache of the edges, even if it changes no row."""
-        before = self.size_of("sluice")
-        ran = self.sluice("query", PAGE_RANK % (self.damping, "false") + "WHERE score < 0 SET node.score = score")
-        self.keep(TOPOLOGY, subject, number, vars(ran), (self.size_of("sluice") - before) / self.rows)
-
     def read(self, _subject: str, number: int) -> None:
         for name, value in self.run_step("reads", "sluice", self.rows, self.bench.sizes.calls).items():
             branch, work = name.split("/")
@@ -275,7 +268,6 @@ class Columns(Section):
         self.sluice("load", "N=documents.arrow", "E=" + edges, "--ignore-unknown", "--index")
         self.indexes = list(self.directory.glob("sluice/derived/*/*/"))
         expect("the number of indexes with files", len(self.indexes), len(INDEXES))
-        self.take_turns(TOPOLOGY, self.store_topology, "sluice", runs=1)  # it must outlast the updates
         self.sluice("branch create", "fresh")
         self.take_turns(UPSERT, self.upsert_repeatedly, "sluice", runs=1)
         self.take_turns(UPSERT, self.upsert_peer, *PEERS)
