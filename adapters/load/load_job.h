@@ -80,7 +80,7 @@ typedef struct load_refusal { /* by one probe */
 typedef struct load_cover { /* the fragments of one type among the plan's items [first, end) */
     uint32_t type, first, end;
     uint64_t table;
-    uint32_t ordinal; /* from 1 */
+    uint32_t ordinal;   /* from 1 */
     bool replaces_runs; /* as all covers of its type do */
 } load_cover;
 

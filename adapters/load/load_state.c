@@ -17,8 +17,7 @@ void load_side_file(const load_job *job, const char *kind, uint32_t task, char r
 bool load_can_cover_early(const load_job *job)
 {
     const load_spec *spec = job->spec;
-    return spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
-           !spec->parts;
+    return spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run && !spec->parts;
 }
 
 /* ---- row sets ---- */

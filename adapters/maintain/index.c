@@ -86,7 +86,7 @@ done:
 
 typedef struct pair { /* an index that fragments of the list name */
     const st_index_ref *ref;
-    uint64_t listed; /* edges of fragments that it covers and that are listed */
+    uint64_t listed;    /* edges of fragments that it covers and that are listed */
     uint64_t with_runs; /* those of them that have endpoint runs of their own */
     uint32_t fragments; /* that are listed */
     bool kept, is_lost;
@@ -102,7 +102,7 @@ typedef struct choosing {
     uint32_t count;
     uint64_t edges;
     uint32_t groups;
-    uint64_t most;  /* edges of one file */
+    uint64_t most; /* edges of one file */
     bool replaces_runs;
     bool uncovered; /* a candidate that no readable index covers */
 } choosing;
@@ -176,7 +176,11 @@ static sluice_status end_group(choosing *c, bool add, sluice_error *err)
     if (c->count == 0)
         return SLUICE_OK;
     c->groups++;
-    maintain_item item = {.table = c->type->table, .task = MAINTAIN_COVER, .count = c->count, .covered = c->edges, .no_ends = c->replaces_runs};
+    maintain_item item = {.table = c->type->table,
+                          .task = MAINTAIN_COVER,
+                          .count = c->count,
+                          .covered = c->edges,
+                          .no_ends = c->replaces_runs};
     for (uint32_t i = 0; i < c->count; i++)
         item.bytes += c->list->fragments[c->group[i]].fragment.bytes;
     if (add)

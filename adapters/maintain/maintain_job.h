@@ -43,7 +43,7 @@ typedef struct maintain_item {
     uint16_t task;         /* maintain_task */
     bool no_ends;          /* its adjacency takes the place of endpoint runs */
     bool omits_far;        /* its adjacency has no far endpoints */
-    bool no_runs; /* MAINTAIN_COMPACT: as in wk_sink_setup */
+    bool no_runs;          /* MAINTAIN_COMPACT: as in wk_sink_setup */
     uint8_t compression;   /* likewise: st_compression */
     bool may_grow;         /* MAINTAIN_COMPACT: the user wants this rewrite even if the table grows */
     bool only_unlists;     /* MAINTAIN_COMPACT: of a fragment whose rows a thin one has taken over */

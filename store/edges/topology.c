@@ -100,8 +100,8 @@ sluice_status st_topology_prepare(st_topology *topology, const st_topology_deman
     const uint64_t live = topology->live_edges;
     /* Following costs at least this difference, which short reads on alternating branches must not pay each time. */
     const uint64_t distance = live > kept->live_edges ? live - kept->live_edges : kept->live_edges - live;
-    if (!topology->user || (kept->base.fragments > 0 ? distance > LEAST_ROWS && !pays(kept, demand, distance)
-                                              : !pays(kept, demand, live)))
+    if (!topology->user ||
+        (kept->base.fragments > 0 ? distance > LEAST_ROWS && !pays(kept, demand, distance) : !pays(kept, demand, live)))
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(topology->snapshot, types[edge->from].table, &topology->nodes[0], err));
     PF_TRY(st_table_reader_get(topology->snapshot, types[edge->to].table, &topology->nodes[1], err));

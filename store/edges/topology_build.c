@@ -439,8 +439,7 @@ static uint32_t listed_fragments(job *j)
 {
     const tp_list *list = &j->kept->edges;
     const tp_base *base = &j->kept->base;
-    uint32_t count =
-        base->fragments < list->fragments.count ? base->fragments : (uint32_t)list->fragments.count;
+    uint32_t count = base->fragments < list->fragments.count ? base->fragments : (uint32_t)list->fragments.count;
     while (count > 0 && !pf_xxh128_equal(base->digests[count - 1], list->fragments.items[count - 1].digest))
         count--;
     j->unfit |= first_row(list, count) > base->edges || list->rows - first_row(list, count) > j->kept->added_capacity;
@@ -508,7 +507,8 @@ static sluice_status sort_edges(job *j, uint32_t end)
 static void take_base_arrays(job *j, tp_base *base)
 {
     const uint64_t starts = (uint64_t)base->nodes[0] + base->nodes[1] + 2;
-    base->digests = take(j, base->fragments * sizeof(pf_xxh128) + 2 * sizeof(tp_link) * base->edges + starts * sizeof(uint32_t), 1);
+    base->digests =
+        take(j, base->fragments * sizeof(pf_xxh128) + 2 * sizeof(tp_link) * base->edges + starts * sizeof(uint32_t), 1);
     if (!base->digests)
         return;
     base->links[0] = (tp_link *)(base->digests + base->fragments);
@@ -532,9 +532,8 @@ static sluice_status build_base(job *j)
     TAKE(j, j->ends, kept->edges.rows);
     PF_TRY(number_rows(j, j->view->edges, 0, 0, list->count, keep_ends));
     tp_base *base = &kept->base;
-    *base = (tp_base){.fragments = list->count,
-                      .edges = kept->edges.rows,
-                      .nodes = {kept->nodes[0]->count, kept->nodes[1]->count}};
+    *base = (tp_base){
+        .fragments = list->count, .edges = kept->edges.rows, .nodes = {kept->nodes[0]->count, kept->nodes[1]->count}};
     take_base_arrays(j, base);
     if (j->unfit)
         return SLUICE_OK;

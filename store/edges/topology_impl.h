@@ -60,7 +60,7 @@ typedef struct tp_nodes {
 typedef st_base_link tp_link;
 
 typedef struct tp_base { /* its arrays are one block */
-    uint32_t fragments; /* 0: there is no topology */
+    uint32_t fragments;  /* 0: there is no topology */
     uint32_t edges, nodes[2];
     pf_xxh128 *digests;  /* by fragment */
     tp_link *links[2];   /* by node, then by edge */

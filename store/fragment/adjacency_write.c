@@ -73,7 +73,7 @@ static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uin
     st_adjacency_packing packing = {.ordinal_bits = (uint8_t)st_width_of(count > 0 ? count - 1 : 0),
                                     .position_bits = (uint8_t)st_width_of(last),
                                     .near_bits = 64,
-.omits_far = far.are_omitted};
+                                    .omits_far = far.are_omitted};
     if (!far.are_omitted)
         choose_bits(range, &packing.far_bits, &packing.least);
     return packing;

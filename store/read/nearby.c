@@ -209,7 +209,8 @@ static sluice_status open_file(st_nearby *nearby, pair *covering, st_adjacency_d
     return match_fragments(nearby, covering, *file, err);
 }
 
-static sluice_status gather_one(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash, uint64_t most, st_nearby_edges *edges, sluice_error *err)
+static sluice_status gather_one(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash,
+                                uint64_t most, st_nearby_edges *edges, sluice_error *err)
 {
     st_adjacency *file = covering->files[direction];
     const bool has_far = st_adjacency_has_far(file);
@@ -335,7 +336,8 @@ static sluice_status after(st_nearby *nearby, pair *covering, sluice_status stat
     return status;
 }
 
-sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_t hash, st_nearby_words *words, st_nearby_edges *edges, bool *intact, sluice_error *err)
+sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_t hash, st_nearby_words *words,
+                                  st_nearby_edges *edges, bool *intact, sluice_error *err)
 {
     PF_TRY(st_nearby_follow(reader, err));
     st_nearby *nearby = reader->nearby;
@@ -343,7 +345,8 @@ sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_
         pair *covering = &nearby->pairs.items[i];
         sluice_error error; /* filled by whoever fails */
         if (!covering->off)
-            PF_TRY(after(nearby, covering, words_of(nearby, covering, end, hash, words, edges, &error), &error, intact, err));
+            PF_TRY(after(nearby, covering, words_of(nearby, covering, end, hash, words, edges, &error), &error, intact,
+                         err));
     }
     return SLUICE_OK;
 }

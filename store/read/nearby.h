@@ -43,7 +43,8 @@ sluice_status st_nearby_gather(st_table_reader *reader, uint32_t end, const st_r
                                st_nearby_edges *edges, bool *intact, sluice_error *err);
 /* Likewise the far keys of one node's edges, if hashes are exact at both ends. A file without far endpoints
  * appends to `edges` instead, without a limit. */
-sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_t hash, st_nearby_words *words, st_nearby_edges *edges, bool *intact, sluice_error *err);
+sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_t hash, st_nearby_words *words,
+                                  st_nearby_edges *edges, bool *intact, sluice_error *err);
 
 /* When the reader's snapshot ends: forgets which edges are dead, and which files are damaged. */
 void st_nearby_trim(st_table_reader *reader);

@@ -23,8 +23,9 @@ static sluice_status check_file(const st_verify *verify, uint64_t table, const s
     return status;
 }
 
-static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction direction, bool has_far, st_fragment *fragment,
-                               uint32_t batch, uint64_t at, const char *path, uint64_t *sum, sluice_error *err)
+static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction direction, bool has_far,
+                               st_fragment *fragment, uint32_t batch, uint64_t at, const char *path, uint64_t *sum,
+                               sluice_error *err)
 {
     int ends[2] = {st_fragment_find_name(fragment, "from"), st_fragment_find_name(fragment, "to")};
     st_column columns[2];
@@ -42,7 +43,9 @@ static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction di
     if (has_far)
         st_key_hash_rows(&far, 1, rows, hashes + rows);
     for (uint64_t row = 0; row < rows; row++) {
-        st_adjacent edge = {.far = has_far ? hashes[rows + row] : st_mix(0), .ordinal = add->index.ordinal, .position = (uint32_t)(at + row)};
+        st_adjacent edge = {.far = has_far ? hashes[rows + row] : st_mix(0),
+                            .ordinal = add->index.ordinal,
+                            .position = (uint32_t)(at + row)};
         *sum += st_adjacent_digest(hashes[row], &edge);
     }
     free(hashes);

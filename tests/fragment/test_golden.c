@@ -45,7 +45,7 @@ static st_run_info write_number_run(pf_volume *volume)
     return info;
 }
 
-static st_run_info write_adjacency(pf_volume *volume)
+static st_run_info write_adjacency(pf_volume *volume, bool has_far)
 {
     sluice_error err = {0};
     st_adjacency_cover covers[2] = {{.fragment = "0190-1.arrow", .rows = ENTRIES / 3},
@@ -63,8 +63,9 @@ static st_run_info write_adjacency(pf_volume *volume)
     st_run_array array = {.entries = near, .count = ENTRIES};
     st_run_source sorted = st_run_source_of(&array);
     ASSERT_OK(st_run_sort(near, ENTRIES, &err));
-    ASSERT_OK(st_adjacency_write(volume, TABLE, "adjacency-3.out", ST_ADJACENCY_OUT, covers, 2, &sorted, ENTRIES,
-                                 (st_far_ends){.hashes = far}, &info, &err));
+    const st_far_ends ends = has_far ? (st_far_ends){.hashes = far} : (st_far_ends){.are_omitted = true};
+    ASSERT_OK(st_adjacency_write(volume, TABLE, has_far ? "adjacency-3.out" : "adjacency-4.n.out", ST_ADJACENCY_OUT,
+                                 covers, 2, &sorted, ENTRIES, ends, &info, &err));
     return info;
 }
 
@@ -110,9 +111,11 @@ static int write_golden(const char *root)
     st_run_info numbers = write_number_run(volume);
     pf_sha256_text(&numbers.footer, text);
     printf("%s %llu %s\n", numbers.name, (unsigned long long)numbers.bytes, text);
-    st_run_info adjacency = write_adjacency(volume);
-    pf_sha256_text(&adjacency.footer, text);
-    printf("%s %llu %s\n", adjacency.name, (unsigned long long)adjacency.bytes, text);
+    for (int has_far = 0; has_far < 2; has_far++) {
+        st_run_info adjacency = write_adjacency(volume, has_far);
+        pf_sha256_text(&adjacency.footer, text);
+        printf("%s %llu %s\n", adjacency.name, (unsigned long long)adjacency.bytes, text);
+    }
     st_dead_ref dead = write_deletions(volume);
     pf_sha256_text(&dead.digest, text);
     printf("%s %llu %s\n", dead.name, (unsigned long long)dead.rows, text);
@@ -303,6 +306,7 @@ static void read_golden_adjacency(const char *name, uint64_t size, const char *f
     uint64_t first, end;
     ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &info, ST_ADJACENCY_OUT, &adjacency, &err));
     ASSERT_OK(st_adjacency_verify(adjacency, &err));
+    assert_int_equal(st_adjacency_has_far(adjacency), !strstr(name, ST_ADJACENCY_NEAR_ONLY));
     ASSERT_OK(st_adjacency_find(adjacency, 7, &first, &end, &err));
     assert_int_equal(end - first, ENTRIES / 5);
     for (uint64_t i = 0; i < ENTRIES / 5; i++) {
@@ -326,8 +330,19 @@ static void adjacency_is_that_of_version_3_and_versions_1_and_2_are_read(void **
                           st_mix(first % 1000 - 100));
     read_golden_adjacency("adjacency-3.out", 808, "d8fa398e658d4abb979e8bec64b58808e67da3a261241686be9e46e5c5e2d92c",
                           st_mix(first % 1000 - 100));
-    write_adjacency(dir.volume);
+    write_adjacency(dir.volume, true);
     assert_same_file(&dir, "indexes/adjacency-3.out", "adjacency-3.out");
+    table_dir_remove(&dir);
+}
+
+static void adjacency_without_far_endpoints_is_that_of_version_4(void **state)
+{
+    (void)state;
+    table_dir dir = table_dir_make();
+    read_golden_adjacency("adjacency-4.n.out", 808, "54a079ffb311b718edb94f4b8711aa4e6f1cb0a98a8a1840de95eae179a2fed1",
+                          st_mix(0));
+    write_adjacency(dir.volume, false);
+    assert_same_file(&dir, "indexes/adjacency-4.n.out", "adjacency-4.n.out");
     table_dir_remove(&dir);
 }
 
@@ -361,6 +376,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(runs_of_version_2_are_read),
         cmocka_unit_test(runs_are_those_of_version_3),
         cmocka_unit_test(adjacency_is_that_of_version_3_and_versions_1_and_2_are_read),
+        cmocka_unit_test(adjacency_without_far_endpoints_is_that_of_version_4),
         cmocka_unit_test(deletions_are_those_of_version_1),
     };
     if (argc == 3 && strcmp(argv[1], "--write") == 0)

@@ -9,7 +9,8 @@ set(more_fragment ${golden}/fragment-1.arrow ${golden}/fragment-1-zstd.arrow ${g
 set(more_arrow ${golden}/arrow ${golden}/foreign.arrow)
 set(more_run ${golden}/run-1.run ${golden}/run-2.run)
 set(more_deletion ${golden}/deletions-1.rows)
-set(more_adjacency ${golden}/adjacency-1.out ${golden}/adjacency-2.out ${golden}/adjacency-3.out)
+set(more_adjacency ${golden}/adjacency-1.out ${golden}/adjacency-2.out ${golden}/adjacency-3.out
+  ${golden}/adjacency-4.n.out)
 set(wraps_log -Wl,--wrap=pf_sha256_equal)
 foreach(shared support replay)
   add_library(sluice_fuzz_${shared} OBJECT ${shared}.c)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A load with --index stages large fragments without endpoint runs, and its checks read their adjacency instead.
-It must accept and refuse exactly what a load without --index does."""
+"""A large load stages its edges without endpoint runs, and its checks read their adjacency instead.
+It must accept and refuse exactly what a small load does."""
 
 import glob
 import os
@@ -49,9 +49,11 @@ class EarlyAdjacency(ProgramTest):
             for name, bad in faults.items():
                 with self.subTest(graph=graph, fault=name):
                     words = "load", graph, "P=p.csv", self.edges(self.pairs[:700] + bad + self.pairs[700:])
-                    plain, early = self.run_program(*words), self.run_program(*words, "--index", env=EARLY)
+                    plain = self.run_program(*words)
                     self.assertNotEqual(plain.code, 0)
-                    self.assertEqual((early.code, early.err.splitlines()[0]), (plain.code, plain.err.splitlines()[0]))
+                    for flags in (), ("--index",):
+                        early = self.run_program(*words, *flags, env=EARLY)
+                        self.assertEqual((early.code, early.err.split("\n")[0]), (plain.code, plain.err.split("\n")[0]))
             self.done("load", graph, "P=p.csv", self.edges(self.pairs), "--index", "--workers", "2", env=EARLY)
             self.assertEqual(self.stored(graph), sorted(self.pairs))
             self.clean(graph)

@@ -82,13 +82,13 @@ class Split(ProgramTest):
         tasks = collections.Counter(line[2] for line in lines if line[1] == "task")
         return self.written(), {name: count for name, count in tasks.items() if name in ("item", "piece", "index")}
 
-    def check(self, words, alone, split, failpoints=()):
-        files, tasks = self.job(1, *words)
+    def check(self, words, alone, split, failpoints=(), **env):
+        files, tasks = self.job(1, *words, **env)
         self.assertEqual(tasks, alone)
         self.assertGreater(len(files), 1)
-        self.assertEqual(self.job(10, *words), (files, split))
+        self.assertEqual(self.job(10, *words, **env), (files, split))
         for failpoint in failpoints:
-            self.assertEqual(self.job(6, *words, SLUICE_FAILPOINT=failpoint)[0], files, failpoint)
+            self.assertEqual(self.job(6, *words, SLUICE_FAILPOINT=failpoint, **env)[0], files, failpoint)
 
     def test_index(self):
         self.check(["index"], {"index": 2}, {"piece": 10, "index": 2}, ["maintain.after_task_result=kill@3"])
@@ -99,7 +99,14 @@ class Split(ProgramTest):
         self.check(words, {"index": 2}, {"piece": 10, "index": 2}, ["load.after_adjacency=kill@1"])
 
     def test_optimize(self):
-        self.check(["optimize"], {"item": 2}, {"item": 7}, [f"load.after_fragment_sync=kill@{n}" for n in (2, 5)])
+        kills = [f"load.after_fragment_sync=kill@{n}" for n in (2, 5)]
+        self.check(["optimize"], {"item": 2}, {"item": 7}, kills, SLUICE_TEST_ADJACENCY_RUNS="0")
+
+    def test_load_without_far_endpoints(self):
+        self.check(["load", "K=more.csv"], {"index": 2}, {"piece": 10, "index": 2}, ["load.after_adjacency=kill@1"])
+
+    def test_optimize_without_far_endpoints(self):
+        self.check(["optimize"], {"item": 2, "index": 2}, {"piece": 4 + 5, "index": 2})
 
     def test_optimize_with_adjacency(self):
         self.done("index", "base", env=SMALL_IS_LARGE)

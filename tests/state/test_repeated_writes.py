@@ -87,9 +87,9 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.load(self.batch(0))
         for name, divisor in ("e", 2), ("f", 3):
             self.write(f"{name}.csv", "from,to\n" + "".join(f"{i},{i // divisor}\n" for i in range(ROWS)))
-        for number in range(9):
-            index = ["--index"] if number < 8 else []
-            self.done("load", "G", "E=e.csv", "F=f.csv", *index, env={"SLUICE_TEST_ADJACENCY_RUNS": "1"})
+        for _ in range(8):
+            self.done("load", "G", "E=e.csv", "F=f.csv", "--index", env={"SLUICE_TEST_ADJACENCY_RUNS": "1"})
+        self.done("load", "G", "E=e.csv", "F=f.csv")
         self.done("gc", "G", "--keep", "1")
         self.clean()
         self.assertEqual(len({os.path.basename(path) for path in glob.glob(self.path("G/tables/*/indexes/*"))}), 4)

@@ -67,7 +67,8 @@ static bool admit_keys(st_far_ends *far, const st_column *keys)
 
 /* Gives the sorter the edges in the piece's range. They are chosen without a branch, since the outcomes are random.
  * `carried`: their far keys, or NULL. */
-static sluice_status add_near(building *b, const uint64_t *hashes, uint64_t rows, const st_column *carried, sluice_error *err)
+static sluice_status add_near(building *b, const uint64_t *hashes, uint64_t rows, const st_column *carried,
+                              sluice_error *err)
 {
     const uint64_t width = UINT64_MAX / b->piece_count, low = b->piece * (width + 1);
     const uint64_t span = width < ~low ? width : ~low, key_bytes = carried ? st_type_width(carried->type) : 0;
@@ -152,7 +153,8 @@ static sluice_status write_file(void *context, const st_run_source *near, uint64
     sluice_status status = SLUICE_ALREADY_EXISTS;
     for (uint32_t i = 0; i < work->tries && status == SLUICE_ALREADY_EXISTS; i++) {
         char name[sizeof b->info->name];
-        (void)snprintf(name, sizeof name, "%s%" PRIu64 "%s%s", work->prefix, work->number + i, work->omits_far ? ST_ADJACENCY_NEAR_ONLY : ".",
+        (void)snprintf(name, sizeof name, "%s%" PRIu64 "%s%s", work->prefix, work->number + i,
+                       work->omits_far ? ST_ADJACENCY_NEAR_ONLY : ".",
                        work->direction == ST_ADJACENCY_OUT ? "out" : "in");
         if (b->pieces)
             status = st_adjacency_join(work->volume, work->table, name, work->direction, b->covers, work->count,
