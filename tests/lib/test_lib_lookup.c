@@ -306,6 +306,18 @@ static void expect_both_ways(fixture *f, const char *out_of_1, const char *in_of
     sluice_links_close(in);
 }
 
+/* The load counts as large, so it writes adjacency without far endpoints. */
+static void load_edges_again(fixture *f, sluice_load_mode mode)
+{
+    sluice_error err = {0};
+    struct ArrowArrayStream stream;
+    sluice_input input = {.type = "PP", .stream = &stream};
+    ASSERT_OK(sluice_scan(newest(f), "PP", NULL, &stream, &err));
+    assert_int_equal(setenv("SLUICE_TEST_ADJACENCY_RUNS", "1", 1), 0);
+    ASSERT_OK(sluice_load(f->graph, &input, 1, mode, NULL, NULL, &err));
+    assert_int_equal(unsetenv("SLUICE_TEST_ADJACENCY_RUNS"), 0);
+}
+
 static void links_are_every_edge_with_an_index_and_without(void **state)
 {
     fixture *f = *state;
@@ -329,6 +341,10 @@ static void links_are_every_edge_with_an_index_and_without(void **state)
     expect_both_ways(f, "-3 3 ", "1 3 ");
     build_index(f);
     expect_both_ways(f, "-3 3 ", "1 3 ");
+    load_edges_again(f, SLUICE_LOAD_INSERT); /* both kinds of adjacency */
+    expect_both_ways(f, "-3 -3 3 3 ", "1 1 3 3 ");
+    load_edges_again(f, SLUICE_LOAD_OVERWRITE);
+    expect_both_ways(f, "-3 -3 3 3 ", "1 1 3 3 ");
 }
 
 /* The texts at the ends, as they come. */

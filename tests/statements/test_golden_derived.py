@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A stored graph with batch bounds and a topology file. The bounds are used and written alike; gc removes the file.
 
-`test_golden_derived.py --write DIRECTORY` makes a graph with bounds. A change of format needs a new version and fixture.
+`test_golden_derived.py --write DIRECTORY` makes one with bounds. A change of format needs a new version and fixture.
 """
 
 import re
