@@ -110,9 +110,9 @@ static sluice_status write_file(const co_runner *runner, const ad_covering *cove
         if (status == SLUICE_OK)
             status = map_piece(&runner->spool, paths[i], &maps[i], err);
     }
-    if (pieces > 0 && status == SLUICE_OK) {
+    if (pieces > 0 && status == SLUICE_OK)
         status = wk_neighbourhood_join(work, maps, pieces, ret_info, err);
-    } else if (pieces == 0 || status == SLUICE_NOT_FOUND) {
+    if (pieces == 0 || status == SLUICE_NOT_FOUND) {
         pf_error_clear(err);
         status = wk_neighbourhood_write(work, ret_info, err);
     }

@@ -11,6 +11,7 @@
 #include "store/fragment/packed.h"
 #include "store/fragment/ranged.h"
 #include "store/fragment/search.h"
+#include "store/fragment/table_files.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,10 @@ struct st_adjacency {
     const uint8_t *digests; /* of the blocks, in the map */
     st_adjacency_cover *covers;
     uint64_t *fences;
+    st_adjacency_directories refs;
+    st_key_directory *near, *far; /* NULL: not open yet */
+    uint64_t spread, slope;       /* of near ranks */
+    st_fetch mode;
     uint8_t *checked;      /* a byte per block */
     uint32_t extra_owners; /* runs that use it besides the one that opened it; each of them closes it */
     char path[ST_PATH_MAX];
@@ -31,13 +36,38 @@ struct st_adjacency {
 
 /* ---- opening ---- */
 
+static bool is_valid_ref(const st_directory_ref *ref, bool is_used)
+{
+    if (!is_used)
+        return st_all_zero((const uint8_t *)ref, sizeof *ref);
+    const size_t length = strnlen(ref->name, sizeof ref->name);
+    return length < sizeof ref->name && st_is_object_name(ref->name, length) && ref->keys > 0 &&
+           ref->keys <= ST_COLUMN_ROWS_MAX;
+}
+
+static sluice_status take_directories(st_adjacency *adjacency, const uint8_t *bytes, sluice_error *err)
+{
+    const st_adjacency_packing *packing = &adjacency->footer.packing;
+    const st_adjacency_directories *refs = &adjacency->refs;
+
+    memcpy(&adjacency->refs, bytes, sizeof adjacency->refs);
+    if (!is_valid_ref(&refs->near, packing->has_near_ranks) || !is_valid_ref(&refs->far, packing->has_far_ranks))
+        return st_sealed_damaged(err, adjacency->path, "it names an impossible key directory");
+    if (packing->has_near_ranks) {
+        adjacency->spread = st_rank_spread(&refs->near);
+        adjacency->slope = st_adjacency_slope(&adjacency->footer, refs->near.keys);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status take_footer(st_adjacency *adjacency, const uint8_t *bytes, uint64_t length, sluice_error *err)
 {
     const st_adjacency_footer *found = &adjacency->footer;
     uint64_t covers = found->covers * sizeof(st_adjacency_cover), fences = found->fences * 8;
     uint64_t digests = ST_BLOCK_DIGEST * found->blocks;
     size_t head = st_adjacency_footer_size(found);
-    if (length != head + digests + covers + fences + ST_ADJACENCY_TAIL)
+    const size_t refs = st_adjacency_has_ranks(&found->packing) ? sizeof adjacency->refs : 0;
+    if (length != head + digests + covers + fences + refs + ST_ADJACENCY_TAIL)
         return st_sealed_damaged(err, adjacency->path, "its footer has the wrong length");
     adjacency->digests = bytes + head;
     adjacency->marks_offset = st_adjacency_marks_offset(found);
@@ -51,18 +81,20 @@ static sluice_status take_footer(st_adjacency *adjacency, const uint8_t *bytes, 
     for (uint32_t i = 0; i < found->covers; i++)
         if (!memchr(adjacency->covers[i].fragment, 0, sizeof adjacency->covers[i].fragment))
             return st_sealed_damaged(err, adjacency->path, "the name of a covered fragment is not terminated");
-    return SLUICE_OK;
+    return refs > 0 ? take_directories(adjacency, adjacency->digests + digests + covers + fences, err) : SLUICE_OK;
 }
 
 static bool is_possible(const st_adjacency_packing *packing, uint32_t version)
 {
     const bool may_omit_far = version > ST_ADJACENCY_WITH_FAR && packing->far_bits == 0 && packing->least == 0;
+    const bool may_rank_near = version > ST_ADJACENCY_WITH_FAR && packing->near_bits > 0 && packing->near_bits < 64;
+    const bool may_rank_far = version > ST_ADJACENCY_WITH_FAR && packing->far_bits < 64 && !packing->omits_far;
 
-    if (packing->omits_far > may_omit_far)
+    if (packing->omits_far > may_omit_far || packing->has_near_ranks > may_rank_near ||
+        packing->has_far_ranks > may_rank_far)
         return false;
     return packing->far_bits <= 64 && packing->near_bits <= 64 && packing->ordinal_bits <= 32 &&
-           packing->position_bits >= 1 && packing->position_bits <= 32 &&
-           st_all_zero(packing->zeros, sizeof packing->zeros);
+           packing->position_bits >= 1 && packing->position_bits <= 32 && packing->zero == 0;
 }
 
 static sluice_status contradicts(const st_adjacency *adjacency, sluice_error *err)
@@ -128,6 +160,7 @@ static sluice_status open_once(pf_volume *volume, uint64_t table, const st_run_i
     st_adjacency *adjacency = calloc(1, sizeof *adjacency);
     if (!adjacency)
         return pf_fail_memory(err);
+    adjacency->mode = mode;
     PF_GOTO(status, failed, st_sealed_path(table, "indexes", info->name, adjacency->path, err));
     PF_GOTO(
         status, failed,
@@ -173,6 +206,8 @@ void st_adjacency_close(st_adjacency *adjacency)
         return;
     }
     st_ranged_close(&adjacency->map);
+    st_directory_close(adjacency->near);
+    st_directory_close(adjacency->far);
     free(adjacency->covers);
     free(adjacency->fences);
     free(adjacency->checked);
@@ -224,15 +259,55 @@ static inline sluice_status touch_nodes(st_adjacency *adjacency, uint64_t first,
     return touch(adjacency, adjacency->footer.nodes_offset + skipped, (end * bits + 7) / 8 - skipped, err);
 }
 
-static inline uint64_t node_at(const void *context, uint64_t node)
+static inline uint64_t word_at(const st_adjacency *adjacency, uint64_t node)
 {
-    const st_adjacency *adjacency = context;
     const st_adjacency_packing *packing = &adjacency->footer.packing;
     const uint8_t *nodes = adjacency->map.data + adjacency->footer.nodes_offset;
 
-    if (packing->near_bits == 64)
-        return pf_get_u64(nodes + node * 8);
-    return st_mix(st_bits_at(nodes, node * packing->near_bits, packing->near_bits) + packing->near_least);
+    return st_bits_at(nodes, node * packing->near_bits, packing->near_bits) + packing->near_least;
+}
+
+static inline uint64_t rank_at(const st_adjacency *adjacency, uint64_t node)
+{
+    return word_at(adjacency, node) + (node * adjacency->slope >> ST_SLOPE_BITS);
+}
+
+/* Its hash, or its spread rank. */
+static inline uint64_t node_at(const void *context, uint64_t node)
+{
+    const st_adjacency *adjacency = context;
+
+    if (adjacency->footer.packing.near_bits == 64)
+        return pf_get_u64(adjacency->map.data + adjacency->footer.nodes_offset + node * 8);
+    if (adjacency->footer.packing.has_near_ranks)
+        return rank_at(adjacency, node) * adjacency->spread;
+    return st_mix(word_at(adjacency, node));
+}
+
+static sluice_status open_directory(st_adjacency *adjacency, const st_directory_ref *ref, st_key_directory **directory,
+                                    sluice_error *err)
+{
+    if (*directory)
+        return SLUICE_OK;
+    return st_directory_open(adjacency->map.volume, adjacency->footer.table, ref, adjacency->mode, directory, err);
+}
+
+static sluice_status hash_rank(st_adjacency *adjacency, st_key_directory *directory, uint64_t rank, uint64_t *ret_hash,
+                               sluice_error *err)
+{
+    PF_TRY(st_directory_load(directory, adjacency->map.volume, rank, rank + 1, err));
+    *ret_hash = st_directory_hash(directory, rank);
+    return SLUICE_OK;
+}
+
+static inline sluice_status hash_node(st_adjacency *adjacency, uint64_t node, uint64_t *ret_hash, sluice_error *err)
+{
+    if (!adjacency->footer.packing.has_near_ranks) {
+        *ret_hash = node_at(adjacency, node);
+        return SLUICE_OK;
+    }
+    PF_TRY(open_directory(adjacency, &adjacency->refs.near, &adjacency->near, err));
+    return hash_rank(adjacency, adjacency->near, rank_at(adjacency, node), ret_hash, err);
 }
 
 /* Number `i` at O. */
@@ -359,17 +434,38 @@ static sluice_status find_node(st_adjacency *adjacency, uint64_t hash, uint64_t 
     return SLUICE_OK;
 }
 
+/* Replaces a range of hashes by that of the spread ranks which have them. It is empty if *low > *high. */
+static sluice_status rank_range(st_adjacency *adjacency, uint64_t *low, uint64_t *high, sluice_error *err)
+{
+    uint64_t first = 0, last = 0;
+    bool is_equal = false;
+
+    PF_TRY(open_directory(adjacency, &adjacency->refs.near, &adjacency->near, err));
+    if (*low < *high)
+        PF_TRY(st_directory_fetch(adjacency->near, adjacency->map.volume, err));
+    PF_TRY(st_directory_find(adjacency->near, adjacency->map.volume, *low, &first, &is_equal, err));
+    PF_TRY(st_directory_find(adjacency->near, adjacency->map.volume, *high, &last, &is_equal, err));
+    const uint64_t end = last + is_equal;
+    *low = first < end ? first * adjacency->spread : 1;
+    *high = first < end ? (end - 1) * adjacency->spread : 0;
+    return SLUICE_OK;
+}
+
 sluice_status st_adjacency_range(st_adjacency *adjacency, uint64_t low, uint64_t high, uint64_t *ret_node,
                                  uint64_t *ret_first, uint64_t *ret_end, sluice_error *err)
 {
     uint64_t behind = 0;
     bool same = false;
 
-    *ret_first = *ret_end = 0;
+    *ret_node = *ret_first = *ret_end = 0;
     if (low < high) /* a pass over one range of hashes goes on to the others */
         PF_TRY(st_ranged_fetch(&adjacency->map, (st_byte_range){0, adjacency->map.length}, err));
+    if (adjacency->footer.packing.has_near_ranks)
+        PF_TRY(rank_range(adjacency, &low, &high, err));
+    if (low > high)
+        return SLUICE_OK;
     PF_TRY(find_node(adjacency, low, ret_node, &same, err));
-    if (low > high || (low == high && !same))
+    if (low == high && !same)
         return SLUICE_OK;
     PF_TRY(first_of(adjacency, *ret_node, ret_first, err));
     if (low == high)
@@ -416,7 +512,10 @@ sluice_status st_adjacency_get(st_adjacency *adjacency, uint64_t entry, st_adjac
         ret_adjacent->position >= adjacency->covers[ret_adjacent->ordinal].rows)
         return st_sealed_damaged(err, adjacency->path, "entry %llu refers to an edge that it does not cover",
                                  (unsigned long long)entry);
-    return SLUICE_OK;
+    if (!adjacency->footer.packing.has_far_ranks)
+        return SLUICE_OK;
+    PF_TRY(open_directory(adjacency, &adjacency->refs.far, &adjacency->far, err));
+    return hash_rank(adjacency, adjacency->far, st_unmix(ret_adjacent->far), &ret_adjacent->far, err);
 }
 
 sluice_status st_adjacency_far_words(st_adjacency *adjacency, uint64_t first, uint64_t end, uint64_t *ret_words,
@@ -447,7 +546,8 @@ sluice_status st_adjacency_sum(st_adjacency *adjacency, uint64_t *ret_sums, slui
     memset(ret_sums, 0, layout->covers * sizeof *ret_sums);
     PF_TRY(touch(adjacency, 0, layout->end, err));
     for (uint64_t node = 0, entry = 0, end = 0; node < layout->nodes; node++) {
-        uint64_t near = node_at(adjacency, node);
+        uint64_t near = 0;
+        PF_TRY(hash_node(adjacency, node, &near, err));
         PF_TRY(end_of(adjacency, node, entry, &end, err));
         for (; entry < end; entry++) {
             st_adjacent edge;
@@ -573,7 +673,7 @@ sluice_status st_adjacency_select(st_adjacency *adjacency, uint32_t ordinal, st_
             return out_of_order(adjacency, high, err);
         PF_TRY(touch_nodes(adjacency, low, high + 1, err));
         for (uint64_t i = 0; i < count; i++)
-            cursor->entries[i].hash = node_at(adjacency, cursor->entries[i].hash);
+            PF_TRY(hash_node(adjacency, cursor->entries[i].hash, &cursor->entries[i].hash, err));
         cursor->from = 0;
         cursor->to = count;
     }

@@ -16,6 +16,7 @@
 #define STORE_FRAGMENT_ADJACENCY_H
 
 #include "store/bucket/partial.h"
+#include "store/fragment/key_directory.h"
 #include "store/fragment/run.h"
 #include "store/fragment/sealed.h"
 
@@ -35,6 +36,18 @@ typedef struct st_adjacency_cover { /* a covered fragment, by its number */
     uint64_t rows;
 } st_adjacency_cover;
 
+/* Those that code an endpoint in all covered fragments. The writer then gets spread ranks in place of near hashes, and ranks in place
+ * of far integer keys. Readers still see hashes. */
+typedef struct st_adjacency_directories {
+    st_directory_ref near, far; /* zeroed: the endpoint is not coded */
+} st_adjacency_directories;
+
+/* A rank times this is its *spread rank*. Those are spread as evenly as hashes are. */
+static inline uint64_t st_rank_spread(const st_directory_ref *directory)
+{
+    return UINT64_MAX / directory->keys;
+}
+
 /* The far endpoints of all covered edges. If they are integers that span at most 32 bits, the sorted entries can carry
  * them, which saves a cache miss and 8 bytes for each edge. An entry's `position` is then
  * (ordinal << ST_CARRIED_POSITION_BITS | position) << 32 | the low half of the key. */
@@ -42,6 +55,7 @@ typedef struct st_far_ends {
     const uint64_t *const *hashes; /* by ordinal and position; NULL: they are carried */
     int64_t least, greatest;       /* of the carried keys */
     bool are_omitted;              /* the file stores none, and the other members are zero */
+    st_adjacency_directories directories;
 } st_far_ends;
 #define ST_CARRIED_POSITION_BITS 22u
 
@@ -55,10 +69,12 @@ sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *
  * all. It is appended to `output`, which is flushed. Pieces are temporary: they have no version and no checksums. */
 sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
                                        const st_run_source *near, uint64_t count, st_far_ends far, sluice_error *err);
-/* `pieces`: at least one, by ascending range, which together have all edges. CORRUPT if their sizes do not fit. */
+/* `pieces`: at least one, by ascending range, which together have all edges. CORRUPT if their sizes do not fit, and NOT_FOUND if
+ * they were made without these directories. */
 sluice_status st_adjacency_join(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
-                                const st_adjacency_cover *covers, uint32_t cover_count, const pf_map *pieces,
-                                uint32_t piece_count, st_run_info *ret_info, sluice_error *err);
+                                const st_adjacency_cover *covers, uint32_t cover_count,
+                                const st_adjacency_directories *directories, const pf_map *pieces, uint32_t piece_count,
+                                st_run_info *ret_info, sluice_error *err);
 
 typedef struct st_adjacency st_adjacency;
 /* CORRUPT when it is missing, or not what the list says. */

@@ -11,7 +11,11 @@
  *       fragments (64 bytes of name, zero padded, u64 rows), then the first near hash of each stretch, then u64 footer
  *       length and the end magic
  *
- * A file without far endpoints has version 4. One that has them is the same in version 3, and is written as that.
+ * If the fragments are coded (key_directory.h), the file stores ranks in place of hashes, which have the same order. A node's rank is
+ * then stored as its distance from a line, and its *spread rank* stands for its hash, also in the fences. The footer has the two
+ * st_directory_ref after the fences.
+ *
+ * A file with ranks or without far endpoints has version 4. Any other is the same in version 3, and is written as that.
  * Version 2, which graphs of format 1 stored, has nodes of 64 bits, no marks, and at O the first entry of every node and
  * the number of entries. Version 1 also says no packing: its entries are a hash of 64 bits and twice 32. The footer is
  * bound by its SHA-256, which the list holds, and binds everything else.
@@ -39,7 +43,8 @@ typedef struct st_adjacency_packing {
     uint8_t ordinal_bits, position_bits;
     uint8_t near_bits; /* as far_bits, with `near_least`; both from version 3 on */
     uint8_t omits_far; /* 1: entries have no far endpoint, and far_bits and `least` are 0; from version 4 on */
-    uint8_t zeros[3];
+    uint8_t has_near_ranks, has_far_ranks; /* 0 or 1; from version 4 on */
+    uint8_t zero;
     uint64_t near_least;
 } st_adjacency_packing;
 
@@ -54,6 +59,19 @@ typedef struct st_adjacency_footer {
     st_adjacency_packing packing;
 } st_adjacency_footer;
 static_assert(sizeof(st_adjacency_footer) == 112 && sizeof(st_adjacency_cover) == 72, "their layout is the format");
+
+static_assert(sizeof(st_adjacency_directories) == 224, "its layout is the format");
+
+static inline bool st_adjacency_has_ranks(const st_adjacency_packing *packing)
+{
+    return packing->has_near_ranks || packing->has_far_ranks;
+}
+
+/* The slope of the line of the nodes' ranks, with ST_SLOPE_BITS of fraction. */
+static inline uint64_t st_adjacency_slope(const st_adjacency_footer *layout, uint64_t keys)
+{
+    return layout->nodes > 0 ? (keys << ST_SLOPE_BITS) / layout->nodes : 0;
+}
 
 static inline unsigned st_adjacency_entry_bits(const st_adjacency_packing *packing)
 {

@@ -40,15 +40,18 @@ typedef struct word_range {
 } word_range;
 #define NO_WORDS ((word_range){INT64_MAX, INT64_MIN})
 
+static void widen_range(word_range *range, int64_t word)
+{
+    range->least = word < range->least ? word : range->least;
+    range->greatest = word > range->greatest ? word : range->greatest;
+}
+
 static void take_words(word_range *range, const uint64_t *hashes, uint64_t count)
 {
     word_range seen = *range;
 
-    for (uint64_t i = 0; i < count; i++) {
-        int64_t word = (int64_t)st_unmix(hashes[i]);
-        seen.least = word < seen.least ? word : seen.least;
-        seen.greatest = word > seen.greatest ? word : seen.greatest;
-    }
+    for (uint64_t i = 0; i < count; i++)
+        widen_range(&seen, (int64_t)st_unmix(hashes[i]));
     *range = seen;
 }
 
@@ -73,7 +76,9 @@ static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uin
     st_adjacency_packing packing = {.ordinal_bits = (uint8_t)st_width_of(count > 0 ? count - 1 : 0),
                                     .position_bits = (uint8_t)st_width_of(last),
                                     .near_bits = 64,
-                                    .omits_far = far.are_omitted};
+                                    .omits_far = far.are_omitted,
+                                    .has_near_ranks = far.directories.near.keys > 0,
+                                    .has_far_ranks = far.directories.far.keys > 0};
     if (!far.are_omitted)
         choose_bits(range, &packing.far_bits, &packing.least);
     return packing;
@@ -100,7 +105,8 @@ typedef struct writing {
     const pf_map *pieces; /* ... or from these */
     uint32_t piece_count; /* 1 without pieces */
     word_range near_words;
-    uint64_t *nodes; /* near hashes; pieces have their own */
+    uint64_t spread, slope; /* of near ranks */
+    uint64_t *nodes;        /* near hashes; pieces have their own */
     uint32_t *firsts;
     uint64_t noted, entries; /* nodes and entries so far */
     st_bit_writer bits;      /* holds what does not fill a word yet */
@@ -274,7 +280,35 @@ static sluice_status join_entries(writing *w, sluice_error *err)
 
 /* ---- the file ---- */
 
-static sluice_status write_nodes(writing *w, node_list nodes, sluice_error *err)
+/* What is stored of node `number`, before `near_least` is subtracted. */
+static uint64_t node_word(const writing *w, uint64_t number, uint64_t hash)
+{
+    if (!w->layout.packing.has_near_ranks)
+        return st_unmix(hash);
+    return hash / w->spread - (number * w->slope >> ST_SLOPE_BITS);
+}
+
+static void choose_near_bits(writing *w)
+{
+    st_adjacency_packing *packing = &w->layout.packing;
+
+    if (packing->has_near_ranks) {
+        w->spread = st_rank_spread(&w->far.directories.near);
+        w->slope = st_adjacency_slope(&w->layout, w->far.directories.near.keys);
+        w->near_words = NO_WORDS;
+    }
+    for (uint64_t piece = 0, number = 0; packing->has_near_ranks && piece < w->piece_count; piece++) {
+        const node_list nodes = nodes_of(w, (uint32_t)piece);
+        for (uint64_t i = 0; i < nodes.count; i++)
+            widen_range(&w->near_words, (int64_t)node_word(w, number++, nodes.hashes[i]));
+    }
+    choose_bits(w->near_words, &packing->near_bits, &packing->near_least);
+    if (packing->has_near_ranks && packing->near_bits == 0) /* a reader checks the blocks of at least one bit */
+        packing->near_bits = 1;
+}
+
+/* `number` is that of the first. */
+static sluice_status write_nodes(writing *w, node_list nodes, uint64_t number, sluice_error *err)
 {
     const unsigned width = w->layout.packing.near_bits;
     const uint64_t least = w->layout.packing.near_least;
@@ -283,7 +317,7 @@ static sluice_status write_nodes(writing *w, node_list nodes, sluice_error *err)
     for (uint64_t at = 0; at < nodes.count; at += BATCH) {
         st_bit_writer bits = resume_bits(w, bytes);
         for (uint64_t i = at; i < at + BATCH && i < nodes.count; i++)
-            st_put_bits(&bits, width < 64 ? st_unmix(nodes.hashes[i]) - least : nodes.hashes[i], width);
+            st_put_bits(&bits, width < 64 ? node_word(w, number + i, nodes.hashes[i]) - least : nodes.hashes[i], width);
         PF_TRY(append_bits(w, bits, bytes, err));
     }
     return SLUICE_OK;
@@ -339,10 +373,11 @@ static sluice_status write_blocks(writing *w, sluice_error *err)
     PF_TRY(st_output_append(w->output, header, sizeof header, err));
     PF_TRY(w->pieces ? join_entries(w, err) : write_entries(w, err));
     PF_TRY(end_bits(w, 64, err));
-    choose_bits(w->near_words, &layout->packing.near_bits, &layout->packing.near_least);
+    choose_near_bits(w);
     st_adjacency_lay_out(layout);
-    for (uint32_t piece = 0; piece < w->piece_count; piece++)
-        PF_TRY(write_nodes(w, nodes_of(w, piece), err));
+    uint64_t written = 0;
+    for (uint32_t piece = 0; piece < w->piece_count; written += nodes_of(w, piece++).count)
+        PF_TRY(write_nodes(w, nodes_of(w, piece), written, err));
     PF_TRY(end_bits(w, 64, err));
     PF_TRY(write_firsts(w, err));
     PF_TRY(write_marks(w, err));
@@ -366,6 +401,8 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
             PF_GOTO(status, done, pf_buffer_append(&bytes, &nodes.hashes[fence], 8, err));
         fence -= nodes.count;
     }
+    if (st_adjacency_has_ranks(&w->layout.packing))
+        PF_GOTO(status, done, pf_buffer_append(&bytes, &w->far.directories, sizeof w->far.directories, err));
     pf_put_u64(word, bytes.length + ST_ADJACENCY_TAIL);
     PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, st_adjacency_end_magic, 8, err));
@@ -390,7 +427,8 @@ static sluice_status write_file(writing *w, pf_volume *volume, const char *name,
     if (strlen(name) >= sizeof info.name)
         return pf_fail(err, SLUICE_INTERNAL, "the name of an adjacency file is too long");
     PF_TRY(st_sealed_path(w->layout.table, "indexes", name, path, err));
-    w->layout.version = w->layout.packing.omits_far ? ST_ADJACENCY_VERSION : ST_ADJACENCY_WITH_FAR;
+    const bool needs_version_4 = w->layout.packing.omits_far || st_adjacency_has_ranks(&w->layout.packing);
+    w->layout.version = needs_version_4 ? ST_ADJACENCY_VERSION : ST_ADJACENCY_WITH_FAR;
     st_adjacency_lay_out(&w->layout); /* at its largest, until the nodes are packed */
     w->output = &output;
     PF_GOTO(status, done, PF_NEW(w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
@@ -463,10 +501,12 @@ static bool has_valid_firsts(node_list nodes)
 }
 
 sluice_status st_adjacency_join(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
-                                const st_adjacency_cover *covers, uint32_t cover_count, const pf_map *pieces,
-                                uint32_t piece_count, st_run_info *ret_info, sluice_error *err)
+                                const st_adjacency_cover *covers, uint32_t cover_count,
+                                const st_adjacency_directories *directories, const pf_map *pieces, uint32_t piece_count,
+                                st_run_info *ret_info, sluice_error *err)
 {
-    writing w = {.pieces = pieces,
+    writing w = {.far.directories = *directories,
+                 .pieces = pieces,
                  .piece_count = piece_count,
                  .layout = {.direction = (uint32_t)direction,
                             .covers = cover_count,
@@ -475,6 +515,9 @@ sluice_status st_adjacency_join(pf_volume *volume, uint64_t table, const char *n
     uint64_t rows = 0;
     bool fit = true;
 
+    if (w.layout.packing.has_near_ranks != (directories->near.keys > 0) ||
+        w.layout.packing.has_far_ranks != (directories->far.keys > 0))
+        return pf_fail(err, SLUICE_NOT_FOUND, "the pieces of an adjacency file lack its ranks");
     for (uint32_t i = 0; i < cover_count; i++)
         rows += covers[i].rows;
     for (uint32_t i = 0; i < piece_count && fit; i++) {

@@ -187,10 +187,6 @@ void fg_drop_slices(st_fragment *fragment);
 /* Opens the directory of a coded endpoint, and makes all of it present. */
 sluice_status fg_fetch_directory(st_fragment *file, pf_volume *volume, uint32_t end, sluice_error *err);
 
-/* ---- key_directory.c ---- */
-
-sluice_status fg_directory_fetch(st_key_directory *directory, pf_volume *volume, sluice_error *err);
-
 /* ---- fragment_find.c ---- */
 
 sluice_status fg_index_properties(st_fragment *fragment, sluice_error *err); /* once all columns are known */

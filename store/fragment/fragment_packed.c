@@ -136,7 +136,7 @@ sluice_status fg_fetch_directory(st_fragment *file, pf_volume *volume, uint32_t 
     if (file->coded->is_fetched[end])
         return SLUICE_OK;
     PF_TRY(open_directory(file, volume, end, err));
-    PF_TRY(fg_directory_fetch(file->coded->directories[end], volume, err));
+    PF_TRY(st_directory_fetch(file->coded->directories[end], volume, err));
     file->coded->is_fetched[end] = true;
     return SLUICE_OK;
 }

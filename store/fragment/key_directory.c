@@ -225,7 +225,7 @@ sluice_status st_directory_load(st_key_directory *directory, pf_volume *volume, 
     return status;
 }
 
-sluice_status fg_directory_fetch(st_key_directory *directory, pf_volume *volume, sluice_error *err)
+sluice_status st_directory_fetch(st_key_directory *directory, pf_volume *volume, sluice_error *err)
 {
     st_fragment *file = directory->file;
 
@@ -259,6 +259,57 @@ uint64_t st_directory_hash(const st_key_directory *directory, uint64_t rank)
     PF_ASSERT(batch);
     (void)st_texts_decode(batch, st_texts_locate(batch, rank % ST_DIRECTORY_BATCH), &out);
     return st_key_hash_row(&members, 1, 0);
+}
+
+typedef struct search {
+    uint64_t low, end; /* the ranks that remain */
+    uint64_t from, to; /* the hashes just outside them */
+    bool is_equal;     /* the key of rank `low` has the hash */
+} search;
+
+/* Hashes are spread evenly, so about five guesses by proportion find one. Keys that were chosen otherwise are bisected. */
+static sluice_status search_hash(st_key_directory *directory, pf_volume *volume, uint64_t hash, search *ret_found,
+                                 sluice_error *err)
+{
+    enum { GUESSES = 12 };
+    search range = {0, directory->ref.keys, 0, UINT64_MAX, false};
+
+    for (unsigned guesses = 0; range.low < range.end; guesses++) {
+        const uint64_t count = range.end - range.low;
+        const double share =
+            guesses < GUESSES ? (double)(hash - range.from) / ((double)(range.to - range.from) + 1) : 0.5;
+        const uint64_t rank = share < 1 ? range.low + (uint64_t)(share * (double)count) : range.end - 1;
+        const st_texts *batch = NULL;
+        PF_TRY(find_batch(directory, volume, rank, &batch, err));
+        const uint64_t found = st_directory_hash(directory, rank);
+        if (found == hash)
+            range = (search){rank, rank, .is_equal = true};
+        else if (found < hash)
+            range = (search){rank + 1, range.end, found, .to = range.to};
+        else
+            range = (search){range.low, rank, range.from, .to = found};
+    }
+    *ret_found = range;
+    return SLUICE_OK;
+}
+
+sluice_status st_directory_find(st_key_directory *directory, pf_volume *volume, uint64_t hash, uint64_t *ret_rank,
+                                bool *ret_is_equal, sluice_error *err)
+{
+    static thread_local struct { /* every adjacency file of the table asks the same */
+        pf_sha256 footer;
+        uint64_t hash;
+        search found;
+    } last;
+
+    if (last.hash != hash || !pf_sha256_equal(&last.footer, &directory->ref.footer)) {
+        PF_TRY(search_hash(directory, volume, hash, &last.found, err));
+        last.footer = directory->ref.footer;
+        last.hash = hash;
+    }
+    *ret_rank = last.found.low;
+    *ret_is_equal = last.found.is_equal;
+    return SLUICE_OK;
 }
 
 sluice_status st_directory_measure(st_key_directory *directory, pf_volume *volume, const uint64_t *ranks,
@@ -301,7 +352,7 @@ static sluice_status verify_order(st_key_directory *directory, pf_volume *volume
     PF_TRY(st_directory_load(directory, volume, 0, directory->ref.keys, err));
     for (uint64_t rank = 0, previous = 0; rank < directory->ref.keys; rank++) {
         const uint64_t hash = st_directory_hash(directory, rank);
-        if (hash < previous)
+        if (rank > 0 && hash <= previous)
             return st_sealed_damaged(err, directory->file->path, "key %llu is out of order", (unsigned long long)rank);
         previous = hash;
     }

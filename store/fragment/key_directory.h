@@ -1,5 +1,5 @@
 /*
- * A *key directory* is an immutable file with distinct text keys, in the order of their hashes (key.h). A *coded* endpoint column of
+ * A *key directory* is an immutable file with text keys in the order of their hashes (key.h), which are all distinct. A *coded* endpoint column of
  * an edge fragment stores each key as its *rank* there. The edge still means its key: a directory refers to no node.
  *
  * The file is a packed fragment of one column, in the edge table's fragments/. It has no rows of the table, so its name ends with
@@ -44,7 +44,7 @@ typedef struct st_directory_writer st_directory_writer;
 /* Creates the file exclusively. `type` is ST_STRING or ST_BYTES. */
 sluice_status st_directory_create(pf_volume *volume, uint64_t table, const char *name, st_type type,
                                   st_directory_writer **ret_writer, sluice_error *err);
-/* Appends keys of that type. They are distinct, and their hashes do not descend. */
+/* Appends keys of that type. Their hashes ascend. */
 sluice_status st_directory_append(st_directory_writer *writer, const st_column *keys, sluice_error *err);
 /* After at least one key. Syncs the file, and not its directory. Frees the writer in any case. */
 sluice_status st_directory_finish(st_directory_writer *writer, st_directory_ref *ret_ref, sluice_error *err);
@@ -73,12 +73,16 @@ void st_directories_trim(const pf_volume *volume);
 /* Before the volume is closed. Those that are in use are closed with their last user. */
 void st_directories_forget(const pf_volume *volume);
 
+sluice_status st_directory_fetch(st_key_directory *directory, pf_volume *volume, sluice_error *err); /* all of it */
 /* Fetches and verifies the keys with the ranks [first, end). */
 sluice_status st_directory_load(st_key_directory *directory, pf_volume *volume, uint64_t first, uint64_t end,
                                 sluice_error *err);
 /* Of a key that is loaded. A malformed one counts as empty here; reading it is CORRUPT. */
 uint64_t st_directory_hash(const st_key_directory *directory, uint64_t rank);
-/* These two load what they need. A rank past the end is CORRUPT, and so are keys that do not fit into `out`. */
+/* Finds the rank of the first key whose hash is at least this one, or else the number of keys. */
+sluice_status st_directory_find(st_key_directory *directory, pf_volume *volume, uint64_t hash, uint64_t *ret_rank,
+                                bool *ret_is_equal, sluice_error *err);
+/* Like that, these two load what they need. A rank past the end is CORRUPT, and so are keys that do not fit into `out`. */
 sluice_status st_directory_measure(st_key_directory *directory, pf_volume *volume, const uint64_t *ranks,
                                    uint64_t count, uint64_t *ret_bytes, sluice_error *err);
 sluice_status st_directory_gather(st_key_directory *directory, pf_volume *volume, const uint64_t *ranks, uint64_t count,

@@ -4,6 +4,7 @@
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "store/format/mix.h"
 #include "store/fragment/fragment.h"
 #include "store/fragment/key.h"
 #include "store/fragment/sorter.h"
@@ -29,7 +30,9 @@ typedef struct building {
     pf_buffer batch;   /* of near hashes */
     uint64_t **hashes; /* of the far endpoints, per fragment, by position; NULL if they are carried or omitted */
     st_far_ends far;
-    bool too_wide; /* to be carried */
+    st_adjacency_directories directories;
+    pf_buffer ranks[2]; /* of one batch, by end */
+    bool too_wide;      /* to be carried */
     uint64_t edges;
     uint64_t ordinal, position; /* of the next edge */
     uint32_t piece, piece_count;
@@ -38,13 +41,31 @@ typedef struct building {
     const char *name; /* of a piece */
 } building;
 
-static sluice_status end_column(st_fragment *fragment, uint32_t batch, const char *name, uint64_t table,
-                                st_column *ret_column, sluice_error *err)
+static const st_directory_ref *directory_of(const building *b, uint32_t end)
 {
-    int at = st_fragment_find_name(fragment, name);
+    return end == (b->work->direction == ST_ADJACENCY_IN) ? &b->directories.near : &b->directories.far;
+}
+
+/* A coded endpoint is given as its ranks, like an integer key. */
+static sluice_status read_end(building *b, st_fragment *fragment, uint32_t batch, uint32_t end, st_column *ret_column,
+                              sluice_error *err)
+{
+    const int at = st_fragment_find_name(fragment, end == 0 ? "from" : "to");
+    const uint64_t rows = st_fragment_batch_rows(fragment, batch);
+    bool is_coded = false;
+
     if (at < 0)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %" PRIu64 " lacks an endpoint", table);
-    return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %" PRIu64 " lacks an endpoint", b->work->table);
+    if (directory_of(b, end)->keys == 0)
+        return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
+    PF_TRY(pf_buffer_reserve(&b->ranks[end], rows * sizeof(uint64_t), err));
+    PF_TRY(st_fragment_ranks(fragment, batch, end, (void *)b->ranks[end].data, &is_coded, err));
+    if (!is_coded ||
+        !st_directory_refs_equal(directory_of(b, end), &st_fragment_codings(fragment)->ends[end].directory))
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %" PRIu64 " is not coded as its edit says",
+                       b->work->table);
+    *ret_column = (st_column){.type = ST_INT64, .length = rows, .values = b->ranks[end].data};
+    return SLUICE_OK;
 }
 
 /* Widens the range of the carried keys. False: these cannot be carried. */
@@ -94,6 +115,27 @@ static sluice_status add_near(building *b, const uint64_t *hashes, uint64_t rows
     return SLUICE_OK;
 }
 
+static void hash_near(const building *b, const st_column *near, uint64_t *restrict hashes)
+{
+    if (b->directories.near.keys == 0) {
+        st_key_hash_rows(&near, 1, near->length, hashes);
+        return;
+    }
+    const uint64_t *ranks = near->values, spread = st_rank_spread(&b->directories.near);
+    for (uint64_t i = 0; i < near->length; i++)
+        hashes[i] = ranks[i] * spread;
+}
+
+static void hash_far(const building *b, const st_column *far, uint64_t *restrict hashes)
+{
+    if (b->directories.far.keys == 0) {
+        st_key_hash_rows(&far, 1, far->length, hashes);
+        return;
+    }
+    for (uint64_t i = 0; i < far->length; i++)
+        hashes[i] = st_mix(((const uint64_t *)far->values)[i]);
+}
+
 /* If the edges are too wide, returns CANCELLED without setting `err`. */
 static sluice_status hash_batch(void *context, const st_column ends[2], sluice_error *err)
 {
@@ -104,12 +146,12 @@ static sluice_status hash_batch(void *context, const st_column ends[2], sluice_e
 
     PF_ALWAYS(near->length <= b->covers[b->ordinal].rows - b->position);
     if (b->hashes)
-        st_key_hash_rows(&far, 1, far->length, b->hashes[b->ordinal] + b->position);
+        hash_far(b, far, b->hashes[b->ordinal] + b->position);
     else if (carries && (b->too_wide = !admit_keys(&b->far, far)))
         return SLUICE_CANCELLED;
     PF_TRY(pf_buffer_reserve(&b->batch, near->length * sizeof(uint64_t), err));
     uint64_t *hashes = (void *)b->batch.data;
-    st_key_hash_rows(&near, 1, near->length, hashes);
+    hash_near(b, near, hashes);
     PF_TRY(add_near(b, hashes, near->length, carries ? far : NULL, err));
     b->position += near->length;
     return SLUICE_OK;
@@ -133,9 +175,9 @@ static sluice_status hash_fragment(building *b, sluice_error *err)
     PF_TRY(st_fragment_open(work->volume, work->table, info, &fragment, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
         if (!work->omits_far || work->direction == ST_ADJACENCY_OUT)
-            PF_GOTO(status, done, end_column(fragment, batch, "from", work->table, &ends[0], err));
+            PF_GOTO(status, done, read_end(b, fragment, batch, 0, &ends[0], err));
         if (!work->omits_far || work->direction == ST_ADJACENCY_IN)
-            PF_GOTO(status, done, end_column(fragment, batch, "to", work->table, &ends[1], err));
+            PF_GOTO(status, done, read_end(b, fragment, batch, 1, &ends[1], err));
         PF_GOTO(status, done, hash_batch(b, ends, err));
         st_fragment_drop_unpacked(fragment);
     }
@@ -158,7 +200,7 @@ static sluice_status write_file(void *context, const st_run_source *near, uint64
                        work->direction == ST_ADJACENCY_OUT ? "out" : "in");
         if (b->pieces)
             status = st_adjacency_join(work->volume, work->table, name, work->direction, b->covers, work->count,
-                                       b->pieces, b->piece_count, b->info, &error);
+                                       &b->directories, b->pieces, b->piece_count, b->info, &error);
         else
             status = st_adjacency_write(work->volume, work->table, name, work->direction, b->covers, work->count, near,
                                         edges, b->far, b->info, &error);
@@ -187,8 +229,30 @@ static sluice_status write_piece(void *context, const st_run_source *near, uint6
     return status;
 }
 
+/* The directory that codes all of this endpoint in every fragment; zeroed if there is none. */
+static st_directory_ref find_common_directory(const wk_neighbourhood *work, uint32_t end)
+{
+    st_directory_ref common = {0};
+
+    for (uint32_t i = 0; i < work->count; i++) {
+        const st_coding *coding = &work->fragments[i]->codings.ends[end];
+        if (i == 0) { /* what follows the name is stored too */
+            common = (st_directory_ref){"", coding->directory.keys, coding->directory.bytes, coding->directory.footer};
+            memcpy(common.name, coding->directory.name, strlen(coding->directory.name));
+        }
+        if (coding->is_partial || !st_directory_refs_equal(&coding->directory, &common))
+            return (st_directory_ref){0};
+    }
+    return common;
+}
+
 static sluice_status list_covers(building *b, sluice_error *err)
 {
+    const uint32_t near = b->work->direction == ST_ADJACENCY_IN;
+
+    b->directories.near = find_common_directory(b->work, near);
+    if (!b->work->omits_far)
+        b->directories.far = find_common_directory(b->work, !near);
     PF_TRY(PF_NEW(b->covers, (size_t)b->work->count + 1, err));
     for (uint32_t i = 0; i < b->work->count; i++) {
         const st_fragment_info *info = &b->work->fragments[i]->fragment;
@@ -215,6 +279,7 @@ static sluice_status hash_cover(building *b, sluice_error *err)
         b->far = (st_far_ends){.are_omitted = true};
     else
         b->far = (st_far_ends){.hashes = (const uint64_t *const *)b->hashes, .least = INT64_MAX, .greatest = INT64_MIN};
+    b->far.directories = b->directories;
     PF_TRY(st_sorter_open(work->volume, work->spool ? work->spool->folder : NULL, 1, expected, &b->near, err));
     sluice_status status = SLUICE_OK;
     for (b->ordinal = 0; b->ordinal < work->count && status == SLUICE_OK && !b->too_wide; b->ordinal++)
@@ -240,6 +305,8 @@ done:
         free(b->hashes[i]);
     free(b->hashes);
     pf_buffer_free(&b->batch);
+    pf_buffer_free(&b->ranks[0]);
+    pf_buffer_free(&b->ranks[1]);
     free(b->covers);
     st_sorter_close(b->near);
     return status;

@@ -44,7 +44,8 @@ uint64_t wk_neighbourhood_edges(uint64_t most);
 /* Writes and syncs the file, not the folder. */
 sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *ret_info, sluice_error *err);
 /* The same file in two steps. The first writes piece `index` of `count` equal ranges of the near hash, as the file `name`
- * of work->spool, and takes sorter memory only for that range. The second reads no fragment. */
+ * of work->spool, and takes sorter memory only for that range. The second reads no fragment, and is NOT_FOUND if the
+ * pieces were made before the fragment was coded. */
 sluice_status wk_neighbourhood_piece(const wk_neighbourhood *work, uint32_t index, uint32_t count, const char *name,
                                      sluice_error *err);
 sluice_status wk_neighbourhood_join(const wk_neighbourhood *work, const pf_map *pieces, uint32_t count,
