@@ -6,6 +6,7 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/import/repeated.h"
 #include "ops/input/import/signs.h"
 #include "ops/input/import/value_formats.h"
 #include "ops/outcome.h"
@@ -126,6 +127,19 @@ static void restore_names(const imp_job *job, co_load_result *result)
     result->type_count = kept;
 }
 
+/* For inputs that may be loaded without inference, which has its own comparison (import/compare.c). */
+static sluice_status warn_of_repeats(imp_job *job, sluice_error *err)
+{
+    PF_TRY(imp_open_for_loader(job, err));
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const char *text;
+        PF_TRY(imp_compare_repeats(job, table, &text, err));
+        if (text)
+            op_warn(job->call, OP_WARN_READING_CHANGED, "warning: %s: %s", table->given.path, text);
+    }
+    return SLUICE_OK;
+}
+
 sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
 {
     bind_need need;
@@ -152,6 +166,8 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
         PF_TRY(imp_bind_edges(job, err));
         need = BIND_ALWAYS;
     }
+    if ((job->as_loaded || need != BIND_NEVER) && imp_may_meet_repeats(job))
+        PF_TRY(warn_of_repeats(job, err));
     PF_TRY(load_as_needed(job, need, by_type, result, err));
     restore_names(job, result);
     return SLUICE_OK;

@@ -141,16 +141,13 @@ static sluice_status forget_name(const imp_record *record, const st_notes *notes
                                  sluice_error *err)
 {
     const size_t before = delta->trailer.length;
-    st_note note;
 
     for (size_t i = 0; i < record->readings.count; i++) {
         const imp_reading *reading = &record->readings.items[i];
         if (!imp_stored_types_have(&reading->filled, name) &&
             !(name_of(reading) && strcmp(name_of(reading), name) == 0))
             continue;
-        PF_TRY(imp_reading_note(record, reading, &note, err));
-        note.text = "";
-        PF_TRY(st_notes_put(delta, &note, err));
+        PF_TRY(imp_remove_reading(record, reading, delta, err));
         PF_TRY(keep_inferred(record, reading, delta, err));
     }
     const st_type_def *type = st_schema_find(record->schema, name);

@@ -4,6 +4,7 @@
  */
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/import/repeated.h"
 #include "ops/input/passes/stored.h"
 
 typedef struct comparison {
@@ -151,102 +152,12 @@ static sluice_status compare_width(const comparison *c, const imp_group *group, 
     return SLUICE_OK;
 }
 
-static const imp_property *find_stored_field(const imp_group *group, const st_type_def *type, uint32_t column)
+static sluice_status compare_repeats(const comparison *c, sluice_error *err)
 {
-    const imp_property *property = group->fields[column].property;
+    const char *text;
 
-    return property && st_type_find_property(type, property->name) >= 0 ? property : NULL;
-}
-
-static bool is_stored_by_some_type(const imp_source *source, uint32_t column)
-{
-    for (uint32_t i = 0; i < source->group_count; i++) {
-        const imp_group *group = source->groups[i];
-        if (group->type->known && find_stored_field(group, group->type->known, column))
-            return true;
-    }
-    return false;
-}
-
-/* The stored property of an earlier column with the same heading, if this column makes a new one; else NULL. */
-static const char *find_further_namesake(const imp_table *table, const imp_group *group, const st_type_def *before,
-                                         uint32_t column)
-{
-    const imp_property *own = group->fields[column].property;
-
-    if (!table->columns[column].heading[0] || !own || !imp_is_stored(own) || find_stored_field(group, before, column))
-        return NULL;
-    for (uint32_t i = 0; i < table->count; i++)
-        if (strcmp(table->columns[i].heading, table->columns[column].heading) == 0 &&
-            find_stored_field(group, before, i))
-            return group->fields[i].property->name;
-    return NULL;
-}
-
-static uint32_t find_filling_column(const imp_table *table, const imp_group *group, const char *name)
-{
-    for (uint32_t i = 0; i < table->count; i++)
-        if (group->fields[i].property && strcmp(group->fields[i].property->name, name) == 0)
-            return i;
-    return IMP_NONE;
-}
-
-static bool is_heading_repeated(const imp_table *table, uint32_t column)
-{
-    const char *heading = table->columns[column].heading;
-
-    for (uint32_t i = 0; heading[0] && i < table->count; i++)
-        if (i != column && strcmp(table->columns[i].heading, heading) == 0)
-            return true;
-    return false;
-}
-
-/*
- * A repeated heading has given its property a name such as total_5, by its position. Returns `total` if the file still fills that,
- * but no longer this one; else NULL. A user's own name may end with a number too. So unless the heading is still repeated, the number
- * must be the likely position, and a sync leaves the case to its refusal of a vanished column.
- */
-static const char *find_lost_namesake(const comparison *c, const imp_group *group, const st_type_def *before,
-                                      uint32_t property)
-{
-    const imp_table *table = c->table;
-    const char *name = before->properties[property].name, *suffix = strrchr(name, '_');
-
-    if (!suffix || !suffix[1] || suffix[1 + strspn(suffix + 1, "0123456789")])
-        return NULL;
-    const unsigned long position = strtoul(suffix + 1, NULL, 10);
-    if (position > before->property_count + table->count || find_filling_column(table, group, name) != IMP_NONE)
-        return NULL;
-    const char *first = imp_format(c->job, "%.*s", (int)(suffix - name), name);
-    const uint32_t column = find_filling_column(table, group, first);
-    if (column == IMP_NONE)
-        return NULL;
-    const bool is_likely = c->job->options.mode != CO_LOAD_SYNC && position == property + (before->edge ? 3 : 1);
-    return is_likely || is_heading_repeated(table, column) ? first : NULL;
-}
-
-/* Columns with one heading are told apart only by their order, so one more or less may shift the others. */
-static sluice_status compare_repeated_names(const comparison *c, const imp_group *group, sluice_error *err)
-{
-    const bool is_shared = c->earlier->label != NULL; /* by several types, each with the columns that it fills */
-    const st_type_def *before = is_shared ? group->type->known : c->earlier->type;
-    const char *more = NULL, *fewer = NULL;
-
-    if (!before || c->table->json)
-        return SLUICE_OK;
-    for (uint32_t i = 0; i < c->table->count && !more; i++)
-        if (!is_shared || !is_stored_by_some_type(c->source, i))
-            more = find_further_namesake(c->table, group, before, i);
-    for (uint32_t i = 0; i < before->property_count && !fewer; i++)
-        fewer = find_lost_namesake(c, group, before, i);
-    if (!more && !fewer)
-        return SLUICE_OK;
-    return warn(c,
-                imp_format(c->job,
-                           "it has %s columns with the heading of %s than before, so they may fill each other's "
-                           "properties; give each the name of its own",
-                           more ? "more" : "fewer", more ? more : fewer),
-                err);
+    PF_TRY(imp_compare_repeats(c->job, c->table, &text, err));
+    return text ? warn(c, text, err) : SLUICE_OK;
 }
 
 static sluice_status compare_label(const comparison *c, sluice_error *err)
@@ -273,7 +184,6 @@ static sluice_status compare_source(const comparison *c, sluice_error *err)
             PF_TRY(compare_endpoints(c, group, err));
         PF_TRY(compare_type(c, group, err));
         PF_TRY(compare_width(c, group, err));
-        PF_TRY(compare_repeated_names(c, group, err));
     }
     return SLUICE_OK;
 }
@@ -445,6 +355,7 @@ sluice_status imp_compare_with_record(imp_inference *in, sluice_error *err)
         return SLUICE_OK;
     for (const imp_source *source = in->sources; source < in->sources + job->table_count; source++) {
         const comparison c = {in, job, source, source->table, imp_recalled_reading(job, source->table)};
+        PF_TRY(compare_repeats(&c, err));
         if (c.earlier)
             PF_TRY(compare_source(&c, err));
         else if (!imp_option(job, "no-as-before")->given)

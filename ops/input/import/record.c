@@ -7,7 +7,8 @@
 #include "ops/input/import/links.h"
 #include <inttypes.h>
 
-#define READING_KEY "input-"
+#define READING_KEY  "input-"
+#define REPEATED_KEY "repeated-" /* the key of a reading follows */
 
 static const char *const header_names[] = {
     [IMP_HEADER_FOUND] = "found", [IMP_HEADER_EACH] = "each", [IMP_HEADER_FIRST] = "first"};
@@ -287,6 +288,38 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
     return SLUICE_OK;
 }
 
+/* The subject and key of a reading's note. */
+static st_note identify_note(const imp_record *record, const imp_reading *reading, const char *prefix)
+{
+    const char *key = format(record, "%s" READING_KEY "%016" PRIx64, prefix, reading->file);
+
+    if (!reading->type && reading->name) /* one file may be imported under several labels */
+        key = format(record, "%s-%016" PRIx64, key, pf_xxh64_of(reading->name, strlen(reading->name)));
+    return (st_note){reading->type ? reading->type->table : 0, 0, key, ""};
+}
+
+/* The note sorts after that of its reading. Without one, it is ignored. */
+static sluice_status read_repeated(void *context, const st_node *root, sluice_error *err)
+{
+    imp_record *record = ((const note_reader *)context)->record;
+    const st_note *note = ((const note_reader *)context)->note;
+
+    for (size_t i = 0; i < record->readings.count; i++) {
+        imp_repeated_names *names = &record->readings.items[i].repeated;
+        const st_note own = identify_note(record, &record->readings.items[i], REPEATED_KEY);
+        if (own.table != note->table || strcmp(own.key, note->key) != 0)
+            continue;
+        IMP_EACH (const st_node, item, op_member_first(root, "repeated")) {
+            imp_repeated_name name = {.column = text_of(record, op_member(item, "column"))};
+            PF_TRY(read_names(record, item, "properties", &name.properties, err));
+            PF_TRY(PF_ARENA_RESERVE(record->arena, names, 1, err));
+            if (name.column && name.properties.count > 0)
+                names->items[names->count++] = name;
+        }
+    }
+    return SLUICE_OK;
+}
+
 uint32_t imp_list_link_members(const imp_record *record, const imp_stored_link *link,
                                const imp_stored_link *ret_members[ST_KEY_MEMBERS_MAX])
 {
@@ -328,6 +361,8 @@ sluice_status imp_read_note(imp_record *record, const st_note *note, const st_no
         return read_link(&(note_reader){record, note}, text, err);
     if (strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0)
         return read_reading(&(note_reader){record, note}, text, err);
+    if (strncmp(note->key, REPEATED_KEY, strlen(REPEATED_KEY)) == 0)
+        return read_repeated(&(note_reader){record, note}, text, err);
     return read_inferred(record, note, err);
 }
 
@@ -350,6 +385,8 @@ static sluice_status read_notes(const st_view *view, bool with_readings, imp_rec
         if (is_link || (with_readings && strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0))
             status = op_with_document(note->text, strlen(note->text), is_link ? read_link : read_reading,
                                       &(note_reader){record, note}, err);
+        else if (with_readings && strncmp(note->key, REPEATED_KEY, strlen(REPEATED_KEY)) == 0)
+            status = op_with_document(note->text, strlen(note->text), read_repeated, &(note_reader){record, note}, err);
         else if (with_readings && co_load_is_columns_note(note, note->table))
             status = keep_columns(record, note, err);
         else if (with_readings)
@@ -476,6 +513,22 @@ static void put_endpoints(st_json *json, const imp_record *record, const imp_sto
     st_json_object_end(json);
 }
 
+static void put_repeated(st_json *json, const imp_record *record, const void *value)
+{
+    const imp_reading *reading = value;
+
+    (void)record;
+    put_text(json, "name", reading->name); /* earlier releases require it of an export's notes about a type */
+    op_put_array(json, "repeated");
+    for (size_t i = 0; i < reading->repeated.count; i++) {
+        st_json_object(json);
+        op_put_text(json, "column", reading->repeated.items[i].column);
+        put_names(json, "properties", &reading->repeated.items[i].properties);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+}
+
 static void put_decisions(st_json *json, const imp_record *record, const void *value)
 {
     const imp_reading *reading = value;
@@ -592,25 +645,57 @@ sluice_status imp_link_note(const imp_record *record, const imp_stored_link *lin
 sluice_status imp_reading_note(const imp_record *record, const imp_reading *reading, st_note *ret_note,
                                sluice_error *err)
 {
-    const char *key = format(record, READING_KEY "%016" PRIx64, reading->file);
-
-    if (!reading->type && reading->name) /* one file may be imported under several labels */
-        key = format(record, "%s-%016" PRIx64, key, pf_xxh64_of(reading->name, strlen(reading->name)));
-    *ret_note = (st_note){reading->type ? reading->type->table : 0, 0, key, ""};
+    *ret_note = identify_note(record, reading, "");
     return encode(record, put_reading, reading, &ret_note->text, err);
+}
+
+sluice_status imp_repeated_note(const imp_record *record, const imp_reading *reading, st_note *ret_note,
+                                sluice_error *err)
+{
+    *ret_note = identify_note(record, reading, REPEATED_KEY);
+    return encode(record, put_repeated, reading, &ret_note->text, err);
+}
+
+sluice_status imp_put_reading(const imp_record *record, const imp_reading *reading, st_delta *delta, sluice_error *err)
+{
+    st_note note;
+
+    PF_TRY(imp_reading_note(record, reading, &note, err));
+    PF_TRY(st_notes_put(delta, &note, err));
+    if (reading->repeated.count == 0)
+        return SLUICE_OK;
+    PF_TRY(imp_repeated_note(record, reading, &note, err));
+    return st_notes_put(delta, &note, err);
+}
+
+sluice_status imp_remove_reading(const imp_record *record, const imp_reading *reading, st_delta *delta,
+                                 sluice_error *err)
+{
+    const st_note own = identify_note(record, reading, ""), repeated = identify_note(record, reading, REPEATED_KEY);
+
+    if (record->arena->failed)
+        return pf_fail_memory(err);
+    if (reading->repeated.count > 0)
+        PF_TRY(st_notes_put(delta, &repeated, err));
+    return st_notes_put(delta, &own, err);
 }
 
 static sluice_status encode_decisions(const imp_record *record, imp_reading reading, const char **ret_text,
                                       sluice_error *err)
 {
     const imp_stored_endpoints *endpoints = reading.endpoints.items;
+    const char *repeated;
 
     PF_TRY(PF_ARENA_NEW(record->arena, reading.endpoints.items, reading.endpoints.count + 1, err));
     for (size_t i = 0; i < reading.endpoints.count; i++) {
         reading.endpoints.items[i] = endpoints[i];
         reading.endpoints.items[i].are_stated = false;
     }
-    return encode(record, put_decisions, &reading, ret_text, err);
+    reading.name = NULL; /* it is no decision */
+    PF_TRY(encode(record, put_repeated, &reading, &repeated, err));
+    PF_TRY(encode(record, put_decisions, &reading, ret_text, err));
+    *ret_text = format(record, "%s%s", *ret_text, repeated);
+    return record->arena->failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 
 sluice_status imp_readings_agree(const imp_record *record, const imp_reading *a, const imp_reading *b, bool *ret_agree,

@@ -6,6 +6,7 @@
  *   remember.c     an import -> the notes that its commit changes
  *   recall.c       the record -> the defaults of an import (syntax.c)
  *   record_export.c  the record in the schema of an export
+ *   repeated.c     the columns that share a name
  *   signs.c        the look of a file, which shows when those defaults no longer fit
  *
  * Invariant: of a file's path, only a hash of its name is stored. Nothing that is stored names a file.
@@ -76,6 +77,13 @@ typedef struct imp_stored_types {
 
 typedef PF_ARRAY(const char *) imp_names;
 
+typedef struct imp_repeated_name { /* the columns of a file that share a name (repeated.h) */
+    const char *column;            /* that name */
+    imp_names properties;          /* that they fill, in their order; "" where that is unknown */
+} imp_repeated_name;
+
+typedef PF_ARRAY(imp_repeated_name) imp_repeated_names;
+
 typedef struct imp_reading { /* how the files of one name were read */
     const st_type_def *type; /* of all their rows; NULL: several types or a label */
     uint64_t file;           /* imp_file_hash */
@@ -99,9 +107,10 @@ typedef struct imp_reading { /* how the files of one name were read */
     imp_stored_types keyed;    /* node types whose key was stated, which settles what edges refer to */
     imp_stored_types numbered; /* node types to whose rows the edges refer by position */
     PF_ARRAY(imp_stored_endpoints) endpoints;
-    imp_names identifying; /* the arguments of --identify-by, in their order */
-    imp_names kept;        /* the arguments of --keep */
-    bool has_guessed_key;  /* of the edges: an upsert has made it their endpoints */
+    imp_names identifying;       /* the arguments of --identify-by, in their order */
+    imp_names kept;              /* the arguments of --keep */
+    imp_repeated_names repeated; /* several have one name if the parts of a dump differ in it */
+    bool has_guessed_key;        /* of the edges: an upsert has made it their endpoints */
 
     /* How they came about */
     bool has_guessed_quotes; /* no flag has set dialect.quoted_nulls, so each import examines its file again */
@@ -147,6 +156,13 @@ sluice_status imp_link_note(const imp_record *record, const imp_stored_link *lin
                             sluice_error *err);
 sluice_status imp_reading_note(const imp_record *record, const imp_reading *reading, st_note *ret_note,
                                sluice_error *err);
+/* Repeated names have a note of their own, so that a merge keeps them if the target has changed other decisions. */
+sluice_status imp_repeated_note(const imp_record *record, const imp_reading *reading, st_note *ret_note,
+                                sluice_error *err);
+/* These add both notes of a reading to a patch, or their removal. */
+sluice_status imp_put_reading(const imp_record *record, const imp_reading *reading, st_delta *delta, sluice_error *err);
+sluice_status imp_remove_reading(const imp_record *record, const imp_reading *reading, st_delta *delta,
+                                 sluice_error *err);
 sluice_status imp_readings_agree(const imp_record *record, const imp_reading *a, const imp_reading *b, bool *ret_agree,
                                  sluice_error *err); /* in their decisions */
 sluice_status imp_readings_are_equal(const imp_record *record, const imp_reading *a, imp_reading b, bool *ret_equal,

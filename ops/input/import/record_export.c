@@ -81,6 +81,10 @@ static sluice_status list_notes(const imp_record *record, lines *all, sluice_err
     for (size_t i = 0; i < record->readings.count; i++) {
         PF_TRY(imp_reading_note(record, &record->readings.items[i], &note, err));
         PF_TRY(add_line(record, record->readings.items[i].type, NULL, &note, all, err));
+        if (record->readings.items[i].repeated.count == 0)
+            continue;
+        PF_TRY(imp_repeated_note(record, &record->readings.items[i], &note, err));
+        PF_TRY(add_line(record, record->readings.items[i].type, NULL, &note, all, err));
     }
     for (size_t i = 0; i < record->columns.count; i++)
         PF_TRY(add_columns(record, record->columns.items[i], all, err));
@@ -251,15 +255,11 @@ static sluice_status adopt_link(const imp_record *record, const imp_record *expo
 sluice_status imp_record_adopt(const imp_record *record, const char *schema_text, st_delta *delta, sluice_error *err)
 {
     imp_record exported = {.schema = record->schema, .arena = record->arena, .has_names = true};
-    st_note note;
 
     PF_TRY(op_with_document(schema_text, strlen(schema_text), read_list, &(adoption){record, &exported, delta}, err));
-    for (size_t i = 0; i < exported.readings.count; i++) {
-        if (has_reading(record, &exported.readings.items[i]))
-            continue;
-        PF_TRY(imp_reading_note(record, &exported.readings.items[i], &note, err));
-        PF_TRY(st_notes_put(delta, &note, err));
-    }
+    for (size_t i = 0; i < exported.readings.count; i++)
+        if (!has_reading(record, &exported.readings.items[i]))
+            PF_TRY(imp_put_reading(record, &exported.readings.items[i], delta, err));
     for (size_t i = 0; i < exported.inferred.count; i++) {
         const st_type_def *type = exported.inferred.items[i].type;
         if (!imp_stored_types_have(&record->inferred, type->name))

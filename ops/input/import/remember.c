@@ -13,6 +13,7 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/import/repeated.h"
 #include "ops/input/import/signs.h"
 #include "ops/input/import/supplied.h"
 #include "ops/input/import/value_formats.h"
@@ -386,6 +387,7 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
         reading->header = IMP_HEADER_FOUND; /* its columns had names */
     }
     reading->label = earlier->label;
+    reading->repeated = earlier->repeated; /* imp_observe_repeats starts another list */
     reading->identifying = earlier->identifying;
     reading->creates_nodes = earlier->creates_nodes;
     reading->omits_dangling = earlier->omits_dangling;
@@ -532,6 +534,18 @@ static sluice_status observe_bound_endpoints(const recording *r, const imp_table
     return SLUICE_OK;
 }
 
+static sluice_status observe_repeats(const recording *r, const imp_table *first, imp_reading *reading,
+                                     sluice_error *err)
+{
+    PF_ARRAY(const imp_table *) parts = {0};
+
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part)) {
+        PF_TRY(PF_ARENA_RESERVE(r->record.arena, &parts, 1, err));
+        parts.items[parts.count++] = part;
+    }
+    return imp_observe_repeats(r->job, parts.items, parts.count, reading, err);
+}
+
 /* `earlier` may be NULL. */
 static sluice_status observe(const recording *r, const imp_table *table, const imp_reading *earlier,
                              imp_reading *reading, sluice_error *err)
@@ -557,6 +571,7 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
     if (job->has_triples) /* the name under which it is shown and forgotten */
         return imp_stored_types_add(r->record.arena, &reading->filled,
                                     (imp_stored_type){stored_type(r, RDF_NODE_TYPE), 0}, err);
+    PF_TRY(observe_repeats(r, table, reading, err));
     PF_TRY(imp_inherit_supplied(job, table, earlier, reading, err));
     for (const imp_table *part = table; part < end_of_tables(r); part = next_part(r, part))
         PF_TRY(imp_observe_supplied(job, part, r->is_mapped, reading, err));
@@ -597,10 +612,7 @@ static sluice_status evict(recording *r, const st_type_def *type, sluice_error *
         }
         if (count < (type ? READINGS_MAX : UNTYPED_READINGS_MAX))
             return SLUICE_OK;
-        st_note note;
-        PF_TRY(imp_reading_note(&r->record, second, &note, err));
-        note.text = "";
-        PF_TRY(st_notes_put(r->delta, &note, err));
+        PF_TRY(imp_remove_reading(&r->record, second, r->delta, err));
         *second = r->record.readings.items[--r->record.readings.count];
     }
 }
@@ -625,7 +637,6 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
 {
     const imp_reading *same = find_same(r, &r->named[table->number]), *earlier = same;
     imp_reading reading;
-    st_note note;
     bool agrees = false;
 
     for (size_t i = 0; !earlier && i < r->record.readings.count; i++)
@@ -646,13 +657,12 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
         PF_TRY(imp_readings_are_equal(&r->record, same, reading, &agrees, err));
     if (agrees && (same || !r->changes_graph))
         return SLUICE_OK;
-    PF_TRY(imp_reading_note(&r->record, &reading, &note, err));
     if (!same) {
         PF_TRY(evict(r, reading.type, err));
         PF_TRY(PF_ARENA_RESERVE(r->record.arena, &r->record.readings, 1, err));
         r->record.readings.items[r->record.readings.count++] = reading;
     }
-    return st_notes_put(r->delta, &note, err);
+    return imp_put_reading(&r->record, &reading, r->delta, err);
 }
 
 /* Has inference taken each cell for one reference, without being told so? */
