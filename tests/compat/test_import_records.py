@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """The records of imports in the recordings. test_stored.py repeats their commands."""
 
+import json
+
 from compat.recording import RELEASES, Session
 from support.program import main
 from support.trees import members_of
@@ -45,6 +47,46 @@ class ImportRecords(Session):  # type: ignore[misc]
         self.write("staff-2.csv", "id;lands\n1;IT\n2;NO\n")
         refusal = self.refused(4, "import", "G", "staff-2.csv", "--mode", "sync", "--evolve").err
         self.assertIn("values-removed", refusal)
+
+    def test_a_repeat_of_0_6_0_is_known_by_its_properties(self) -> None:
+        self.unpack(RELEASES / "0.6.0" / "unrecorded")
+        self.write("one.csv", "id,x\n1,c\n")
+        self.assertIn("reading-changed", self.refused(4, "import", "plain", "plain=one.csv", "--mode", "upsert").err)
+        self.write("street.csv", "id,address\n1,c\n")
+        for graph, mode in ("plain", "sync"), ("mixed", "sync"), ("street", "upsert"):
+            self.done("import", graph, f"{graph}.csv", "--mode", mode)
+        self.assertEqual(self.scan("plain", "plain"), [{"id": 1, "x": "a", "x_3": "b"}])
+        self.assertEqual([edge["name"] for edge in self.scan("mixed", "R")], ["c"])
+
+    def test_columns_that_0_6_0_has_shifted_are_repaired_by_a_sync(self) -> None:
+        self.unpack(RELEASES / "0.6.0" / "unrecorded")
+        night, repair = ("import", "labelled", "labelled.csv"), "--mode sync --evolve --allow reading-changed"
+        self.assertIn(repair, self.refused(4, *night, "--mode", "upsert", "--evolve").err)
+        for flags in repair, "--mode sync":
+            self.done(*night, *flags.split())
+            self.assertEqual(self.scan("labelled", "Q"), [{"id": 2, "x": None, "x_4": "d", "x_5": "e"}])
+
+    def test_a_repeat_follows_a_renamed_property(self) -> None:
+        for graph, start, row in ("plain", "id", "1"), ("labelled", "id,:LABEL", "1,P"):
+            former, night = f"x_{start.count(',') + 3}", ("import", graph, "P.csv", "--mode", "upsert", "--evolve")
+            self.write("P.csv", f"{start},x,x\n{row},a,b\n")
+            self.done("import", graph, "P.csv")
+            schema = self.done("schema", "show", graph).document
+            properties = schema["nodes"]["P"]["properties"]
+            del properties[former]
+            properties["y"] = {"type": "string", "renamed_from": former}
+            self.write("schema.json", json.dumps(schema))
+            self.done("schema", "apply", graph, "schema.json")
+            self.assertIn("has been renamed to y", self.refused(4, *night).err)
+            for value in "cd":
+                self.write("P.csv", f"{start},x,y\n{row},a,{value}\n")
+                self.done(*night)
+            self.write("P.csv", f"{start},x,x\n{row},a,b\n")
+            self.assertIn("reading-changed", self.refused(4, *night).err)
+            self.assertEqual(self.scan(graph, "P"), [{"id": 1, "x": "a", "y": "d"}])
+
+    def scan(self, graph: str, name: str) -> list[dict[str, object]]:
+        return list(self.done("scan", graph, name, "--json").lines)
 
 
 if __name__ == "__main__":

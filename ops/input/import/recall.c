@@ -530,8 +530,11 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
         const imp_table *table = &job->tables[i];
         const imp_reading *reading = table->number < recall->input_count ? imp_recalled_reading(job, table) : NULL;
         const char *name = reading && reading->type ? reading->type->name : name_of(table);
-        if (table->given.supplied.origin != 0)
-            PF_TRY(imp_check_former_names(job, table, name, err));
+        if (table->given.supplied.origin == 0)
+            continue;
+        PF_TRY(imp_check_former_names(job, table, name, err));
+        for (size_t t = 0; reading && t < reading->filled.count; t++) /* its rows name their types */
+            PF_TRY(imp_check_former_names(job, table, reading->filled.items[t].type->name, err));
     }
     if (job->call->op != &op_import_def || job->entries || job->exported_text) /* their links come from link_inputs.c */
         return SLUICE_OK;

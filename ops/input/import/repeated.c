@@ -1,6 +1,8 @@
 /* See repeated.h. */
 #include "ops/input/import/repeated.h"
+#include "adapters/load/load_supplied.h"
 #include "ops/input/import/recall.h"
+#include "ops/input/import/survey.h"
 
 /* ---- the columns of a file ---- */
 
@@ -30,7 +32,7 @@ static const char *find_planned_name(imp_job *job, const imp_table *table, uint3
     return "";
 }
 
-/* The property that a plan or inference has given a column, or "". Where its types disagree, it is the numbered one. */
+/* The property that a plan or inference has given a column, or "". Types that other files have made may disagree: "" too. */
 static const char *find_filled_name(imp_job *job, const imp_table *table, uint32_t column)
 {
     const imp_source *source = find_source(job, table);
@@ -40,7 +42,9 @@ static const char *find_filled_name(imp_job *job, const imp_table *table, uint32
         return find_planned_name(job, table, column);
     for (uint32_t i = 0; source && i < source->group_count; i++) {
         const imp_property *property = source->groups[i]->fields[column].property;
-        if (property && strlen(property->name) > strlen(name))
+        if (property && name[0] && strcmp(property->name, name) != 0)
+            return "";
+        if (property)
             name = property->name;
     }
     return name;
@@ -84,43 +88,151 @@ static const imp_repeated_name *match_group(const imp_repeated_names *groups, co
     return found;
 }
 
-/* Does one of a file's groups fit a repeat? In a file with several types, each names the columns anew, so only their number counts. */
-static bool fits_repeat(const imp_repeated_names *groups, const imp_repeated_name *now, const imp_repeated_name *before,
-                        bool has_one_type)
+/* The present name of a property that the reading has filled. It is the former one while any of its types still has that. */
+static const char *find_present_name(const imp_job *job, const imp_reading *reading, const char *former)
+{
+    const imp_record *record = imp_recalled_record(job);
+    const char *present = NULL;
+
+    for (uint32_t i = 0; record && i < record->schema->type_count; i++) {
+        const st_type_def *type = &record->schema->types[i];
+        if (!imp_has_filled(reading, type))
+            continue;
+        if (st_type_find_property(type, former) >= 0)
+            return former;
+        if (!present)
+            present = co_load_find_renamed(type, &record->columns, former);
+    }
+    return present ? present : former;
+}
+
+/* Copies a repeat of the reading, with the present names of its properties. */
+static sluice_status follow_renames(imp_job *job, const imp_reading *reading, const imp_repeated_name *repeat,
+                                    imp_repeated_name *ret_copy, sluice_error *err)
+{
+    imp_names names = {0};
+
+    PF_TRY(PF_ARENA_RESERVE(&job->arena, &names, repeat->properties.count, err));
+    for (size_t i = 0; i < repeat->properties.count; i++)
+        names.items[names.count++] = find_present_name(job, reading, repeat->properties.items[i]);
+    *ret_copy = (imp_repeated_name){repeat->column, names};
+    return SLUICE_OK;
+}
+
+/* Does the group `now`, which is one of a file's `groups`, fit a repeat of the reading? */
+static bool fits_repeat(const imp_job *job, const imp_reading *reading, const imp_repeated_names *groups,
+                        const imp_repeated_name *now, const imp_repeated_name *before)
 {
     const imp_names *names = &now->properties;
     size_t at = 0;
 
     for (size_t i = 0; i < before->properties.count; i++) {
-        const char *name = before->properties.items[i];
+        const char *name = find_present_name(job, reading, before->properties.items[i]);
         const imp_repeated_name *named = names->count < before->properties.count ? find_repeat(groups, name) : NULL;
         if (named && named != now)
             continue;
         if (at == names->count)
             return false;
         const char *filled = names->items[at++];
-        if (has_one_type && name[0] && filled[0] && strcmp(name, filled) != 0)
+        if (name[0] && filled[0] && strcmp(name, filled) != 0)
             return false;
     }
     return at == names->count;
 }
 
-/* The reading's first repeat for this group; NULL. *ret_fits: the group fits one of them, since its parts may differ. */
-static const imp_repeated_name *compare_group(const imp_reading *reading, const imp_repeated_names *groups,
-                                              const imp_repeated_name *now, bool *ret_fits)
+static bool is_repeat_of(const imp_repeated_name *before, const imp_repeated_names *groups, const imp_repeated_name *now)
 {
-    const imp_repeated_name *first = NULL;
+    return wk_is_loosely(&(wk_name){now->column, strlen(now->column)}, before->column) &&
+           match_group(groups, before->column) == now;
+}
 
-    *ret_fits = false;
+/* The reading's first repeat of the group's name; NULL. */
+static const imp_repeated_name *find_earlier(const imp_reading *reading, const imp_repeated_names *groups,
+                                             const imp_repeated_name *now)
+{
+    for (size_t i = 0; i < reading->repeated.count; i++)
+        if (is_repeat_of(&reading->repeated.items[i], groups, now))
+            return &reading->repeated.items[i];
+    return NULL;
+}
+
+/* Does the group fit any repeat of the reading? There are several if the parts of a dump differ. */
+static bool fits_reading(const imp_job *job, const imp_reading *reading, const imp_repeated_names *groups,
+                         const imp_repeated_name *now)
+{
     for (size_t i = 0; i < reading->repeated.count; i++) {
         const imp_repeated_name *before = &reading->repeated.items[i];
-        if (!wk_is_loosely(&(wk_name){now->column, strlen(now->column)}, before->column) ||
-            match_group(groups, before->column) != now)
-            continue;
-        first = first ? first : before;
-        *ret_fits |= fits_repeat(groups, now, before, reading->type != NULL);
+        if (is_repeat_of(before, groups, now) && fits_repeat(job, reading, groups, now, before))
+            return true;
     }
-    return first;
+    return false;
+}
+
+const char *imp_recall_repeated_property(imp_job *job, const imp_table *table, uint32_t column)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+    size_t count = 0, rank = 0;
+
+    if (!reading || reading->repeated.count == 0)
+        return "";
+    const char *name = find_asked_name(job, table, column);
+    const imp_repeated_name *repeat = find_repeat(&reading->repeated, name);
+    for (uint32_t i = 0; repeat && i < table->count; i++) {
+        if (i == column)
+            rank = count;
+        count += strcmp(find_asked_name(job, table, i), name) == 0;
+    }
+    return repeat && count == repeat->properties.count ? repeat->properties.items[rank] : "";
+}
+
+/* ---- readings that have recorded no repeat ---- */
+
+static bool is_only_reading(const imp_record *record, const st_type_def *type)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < record->readings.count; i++)
+        count += imp_has_filled(&record->readings.items[i], type);
+    return count == 1;
+}
+
+/* Lists the group's name, if the type has that property, and each later property that may be named after a column's position, such
+ * as x_3. A user's own name may end with a number too. So unless the file repeats the name, the number must not be too low. */
+static sluice_status list_numbered(imp_job *job, const imp_table *table, const st_type_def *type,
+                                   const imp_repeated_name *now, imp_names *names, sluice_error *err)
+{
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const char *name = type->properties[i].name;
+        bool is_listed = strcmp(name, now->column) == 0;
+        if (names->count > 0 && imp_is_numbered(name, now->column, "_")) {
+            const unsigned long position = strtoul(strrchr(name, '_') + 1, NULL, 10);
+            const bool is_too_low = now->properties.count == 1 && position < i + (type->edge ? 3 : 1);
+            is_listed = !is_too_low && position <= type->property_count + table->count;
+        }
+        if (!is_listed)
+            continue;
+        PF_TRY(PF_ARENA_RESERVE(&job->arena, names, 1, err));
+        names->items[names->count++] = name;
+    }
+    return SLUICE_OK;
+}
+
+/* Release 0.6.0 recorded no repeats, so the properties of the types that only this reading has filled stand for one. */
+static sluice_status presume_repeat(imp_job *job, const imp_table *table, const imp_reading *reading,
+                                    const imp_repeated_name *now, imp_names *ret_properties, sluice_error *err)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    *ret_properties = (imp_names){0};
+    for (size_t i = 0; i < (reading->type ? 1 : reading->filled.count); i++) {
+        const st_type_def *type = reading->type ? reading->type : reading->filled.items[i].type;
+        imp_names names = {0};
+        if (is_only_reading(record, type))
+            PF_TRY(list_numbered(job, table, type, now, &names, err));
+        if (names.count > ret_properties->count)
+            *ret_properties = names;
+    }
+    return SLUICE_OK;
 }
 
 /* ---- comparing ---- */
@@ -197,19 +309,20 @@ static const imp_reading *choose_reading(const imp_job *job, const imp_table *ta
 {
     const imp_record *record = imp_recalled_record(job);
     const imp_reading *latest = NULL, *recalled = imp_recalled_reading(job, table);
-    bool fits;
 
     for (size_t i = 0; i < record->readings.count; i++) {
         const imp_reading *reading = &record->readings.items[i];
-        if (!compare_group(reading, groups, now, &fits) || !may_share_table(job, reading, table))
+        if (!find_earlier(reading, groups, now) || !may_share_table(job, reading, table))
             continue;
         if (reading->file == file)
             return reading;
         if (!latest || reading->order > latest->order)
             latest = reading;
     }
-    const bool was_single = latest && recalled && recalled->file == file && was_supplied(job, table, now->column);
-    return was_single ? NULL : latest;
+    if (!latest || !recalled || recalled->file != file)
+        return latest;
+    const bool has_old_labelled_rows = !recalled->type && !recalled->knows_supplied; /* see may_be_shifted */
+    return has_old_labelled_rows || was_supplied(job, table, now->column) ? NULL : latest;
 }
 
 /* Such as "2 columns named x, for x and x_3". */
@@ -226,6 +339,63 @@ static const char *describe(imp_job *job, const imp_repeated_name *repeat)
     return text;
 }
 
+static const char *describe_change(imp_job *job, const imp_repeated_name *now, const imp_repeated_name *before)
+{
+    return imp_format(job,
+                      "it has %s, but an earlier file had %s, so a column may fill the wrong property; "
+                      "name each of them after its property",
+                      describe(job, now), describe(job, before));
+}
+
+/* In a file with several types, release 0.6.0 gave the plain name to the first of the columns in which a type had a value. Could a
+ * stored value of the table's types be from such a file? */
+static bool may_be_shifted(const imp_job *job, const imp_table *table, const imp_repeated_name *now)
+{
+    const imp_record *record = imp_recalled_record(job);
+
+    for (size_t i = 0; now->properties.count > 1 && i < record->readings.count; i++) {
+        const imp_reading *reading = &record->readings.items[i];
+        for (size_t t = 0; !reading->type && t < reading->filled.count; t++)
+            if (st_type_find_property(reading->filled.items[t].type, now->column) >= 0 &&
+                may_share_table(job, reading, table))
+                return true;
+    }
+    return false;
+}
+
+/* Do several columns all fill the property of their name? Then the nodes have one of them, and the edges another. */
+static bool is_split_by_kind(const imp_repeated_name *now)
+{
+    for (size_t i = 0; i < now->properties.count; i++)
+        if (strcmp(now->properties.items[i], now->column) != 0)
+            return false;
+    return now->properties.count > 1;
+}
+
+/* Leaves *ret_text as it is if the group fits. */
+static sluice_status compare_unrecorded(imp_job *job, const imp_table *table, const imp_repeated_names *groups,
+                                        const imp_repeated_name *now, const char **ret_text, sluice_error *err)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+    imp_repeated_name before = {.column = now->column};
+
+    if (is_split_by_kind(now))
+        return SLUICE_OK;
+    if (now->properties.count > 1 && was_supplied(job, table, now->column)) {
+        *ret_text = describe_change(job, now, &(imp_repeated_name){now->column, {.count = 1}});
+    } else if (may_be_shifted(job, table, now)) {
+        *ret_text = imp_format(job,
+                               "it has %s, but the stored values of %s may be from any of them; import the complete "
+                               "file once with --mode sync --evolve --allow reading-changed",
+                               describe(job, now), now->column);
+    } else if (reading && !reading->knows_supplied) {
+        PF_TRY(presume_repeat(job, table, reading, now, &before.properties, err));
+        if (before.properties.count > 0 && !fits_repeat(job, reading, groups, now, &before))
+            *ret_text = describe_change(job, now, &before);
+    }
+    return SLUICE_OK;
+}
+
 sluice_status imp_compare_repeats(imp_job *job, const imp_table *table, const char **ret_text, sluice_error *err)
 {
     const uint64_t file = imp_file_hash(job, table->given.path);
@@ -235,18 +405,15 @@ sluice_status imp_compare_repeats(imp_job *job, const imp_table *table, const ch
     if (checks_repeats(job))
         PF_TRY(group_columns(job, table, &groups, err));
     for (size_t i = 0; i < groups.count && !*ret_text; i++) {
-        const imp_repeated_name *now = &groups.items[i], *before = &(imp_repeated_name){now->column, {.count = 1}};
+        const imp_repeated_name *now = &groups.items[i];
         const imp_reading *reading = choose_reading(job, table, file, &groups, now);
-        bool fits;
-        if (reading)
-            before = compare_group(reading, &groups, now, &fits);
-        else
-            fits = now->properties.count == 1 || !was_supplied(job, table, now->column);
-        if (!fits)
-            *ret_text = imp_format(job,
-                                   "it has %s, but an earlier file had %s, so a column may fill the wrong property; "
-                                   "name each of them after its property",
-                                   describe(job, now), describe(job, before));
+        if (!reading) {
+            PF_TRY(compare_unrecorded(job, table, &groups, now, ret_text, err));
+        } else if (!fits_reading(job, reading, &groups, now)) {
+            imp_repeated_name before;
+            PF_TRY(follow_renames(job, reading, find_earlier(reading, &groups, now), &before, err));
+            *ret_text = describe_change(job, now, &before);
+        }
     }
     return SLUICE_OK;
 }
@@ -254,17 +421,15 @@ sluice_status imp_compare_repeats(imp_job *job, const imp_table *table, const ch
 /* ---- remembering ---- */
 
 /* Does each file either lack the repeat's name, or fit the reading in it? */
-static bool still_holds(const imp_reading *reading, const imp_repeated_name *repeat, const imp_repeated_names *files,
-                        size_t count)
+static bool still_holds(const imp_job *job, const imp_reading *reading, const imp_repeated_name *repeat,
+                        const imp_repeated_names *files, size_t count)
 {
-    bool fits = true;
-
-    for (size_t i = 0; i < count && fits; i++) {
+    for (size_t i = 0; i < count; i++) {
         const imp_repeated_name *now = match_group(&files[i], repeat->column);
-        if (now)
-            (void)compare_group(reading, &files[i], now, &fits);
+        if (now && !fits_reading(job, reading, &files[i], now))
+            return false;
     }
-    return fits;
+    return true;
 }
 
 static sluice_status add_repeat(imp_job *job, imp_repeated_names *repeats, const imp_repeated_name *repeat,
@@ -282,11 +447,9 @@ static sluice_status add_groups(imp_job *job, const imp_repeated_names *groups, 
 {
     for (size_t i = 0; i < groups->count; i++) {
         const imp_repeated_name *now = &groups->items[i];
-        bool fits;
-        const bool was_repeated =
-            compare_group(earlier, groups, now, &fits) != NULL || find_repeat(&reading->repeated, now->column);
-        (void)compare_group(reading, groups, now, &fits);
-        if (!fits && (are_single ? was_repeated : now->properties.count > 1))
+        const bool was_repeated = find_earlier(earlier, groups, now) || find_repeat(&reading->repeated, now->column);
+        const bool is_wanted = are_single ? was_repeated : now->properties.count > 1;
+        if (is_wanted && !fits_reading(job, reading, groups, now))
             PF_TRY(add_repeat(job, &reading->repeated, now, err));
     }
     return SLUICE_OK;
@@ -302,9 +465,12 @@ sluice_status imp_observe_repeats(imp_job *job, const imp_table *const *parts, s
     for (size_t i = 0; i < count; i++)
         PF_TRY(group_columns(job, parts[i], &files[i], err));
     reading->repeated = (imp_repeated_names){0};
-    for (size_t i = 0; i < earlier.repeated.count; i++)
-        if (still_holds(&earlier, &earlier.repeated.items[i], files, count))
-            PF_TRY(add_repeat(job, &reading->repeated, &earlier.repeated.items[i], err));
+    for (size_t i = 0; i < earlier.repeated.count; i++) {
+        imp_repeated_name kept; /* the loader forgets a former name once no file uses it */
+        PF_TRY(follow_renames(job, &earlier, &earlier.repeated.items[i], &kept, err));
+        if (still_holds(job, &earlier, &kept, files, count))
+            PF_TRY(add_repeat(job, &reading->repeated, &kept, err));
+    }
     for (size_t i = 0; i < count; i++)
         PF_TRY(add_groups(job, &files[i], false, &earlier, reading, err));
     for (size_t i = 0; i < count; i++)

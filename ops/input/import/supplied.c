@@ -3,6 +3,7 @@
 #include "adapters/load/load_supplied.h"
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
+#include "ops/input/import/repeated.h"
 #include "ops/input/import/survey.h"
 #include "store/schema/grow.h"
 #include "store/schema/labels.h"
@@ -337,8 +338,10 @@ static sluice_status check_former_name(imp_job *job, const imp_table *table, con
                                        sluice_error *err)
 {
     const wk_heading heading = imp_heading_of(table, column);
-    const char *former = imp_format(job, "%s", imp_valid_name(job, heading.name));
+    const char *former = imp_recall_repeated_property(job, table, column);
 
+    if (!former[0])
+        former = imp_format(job, "%s", imp_valid_name(job, heading.name));
     if (imp_has_word(&heading, "ID START_ID END_ID LABEL TYPE IGNORE") || st_type_find_property(type, former) >= 0)
         return SLUICE_OK;
     const char *present = co_load_find_renamed(type, &imp_recalled_record(job)->columns, former);

@@ -2,6 +2,7 @@
  * Names the types of the groups that the survey has found (groups.c), and gives each type its properties.
  */
 #include "ops/input/import/survey.h"
+#include "ops/input/import/repeated.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/value_formats.h"
 #include "store/schema/scope.h"
@@ -97,8 +98,7 @@ const st_type_def *imp_stored_edges(const imp_job *job, const char *label)
     return found && found->edge ? found : NULL;
 }
 
-/* Is the name `stem`, `joint` and the number of a column? */
-static bool is_numbered(const char *name, const char *stem, const char *joint)
+bool imp_is_numbered(const char *name, const char *stem, const char *joint)
 {
     if (strncmp(name, stem, strlen(stem)) != 0 || strncmp(name + strlen(stem), joint, strlen(joint)) != 0)
         return false;
@@ -110,7 +110,7 @@ bool imp_stores_column(const st_type_def *edges, const char *name)
 {
     for (uint32_t i = 0; i < edges->property_count && !st_name_is_valid(name, strlen(name), true); i++) {
         const char *stored = edges->properties[i].name;
-        if (is_numbered(stored, name, "_") || (strncmp(stored, "edge_", 5) == 0 && strcmp(stored + 5, name) == 0))
+        if (imp_is_numbered(stored, name, "_") || (strncmp(stored, "edge_", 5) == 0 && strcmp(stored + 5, name) == 0))
             return true;
     }
     return st_type_find_property(edges, name) >= 0;
@@ -204,7 +204,7 @@ static bool is_shadowed(const imp_group *group, uint32_t column)
 /* Does the name look generated from `stem`, and is it free for this column? */
 static bool is_reusable(const imp_job *job, const imp_group *group, uint32_t column, const char *stem, const char *name)
 {
-    bool reusable = is_numbered(name, stem, "") && !is_taken(group, column, name);
+    bool reusable = imp_is_numbered(name, stem, "") && !is_taken(group, column, name);
 
     for (uint32_t i = 0; reusable && i < job->table_count; i++)
         reusable = imp_column_find(&job->tables[i], name, 0) == IMP_NONE;
@@ -212,7 +212,8 @@ static bool is_reusable(const imp_job *job, const imp_group *group, uint32_t col
 }
 
 /* For a column that cannot have its own name: `stem` and its position. Columns move, so if the graph or an earlier
- * file has as many such names as there are columns with this heading, the columns get those in order. */
+ * file has as many such names as there are columns with this heading, the columns get those in order. A remembered name comes
+ * first, unless the type has other such names instead. */
 static const char *generated_name(imp_job *job, const imp_group *group, uint32_t column, const char *stem)
 {
     const imp_table *table = group->source->table;
@@ -234,6 +235,10 @@ static const char *generated_name(imp_job *job, const imp_group *group, uint32_t
     IMP_EACH (const imp_property, p, name || alike > ALIKE_MAX ? NULL : group->type->properties)
         if (found <= wanted && is_reusable(job, group, column, stem, p->name) && found++ == 0)
             name = p->name;
+    const char *remembered = imp_recall_repeated_property(job, table, column);
+    const bool is_stored = known && st_type_find_property(known, remembered) >= 0;
+    if ((is_stored || found != wanted) && is_reusable(job, group, column, stem, remembered))
+        return remembered;
     return found == wanted ? name : imp_format(job, "%s%u", stem, column + 1);
 }
 
@@ -499,6 +504,30 @@ static bool clears_property(imp_job *job, const imp_group *group, uint32_t colum
     return known;
 }
 
+/* Has the group values in a later column of the same name? Then this one is loaded even without values, or that one would take its
+ * property. In a file of nodes and edges, the columns before the endpoints and those after them are named independently. */
+static bool precedes_filled_namesake(const imp_group *group, uint32_t column)
+{
+    const imp_table *table = group->source->table;
+    const imp_layout *layout = &group->source->layout;
+    const wk_name name = imp_heading_of(table, column).name;
+    uint32_t end = table->count;
+
+    if (table->json || table->converted || name.length == 0)
+        return false;
+    if (layout->mixed && column < layout->ends[0] && layout->ends[0] != IMP_NONE)
+        end = layout->ends[0];
+    for (uint32_t i = column + 1; i < end; i++) {
+        if (group->fields[i].values.count == 0)
+            continue;
+        const wk_heading other = imp_heading_of(table, i);
+        if (other.name.length == name.length && memcmp(other.name.text, name.text, name.length) == 0 &&
+            !imp_has_word(&other, "IGNORE ID LABEL TYPE START_ID END_ID"))
+            return true;
+    }
+    return false;
+}
+
 static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t column, sluice_error *err)
 {
     imp_job *job = in->job;
@@ -517,7 +546,7 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
         (end >= 0 && table->envelope && column != group->ends[end]))
         return SLUICE_OK;
     if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || is_unnamed) &&
-        !clears_property(job, group, column))
+        !clears_property(job, group, column) && !precedes_filled_namesake(group, column))
         return table->sampled ? imp_need_all_rows(job, err) : SLUICE_OK;
     if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
         if (!group->type->shared && source->group_count == 1 &&

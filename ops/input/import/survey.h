@@ -298,6 +298,8 @@ sluice_status imp_property_get(imp_job *job, imp_type *type, const char *name, i
 uint32_t imp_column_of(const imp_group *group, const imp_property *property);
 const st_type_def *imp_stored_edges(const imp_job *job, const char *label); /* a type of the graph; NULL */
 bool imp_stores_column(const st_type_def *edges, const char *name);         /* as a property, perhaps renamed */
+/* Is the name `stem`, `joint` and the number of a column? */
+bool imp_is_numbered(const char *name, const char *stem, const char *joint);
 /* In a table that names this type: would an import take the column for a property `name` that the type lacks? */
 bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t column,
                        const char *name);
