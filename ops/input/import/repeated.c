@@ -140,7 +140,8 @@ static bool fits_repeat(const imp_job *job, const imp_reading *reading, const im
     return at == names->count;
 }
 
-static bool is_repeat_of(const imp_repeated_name *before, const imp_repeated_names *groups, const imp_repeated_name *now)
+static bool is_repeat_of(const imp_repeated_name *before, const imp_repeated_names *groups,
+                         const imp_repeated_name *now)
 {
     return wk_is_loosely(&(wk_name){now->column, strlen(now->column)}, before->column) &&
            match_group(groups, before->column) == now;

@@ -2,8 +2,8 @@
  * Names the types of the groups that the survey has found (groups.c), and gives each type its properties.
  */
 #include "ops/input/import/survey.h"
-#include "ops/input/import/repeated.h"
 #include "ops/input/import/recall.h"
+#include "ops/input/import/repeated.h"
 #include "ops/input/import/value_formats.h"
 #include "store/schema/scope.h"
 #include "worker/ingest/arrow_input.h"
