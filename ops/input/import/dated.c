@@ -4,7 +4,7 @@
  * copies of each, they are two versions of the table, and a type without a key would get those rows twice.
  *
  * A *version* is the numbered parts of one name and one date, or the file of that name and date that has no number. The first rows of
- * each version are sought in the next one. Only the last is read to its end, so the cost is about one more reading of one version.
+ * each version are sought in those of the next and of the last. Only one version is read to its end: the last, for the one before it.
  */
 #include "ops/input/import/dated.h"
 #include "ops/input/import/record.h"
@@ -26,6 +26,7 @@ typedef PF_ARRAY(dated_input) dated_inputs;
 
 typedef struct version {
     const dated_input *first, *end;
+    const imp_table *sample; /* its first part that has rows, once that is known */
 } version;
 
 static int compare_dated(const void *left, const void *right)
@@ -123,7 +124,7 @@ static sluice_status list_dated(imp_job *job, dated_inputs *ret_list, sluice_err
 /* The version of the input before `end`. */
 static version find_last_version(const dated_input *first, const dated_input *end)
 {
-    version found = {end, end};
+    version found = {.first = end, .end = end};
 
     while (found.first > first && found.first[-1].file == end[-1].file &&
            strcmp(found.first[-1].date, end[-1].date) == 0)
@@ -242,8 +243,8 @@ static bool has_as_many_copies(const row_counts *earlier, const row_counts *late
 }
 
 /* `limit` is the number of rows that are read of each. */
-static sluice_status compare_versions(imp_job *job, const version versions[2], uint64_t limit, overlap *rows,
-                                      bool *ret_are_dumps, sluice_error *err)
+static sluice_status match_rows(imp_job *job, const version versions[2], uint64_t limit, overlap *rows,
+                                bool *ret_are_dumps, sluice_error *err)
 {
     row_counts later = {0}, earlier = {0};
     uint32_t found = 0, matched = 0;
@@ -263,35 +264,42 @@ static sluice_status compare_versions(imp_job *job, const version versions[2], u
     return SLUICE_OK;
 }
 
-/* The inputs are those of one file. Goes from its last version to its first. */
+static sluice_status compare_versions(imp_job *job, version later, version earlier, uint64_t limit, bool *ret_are_dumps,
+                                      sluice_error *err)
+{
+    overlap rows = {.tables = {later.sample, earlier.sample}};
+    const sluice_status status = match_rows(job, (version[]){later, earlier}, limit, &rows, ret_are_dumps, err);
+
+    pf_number_map_free(&rows.positions);
+    if (status == SLUICE_OK && *ret_are_dumps)
+        op_warn(job->call, OP_WARN_FILES_OVERLAP,
+                "warning: %s: most of its first rows are also in %s; if they are two dumps of one table, remove one",
+                earlier.sample->given.path, later.sample->given.path);
+    return status;
+}
+
+/* The inputs are those of one file. Goes from its last version to its first, and skips those without rows. */
 static sluice_status compare_file(imp_job *job, const dated_input *first, const dated_input *end, sluice_error *err)
 {
-    version versions[2] = {0};
-    const imp_table *later = NULL;
-    uint64_t limit = IMP_ALL_ROWS;
+    version last = {0}, next = {0};
     bool are_dumps = false;
 
     if (find_last_version(first, end).first == first || job->tables[first->number].choices.drops_duplicates)
         return SLUICE_OK;
-    for (; end > first && !are_dumps; end = versions[1].first) {
-        overlap rows = {.tables[0] = later};
-        versions[1] = find_last_version(first, end);
-        PF_TRY(find_rows(job, versions[1], &rows.tables[1], err));
-        if (!rows.tables[1])
+    while (end > first && !are_dumps) {
+        version current = find_last_version(first, end);
+        end = current.first;
+        PF_TRY(find_rows(job, current, &current.sample, err));
+        if (!current.sample)
             continue;
-        if (later) {
-            const sluice_status status = compare_versions(job, versions, limit, &rows, &are_dumps, err);
-            pf_number_map_free(&rows.positions);
-            PF_TRY(status);
-            limit = FIRST_ROWS;
-        }
-        if (are_dumps)
-            op_warn(
-                job->call, OP_WARN_FILES_OVERLAP,
-                "warning: %s: most of its first rows are also in %s; if they are two dumps of one table, remove one",
-                rows.tables[1]->given.path, later->given.path);
-        later = rows.tables[1];
-        versions[0] = versions[1];
+        const bool precedes_last = next.sample == last.sample;
+        if (last.sample)
+            PF_TRY(compare_versions(job, next, current, precedes_last ? IMP_ALL_ROWS : FIRST_ROWS, &are_dumps, err));
+        else
+            last = current;
+        if (!precedes_last && !are_dumps)
+            PF_TRY(compare_versions(job, last, current, FIRST_ROWS, &are_dumps, err));
+        next = current;
     }
     return SLUICE_OK;
 }
