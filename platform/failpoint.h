@@ -67,6 +67,7 @@
     X(INDEX_AFTER_PUBLISH, "index.after_publish")                                                                      \
     X(SCHEMA_AFTER_REWRITE, "schema.after_rewrite")                                                                    \
     X(SCHEMA_AFTER_BASE, "schema.after_base")                                                                          \
+    X(KEYS_AFTER_DIRECTORY, "keys.after_directory")                                                                    \
     X(TABLE_AFTER_DIRECTORIES, "table.after_directories")                                                              \
     X(COMPACT_AFTER_MERGE, "compact.after_merge")                                                                      \
     X(PREPARE_AFTER_PLAN, "prepare.after_plan")                                                                        \

@@ -254,6 +254,8 @@ void st_fragment_code_endpoint(st_fragment_writer *writer, uint32_t end, const s
 {
     PF_ASSERT(!writer->ipc && !writer->thin && end < 2 && st_type_has_offsets(writer->specs[end].type));
     writer->packer.coders[end] = coder;
+    /* However small it is, since one fragment of text would cost a load its whole check of endpoints. */
+    writer->is_packed |= writer->may_pack && writer->compression != ST_COMPRESSION_OFF;
 }
 
 st_codings st_fragment_writer_codings(const st_fragment_writer *writer)
