@@ -56,7 +56,7 @@ static bool is_present(const st_field *field, const char *value)
         return count_of(field, value) > 0;
     if (field->kind == ST_AS_U64 || field->kind == ST_AS_NUMBER)
         return load(member, field->size) != field->none;
-    if (field->kind == ST_AS_OBJECT)
+    if (field->kind == ST_AS_OBJECT || field->kind == ST_AS_INLINE)
         return is_present(field->fields, member);
     return member[0] != 0 || (field->kind != ST_AS_TEXT && memcmp(member, member + 1, field->size - 1) != 0);
 }

@@ -22,19 +22,9 @@ static const st_field coding_fields[] = {
     {0},
 };
 
-static bool codes_from(const void *codings)
-{
-    return ((const st_codings *)codings)->ends[0].directory.name[0] != '\0';
-}
-
-static bool codes_to(const void *codings)
-{
-    return ((const st_codings *)codings)->ends[1].directory.name[0] != '\0';
-}
-
 const st_field st_codings_fields[] = {
-    ST_FIELD_OBJECT(st_codings, ends[0], coding_fields, "from_keys", .presence = ST_OPTIONAL, .when = codes_from),
-    ST_FIELD_OBJECT(st_codings, ends[1], coding_fields, "to_keys", .presence = ST_OPTIONAL, .when = codes_to),
+    ST_FIELD_OBJECT(st_codings, ends[0], coding_fields, "from_keys", .presence = ST_OPTIONAL),
+    ST_FIELD_OBJECT(st_codings, ends[1], coding_fields, "to_keys", .presence = ST_OPTIONAL),
     {0},
 };
 
