@@ -131,6 +131,10 @@ sluice_test(load test_load_crash_early ${CMAKE_CURRENT_BINARY_DIR}/test_load_cra
 set_tests_properties(load.test_load_crash_early PROPERTIES
   ENVIRONMENT "SLUICE_TEST_ADJACENCY_RUNS=1;SLUICE_TEST=a_load_that_dies_at_any_call_is_old_or_new")
 
+# The same crashes and conflicts, in a load that makes a key directory.
+sluice_test(load test_load_crash_coded ${CMAKE_CURRENT_BINARY_DIR}/test_load_crash)
+set_tests_properties(load.test_load_crash_coded PROPERTIES ENVIRONMENT SLUICE_TEST_PACK=1)
+
 # The same conflicts, when edges come from a topology.
 sluice_test(statements test_topology_reads ${CMAKE_CURRENT_BINARY_DIR}/test_statement_reads)
 set_tests_properties(statements.test_topology_reads PROPERTIES ENVIRONMENT SLUICE_TEST_TOPOLOGY=1)

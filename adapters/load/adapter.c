@@ -18,6 +18,7 @@
  */
 #include "adapters/common/commit.h"
 #include "adapters/load/load_decimals.h"
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_redo.h"
 #include "adapters/load/load_respelled.h"
 #include "adapters/load/load_review.h"
@@ -33,8 +34,13 @@
 
 static sluice_status stage_rows(load_job *job, co_write *write, sluice_error *err)
 {
+    bool has_orphans = false;
+
     PF_TRY(load_payload_begin(job, write->base, err));
+    PF_TRY(load_keys_run(job, write->base, err));
     PF_TRY(load_rows_run(job, err));
+    PF_TRY(load_keys_find_orphans(job, &has_orphans, err));
+    write->attempt->litter |= has_orphans;
     write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
     for (uint32_t i = 0; i < job->catalogue.count; i++)
         write->attempt->litter |= job->catalogue.items[i].tries > 0;

@@ -6,6 +6,9 @@
  *   | boundaries | -       | a chunk, or small inputs       | their lanes, lines and digests        |
  *   | a binder's | its own | see load_bound.h               | routes, which replace the inputs      |
  *   | named      | payload | the same, if it names its rows | what was staged, and the names        |
+ *   | nodes      | payload | the same, if edges are coded   | what was staged                       |
+ *   | key-piece  | payload | a range of their keys' hashes  | those keys, sorted (load_keys.h)      |
+ *   | directory  | payload | an edge type and a node type   | its key directory                     |
  *   | rows       | payload | the same (load_tasks.h)        | what was staged                       |
  *   | rewrite    | plan    | some stored fragments          | their rows, retyped (load_rewrite.c)  |
  *   | the mode's | plan    |                                |                                       |
@@ -117,6 +120,7 @@ typedef struct load_job {
     bool has_places;
     load_payload payload;
     load_names names;
+    struct load_keys *keys; /* under the payload; NULL until first use */
     wk_catalogue catalogue; /* what the row tasks staged */
     struct load_lines {     /* the list of lines that was read last */
         pf_file *file;
@@ -226,7 +230,7 @@ bool load_is_sparse(const load_job *job, uint32_t input);
 sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err);
 
 /* load_rows.c: staging */
-extern const co_task_phase load_named_phase, load_rows_phase;
+extern const co_task_phase load_named_phase, load_nodes_phase, load_rows_phase;
 sluice_status load_rows_run(load_job *job, sluice_error *err);
 uint64_t load_file_number(const load_job *job, uint32_t task); /* the first in the names of the files that it stages */
 sluice_status load_catalogue_get(load_job *job, sluice_error *err);

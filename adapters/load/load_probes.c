@@ -1,6 +1,7 @@
 /*
  * The probes of a plan: which range of which probe a task is, and the lists of the rows that they report.
  */
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_mode.h"
 #include <stdio.h>
 
@@ -59,6 +60,7 @@ sluice_status load_probes_get(load_job *job, sluice_error *err)
     PF_TRY(load_index_for_probes(job, false, err));
     PF_TRY(job->spec->mode->probes(job, err));
     PF_TRY(load_names_probes(job, err));
+    PF_TRY(load_keys_drop_probes(job, err));
     for (wk_probe *probe = job->plan.probes; probe < job->plan.probes + job->plan.probe_count; probe++) {
         const st_type_def *searched = probe->rule == WK_RULE_ENDS ? probe->node
                                       : probe->joined             ? probe->joined

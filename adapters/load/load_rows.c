@@ -1,9 +1,10 @@
 /*
  * Staging: the tasks that turn chunks into fragments and runs, and the catalogue of what they staged.
  *
- * Inputs that name their rows (load_names.c) are staged in a phase of their own, since the edges need the names. The row
- * tasks of these inputs only copy the results.
+ * Inputs that name their rows (load_names.c) are staged in a phase of their own, since the edges need the names. So are
+ * nodes whose keys go into a directory (load_keys.h). The row tasks of these inputs only copy the results.
  */
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_mode.h"
 #include "platform/sabotage.h"
 #include "worker/maintain/neighbourhood.h"
@@ -188,6 +189,8 @@ static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs,
                         .advance_context = job->runner.executor->context};
     request.no_ends = load_is_certain_to_index(job) && wk_neighbourhood_is_runs(records);
     PF_TRY(use_names(job, file, &request, err));
+    if (file->columns.type->edge)
+        PF_TRY(load_keys_coders(job, file->columns.type, request.coders, err));
     return wk_stage_chunk(&request, staged, err);
 }
 
@@ -222,17 +225,30 @@ static sluice_status stage_named(void *context, co_task *task, sluice_error *err
     return job->files[job->tasks[task->index].input].columns.names_rows ? stage_task(job, task, err) : SLUICE_OK;
 }
 
+static sluice_status stage_nodes(void *context, co_task *task, sluice_error *err)
+{
+    load_job *job = context;
+    bool has_keys = false;
+
+    PF_TRY(load_keys_need_input(job, job->tasks[task->index].input, &has_keys, err));
+    return has_keys ? stage_task(job, task, err) : SLUICE_OK;
+}
+
 static sluice_status stage_rows(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
+    const uint32_t input = job->tasks[task->index].input;
     pf_buffer buffer = {0};
-    co_result named;
+    co_result earlier;
+    bool has_keys = false;
 
-    if (!job->files[job->tasks[task->index].input].columns.names_rows)
+    PF_TRY(load_keys_need_input(job, input, &has_keys, err));
+    if (!has_keys && !job->files[input].columns.names_rows)
         return stage_task(job, task, err);
-    sluice_status status = co_result_read(&job->runner, &load_named_phase, task->index, &buffer, &named, err);
+    const co_task_phase *phase = has_keys ? &load_nodes_phase : &load_named_phase;
+    sluice_status status = co_result_read(&job->runner, phase, task->index, &buffer, &earlier, err);
     if (status == SLUICE_OK) {
-        const co_result staged = co_take(&named);
+        const co_result staged = co_take(&earlier);
         status = co_put(&task->result, staged.data, staged.length, err);
     }
     pf_buffer_free(&buffer);
@@ -246,6 +262,8 @@ const co_task_phase load_named_phase = {"named",
                                         .input = &load_payload_input,
                                         .lasting = true,
                                         .after = load_after_result};
+const co_task_phase load_nodes_phase = {
+    "nodes", stage_nodes, .id = 57, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 const co_task_phase load_rows_phase = {
     "rows", stage_rows, .id = 2, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 
@@ -253,8 +271,10 @@ const co_task_phase load_rows_phase = {
 
 sluice_status load_catalogue_get(load_job *job, sluice_error *err)
 {
-    if (!job->catalogue.items) /* all row tasks are finished */
+    if (!job->catalogue.items) { /* all row tasks are finished */
         wk_read_ahead_drop();
+        load_keys_unmap(job);
+    }
     PF_TRY(names_get(job, err));
     PF_TRY(load_catalogue_read(job, &load_rows_phase, job->chunk_count, job->chunk_count, &job->catalogue, err));
     for (uint32_t i = 0; job->names.wanted && i < job->catalogue.count; i++) {

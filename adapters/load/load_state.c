@@ -1,6 +1,7 @@
 /*
  * Reading and freeing what a process of the load derives from its payload and its plan (adapters/load/load_job.h).
  */
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_mode.h"
 #include <stdio.h>
 
@@ -122,6 +123,7 @@ void load_payload_drop(load_job *job)
     job->lines.file = NULL;
     load_catalogue_free(&job->catalogue);
     load_catalogue_free(&job->names.catalogue);
+    load_keys_free(job);
     free(job->names.sets);
     free(job->tasks);
     job->tasks = NULL;

@@ -26,6 +26,7 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
         **dict.fromkeys(("index.before_publish", "index.after_publish"), "needs an index: tests/index/test_upkeep.py strikes here"),
         **dict.fromkeys(("upgrade.after_format", "upgrade.after_log"),
                         "needs an earlier format: tests/compat/test_conversion.py strikes here"),
+        "keys.after_directory": "needs text keys: tests/load/test_coded_endpoints.py strikes here",
         "ledger.after_run": "needs old operation ids: tests/cli/test_operation_ids.py strikes here",
         "secret.before_link": "needs a host: tests/bolt/test_single_options.py strikes here",
         "reservation.after_take": "needs a conflict: tests/coord/test_reservations.py strikes here",

@@ -104,6 +104,7 @@ static const struct {
     {PF_FP_HOST_UNCOPIED_BEFORE_DELETE, promoted},
     {PF_FP_SECRET_BEFORE_LINK, "only serve passes it; tests/bolt/test_single_options.py strikes there"},
     {PF_FP_LEDGER_AFTER_RUN, "no receipt expires; the ledger has its own simulation (tests/coord/test_expired.c)"},
+    {PF_FP_KEYS_AFTER_DIRECTORY, "its tables are too small for a directory; load.test_load_crash_coded forces one"},
     {PF_FP_LOAD_AFTER_THIN_FRAGMENT, "its tables are too small to borrow; tests/sim/test_thin_sim.c forces that"},
 };
 

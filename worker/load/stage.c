@@ -305,6 +305,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
                            .type = first->columns->type,
                            .number = stage->number,
                            .compression = stage->compression,
+                           .coders = {stage->coders[0], stage->coders[1]},
                            .no_ends = stage->no_ends,
                            .scratch = stage->scratch,
                            .spool = stage->spool,
