@@ -2,7 +2,7 @@
 # fewer instructions with it. Before adding one, compare both builds with scripts/bench or `valgrind --tool=cachegrind`.
 set(hot_paths
   platform/buffer.c platform/digest.c
-  store/arrow store/edges store/format store/fragment store/index store/read store/search store/value
+  store/arrow store/edges store/format store/fragment store/index store/pack store/read store/search store/value
   query/algo query/graph query/run query/value query/vector
   worker adapters/mutate adapters/query/statement.c lib/handle.c
   ops/cypher ops/output ops/input/bind/bound_format.c ops/input/import/summary.c

@@ -166,6 +166,8 @@ static sluice_status describe_fragment(const st_table_list *list, uint32_t i, pf
     st_row_iterator rows = {.set = list->dead[i]};
 
     PF_TRY(pf_buffer_append(bytes, &info->footer, sizeof info->footer, err));
+    if (info->attached) /* rows in the log may have no footer */
+        PF_TRY(pf_buffer_append(bytes, info->content, info->bytes, err));
     PF_TRY(pf_buffer_append(bytes, &dead, sizeof dead, err));
     for (uint64_t position; dead > 0 && st_row_next(&rows, &position);)
         PF_TRY(pf_buffer_append(bytes, &position, sizeof position, err));

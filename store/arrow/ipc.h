@@ -76,10 +76,12 @@ sluice_status st_ipc_parse_prefix(const uint8_t bytes[ST_IPC_PREFIX], uint32_t *
 typedef struct st_ipc_owned {
     void **blocks;
     uint32_t count, capacity;
+    uint32_t taken; /* counts the requests for memory */
     st_codec codec;
     uint64_t unpacked; /* bytes */
     bool spills;       /* blocks are cut from mapped temporary files, within the disk allowance */
-    uint8_t *unused;   /* of the last file */
+    bool keeps_many;   /* the next blocks are cut from large pages, which saves most of their page faults */
+    uint8_t *unused;   /* of the last file or large page */
     size_t room;
 } st_ipc_owned;
 void st_ipc_owned_free(st_ipc_owned *owned); /* safe on a zeroed one */

@@ -7,6 +7,7 @@
  * data.
  */
 #include "platform/files/user_tree.h"
+#include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
 #include "store/arrow/bits.h"
 #include "store/arrow/ipc.h"
@@ -14,6 +15,7 @@
 #include <stdlib.h>
 
 #define CONTINUATION 0xFFFFFFFFu
+#define LARGE_PAGE   ((size_t)2 << 20)
 #define FILE_LEAST   ((size_t)1 << 20)
 
 sluice_status st_ipc_parse_prefix(const uint8_t bytes[ST_IPC_PREFIX], uint32_t *ret_length, sluice_error *err)
@@ -66,21 +68,49 @@ static void *own_spilled(st_ipc_owned *owned, size_t size)
     return owned->unused - size;
 }
 
+static void *own_in_large_page(st_ipc_owned *owned, size_t size)
+{
+    if (size > owned->room) {
+        uint8_t *page = aligned_alloc(LARGE_PAGE, LARGE_PAGE);
+        if (!page)
+            return NULL;
+        pf_memory_to_fill(page, LARGE_PAGE);
+        owned->blocks[owned->count++] = owned->unused = page;
+        owned->room = LARGE_PAGE;
+        owned->unpacked += LARGE_PAGE;
+    }
+    owned->room -= size;
+    owned->unused += size;
+    return owned->unused - size;
+}
+
+static bool reserve_block(st_ipc_owned *owned)
+{
+    if (owned->count < owned->capacity)
+        return true;
+    const uint32_t capacity = owned->capacity ? owned->capacity * 2 : 8;
+    void **blocks = realloc(owned->blocks, capacity * sizeof *blocks);
+    if (!blocks)
+        return false;
+    owned->blocks = blocks;
+    owned->capacity = capacity;
+    return true;
+}
+
+static uint64_t round_up(uint64_t size)
+{
+    return (size + ST_COLUMN_ALIGNMENT) & ~(uint64_t)(ST_COLUMN_ALIGNMENT - 1);
+}
+
 /* A new aligned block of at least one byte; NULL when there is no memory. */
 static void *own(st_ipc_owned *owned, uint64_t size)
 {
-    if (owned->count == owned->capacity) {
-        uint32_t capacity = owned->capacity ? owned->capacity * 2 : 8;
-        void **blocks = realloc(owned->blocks, capacity * sizeof *blocks);
-        if (!blocks)
-            return NULL;
-        owned->blocks = blocks;
-        owned->capacity = capacity;
-    }
-    size = (size + ST_COLUMN_ALIGNMENT) & ~(uint64_t)(ST_COLUMN_ALIGNMENT - 1);
+    if (!reserve_block(owned))
+        return NULL;
+    owned->taken++;
     if (owned->spills)
-        return own_spilled(owned, size);
-    void *block = aligned_alloc(ST_COLUMN_ALIGNMENT, size);
+        return own_spilled(owned, round_up(size));
+    void *block = aligned_alloc(ST_COLUMN_ALIGNMENT, round_up(size));
     if (block)
         owned->blocks[owned->count++] = block;
     return block;
@@ -88,6 +118,11 @@ static void *own(st_ipc_owned *owned, uint64_t size)
 
 void *st_ipc_owned_add(st_ipc_owned *owned, uint64_t size)
 {
+    if (owned->keeps_many && size <= LARGE_PAGE / 4) {
+        PF_ASSERT(!owned->spills);
+        owned->taken++;
+        return reserve_block(owned) ? own_in_large_page(owned, round_up(size)) : NULL;
+    }
     void *block = own(owned, size);
     if (block)
         owned->unpacked += size;

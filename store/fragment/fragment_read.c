@@ -21,6 +21,8 @@
 
 #define TAIL (4u + ST_IPC_MAGIC_LENGTH) /* behind the footer: its length and the magic */
 
+#define LARGE_FILE_BYTES (UINT64_C(4) << 20)
+#define LARGE_BUDGET (UINT64_C(512) << 20)
 #define EVICTIONS_MAX   3u
 #define PLAIN_BYTES_MAX (UINT64_C(1) << 40) /* a footer that claims more is not believed, so sums cannot overflow */
 
@@ -815,6 +817,17 @@ static sluice_status compute_row_ids(st_fragment *fragment, uint32_t batch, st_c
     return SLUICE_OK;
 }
 
+static bool holds_other_batches(const st_fragment *fragment, uint32_t batch)
+{
+    return fragment->owned.unpacked > 0 && (fragment->owned_first < batch || fragment->owned_end > batch + 1);
+}
+
+/* A large page of which little is used is a small part of such a fragment and of such a budget. */
+static bool may_use_large_pages(const st_fragment *fragment)
+{
+    return fragment->form.plain_bytes >= LARGE_FILE_BYTES && st_unpacked_budget() >= LARGE_BUDGET;
+}
+
 sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, uint32_t skipped,
                               sluice_error *err)
 {
@@ -824,6 +837,7 @@ sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t co
     const bool is_listed = fragment->id_ranges.count > 0 && column == fragment->id_column;
     sluice_status status;
 
+    fragment->owned.keeps_many = holds_other_batches(fragment, batch) && may_use_large_pages(fragment);
     if (is_listed && !is_sparse && fragment->batches[batch].layout.codec == ST_ARROW_ZSTD)
         status = compute_row_ids(fragment, batch, &fragment->cache[at], err);
     else
@@ -832,7 +846,7 @@ sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t co
     PF_TRY(status);
     fragment->states[at].ready = !is_sparse;
     fragment->states[at].is_sparse = is_sparse;
-    fragment->states[at].is_owned = fragment->owned.count > before.count;
+    fragment->states[at].is_owned = fragment->owned.taken != before.taken;
     if (fragment->owned_end == 0 || batch < fragment->owned_first)
         fragment->owned_first = batch;
     if (batch >= fragment->owned_end)
@@ -843,8 +857,7 @@ sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t co
 /* A reader that frees each batch before the next needs no temporary file, however much the others hold. */
 static bool must_spill(const st_fragment *fragment, const st_fragment *file, uint32_t batch)
 {
-    const bool holds_others =
-        fragment->owned.unpacked > 0 && (fragment->owned_first < batch || fragment->owned_end > batch + 1);
+    const bool holds_others = holds_other_batches(fragment, batch);
     const bool needs_memory = file->form.is_packed || file->batches[batch].layout.codec == ST_ARROW_ZSTD;
     return needs_memory && (holds_others || !fragment->is_streamed) && st_unpacked_must_spill();
 }

@@ -204,9 +204,9 @@ sluice_status st_edit_objects(const st_edit *edit, st_object_fn *each, void *con
             PF_TRY(name_object(edit->table, "fragments", add->fragment.name, each, context, err));
         for (uint32_t k = 0; k < add->borrows.count; k++)
             PF_TRY(name_object(edit->table, "fragments", add->borrows.lenders[k].file.name, each, context, err));
-        for (const st_coding *end = add->codings.ends; end < add->codings.ends + 2; end++)
-            if (end->directory.name[0])
-                PF_TRY(name_object(edit->table, "fragments", end->directory.name, each, context, err));
+        for (unsigned end = 0; end < 2; end++)
+            if (add->codings.ends[end].directory.name[0])
+                PF_TRY(name_object(edit->table, "fragments", add->codings.ends[end].directory.name, each, context, err));
         for (uint32_t r = 0; r < add->run_count; r++) {
             char file[sizeof add->runs->info.name];
             bool shared = st_run_is_adjacency(&add->runs[r].info, file);

@@ -345,7 +345,7 @@ static void distribute(piece *p, const uint64_t *hashes, uint32_t count)
     }
 }
 
-/* Sorts each bucket and drops its duplicates. Afterwards starts[b] is the start of bucket b. */
+/* Sorts each bucket, and keeps the first key of each hash. Edges of the others keep their text. Afterwards starts[b] is the start of bucket b. */
 static void sort_buckets(piece *p)
 {
     const uint32_t buckets = 1u << p->head.bucket_bits;
@@ -356,7 +356,7 @@ static void sort_buckets(piece *p)
         sort_bucket(p->entries + first, end - first, p->text.data);
         p->starts[b] = kept;
         for (; first < end; first++)
-            if (kept == 0 || compare_entries(&p->entries[kept - 1], &p->entries[first], p->text.data) != 0)
+            if (kept == 0 || p->entries[kept - 1].hash != p->entries[first].hash)
                 p->entries[kept++] = p->entries[first];
     }
     p->starts[buckets] = p->head.keys = kept;
