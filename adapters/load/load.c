@@ -2,8 +2,8 @@
  * Loads as the command line calls them: inputs are opened and everything that is wrong with the request itself is said
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
-#include "adapters/load/load_keys.h"
 #include "adapters/load/load_followed.h"
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_review.h"
 #include "adapters/load/sync/load_sync.h"
 #include "adapters/registry.h"
@@ -180,10 +180,10 @@ static void add_phases(load_spec *spec, size_t *count, const co_task_phase *cons
 
 static void list_phases(load_spec *spec)
 {
-    static const co_task_phase *const common[] = {&load_spool_phase,   &load_boundaries_phase, &load_named_phase,
-                                                  &load_rows_phase,    &load_strict_phase,     &load_rejects_phase,
-                                                  &load_index_phase,   &load_rewrite_phase,    &load_piece_phase,
-                                                  &load_scatter_phase, &load_release_phase, &load_nodes_phase, &load_key_piece_phase, &load_key_file_phase};
+    static const co_task_phase *const common[] = {
+        &load_spool_phase,   &load_boundaries_phase, &load_named_phase,     &load_rows_phase,    &load_strict_phase,
+        &load_rejects_phase, &load_index_phase,      &load_rewrite_phase,   &load_piece_phase,   &load_scatter_phase,
+        &load_release_phase, &load_nodes_phase,      &load_key_piece_phase, &load_key_file_phase};
     size_t count = sizeof common / sizeof(co_task_phase *);
 
     memcpy(spec->phases, common, sizeof common);

@@ -52,10 +52,12 @@ static uint32_t type_number(const load_job *job, const st_type_def *type)
     return (uint32_t)(type - schema->types);
 }
 
-/* Other loads rewrite or drop staged rows, or stage them where the pieces are not at hand. */
+/* Other loads drop staged rows, or stage them where the pieces are not at hand. */
 static bool can_have_directories(const load_spec *spec)
 {
-    if (!spec->mode->as_staged || spec->options->skip_bad_rows || spec->options->dry_run)
+    const co_load_options *options = spec->options;
+
+    if (options->mode == CO_LOAD_DELETE || options->skip_bad_rows || options->dry_run || options->moved_count > 0)
         return false;
     if (spec->parts || spec->job.choose_executor)
         return false;
@@ -230,6 +232,8 @@ static sluice_status choose_for_node(choice *c, uint32_t number, sluice_error *e
 
     if (set.has_stored && !has_same_stored_key(c->base, node))
         return SLUICE_OK;
+    if (set.has_stored && !job->spec->mode->as_staged && load_is_named(job, node))
+        return SLUICE_OK;
     PF_TRY(wk_keys_measure(&job->runner.spool, &source, &size, err));
     for (uint32_t i = 0; i < schema->type_count; i++) {
         const st_type_def *edge = &schema->types[i];
@@ -237,8 +241,11 @@ static sluice_status choose_for_node(choice *c, uint32_t number, sluice_error *e
         const uint64_t ends = edge->edge ? (uint64_t)(edge->from == number) + (edge->to == number) : 0;
         if (ends == 0 || !ad_directory_pays(size, facts->records, ends * facts->records, facts->compression))
             continue;
+        const bool has_edges = stored_rows(c->base, edge) > 0;
+        if (has_edges && !job->spec->mode->as_staged) /* the mode will write most edges again, as text */
+            continue;
         PF_TRY(PF_ARRAY_PUSH(&c->directories, err, (chosen_directory){i, (uint32_t)c->sets.count}));
-        c->head.may_reuse |= stored_rows(c->base, edge) > 0;
+        c->head.may_reuse |= has_edges;
     }
     if (c->directories.count == earlier)
         return SLUICE_OK;
@@ -306,14 +313,20 @@ static sluice_status choice_get(load_job *job, sluice_error *err)
     const uint32_t count = (uint32_t)(directories.length / sizeof *keys->directories);
     PF_TRY(PF_RESIZE(all->sets, set_count + 1, err));
     PF_TRY(PF_RESIZE(all->items, count + 1, err));
-    *all = (ad_directories){&load_key_piece_phase, &load_key_file_phase, all->sets, set_count, all->items, count,
+    *all = (ad_directories){&load_key_piece_phase,
+                            &load_key_file_phase,
+                            all->sets,
+                            set_count,
+                            all->items,
+                            count,
                             .first_number = load_file_number(job, 0)};
     keys->sets = (const void *)sets.data;
     keys->directories = (const void *)directories.data;
     for (uint32_t i = 0; i < set_count; i++)
         all->sets[i] = (ad_key_set){.source.node = &types[keys->sets[i].type], .pieces = keys->sets[i].pieces};
     for (uint32_t i = 0; i < count; i++)
-        all->items[i] = (ad_directory){.table = types[keys->directories[i].type].table, .set = keys->directories[i].set};
+        all->items[i] =
+            (ad_directory){.table = types[keys->directories[i].type].table, .set = keys->directories[i].set};
     return SLUICE_OK;
 }
 
@@ -371,8 +384,13 @@ static sluice_status write_file(void *context, co_task *task, sluice_error *err)
     return status;
 }
 
-const co_task_phase load_key_piece_phase = {"key-piece",     write_piece,     .id = 58, .input = &load_payload_input,
-                                            .lasting = true, .streams = true, .after = load_after_result};
+const co_task_phase load_key_piece_phase = {"key-piece",
+                                            write_piece,
+                                            .id = 58,
+                                            .input = &load_payload_input,
+                                            .lasting = true,
+                                            .streams = true,
+                                            .after = load_after_result};
 const co_task_phase load_key_file_phase = {
     "directory", write_file, .id = 59, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 
@@ -463,39 +481,68 @@ sluice_status load_keys_find_orphans(load_job *job, bool *ret_found, sluice_erro
 
 /* ---- probes ---- */
 
-/* Only this load's coders have coded its staged fragments. */
-static bool is_completely_coded(const wk_catalogue *staged, uint64_t table, unsigned end)
+static bool is_completely_coded(const wk_catalogue *rows, uint64_t table, unsigned end,
+                                const st_directory_ref *directory)
 {
-    for (uint32_t i = 0; i < staged->count; i++) {
-        const wk_staged *item = &staged->items[i];
+    for (uint32_t i = 0; i < rows->count; i++) {
+        const wk_staged *item = &rows->items[i];
         const st_coding *coding = &item->add.codings.ends[end];
-        if (item->table == table && item->add.fragment.rows > 0 && (coding->directory.keys == 0 || coding->is_partial))
+        if (item->table != table || item->add.fragment.rows == 0)
+            continue;
+        if (coding->is_partial || !st_directory_refs_equal(&coding->directory, directory))
             return false;
     }
     return true;
 }
 
-/* A load that succeeds commits all its staged nodes, so only the stored ones can be gone. */
+static uint64_t count_live_rows(const wk_catalogue *rows, uint64_t table)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < rows->count; i++)
+        if (rows->items[i].table == table)
+            count += rows->items[i].add.fragment.rows - load_row_sets_count(rows->dead, i);
+    return count;
+}
+
+/* Will each of a directory's `count` keys be a node once the plan is committed? */
+static sluice_status are_keys_live(const load_job *job, const wk_probe *probe, const chosen_set *set, uint64_t count,
+                                   bool *ret_are_live, sluice_error *err)
+{
+    const load_plan *plan = &job->plan;
+    pf_sha256 nodes;
+
+    *ret_are_live = false;
+    if (st_row_set_count(probe->removed) > 0 || (set->has_stored && probe->node_alone))
+        return SLUICE_OK;
+    if (set->has_stored) { /* any staged nodes are committed as they are */
+        PF_TRY(digest_nodes(plan->base, probe->node, &nodes, err));
+        *ret_are_live = pf_sha256_equal(&nodes, &set->stored);
+    } else if (job->spec->mode->as_staged) {
+        *ret_are_live = true;
+    } else { /* the mode has made its nodes of staged ones, at most one for each key */
+        *ret_are_live =
+            stored_rows(plan->base, probe->node) == 0 && count_live_rows(plan->checked, probe->node->table) == count;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status is_proven(const load_job *job, const wk_probe *probe, bool *ret_is_proven, sluice_error *err)
 {
     const load_keys *keys = job->keys;
     const unsigned end = probe->plan.use == ST_RUN_TO;
-    pf_sha256 nodes;
+    ad_directory_outcome outcome;
 
     *ret_is_proven = false;
-    if (probe->rule != WK_RULE_ENDS || probe->of_names || probe->removed || job->plan.checked != &job->catalogue)
+    if (probe->rule != WK_RULE_ENDS || probe->of_names)
         return SLUICE_OK;
     const uint32_t directory = find_directory(job, probe->type, end);
-    if (directory == keys->all.count || !is_completely_coded(&job->catalogue, probe->type->table, end))
+    if (directory == keys->all.count)
         return SLUICE_OK;
-    const chosen_set *set = &keys->sets[keys->all.items[directory].set];
-    if (!set->has_stored || probe->node_alone) {
-        *ret_is_proven = !set->has_stored;
+    PF_TRY(ad_directory_result(&job->runner, &keys->all, directory, &outcome, err));
+    if (outcome.ref.keys == 0 || !is_completely_coded(job->plan.checked, probe->type->table, end, &outcome.ref))
         return SLUICE_OK;
-    }
-    PF_TRY(digest_nodes(job->plan.base, probe->node, &nodes, err));
-    *ret_is_proven = pf_sha256_equal(&nodes, &set->stored);
-    return SLUICE_OK;
+    return are_keys_live(job, probe, &keys->sets[keys->all.items[directory].set], outcome.ref.keys, ret_is_proven, err);
 }
 
 sluice_status load_keys_drop_probes(load_job *job, sluice_error *err)

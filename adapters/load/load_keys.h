@@ -1,6 +1,7 @@
 /*
  * The key directories of a load. A load that commits its staged fragments as they are stores text endpoints as ranks
- * (adapters/common/directories.h), and finding a rank is then its check of that endpoint.
+ * (adapters/common/directories.h), and finding a rank is then its check of that endpoint. An upsert or a sync commits them so
+ * only if the edge table is empty, and has a directory only then.
  *
  *   stage the nodes at such endpoints  ->  load_keys_run  ->  stage the rest, with load_keys_coders  ->  load_keys_drop_probes
  *

@@ -5,6 +5,7 @@ It must store and refuse exactly what a load without a directory does."""
 import glob
 import os
 import random
+import shutil
 import signal
 
 from support.program import ProgramTest, main, seed_of_run
@@ -176,6 +177,34 @@ class CodedEndpoints(ProgramTest):
             self.assertTrue(ran_probe or "skip" in words)  # that has a phase for each rule
             self.assertEqual(self.directories(), [])
         self.assert_stored(self.pairs * 2)
+
+    def test_a_first_upsert_or_sync_has_a_directory(self):
+        visits = self.some_pairs(PEOPLE, PLACES)
+        for mode in "upsert", "sync":
+            with self.subTest(mode=mode):
+                shutil.rmtree(self.path("G"))
+                self.init(SCHEMA)
+                self.load(self.nodes("Q", PLACES))
+                words = self.nodes(), self.edges([*visits, ("nobody", PLACES[0])], "L"), "--mode", mode
+                self.assertIn("L.csv:702", self.refused(4, "load", "G", *words, env=CODED).err)
+                self.done("gc", "G")
+                self.coded(self.nodes(), self.edges(visits, "L"), "--mode", mode)
+                self.assertEqual(len(self.directories()), 2)
+                self.coded(self.nodes(), self.edges(visits[::-1], "L"), "--mode", mode)
+                self.assertEqual(len(self.directories()), 2)
+                self.assert_stored(visits, "L")
+                self.clean()
+
+    def test_a_first_upsert_meets_a_concurrent_delete(self):
+        self.load(self.nodes(), self.nodes("Q", PLACES))
+        edges = self.edges([*self.some_pairs(PEOPLE[:-1], PLACES), (PEOPLE[-1], PLACES[0])], "L")
+        stop = {**CODED, "SLUICE_FAILPOINT": "load.after_edits=stop"}
+        process = self.start("load", "G", edges, "--mode", "upsert", "--workers", "1", env=stop)
+        worker = self.stopped_worker(process)
+        self.delete(PEOPLE[-1])
+        os.kill(worker, signal.SIGCONT)
+        self.assertIn("L.csv:702", self.finish(process).err)
+        self.assert_stored([], "L")
 
     def test_an_import_has_a_directory(self):
         self.nodes()

@@ -185,7 +185,8 @@ static bool rank_keys(const void *context, const st_column *keys, uint32_t *ret_
 
     PF_ASSERT(keys->type == pieces->type && keys->nulls == 0);
     for (uint64_t done = 0; done < keys->length; done += AT_ONCE) {
-        const st_column some = st_column_slice(keys, done, keys->length - done < AT_ONCE ? keys->length - done : AT_ONCE);
+        const st_column some =
+            st_column_slice(keys, done, keys->length - done < AT_ONCE ? keys->length - done : AT_ONCE);
         if (!rank_some(pieces, &some, ret_ranks + done))
             return false;
     }

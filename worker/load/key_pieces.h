@@ -18,9 +18,9 @@ bool wk_has_text_key(const st_type_def *node);
 
 /* The keys are the union of up to three parts. All members are borrowed. */
 typedef struct wk_key_source {
-    const st_type_def *node;           /* with a text key */
-    st_snapshot *base;                 /* its live nodes; NULL: none. Its schema has the node's table, with the same key */
-    const wk_catalogue *catalogue;     /* its live nodes; NULL: none */
+    const st_type_def *node;       /* with a text key */
+    st_snapshot *base;             /* its live nodes; NULL: none. Its schema has the node's table, with the same key */
+    const wk_catalogue *catalogue; /* its live nodes; NULL: none */
     const st_directory_ref *directory; /* its keys; NULL: none */
     uint64_t table;                    /* that has `directory` */
 } wk_key_source;

@@ -15,14 +15,14 @@
 #define PIECE_KEYS        (UINT64_C(1) << 19)
 #define PIECE_BYTES_MIN   (UINT64_C(1) << 20)
 #define PIECE_BYTES_MAX   (UINT64_C(128) << 20)
-#define FORCED_PIECE_KEYS 64u  /* so that tests have several pieces */
+#define FORCED_PIECE_KEYS 64u /* so that tests have several pieces */
 #define FORCED_PIECES_MAX 4u
-#define DENSE_PIECES_MAX  16u  /* with more pieces, single values are cheaper than whole batches */
+#define DENSE_PIECES_MAX  16u /* with more pieces, single values are cheaper than whole batches */
 #define SAMPLED_FRAGMENTS 8u
-#define SAMPLED_ROWS      16u  /* of each */
-#define BUCKET_KEYS       3u   /* the average is below this */
-#define INSERTED_MAX      16u  /* keys of a bucket that are sorted by insertion */
-#define AHEAD             16u  /* keys whose cache misses overlap */
+#define SAMPLED_ROWS      16u /* of each */
+#define BUCKET_KEYS       3u  /* the average is below this */
+#define INSERTED_MAX      16u /* keys of a bucket that are sorted by insertion */
+#define AHEAD             16u /* keys whose cache misses overlap */
 #define OUTPUT_BYTES      (UINT64_C(256) << 10)
 
 bool wk_has_text_key(const st_type_def *node)
@@ -365,7 +365,8 @@ static void sort_buckets(piece *p)
 static sluice_status sort(piece *p, sluice_error *err)
 {
     const uint32_t count = (uint32_t)p->offsets.count - 1;
-    const st_column keys = {.type = p->type, .length = count, .offsets = p->offsets.items, .data = (void *)p->text.data};
+    const st_column keys = {
+        .type = p->type, .length = count, .offsets = p->offsets.items, .data = (void *)p->text.data};
     uint64_t *hashes = NULL;
 
     while (count >> p->head.bucket_bits >= BUCKET_KEYS)
@@ -415,7 +416,8 @@ static sluice_status put_piece(output *out, const piece *p, sluice_error *err)
 
     PF_TRY(put(out, &p->head, sizeof p->head, err));
     for (uint32_t i = 0; i < count; offset += p->entries[i++].length)
-        PF_TRY(put(out, &(wk_piece_slot){wk_piece_tag(p->entries[i].hash, p->bits), offset}, sizeof(wk_piece_slot), err));
+        PF_TRY(
+            put(out, &(wk_piece_slot){wk_piece_tag(p->entries[i].hash, p->bits), offset}, sizeof(wk_piece_slot), err));
     PF_TRY(put(out, &(wk_piece_slot){UINT32_MAX, offset}, sizeof(wk_piece_slot), err));
     PF_TRY(put(out, p->starts, (((size_t)1 << p->head.bucket_bits) + 1) * sizeof *p->starts, err));
     for (uint32_t i = 0; i < count; i++) {

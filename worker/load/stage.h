@@ -32,9 +32,9 @@ typedef struct wk_stage {
     uint32_t input_count;
     uint32_t argument, chunk; /* of the first input */
     st_compression compression;
-    bool no_ends, scratch; /* as in wk_sink_setup */
+    bool no_ends, scratch;         /* as in wk_sink_setup */
     const st_key_coder *coders[2]; /* likewise */
-    const char *lines;     /* the file of the attempt that gets the records' lines, if they are listed; NULL: none */
+    const char *lines;  /* the file of the attempt that gets the records' lines, if they are listed; NULL: none */
     const char *absent; /* of partial columns: the file of the attempt that gets what wk_rows_absent says; NULL: none */
     /* Load-local names: where those of its rows go (NULL: they have none), and what those of its ends mean. */
     const wk_name_type *name_type;
