@@ -6,6 +6,7 @@
 #include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "load_fixture.h"
+#include "store/fragment/compression.h"
 #include "tests/support/sample.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -87,7 +88,8 @@ static void settle(load_fixture *f, bool acknowledged)
     load_fixture_expect_clean(f);
     /* one fragment and its runs for each load that stands; a killed load's staged files are gone */
     assert_int_equal(load_fixture_files(f, "tables/64/fragments"), settled ? 3 : 2);
-    assert_int_equal(load_fixture_files(f, "tables/66/fragments"), settled ? 1 : 0);
+    const unsigned directories = st_packing_is_forced(); /* of the keys of P */
+    assert_int_equal(load_fixture_files(f, "tables/66/fragments"), settled ? 1 + directories : 0);
     assert_int_equal(load_fixture_files(f, "tables/66/indexes"), settled ? 2 : 0);
 }
 
