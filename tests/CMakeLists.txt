@@ -171,6 +171,10 @@ target_link_libraries(sluice_test_sim PUBLIC sluice_test_coord)
 add_executable(history_actor history/actor/actor.c)
 target_link_libraries(history_actor PRIVATE sluice_lib sluice_options)
 
+# For tests that search packed files (support/stored_text.py).
+add_executable(decode_fragment fragment/tools/decode_fragment.c)
+target_link_libraries(decode_fragment PRIVATE sluice_lib sluice_options)
+
 # The objects port as a program, for tests that run a server and a proxy.
 add_executable(s3_driver s3/driver/driver.c)
 target_link_libraries(s3_driver PRIVATE sluice_platform sluice_options)

@@ -10,6 +10,7 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from support.program import ProgramTest, main
+from support.stored_text import files_holding
 
 FIRST = {"nodes": {"P": {"key": "id", "properties": {"id": "int32", "old": "string?", "n": "int32?", "f": "float32?", "u": "int64?"}}},
          "edges": {"K": {"from": "P", "to": "P", "properties": {"w": "int32?"}}}}
@@ -32,7 +33,7 @@ class AfterSchemaChange(ProgramTest):
         self.write("k.csv", "from,to,w\n100,1,4000000000\n")
         self.load("P=p.csv", "K=k.csv")
         before = self.content()
-        self.assertIn(b"SECRET", self.fragments())
+        self.assertTrue(self.holders())
         self.done("index", "G")  # also the runs of the new unique tuple
         self.assertIsNone(self.done("index", "G", "--json").document["commit"])
         self.assertEqual(self.content(), before)
@@ -43,19 +44,14 @@ class AfterSchemaChange(ProgramTest):
         self.refused(4, "load", "G", "P=twice.csv")
         self.assertEqual(self.done("get", "G", "P", "3", "--json").lines, [{"id": 3, "n": -3, "g": 0.5, "u": 3, "d": "x"}])
         newest = max(glob.glob(self.path("G/tables/64/fragments/*")), key=os.path.getmtime)
-        with open(newest, "rb") as file:
-            self.assertNotIn(b"SECRET", file.read())
+        self.assertNotIn(newest, self.holders())
         self.done("index", "G")
         words = ("neighbors", "G", "P", "1", "--direction", "both", "--depth", "2", "--json")
         self.assertEqual(self.done(*words).out, self.done(*words, env={"SLUICE_NO_INDEXES": "1"}).out)
         self.clean()
 
-    def fragments(self):
-        found = b""
-        for path in glob.glob(self.path("G/tables/*/fragments/*")):
-            with open(path, "rb") as file:
-                found += file.read()
-        return found
+    def holders(self):
+        return [str(path) for path in files_holding(self.path("G/tables"), "SECRET")]
 
 
 if __name__ == "__main__":

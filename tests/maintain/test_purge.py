@@ -1,7 +1,6 @@
 """optimize --purge, then gc: no byte of the directory, the bucket or the cache has what was deleted."""
 
 import os
-import re
 import signal
 import struct
 import uuid
@@ -11,9 +10,9 @@ from unittest import mock
 from support.program import ProgramTest, main, some
 from support.s3 import S3Test, without_aws
 from support.seeds import noise
+from support.stored_text import Undecodable, files_holding, list_contents, read_files
 
 import support.package  # noqa: F401
-import pyarrow
 import sluice
 
 PROPERTIES = {"id": "int64", "name": "string?", "n": "int64?"}
@@ -46,34 +45,14 @@ def key_hash(word):
 
 def forms(value):
     if isinstance(value, str):
-        return [value.encode()]
+        return [value.encode()[8:]]  # a sorted index omits the prefix that a text shares with the one before it
     hashed = key_hash(value)
     return [struct.pack("<q", value), str(value).encode(), struct.pack("<Q", hashed), b"%016x" % hashed]
 
 
-def expanded(content):
-    """The bytes, and those of every zstd frame in them."""
-    content = content.rstrip(b"\0") + bytes(8)  # most of a log segment is zeros, and so is most of the intents file
-    yield content.replace(bytes(1024), bytes(8))
-    for frame in re.finditer(re.escape(b"\x28\xb5\x2f\xfd"), content):
-        stream = pyarrow.CompressedInputStream(
-            pyarrow.BufferReader(content[frame.start() : end_of(content, frame)]), "zstd"
-        )
-        yield stream.read()
-
-
-def end_of(content, frame):
-    flags = content[frame.end()]
-    single = flags >> 5 & 1
-    at, last = frame.end() + 2 - single + (single, 2, 4, 8)[flags >> 6], False
-    while not last:
-        block = int.from_bytes(content[at : at + 3], "little")
-        last, at = block & 1, at + 3 + (1 if block >> 1 & 3 == 1 else block >> 3)
-    return at + (flags & 4)
-
-
-def files_below(directory):
-    return {str(path): path.read_bytes() for path in Path(directory).rglob("*") if path.is_file()}
+def without_zeros(content):
+    """Most of a log segment is zeros, and so is most of the intents file."""
+    return (content.rstrip(b"\0") + bytes(8)).replace(bytes(1024), bytes(8))
 
 
 class Erasure:
@@ -88,18 +67,17 @@ class Erasure:
         self.planted.append("secret-" + noise(16).hex())
         return self.planted[-1]
 
+    def public(self, label):
+        """A distinct text that is no secret."""
+        return label
+
     def number(self):
         self.planted.append(int.from_bytes(noise(8)) >> 2 | 1 << 62)
         return self.planted[-1]
 
     def found(self, within=""):
         """Each planted value that some file has, with that file."""
-        pieces = [
-            (name, piece)
-            for name, content in self.files().items()
-            if within in name
-            for piece in expanded(content)
-        ]
+        pieces = [(name, without_zeros(piece)) for name, piece in list_contents(self.files()) if within in name]
         return {
             value: name for value in self.planted for name, piece in pieces if any(f in piece for f in forms(value))
         }
@@ -124,7 +102,7 @@ class Erasure:
     def people(self, first, count, **options):
         """With one more, who has secrets and an edge; returns that one's key."""
         key = self.number()
-        rows = [{"id": i, "name": f"name {i}"} for i in range(first, first + count)]
+        rows = [{"id": i, "name": self.public(f"name {i}")} for i in range(first, first + count)]
         edges = [{"from": i, "to": first} for i in range(first, first + count)]
         rows.append({"id": key, "name": self.text(), "n": self.number()})
         edges.append({"from": key, "to": first, "note": self.text()})
@@ -140,7 +118,7 @@ class Erasure:
         keys = [self.people(0, 100), self.people(100, 100, compress=True, index=True), self.people(200, 100)]
         graph.optimize("P", compress=True)  # its fragment has row ids, so gc keeps it until its removal is folded
         word = self.text()
-        graph.load({"S": [{"k": word}, *({"k": str(i)} for i in range(50))], "Q": [{"id": 1, "old": self.text()}]})
+        graph.load({"S": [{"k": word}, *({"k": self.public(str(i))} for i in range(50))], "Q": [{"id": 1, "old": self.text()}]})
         graph.load({"Gone": [{"text": self.text()}], "P": [{"id": 1000, "name": self.text(), "n": self.number()}]})
         graph.load({"P": [{"id": 1000, "name": "new", "n": 1}]}, mode="upsert")
         graph.load({"P": [{"id": 1001}, {"id": 1001, "name": self.text()}]}, on_error="skip")
@@ -215,7 +193,7 @@ class Local(Erasure, ProgramTest):
         self.location = self.path("g")
 
     def files(self):
-        return files_below(self.location)
+        return read_files(self.location)
 
     def test_holders_are_named_and_hold_until_they_are_gone(self):
         self.create()
@@ -280,6 +258,50 @@ class Local(Erasure, ProgramTest):
         self.assertEqual(self.graph.log()[0].operation, operation)
 
 
+class Packing:
+    """Packs every fragment. All texts of a column are UUIDs, so a search of the bytes finds none of them."""
+
+    def setUp(self):
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_PACK="1", SLUICE_TEST_BULK="1"))
+        super().setUp()
+
+    def text(self):
+        self.planted.append(str(uuid.UUID(bytes=noise(16))))
+        return self.planted[-1]
+
+    def public(self, label):
+        return str(uuid.uuid5(uuid.NAMESPACE_OID, label))
+
+
+class Packed(Packing, Local):
+    # These count on rows in the log, and search no files.
+    test_refusals_and_retries = test_an_error_after_the_commit_of_a_step_reports_the_callers_operation = None
+
+    def plant_keys(self):
+        """A secret key, at both endpoints of an edge. Returns it, and the fragments and key directories that hold it."""
+        self.create({"nodes": SCHEMA["nodes"], "edges": {"L": {"from": "S", "to": "S"}}})
+        keys = [self.text(), *(self.public(str(i)) for i in range(300))]
+        self.graph.load({"S": [{"k": key} for key in keys], "L": [{"from": key, "to": key} for key in keys]})
+        holders = [path for path in files_holding(self.location, keys[0]) if path.parent.name == "fragments"]
+        self.assertGreaterEqual(len(holders), 2)
+        self.assertEqual([path for path in holders if keys[0].encode() in path.read_bytes()], [])
+        return keys[0], holders
+
+    def test_a_key_that_only_decoding_finds(self):
+        key, _ = self.plant_keys()
+        self.graph.load({"S": [{"k": key}]}, mode="delete", detach=True)
+        self.erase()
+        self.assertEqual(files_holding(self.location, key), [])
+
+    def test_the_search_finds_an_orphan_and_fails_on_a_truncated_file(self):
+        key, holders = self.plant_keys()
+        orphan = holders[0].with_stem("orphan")
+        orphan.write_bytes(holders[0].read_bytes())
+        self.assertIn(orphan, files_holding(self.location, key))
+        orphan.write_bytes(holders[0].read_bytes()[:-1])
+        self.assertRaises(Undecodable, files_holding, self.location, key)
+
+
 class OnS3(Erasure, S3Test):
     FAILPOINTS = ("purge.after_commit",)
 
@@ -290,7 +312,7 @@ class OnS3(Erasure, S3Test):
 
     def files(self):
         objects = {key: self.server.get(self.bucket, key) for key in self.server.sizes(self.bucket)}
-        return {**objects, **files_below(self.environment["SLUICE_CACHE_DIR"])}
+        return {**objects, **read_files(self.environment["SLUICE_CACHE_DIR"])}
 
 
 if __name__ == "__main__":

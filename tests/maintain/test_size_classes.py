@@ -3,13 +3,13 @@
 
 import json
 import os
-import pathlib
 import random
 import signal
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from support.program import ProgramTest, main, seed_of_run
+from support.stored_text import files_holding
 
 SCHEMA = {
     "nodes": {"P": {"key": "id", "properties": {"id": "int64", "text": "string?"}}},
@@ -47,7 +47,7 @@ class SizeClasses(ProgramTest):
         return sorted((size // (100 * len(TEXT)) for size in self.files("fragments").values()), reverse=True)
 
     def holders(self, value):
-        return sum(value in path.read_bytes() for path in pathlib.Path(self.path("G")).rglob("*") if path.is_file())
+        return len(files_holding(self.path("G"), value))
 
     def mutate(self, *records):
         self.write("m.jsonl", "".join(json.dumps(record) + "\n" for record in records))

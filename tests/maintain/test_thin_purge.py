@@ -10,6 +10,7 @@ from unittest import mock
 from maintain import test_purge
 from support.clock import Clock
 from support.program import main
+from support.stored_text import read_files
 from support.thin import LONG, is_thin
 
 ROWS = 200
@@ -34,7 +35,7 @@ class Lenders:
         """The last row is secret."""
         self.planted = []
         self.key = self.number()
-        rows = [{"id": i, "name": f"name {i}", "bio": f"bio {i}"} for i in range(ROWS)]
+        rows = [{"id": i, "name": self.public(f"name {i}"), "bio": self.public(f"bio {i}")} for i in range(ROWS)]
         rows.append({"id": self.key, "name": self.text(), "bio": self.text()})
         self.graph.load({"P": rows}, mode="overwrite", **options)
 
@@ -45,7 +46,7 @@ class Lenders:
         """Gives the first row these values, and the others like ones."""
         before = self.list_thin()
         self.updates += 1
-        rest = [{"id": i, **dict.fromkeys(first, f"{self.updates} {i}")} for i in range(1, ROWS)]
+        rest = [{"id": i, **dict.fromkeys(first, self.public(f"{self.updates} {i}"))} for i in range(1, ROWS)]
         self.graph.load({"P": [{"id": 0, **first}, *rest]}, mode="upsert", **options)
         self.assertTrue(self.list_thin() - before)
 
@@ -107,7 +108,7 @@ class Lenders:
         self.graph.backup(self.path("copy"))
         self.erase()
         self.assertEqual((self.list_thin(), self.entries(".run")), (set(), 2 * (ROWS + 1)))
-        self.files = lambda: test_purge.files_below(self.path("copy"))
+        self.files = lambda: read_files(self.path("copy"))
         self.assertEqual(set(self.found()), set(self.planted))
         self.graph.backup(self.path("copy"))
         self.assertEqual(self.found(), {})
@@ -191,7 +192,8 @@ class Local(Lenders, test_purge.Local):
             self.assertEqual(self.resume(update)["restarts"], 2)
             self.graph.gc(keep=1)
             self.assertEqual((self.found(), self.graph.verify()["problems"]), ({}, []))
-            self.assertEqual(self.graph.get("P", 3), {"id": 3, "name": "name 3", "bio": "new", "n": self.updates})
+            expected = {"id": 3, "name": self.public("name 3"), "bio": "new", "n": self.updates}
+            self.assertEqual(self.graph.get("P", 3), expected)
 
     def test_a_second_purge_erases_the_lenders_that_a_merge_has_brought_back(self) -> None:
         self.create(make_schema())
@@ -257,6 +259,10 @@ class Local(Lenders, test_purge.Local):
         self.done("load", self.location, "P=" + self.write_scores(), "--mode=upsert", env=clock.environment)
         self.assertTrue(self.list_thin() - before)
         self.erase()
+
+
+class Packed(test_purge.Packing, Local):
+    pass
 
 
 class OnS3(Lenders, test_purge.OnS3):

@@ -14,6 +14,7 @@ from unittest import mock
 import pyarrow
 from support.program import TIMEOUT, ProgramTest, main, seed_of_run
 from support.s3 import S3Test, without_aws
+from support.stored_text import files_holding
 
 import support.package  # noqa: F401
 import sluice
@@ -221,7 +222,7 @@ class Local(Workers, ProgramTest):
         return {str(path.relative_to(self.graph.path)) for path in found}
 
     def holders(self, value):
-        return [path for path in self.files("**/*") if value in path.read_bytes()]
+        return files_holding(self.graph.path, value)
 
     def test_two_tries_of_each_task_run_at_once(self):
         def twice(function, tasks):

@@ -2,11 +2,11 @@
 
 import json
 import os
-import pathlib
 import signal
 from typing import Any
 
 from support.program import ProgramTest, main
+from support.stored_text import files_holding
 
 import support.package  # noqa: F401
 import sluice
@@ -58,7 +58,7 @@ class LabelProperties(ProgramTest):
                          "--allow=values-remain", *words)
 
     def has_bytes(self, text: bytes) -> bool:
-        return any(text in path.read_bytes() for path in pathlib.Path(self.path("G")).rglob("*") if path.is_file())
+        return bool(files_holding(self.path("G"), text))
 
     def test_a_drop_is_planned_confirmed_and_purged(self) -> None:
         schema = self.changed(phone=None)

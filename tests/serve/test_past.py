@@ -14,6 +14,7 @@ import time
 from machines import MachinesTest
 from serving import SCHEMA, insert
 from support.program import main
+from support.stored_text import files_holding, may_hold
 
 SECRET = "q7Zx-erase-4Kw"
 SEEDS = range(4) if os.environ.get("SLUICE_LONG") else ()
@@ -28,7 +29,7 @@ def files(root):
     for folder, _, names in os.walk(root):
         for name in names:
             with contextlib.suppress(FileNotFoundError):  # a host is writing there
-                found[folder, name] = pathlib.Path(folder, name).read_bytes()
+                found[os.path.join(folder, name)] = pathlib.Path(folder, name).read_bytes()
     return found
 
 
@@ -86,7 +87,7 @@ class InDirectory(MachinesTest):
         return state
 
     def has_secret(self):
-        return any(SECRET.encode() in content for content in self.stored().values())
+        return may_hold(self.stored(), SECRET)
 
     def keep(self, seconds):
         config = json.loads(self.host.read("c.json"))
@@ -209,7 +210,7 @@ class OnObjectStore(InDirectory):
 
         def has_secret():
             time.sleep(0.1)
-            return any(SECRET.encode() in content for content in files(standby.path("tenants")).values())
+            return may_hold(files(standby.path("tenants")), SECRET)
 
         standby.boot("--standby")
         standby.until("the row", has_secret)
@@ -234,9 +235,7 @@ class OnObjectStore(InDirectory):
         self.host.kill()
         self.host = self.machine(lag_seconds=0.1, acknowledge="copied")
         self.host.run_host("restore", "--take-over")
-        self.assertEqual(
-            [path for path, content in files(self.host.folder + "/tenants").items() if SECRET.encode() in content], []
-        )
+        self.assertEqual(files_holding(self.host.folder + "/tenants", SECRET), [])
         self.host.boot()
         self.add(5)
         self.host.run_host("backup")

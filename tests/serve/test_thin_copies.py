@@ -1,20 +1,17 @@
 """A host's copy, scrub, standby and quota with thin fragments."""
 
 import os
-from pathlib import Path
 
 import test_quota_maintenance as quotas
 from support.program import main
+from support.stored_text import may_hold, read_files
 from support.thin import LONG, is_thin, list_fragments, list_thin
 from test_scrub import ScrubTest
 
 
 class Copies(ScrubTest):
     def holds_old_values(self, directory: str) -> bool:
-        try:
-            return any(b"value 1999" in path.read_bytes() for path in Path(directory).rglob("*.arrow"))
-        except FileNotFoundError:  # gc is at work
-            return True
+        return may_hold(read_files(directory), "value 1999")
 
     def test_a_lender_is_copied_repaired_and_erased_everywhere(self) -> None:
         self.start_host(keep_seconds=0)

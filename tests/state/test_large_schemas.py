@@ -12,6 +12,7 @@ from unittest import mock
 
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
+from support.stored_text import files_holding
 
 import sluice
 
@@ -96,9 +97,10 @@ class Large(ProgramTest):  # type: ignore[misc]
             graph.query("CREATE (:B {text: $text})", {"text": "x" * 2000})
         self.assertEqual(len(self.files("tables/*")), 1)
         graph.query("MATCH (n:A) WHERE n.text < 'b' DELETE n")
+        self.assertTrue(files_holding(graph.path, "a secret"))
         graph.optimize(purge=True)
         graph.gc(keep=1)
-        self.assertFalse([file for file in self.files("**/*") if file.is_file() and b"a secret" in file.read_bytes()])
+        self.assertEqual(files_holding(graph.path, "a secret"), [])
         self.assertEqual(self.value("MATCH (n) RETURN count(n.text)"), 41)
 
     def test_gc_frees_the_schemas_and_segments_of_a_small_open_graph(self) -> None:

@@ -8,7 +8,7 @@ os.environ["SLUICE_TEST_BORROW"] = "1"
 
 
 def is_thin(content: bytes) -> bool:
-    return content.startswith(b"ARROW1") and b"sluice.thin" in content
+    return content.startswith((b"ARROW1", b"SLUICE")) and b"sluice.thin" in content
 
 
 def list_fragments(graph: str) -> list[Path]:
