@@ -43,6 +43,17 @@ static bool widen_integers(const st_column *column, int64_t *restrict integers)
     return fits;
 }
 
+/* The operator == would take -0.0 for 0.0, and also a subnormal, once a library has made the process flush those to zero. */
+static bool has_same_bits(const st_column *column, uint64_t row, double decoded)
+{
+    const uint8_t *values = column->values;
+    const float single = (float)decoded;
+
+    if (column->type == ST_FLOAT32)
+        return pf_get_u32(values + 4 * row) == pf_get_u32((const uint8_t *)&single);
+    return pf_get_u64(values + 8 * row) == pf_get_u64((const uint8_t *)&decoded);
+}
+
 /* Converts rows from `row` on, and returns the first that would not be read back bit for bit. */
 static uint64_t scale_floats(const st_column *column, uint64_t row, double power, int64_t *restrict integers)
 {
@@ -53,8 +64,7 @@ static uint64_t scale_floats(const st_column *column, uint64_t row, double power
         if (!(fabs(value * power) < EXACT_MAX))
             break;
         integers[row] = (int64_t)(value * power + ROUNDER - ROUNDER);
-        const double quotient = (double)integers[row] / power, again = is_single ? (float)quotient : quotient;
-        if (again != value || signbit(again) != signbit(value))
+        if (!has_same_bits(column, row, (double)integers[row] / power))
             break;
     }
     return row;
