@@ -27,7 +27,7 @@ target_link_libraries(sluice_test_support PUBLIC sluice_cli sluice_simdisk sluic
 
 # Only these sources get the checkout's path, so that ccache can share all other objects among checkouts.
 set_property(SOURCE arrow/foreign.c arrow/test_metadata.c coord/test_golden_intent.c fragment/test_golden.c
-  load/test_conversion_table.c sim/scenes.c sim/test_sim.c support/seeds.c
+  fragment/test_key_directory.c load/test_conversion_table.c sim/scenes.c sim/test_sim.c support/seeds.c
   PROPERTY COMPILE_DEFINITIONS TEST_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
 set(python python3)

@@ -5,7 +5,8 @@
 #   cmake --preset fuzz && ninja -C build/fuzz fuzz_fragment && build/fuzz/tests/fuzz/fuzz_fragment -max_total_time=60 NEW tests/fuzz/corpus/fragment
 # scripts/test --long fuzzing runs each of them for a while (scripts/fuzz).
 set(golden ${CMAKE_CURRENT_SOURCE_DIR}/../golden)
-set(more_fragment ${golden}/fragment-1.arrow ${golden}/fragment-1-zstd.arrow ${golden}/foreign.arrow)
+set(more_fragment ${golden}/fragment-1.arrow ${golden}/fragment-1-zstd.arrow ${golden}/fragment-1-coded.arrow
+  ${golden}/directory-1.keys ${golden}/foreign.arrow)
 set(more_arrow ${golden}/arrow ${golden}/foreign.arrow)
 set(more_run ${golden}/run-1.run ${golden}/run-2.run)
 set(more_deletion ${golden}/deletions-1.rows)
