@@ -29,6 +29,7 @@ ROUTES = {
     "usual": {},
     "plain": {**IN_FILES, "SLUICE_TEST_WITHOUT": "all", "SLUICE_TEST_SEEK": "0", "SLUICE_TEST_STORED": "scan"},
     "thin": {**IN_FILES, "SLUICE_TEST_BORROW": "1", "SLUICE_TEST_SEEK": "1", "SLUICE_TEST_STORED": "probe"},
+    "packed": {**IN_FILES, "SLUICE_TEST_PACK": "1"},
     "compacted": {**IN_FILES, "SLUICE_TEST_EAGER_COMPACTION": "1"},
     "bulk": {**TINY_TASKS, "SLUICE_TEST_RANGE": "2", "SLUICE_TEST_SPILL": "2"},
     "spooled": {"SLUICE_TEST_SPOOL": "1", "SLUICE_TEST_LARGE_WRITES": "1"},
