@@ -118,7 +118,7 @@ void sample_append(sample *rows, uint64_t i)
 }
 
 st_fragment_info sample_write(pf_volume *volume, uint64_t table, const char *name, uint64_t first, uint64_t count,
-                              uint64_t batch, bool compress)
+                              uint64_t batch, st_compression compression)
 {
     sluice_error err = {0};
     st_fragment_writer *writer;
@@ -127,7 +127,7 @@ st_fragment_info sample_write(pf_volume *volume, uint64_t table, const char *nam
     sample rows;
 
     sample_begin(&rows);
-    ASSERT_OK(st_fragment_create(volume, table, name, sample_specs, SAMPLE_COLUMNS, compress, &writer, &err));
+    ASSERT_OK(st_fragment_create(volume, table, name, sample_specs, SAMPLE_COLUMNS, compression, &writer, &err));
     for (uint64_t i = first; i < first + count; i++) {
         sample_append(&rows, i);
         if (i + 1 == first + count || (i + 1 - first) % batch == 0) {
@@ -226,11 +226,12 @@ void sample_write_all(const char *root)
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
         ASSERT_OK(pf_make_folder(volume, folders[i], &err));
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
-        for (int compress = 0; compress < 2; compress++) {
-            char name[64];
-            snprintf(name, sizeof name, "%s-%llu.arrow", compress ? "zstd" : "plain", (unsigned long long)counts[i]);
-            sample_write(volume, 70, name, 0, counts[i], counts[i] > 1000 ? 65536 : 300, compress);
-        }
+        char name[64];
+        snprintf(name, sizeof name, "plain-%llu.arrow", (unsigned long long)counts[i]);
+        sample_write(volume, 70, name, 0, counts[i], counts[i] > 1000 ? 65536 : 300, ST_COMPRESSION_OFF);
+        snprintf(name, sizeof name, "small-%llu.arrow", (unsigned long long)counts[i]);
+        if (counts[i] <= 1000)
+            sample_write(volume, 70, name, 0, counts[i], 300, ST_COMPRESSION_UNSET);
     }
     pf_volume_close(volume);
 }

@@ -113,31 +113,28 @@ static sluice_status read_damaged(fixture *made, uint64_t at, uint32_t column, u
 static void damage_is_found_in_the_blocks_of_a_row_and_only_there(void **state)
 {
     (void)state;
-    static const st_compression plain[] = {ST_COMPRESSION_UNSET, ST_COMPRESSION_OFF};
-    for (size_t form = 0; form < 2; form++) {
-        fixture made = write_fixture(plain[form], false);
-        const struct {
-            uint64_t at;
-            uint32_t column;
-        } used[] = {{made.starts[OFFSETS] + (uint64_t)4 * ROW, TEXTS},
-                    {made.starts[OFFSETS] + (uint64_t)4 * ROW + 7, TEXTS},
-                    {made.starts[VALUES] + (uint64_t)TEXT_BYTES * ROW, TEXTS},
-                    {made.starts[NUMBER_VALUES] + (uint64_t)8 * ROW, NUMBERS}};
-        for (size_t i = 0; i < sizeof used / sizeof *used; i++) {
-            assert_int_equal(read_damaged(&made, used[i].at, used[i].column, ROW, 1), SLUICE_CORRUPT);
-            assert_int_equal(read_damaged(&made, used[i].at, used[i].column, FAR_ROW, 1), SLUICE_OK);
-            /* A reader that stays gets the whole column, and so checks it all. */
-            assert_int_equal(read_damaged(&made, used[i].at, used[i].column, FAR_ROW, 200), SLUICE_CORRUPT);
-        }
-        assert_int_equal(read_damaged(&made, made.starts[VALIDITY] + ROW / 8, TEXTS, ROW, 1), SLUICE_CORRUPT);
-        remove_fixture(&made);
+    fixture made = write_fixture(ST_COMPRESSION_OFF, false);
+    const struct {
+        uint64_t at;
+        uint32_t column;
+    } used[] = {{made.starts[OFFSETS] + (uint64_t)4 * ROW, TEXTS},
+                {made.starts[OFFSETS] + (uint64_t)4 * ROW + 7, TEXTS},
+                {made.starts[VALUES] + (uint64_t)TEXT_BYTES * ROW, TEXTS},
+                {made.starts[NUMBER_VALUES] + (uint64_t)8 * ROW, NUMBERS}};
+    for (size_t i = 0; i < sizeof used / sizeof *used; i++) {
+        assert_int_equal(read_damaged(&made, used[i].at, used[i].column, ROW, 1), SLUICE_CORRUPT);
+        assert_int_equal(read_damaged(&made, used[i].at, used[i].column, FAR_ROW, 1), SLUICE_OK);
+        /* A reader that stays gets the whole column, and so checks it all. */
+        assert_int_equal(read_damaged(&made, used[i].at, used[i].column, FAR_ROW, 200), SLUICE_CORRUPT);
     }
+    assert_int_equal(read_damaged(&made, made.starts[VALIDITY] + ROW / 8, TEXTS, ROW, 1), SLUICE_CORRUPT);
+    remove_fixture(&made);
 }
 
 static void a_value_in_two_blocks_needs_both(void **state)
 {
     (void)state;
-    fixture made = write_fixture(ST_COMPRESSION_UNSET, false);
+    fixture made = write_fixture(ST_COMPRESSION_OFF, false);
     uint64_t border = (made.starts[VALUES] / ST_BLOCK + 2) * ST_BLOCK;
     if ((border - made.starts[VALUES]) % TEXT_BYTES == 0)
         border += ST_BLOCK;
@@ -150,7 +147,7 @@ static void a_value_in_two_blocks_needs_both(void **state)
 static void damage_of_a_neighbour_in_the_same_block_does_no_harm(void **state)
 {
     (void)state;
-    fixture made = write_fixture(ST_COMPRESSION_UNSET, false);
+    fixture made = write_fixture(ST_COMPRESSION_OFF, false);
     assert_int_not_equal(made.starts[NUMBER_VALUES] % ST_BLOCK, 0);
     assert_int_equal(read_damaged(&made, made.starts[NUMBER_VALUES], TEXTS, ROWS - 1, 200), SLUICE_OK);
     remove_fixture(&made);
@@ -159,10 +156,21 @@ static void damage_of_a_neighbour_in_the_same_block_does_no_harm(void **state)
 static void the_offsets_of_texts_of_one_length_are_not_read(void **state)
 {
     (void)state;
-    fixture made = write_fixture(ST_COMPRESSION_UNSET, true);
+    fixture made = write_fixture(ST_COMPRESSION_OFF, true);
     assert_int_equal(read_damaged(&made, made.starts[OFFSETS] + (uint64_t)4 * ROW, TEXTS, ROW, 1), SLUICE_OK);
     assert_int_equal(read_damaged(&made, made.starts[VALUES] + (uint64_t)TEXT_BYTES * ROW, TEXTS, ROW, 1),
                      SLUICE_CORRUPT);
+    remove_fixture(&made);
+}
+
+static void damage_of_a_packed_column_is_found_in_its_whole_batch(void **state)
+{
+    (void)state;
+    fixture made = write_fixture(ST_COMPRESSION_UNSET, true);
+    const uint64_t at = made.starts[VALIDITY] + 5000; /* the first buffer holds the whole column */
+    assert_int_equal(read_damaged(&made, at, TEXTS, 0, 1), SLUICE_CORRUPT);
+    assert_int_equal(read_damaged(&made, at, NUMBERS, 0, 1), SLUICE_OK);
+    assert_int_equal(read_damaged(&made, at, TEXTS, ROW, 1), SLUICE_OK);
     remove_fixture(&made);
 }
 
@@ -177,8 +185,9 @@ static void every_row_comes_back_and_the_column_becomes_whole(void **state)
         ASSERT_OK(st_fragment_open(made.dir.volume, TABLE, &made.info, &fragment, &err));
         for (uint32_t column = TEXTS; column <= NUMBERS; column++) {
             assert_int_equal(read_row(fragment, column, NULL_ROW), SLUICE_OK);
-            assert_int_equal(st_fragment_is_sparse(fragment, 0, column), forms[form] != ST_COMPRESSION_ON);
-            for (uint64_t row = 0; row < ROWS; row += 257)
+            assert_int_equal(read_row(fragment, column, 5), SLUICE_OK);
+            assert_true(st_fragment_is_sparse(fragment, 0, column) || forms[form] == ST_COMPRESSION_ON);
+            for (uint64_t row = 0; row < ROWS; row += 7)
                 assert_int_equal(read_row(fragment, column, row), SLUICE_OK);
             assert_false(st_fragment_is_sparse(fragment, 0, column));
         }
@@ -194,6 +203,7 @@ int main(void)
         cmocka_unit_test(a_value_in_two_blocks_needs_both),
         cmocka_unit_test(damage_of_a_neighbour_in_the_same_block_does_no_harm),
         cmocka_unit_test(the_offsets_of_texts_of_one_length_are_not_read),
+        cmocka_unit_test(damage_of_a_packed_column_is_found_in_its_whole_batch),
         cmocka_unit_test(every_row_comes_back_and_the_column_becomes_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fragments open unchanged in pyarrow and polars, and every value is what was written.
+"""Plain fragments open unchanged in pyarrow and polars, and every value is what was written.
 
 The rows are those of tests/fragment/sample.c, computed here a second time from their numbers.
 """
@@ -101,8 +101,7 @@ def check_pyarrow(path, count):
     with pyarrow.memory_map(path) as source:
         reader = pyarrow.ipc.open_file(source)
         check_schema(reader.schema)
-        full_batch = 8192 if os.path.basename(path).startswith("zstd") else 65536
-        assert reader.num_record_batches == -(-count // (full_batch if count > 1000 else 300))
+        assert reader.num_record_batches == -(-count // (65536 if count > 1000 else 300))
         table = reader.read_all()
         table.validate(full=True)
         assert table.num_rows == count
@@ -132,10 +131,10 @@ def main():
         subprocess.run([program, "--write-sample", root], check=True, timeout=300)
         folder = os.path.join(root, "tables", "70", "fragments")
         names = sorted(os.listdir(folder))
-        assert len(names) == 14, names
+        assert len(names) == 13, names
         for name in names:
             path = os.path.join(folder, name)
-            count = int(re.fullmatch(r"(?:plain|zstd)-(\d+)\.arrow", name).group(1))
+            count = int(re.fullmatch(r"(?:plain|small)-(\d+)\.arrow", name).group(1))
             check_pyarrow(path, count)
             check_polars(path, count)
     finally:

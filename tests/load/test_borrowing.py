@@ -22,9 +22,14 @@ COPYING = {"SLUICE_TEST_WITHOUT": "borrowing"}
 SMALL = {"SLUICE_TEST_CHUNK": "1100", "SLUICE_TEST_SLICE": "20", "SLUICE_TEST_BULK": "1"}
 
 
+def read_schema(path: Path) -> pa.Schema:
+    """A packed fragment has it too, after the magic."""
+    return pyarrow.ipc.open_stream(path.read_bytes()[8:]).schema
+
+
 def thin_files(graph: str) -> dict[Path, list[str]]:
     """The properties that each thin fragment stores."""
-    schemas = {path: pyarrow.ipc.open_file(path).schema for path in Path(graph).glob("tables/*/fragments/*.arrow")}
+    schemas = {path: read_schema(path) for path in Path(graph).glob("tables/*/fragments/*.arrow")}
     return {
         path: [name for name in schema.names if name not in ("_row_id", "_commit")]
         for path, schema in schemas.items()

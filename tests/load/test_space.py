@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""What format 2 does not store: the high halves of small endpoints, and end runs that adjacency holds. Every answer is
-compared with the input, and a graph of format 1 gets neither."""
+"""What is not stored: the unused bits of integer endpoints, and end runs that adjacency holds. Every answer is compared
+with the input."""
 
 import glob
 import os
@@ -38,10 +38,6 @@ class Space(Session):
     def files(self, pattern, graph="N"):
         return sorted(glob.glob(os.path.join(glob.escape(self.path(graph)), "tables", pattern)))
 
-    def widths(self):
-        schemas = [pyarrow.ipc.open_file(path).schema for path in self.files("65/fragments/*")]
-        return sorted((schema.field("from").type.bit_width, schema.field("to").type.bit_width) for schema in schemas)
-
     def expect(self, pairs, edge="E", *where):
         self.assertEqual(sorted((row["from"], row["to"]) for row in self.rows(edge, "N", *where)), sorted(pairs))
 
@@ -49,12 +45,11 @@ class Space(Session):
         if not self.done("version", "--json").document["build"]["failpoints"]:
             self.skipTest("a build without failpoints")
 
-    def test_an_endpoint_is_narrow_exactly_if_all_its_values_fit(self):
+    def test_endpoints_around_32_bits_keep_their_values(self):
         loaded = []
         for pairs in ([(LOW, HIGH), (HIGH, LOW)], [(LOW - 1, 7)], [(7, HIGH + 1)]):
             self.load(self.edges(pairs), graph="N")
             loaded += pairs
-        self.assertEqual(self.widths(), [(32, 32), (32, 64), (64, 32)])
         self.expect(loaded)
         with open(self.path("e.arrows"), "wb") as file:
             self.done("scan", "N", "E", "--format", "arrow", stdout=file)
@@ -62,10 +57,11 @@ class Space(Session):
         self.done("optimize", "N")
         self.expect(loaded)
 
-    def test_a_late_wide_value_begins_the_fragment_again(self):
+    def test_a_late_wide_value_widens_only_its_batch(self):
         pairs = (self.pairs * 22)[:BATCH] + [(7, HIGH + 1), (LOW, 7)]
-        self.load(self.edges(pairs), "--compress", graph="N")
-        self.assertEqual(self.widths(), [(64, 64)])  # and the first file is gone
+        self.load(self.edges(pairs), graph="N")
+        (fragment,) = self.files("65/fragments/*")
+        self.assertLess(os.path.getsize(fragment), 2 * len(pairs))  # 100 nodes need 7 bits
         self.expect(pairs)
         self.expect([(7, HIGH + 1)], "E", "--where", f"to={HIGH + 1}")
         self.clean("N")
@@ -125,7 +121,7 @@ class Space(Session):
         self.expect([pair for pair in left if pair[0] == 10], "E", "--where", "from=10")
         self.load(self.edges([(10, 11)]), graph="N")
 
-    def test_a_graph_of_format_1_gets_both_with_its_next_load(self):
+    def test_a_graph_of_format_1_gets_adjacency_as_its_runs_with_its_next_load(self):
         self.need_failpoints()
         os.rename(self.path("p.csv"), self.path("points.csv"))  # the release has a file of that name
         self.unpack(RELEASES / "0.1.0")
@@ -138,7 +134,6 @@ class Space(Session):
         before = set(self.files("*/*/*", "G"))
         self.done("load", "G", self.edges(self.pairs[:100], "Line"), "--index", env=SHARED)
         new = {path.rpartition(".")[2]: path for path in set(self.files("*/*/*", "G")) - before}
-        self.assertEqual(pyarrow.ipc.open_file(new["arrow"]).schema.field("to").type.bit_width, 32)
         with open(new["out"], "rb") as file:
             self.assertEqual(file.read(12)[8], 3)
         self.assertEqual(set(self.files("*/keys/*", "G")) - before, set())

@@ -16,7 +16,6 @@ import sluice
 PROPERTIES = {"id": "int64", "text": "string?", "n": "int64?"}
 TEXT = "https://example.org/sources/collection/" * 6
 ROWS = 5000  # over a MiB, and too many for a log record
-BATCH_ROWS = 8192
 
 
 def make_schema(**more: str) -> dict[str, Any]:
@@ -36,6 +35,10 @@ def read_setting(path: pathlib.Path) -> str:
     data = path.read_bytes()
     found = re.search(rb"\0\0\0(on|off|declined)(,\d+)?\0", data[-10 - int.from_bytes(data[-10:-6], "little") :])
     return found[1].decode() if found else "unset"
+
+
+def is_packed(path: pathlib.Path) -> bool:
+    return path.read_bytes().startswith(b"SLUICE")
 
 
 class Compression(ProgramTest):  # type: ignore[misc]
@@ -102,13 +105,25 @@ class Compression(ProgramTest):  # type: ignore[misc]
             before = self.files()
             write()
             self.assertEqual(set(map(read_setting, self.files() - before)), {setting}, name)
+            self.assertEqual(set(map(is_packed, self.files() - before)), {setting == "on"}, name)
         self.clean()
 
     def test_every_writer_keeps_a_type_compressed(self) -> None:
         self.create()
         self.load(make_rows())
-        self.optimize()
+        self.optimize(compress=True)
         self.check_writers("on")
+
+    def test_only_large_fragments_are_packed_and_no_arrow_reader_takes_them(self) -> None:
+        self.create()
+        self.load(make_rows(count=2000))
+        (small,) = self.files()
+        self.assertEqual(pyarrow.ipc.open_file(small).read_all().num_rows, 2000)
+        self.load(make_rows(ROWS))
+        (large,) = self.files() - {small}
+        self.assertTrue(is_packed(large))
+        self.assertLess(large.stat().st_size, make_rows().nbytes / 4)
+        self.assertRaises(pyarrow.ArrowInvalid, pyarrow.ipc.open_file, large)
 
     def test_every_writer_keeps_a_type_plain(self) -> None:
         self.create()
@@ -164,19 +179,23 @@ class Compression(ProgramTest):  # type: ignore[misc]
         graph, rows = self.create(), make_rows(count=4 * ROWS)
         self.load(rows)
         for flags, setting in (
-            ({"compress": False}, "unset"),
-            ({}, "on"),
+            ({"compress": False}, "declined"),  # which means packed, without zstd
+            ({}, "declined"),
+            ({"compress": True}, "on"),
             ({"compress": False}, "on"),
             ({"no_compress": True}, "off"),
             ({}, "off"),
             ({"compress": True}, "on"),
         ):
             self.optimize(**flags)
-            self.assertEqual((self.settings(), self.size() < rows.nbytes / 4), ({setting}, setting == "on"), flags)
+            self.assertEqual((self.settings(), self.size() < rows.nbytes / 4), ({setting}, setting != "off"), flags)
+            if setting == "off":
+                (path,) = self.files()
+                self.assertTrue(pyarrow.ipc.open_file(path).read_all()["text"].equals(rows["text"]))
         (path,) = self.files()
-        stored = pyarrow.ipc.open_file(path).read_all()
-        self.assertTrue(stored["text"].equals(rows["text"]))
-        self.assertLessEqual(max(batch.nbytes for batch in stored.to_batches()), 2**20 + BATCH_ROWS)
+        batches = re.search(rb"\0((?:\d+,){4,})\0", path.read_bytes())  # the value of sluice.rows
+        assert batches
+        self.assertLessEqual(max(map(int, batches[1].split(b",")[:-1])) * len(TEXT), 2**20)
         for _ in range(3):  # streamed, then kept, then from the cache
             self.assertTrue(pyarrow.table(graph.scan("P"))["text"].equals(rows["text"]))
         self.assertEqual(pyarrow.table(graph.scan("P", where="id > 19997"))["id"].to_pylist(), [19998, 19999])
