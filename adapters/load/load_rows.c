@@ -1,9 +1,10 @@
 /*
  * Staging: the tasks that turn chunks into fragments and runs, and the catalogue of what they staged.
  *
- * Inputs that name their rows (load_names.c) are staged in a phase of their own, since the edges need the names. The row
- * tasks of these inputs only copy the results.
+ * Inputs that name their rows (load_names.c) are staged in a phase of their own, since the edges need the names. So are
+ * nodes whose keys go into a directory (load_keys.h). The row tasks of these inputs only copy the results.
  */
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_mode.h"
 #include "platform/sabotage.h"
 #include "worker/maintain/neighbourhood.h"
@@ -149,13 +150,25 @@ uint64_t load_file_number(const load_job *job, uint32_t task)
     return job->spec->first_number + ((uint64_t)job->payload.number << 40) + (uint64_t)task * WK_SINK_NAMES;
 }
 
+/* Will adjacency serve as the endpoint runs of all of the type's fragments? */
+static bool omits_end_runs(const load_job *job, const st_type_def *type)
+{
+    uint64_t records = 0;
+
+    if (!type->edge || !load_can_cover_early(job))
+        return false;
+    for (uint32_t i = 0; i < job->spec->input_count; i++)
+        if (job->files[i].columns.type->table == type->table)
+            records += load_input_records(job, i);
+    return wk_neighbourhood_is_runs(records);
+}
+
 static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs, wk_staged *staged, wk_staged *names,
                            sluice_error *err)
 {
     const uint32_t input = staged->argument, chunk = staged->chunk;
     const load_file *file = &job->files[input];
     char absent[WK_SPOOL_NAME], lines[WK_SPOOL_NAME];
-    uint64_t records = 0;
     bool behind = false;
 
     if (file->fault.present) {
@@ -166,11 +179,9 @@ static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs,
     PF_TRY(is_behind_stop(job, input, chunk, &behind, err));
     if (behind)
         return SLUICE_OK;
-    for (uint32_t i = 0; i < job->tasks[task].inputs; i++) {
+    for (uint32_t i = 0; i < job->tasks[task].inputs; i++)
         inputs[i] = (wk_stage_input){load_chunk_view(job, input + i, chunk), &file[i].shape,
                                      job->spec->inputs[input + i].has_header};
-        records += inputs[i].view.place->records;
-    }
     load_side_file(job, "absent", task, absent);
     load_side_file(job, "lines", task, lines);
     wk_stage request = {.spool = &job->runner.spool,
@@ -186,8 +197,10 @@ static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs,
                         .ret_names = names,
                         .advance = job->runner.executor->advance,
                         .advance_context = job->runner.executor->context};
-    request.no_ends = load_is_certain_to_index(job) && wk_neighbourhood_is_runs(records);
+    request.no_ends = omits_end_runs(job, file->columns.type);
     PF_TRY(use_names(job, file, &request, err));
+    if (file->columns.type->edge)
+        PF_TRY(load_keys_coders(job, file->columns.type, request.coders, err));
     return wk_stage_chunk(&request, staged, err);
 }
 
@@ -222,17 +235,30 @@ static sluice_status stage_named(void *context, co_task *task, sluice_error *err
     return job->files[job->tasks[task->index].input].columns.names_rows ? stage_task(job, task, err) : SLUICE_OK;
 }
 
+static sluice_status stage_nodes(void *context, co_task *task, sluice_error *err)
+{
+    load_job *job = context;
+    bool has_keys = false;
+
+    PF_TRY(load_keys_need_input(job, job->tasks[task->index].input, &has_keys, err));
+    return has_keys ? stage_task(job, task, err) : SLUICE_OK;
+}
+
 static sluice_status stage_rows(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
+    const uint32_t input = job->tasks[task->index].input;
     pf_buffer buffer = {0};
-    co_result named;
+    co_result earlier;
+    bool has_keys = false;
 
-    if (!job->files[job->tasks[task->index].input].columns.names_rows)
+    PF_TRY(load_keys_need_input(job, input, &has_keys, err));
+    if (!has_keys && !job->files[input].columns.names_rows)
         return stage_task(job, task, err);
-    sluice_status status = co_result_read(&job->runner, &load_named_phase, task->index, &buffer, &named, err);
+    const co_task_phase *phase = has_keys ? &load_nodes_phase : &load_named_phase;
+    sluice_status status = co_result_read(&job->runner, phase, task->index, &buffer, &earlier, err);
     if (status == SLUICE_OK) {
-        const co_result staged = co_take(&named);
+        const co_result staged = co_take(&earlier);
         status = co_put(&task->result, staged.data, staged.length, err);
     }
     pf_buffer_free(&buffer);
@@ -246,6 +272,8 @@ const co_task_phase load_named_phase = {"named",
                                         .input = &load_payload_input,
                                         .lasting = true,
                                         .after = load_after_result};
+const co_task_phase load_nodes_phase = {
+    "nodes", stage_nodes, .id = 57, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 const co_task_phase load_rows_phase = {
     "rows", stage_rows, .id = 2, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 
@@ -253,8 +281,10 @@ const co_task_phase load_rows_phase = {
 
 sluice_status load_catalogue_get(load_job *job, sluice_error *err)
 {
-    if (!job->catalogue.items) /* all row tasks are finished */
+    if (!job->catalogue.items) { /* all row tasks are finished */
         wk_read_ahead_drop();
+        load_keys_unmap(job);
+    }
     PF_TRY(names_get(job, err));
     PF_TRY(load_catalogue_read(job, &load_rows_phase, job->chunk_count, job->chunk_count, &job->catalogue, err));
     for (uint32_t i = 0; job->names.wanted && i < job->catalogue.count; i++) {

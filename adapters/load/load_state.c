@@ -1,6 +1,7 @@
 /*
  * Reading and freeing what a process of the load derives from its payload and its plan (adapters/load/load_job.h).
  */
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_mode.h"
 #include <stdio.h>
 
@@ -14,11 +15,10 @@ void load_side_file(const load_job *job, const char *kind, uint32_t task, char r
     (void)snprintf(ret_name, WK_SPOOL_NAME, "%s-%u-%u", kind, job->payload.number, task);
 }
 
-bool load_is_certain_to_index(const load_job *job)
+bool load_can_cover_early(const load_job *job)
 {
     const load_spec *spec = job->spec;
-    return spec->options->index && spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
-           !spec->parts;
+    return spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run && !spec->parts;
 }
 
 /* ---- row sets ---- */
@@ -122,6 +122,7 @@ void load_payload_drop(load_job *job)
     job->lines.file = NULL;
     load_catalogue_free(&job->catalogue);
     load_catalogue_free(&job->names.catalogue);
+    load_keys_free(job);
     free(job->names.sets);
     free(job->tasks);
     job->tasks = NULL;
