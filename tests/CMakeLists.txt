@@ -27,7 +27,7 @@ target_link_libraries(sluice_test_support PUBLIC sluice_cli sluice_simdisk sluic
 
 # Only these sources get the checkout's path, so that ccache can share all other objects among checkouts.
 set_property(SOURCE arrow/foreign.c arrow/test_metadata.c coord/test_golden_intent.c fragment/test_golden.c
-  load/test_conversion_table.c sim/scenes.c sim/test_sim.c support/seeds.c
+  fragment/test_key_directory.c load/test_conversion_table.c sim/scenes.c sim/test_sim.c support/seeds.c
   PROPERTY COMPILE_DEFINITIONS TEST_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
 set(python python3)
@@ -174,6 +174,10 @@ target_link_libraries(sluice_test_sim PUBLIC sluice_test_coord)
 # The embedded process of the history tests.
 add_executable(history_actor history/actor/actor.c)
 target_link_libraries(history_actor PRIVATE sluice_lib sluice_options)
+
+# For tests that search packed files (support/stored_text.py).
+add_executable(decode_fragment fragment/tools/decode_fragment.c)
+target_link_libraries(decode_fragment PRIVATE sluice_lib sluice_options)
 
 # The objects port as a program, for tests that run a server and a proxy.
 add_executable(s3_driver s3/driver/driver.c)
