@@ -79,6 +79,15 @@ static sluice_status check_lenders(void *value, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status check_codings(void *value, sluice_error *err)
+{
+    const st_edit_add *add = value;
+    const bool is_coded = add->codings.ends[0].directory.name[0] || add->codings.ends[1].directory.name[0];
+    if (is_coded && (add->fragment.attached || add->borrows.count > 0))
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment has a key directory that it cannot have");
+    return SLUICE_OK;
+}
+
 const st_field st_add_files_fields[] = {
     ST_FIELD_OBJECT(st_edit_add, borrows, st_borrows_fields, "borrows", .presence = ST_OPTIONAL),
     ST_FIELD_INLINE(st_edit_add, codings, st_codings_fields),
@@ -86,5 +95,6 @@ const st_field st_add_files_fields[] = {
     ST_FIELD_OBJECT(st_edit_add, index, index_fields, "index", .presence = ST_OPTIONAL,
                     ST_FLAG(st_edit_add, index.present)),
     ST_FIELD_CHECK(check_lenders),
+    ST_FIELD_CHECK(check_codings),
     {0},
 };

@@ -1,6 +1,5 @@
 /* See footprint.h. */
 #include "store/state/footprint.h"
-#include "platform/array.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -113,15 +112,49 @@ done:
     return status;
 }
 
+/* Neighbors in a list mostly share their directories, so the search begins with the last one. */
+static bool has_directory(const st_directory_set *set, const st_directory_ref *ref)
+{
+    for (size_t i = set->count; i-- > 0;)
+        if (strcmp(set->items[i]->name, ref->name) == 0)
+            return true;
+    return false;
+}
+
+sluice_status st_directory_set_add(st_directory_set *set, const st_edit_add *add, sluice_error *err)
+{
+    for (uint32_t end = 0; end < 2; end++) {
+        const st_directory_ref *ref = &add->codings.ends[end].directory;
+        if (ref->name[0] && !has_directory(set, ref))
+            PF_TRY(PF_ARRAY_PUSH(set, err, ref));
+    }
+    return SLUICE_OK;
+}
+
+uint64_t st_directory_set_bytes(const st_directory_set *set)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < set->count; i++)
+        bytes += set->items[i]->bytes;
+    return bytes;
+}
+
 sluice_status st_list_stored_bytes(const st_table_list *list, uint64_t *ret_bytes, sluice_error *err)
 {
     st_footprint *footprints = NULL;
+    st_directory_set directories = {0};
+    sluice_status status = SLUICE_OK;
     PF_TRY(st_list_footprints(list, &footprints, err));
     *ret_bytes = 0;
-    for (uint32_t i = 0; i < list->count; i++)
+    for (uint32_t i = 0; i < list->count; i++) {
         *ret_bytes += footprints[i].bytes;
+        PF_GOTO(status, done, st_directory_set_add(&directories, &list->fragments[i], err));
+    }
+    *ret_bytes += st_directory_set_bytes(&directories);
+done:
+    PF_ARRAY_FREE(&directories);
     free(footprints);
-    return SLUICE_OK;
+    return status;
 }
 
 sluice_status st_table_stored_bytes(st_graph *graph, const st_view *view, const st_table_entry *entry,
@@ -129,7 +162,7 @@ sluice_status st_table_stored_bytes(st_graph *graph, const st_view *view, const 
 {
     st_table_list list = {0};
     *ret_bytes = entry->bytes;
-    if (entry->edge || !entry->live)
+    if (!entry->live)
         return SLUICE_OK;
     PF_TRY(st_table_materialise(graph, view, entry->id, &list, err));
     const sluice_status status = st_list_stored_bytes(&list, ret_bytes, err);

@@ -4,11 +4,15 @@
  * A thin fragment (store/fragment/borrows.h) keeps its lenders whole, with their replaced columns and deleted rows. A file
  * may serve several fragments, and may itself be listed. It is then divided by the live bytes that each has in it.
  *
+ * A key directory (store/fragment/key_directory.h) is in no footprint, because only the rewrite of its last user frees it. It
+ * counts once in the stored bytes of a list.
+ *
  * Invariant: the footprints of a list add up to the size of its distinct fragment files. No file is read.
  */
 #ifndef STORE_STATE_FOOTPRINT_H
 #define STORE_STATE_FOOTPRINT_H
 
+#include "platform/array.h"
 #include "store/state/state.h"
 
 typedef struct st_footprint {
@@ -27,9 +31,14 @@ bool st_footprint_is_half_dead(st_footprint footprint);
 
 /* One for each fragment of the list. The caller frees them. */
 sluice_status st_list_footprints(const st_table_list *list, st_footprint **ret_footprints, sluice_error *err);
-/* Their bytes in all. */
+/* The distinct key directories of some fragments. They point into those. Zeroed at first; PF_ARRAY_FREE ends it. */
+typedef PF_ARRAY(const st_directory_ref *) st_directory_set;
+sluice_status st_directory_set_add(st_directory_set *set, const st_edit_add *add, sluice_error *err);
+uint64_t st_directory_set_bytes(const st_directory_set *set);
+
+/* The bytes of all footprints and key directories. */
 sluice_status st_list_stored_bytes(const st_table_list *list, uint64_t *ret_bytes, sluice_error *err);
-/* The same for a table of a view. Its list is read only if the graph's format allows thin fragments. */
+/* The same for a table of a view. */
 sluice_status st_table_stored_bytes(st_graph *graph, const st_view *view, const st_table_entry *entry,
                                     uint64_t *ret_bytes, sluice_error *err);
 

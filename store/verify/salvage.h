@@ -35,7 +35,7 @@ void st_salvage_close(st_salvage *salvage); /* safe on a zeroed one */
  * left. Once per type. */
 sluice_status st_salvage_table(st_salvage *salvage, const st_type_def *type, uint32_t *ret_fragments,
                                sluice_error *err);
-/* The batches of one of these fragments; each that cannot be read is told. */
+/* The intact rows of one of these fragments; the loss of the others is reported. A batch of edges may lack row ids. */
 typedef sluice_status st_salvage_batch_fn(void *context, const st_column_spec *specs, uint32_t count,
                                           const st_batch *batch, sluice_error *err);
 sluice_status st_salvage_fragment(st_salvage *salvage, const st_type_def *type, uint32_t fragment,

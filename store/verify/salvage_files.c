@@ -213,7 +213,8 @@ static sluice_status find_dead_positions(st_salvage *salvage, uint64_t table, st
     return SLUICE_OK;
 }
 
-/* If a file that no page names is thin, finds its lenders, its dead rows, and the row ids of a version that a page names. */
+/* Takes the key directories of a file that no page names from its footer. If it is thin, finds its lenders, its dead rows, and the
+ * row ids of a version that a page names. */
 static sluice_status describe_thin(st_salvage *salvage, uint64_t table, const facts *known, st_item *item,
                                    sluice_error *err)
 {

@@ -25,6 +25,7 @@ sluice_status st_salvage_open_thin(pf_volume *volume, uint64_t table, st_edit_ad
     st_fragment *fragment = NULL;
     sluice_status status;
     PF_GOTO(status, done, st_fragment_open(volume, table, &add->fragment, &fragment, damage));
+    add->codings = *st_fragment_codings(fragment);
     if (add->borrows.count == 0)
         PF_GOTO(status, done, st_borrows_copy(st_fragment_borrows(fragment), &add->borrows, damage));
     status = st_fragment_check_lenders(fragment, damage);

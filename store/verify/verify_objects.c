@@ -105,6 +105,8 @@ static sluice_status check_fragment(const st_verify *verify, uint64_t table, con
     sluice_status status = check_columns(verify, table, fragment, path, err);
     if (status == SLUICE_OK && !st_borrows_equal(st_fragment_borrows(fragment), &add->borrows))
         status = pf_fail_file(err, path, " has other lenders than the table's list names");
+    if (status == SLUICE_OK && !st_codings_equal(st_fragment_codings(fragment), &add->codings))
+        status = pf_fail_file(err, path, " has other key directories than the table's list names");
     if (status == SLUICE_OK && !verify->quick)
         status = st_fragment_verify(fragment, err);
     st_fragment_close(fragment);
@@ -128,6 +130,35 @@ static sluice_status verify_lender(st_verify *verify, uint64_t table, st_fragmen
         status = st_fragment_verify(fragment, &found);
     st_fragment_close(fragment);
     return st_verify_judge(verify, path, status, &found, err);
+}
+
+/* Opens the file itself, since a directory that readers share may have been opened before the damage. */
+static sluice_status check_directory(const st_verify *verify, uint64_t table, const st_directory_ref *ref,
+                                     sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(verify->graph);
+    const st_fragment_info info = st_directory_info(ref);
+    st_fragment *file = NULL;
+    if (!verify->quick)
+        return st_directory_verify(volume, table, ref, err);
+    PF_TRY(st_fragment_open(volume, table, &info, &file, err));
+    st_fragment_close(file);
+    return SLUICE_OK;
+}
+
+/* Like a lender, a key directory is checked once, and under its own path. */
+static sluice_status verify_directory(st_verify *verify, uint64_t table, const st_directory_ref *ref, sluice_error *err)
+{
+    char path[PATH_ROOM];
+    bool first = false;
+    sluice_error found = {0};
+    if (!ref->name[0])
+        return SLUICE_OK;
+    object_path(table, "fragments", ref->name, path);
+    PF_TRY(st_verify_first(verify, path, &first, err));
+    if (!first)
+        return SLUICE_OK;
+    return st_verify_judge(verify, path, check_directory(verify, table, ref, &found), &found, err);
 }
 
 /* The positions in a run of the ledger are generations. */
@@ -217,6 +248,8 @@ sluice_status st_verify_add(st_verify *verify, uint64_t table, const st_edit_add
     char path[PATH_ROOM];
     bool first = false;
     sluice_error found = {0};
+    for (uint32_t end = 0; end < 2; end++)
+        PF_TRY(verify_directory(verify, table, &add->codings.ends[end].directory, err));
     object_path(table, "fragments", add->fragment.name, path);
     PF_TRY(st_verify_first(verify, path, &first, err));
     if (first)
