@@ -154,7 +154,26 @@ static sluice_status run_work(maintain_job *job, sluice_error *err)
 
 /* ---- the folder bytes ---- */
 
-/* The tables of the command, by the schema at hand. */
+static bool has_table(const uint64_t *tables, uint32_t count, uint64_t table)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (tables[i] == table)
+            return true;
+    return false;
+}
+
+/* Appends the edge tables that refer to one of the first `named` tables, and returns the new count. */
+static uint32_t add_referring_tables(const st_schema *schema, uint64_t *tables, uint32_t named)
+{
+    uint32_t count = named;
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        if (type->edge && (has_table(tables, named, schema->types[type->from].table) ||
+                           has_table(tables, named, schema->types[type->to].table)))
+            tables[count++] = type->table;
+    return count;
+}
+
+/* The tables of the command, by the schema at hand. A purge of nodes includes their edges, for the key directories. */
 static sluice_status find_tables(maintain_job *job, st_snapshot *snapshot, sluice_error *err)
 {
     const co_maintain_options *options = job->spec->options;
@@ -167,6 +186,8 @@ static sluice_status find_tables(maintain_job *job, st_snapshot *snapshot, sluic
         PF_TRY(st_snapshot_type(snapshot, options->types[i], &type, err));
         tables[count++] = type->table;
     }
+    if (options->purge)
+        count = add_referring_tables(schema, tables, count);
     for (uint32_t i = 0; options->type_count == 0 && i < schema->type_count; i++)
         tables[count++] = schema->types[i].table;
     qsort(tables, count, sizeof *tables, pf_compare_u64);

@@ -16,6 +16,7 @@
 #define ADAPTERS_MAINTAIN_MAINTAIN_JOB_H
 
 #include "adapters/common/covers.h"
+#include "adapters/maintain/erased_keys.h"
 #include "adapters/maintain/maintain.h"
 #include "platform/array.h"
 #include "store/state/footprint.h"
@@ -167,8 +168,8 @@ sluice_status optimize_measure(const maintain_work *work, uint32_t number, optim
 sluice_status optimize_drop_growth(maintain_work *work, sluice_error *err);
 
 /* optimize_purge.c: sets stale[i] for each fragment of the list. */
-sluice_status optimize_find_stale(pf_volume *volume, const st_type_def *type, const st_table_list *list, bool *stale,
-                                  sluice_error *err);
+sluice_status optimize_find_stale(maintain_key_check *keys, st_snapshot *base, const st_type_def *type,
+                                  const st_table_list *list, bool *stale, sluice_error *err);
 
 /* index.c */
 maintain_inspect_fn index_inspect;

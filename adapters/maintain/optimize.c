@@ -50,6 +50,7 @@ typedef struct choosing {
     st_compression compression; /* of the new files */
     bool converts;              /* a fragment with another compression is due */
     bool may_grow, has_vectors;
+    maintain_key_check *keys;
 } choosing;
 
 static bool needs_conversion(const choosing *c, uint32_t i)
@@ -317,13 +318,14 @@ static sluice_status choose_with_compression(choosing *c, sluice_error *err)
 }
 
 static sluice_status find_groups(const maintain_job *job, st_snapshot *base, const st_type_def *type,
-                                 maintain_work *work, sluice_error *err)
+                                 maintain_key_check *keys, maintain_work *work, sluice_error *err)
 {
     uint64_t aim = job->spec->options->fragment_bytes;
     choosing c = {.job = job,
                   .work = work,
                   .base = base,
                   .type = type,
+                  .keys = keys,
                   .aim = aim ? aim : CO_FRAGMENT_BYTES,
                   .rows_aim = rows_aimed_at(type)};
     sluice_status status;
@@ -336,7 +338,7 @@ static sluice_status find_groups(const maintain_job *job, st_snapshot *base, con
     PF_GOTO(status, done, read_forms(&c, err));
     c.rows_each = rows_of_each(&c);
     if (job->spec->options->purge)
-        PF_GOTO(status, done, optimize_find_stale(job->runner.spool.volume, type, c.list, c.due, err));
+        PF_GOTO(status, done, optimize_find_stale(keys, base, type, c.list, c.due, err));
     status = choose_with_compression(&c, err);
 done:
     free(c.group);
@@ -346,6 +348,14 @@ done:
     return status;
 }
 
+static bool is_named(const co_maintain_options *options, const st_schema *schema, const st_type_def *type)
+{
+    for (uint32_t i = 0; i < options->type_count; i++)
+        if (st_schema_find(schema, options->types[i]) == type)
+            return true;
+    return options->type_count == 0;
+}
+
 /* The findings are whether the table is wanted, and then its items and their fragments. */
 sluice_status optimize_inspect(const maintain_job *job, const maintain_slice *slice, pf_buffer *findings,
                                sluice_error *err)
@@ -353,16 +363,20 @@ sluice_status optimize_inspect(const maintain_job *job, const maintain_slice *sl
     st_snapshot *base = job->survey.base;
     const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, slice->table);
     maintain_work work = {0};
+    maintain_key_check keys = {.graph = job->runner.graph};
     bool wanted = false;
     sluice_status status;
 
     PF_TRY(optimize_is_wanted(job, base, type, &wanted, err));
+    if (job->spec->options->purge && type->edge && !is_named(job->spec->options, st_snapshot_view(base)->schema, type))
+        PF_GOTO(status, done, maintain_table_keeps_erased_key(&keys, base, type, &wanted, err));
     if (wanted)
-        PF_GOTO(status, done, find_groups(job, base, type, &work, err));
+        PF_GOTO(status, done, find_groups(job, base, type, &keys, &work, err));
     PF_GOTO(status, done, co_put(findings, &wanted, sizeof wanted, err));
     PF_GOTO(status, done, co_put(findings, work.list.items, work.list.count * sizeof(maintain_item), err));
     status = co_put(findings, work.fragments.items, work.fragments.count * sizeof(uint32_t), err);
 done:
+    maintain_key_check_free(&keys);
     maintain_work_drop(&work);
     return status;
 }

@@ -1,7 +1,8 @@
 /*
  * Which fragments a purge rewrites (purge.h): those with a deleted row or the column of a dropped property, and those
  * whose adjacency also covers such a fragment or one that has left the list. It also rewrites every thin fragment,
- * since lenders keep replaced values, as do the runs and index files that they share.
+ * since lenders keep replaced values, as do the runs and index files that they share. And it rewrites every fragment whose key
+ * directory has the key of a node that is no longer live (erased_keys.h).
  */
 #include "adapters/maintain/maintain_job.h"
 #include "platform/check.h"
@@ -47,13 +48,16 @@ static sluice_status mark_shared_adjacency(const st_table_list *list, bool *stal
     return SLUICE_OK;
 }
 
-sluice_status optimize_find_stale(pf_volume *volume, const st_type_def *type, const st_table_list *list, bool *stale,
-                                  sluice_error *err)
+sluice_status optimize_find_stale(maintain_key_check *keys, st_snapshot *base, const st_type_def *type,
+                                  const st_table_list *list, bool *stale, sluice_error *err)
 {
+    pf_volume *volume = st_graph_volume(keys->graph);
     for (uint32_t i = 0; i < list->count; i++) {
         stale[i] = list->dead_count[i] > 0 || list->fragments[i].borrows.count > 0;
         if (!stale[i] && !list->fragments[i].fragment.attached)
             PF_TRY(has_dropped_column(volume, type, &list->fragments[i].fragment, &stale[i], err));
+        if (!stale[i] && type->edge)
+            PF_TRY(maintain_keeps_erased_key(keys, base, type, &list->fragments[i], &stale[i], err));
     }
     return mark_shared_adjacency(list, stale, err);
 }

@@ -19,6 +19,10 @@
  * Step 1 cannot see a write that has an older base but has staged nothing yet. Its redo may add a fragment with erased rows,
  * marked as deleted. So unless step 1 has committed, such a fragment also starts another round, in which it always commits.
  *
+ * A key directory keeps the keys of deleted nodes, so step 2 also covers the edge tables that refer to a purged type. A load may add
+ * a directory meanwhile. Therefore step 5 commits only if each key of those tables' directories is a live node, or was one when the
+ * purge began, and conflicts with a commit that adds a coded fragment. Nodes that are deleted during the purge start no round.
+ *
  * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds. Truth table of
  * what recovery finds:
  *
@@ -29,6 +33,7 @@
  */
 #include "adapters/maintain/purge.h"
 #include "adapters/common/commit.h"
+#include "adapters/maintain/erased_keys.h"
 #include "adapters/registry.h"
 #include "coord/commit/append.h"
 #include "coord/files/lease.h"
@@ -65,6 +70,8 @@ typedef struct purge {
     PF_ARRAY(uint64_t) tables; /* those that it purges, as they were named when it began */
     uint64_t next_unchecked;   /* the first generation that may have added erased rows; 0 if step 1 has committed */
     unsigned final_plans;      /* of step 5 */
+    st_reach began_at;         /* the head when it began */
+    maintain_key_check keys;
     int64_t began_ns;
     bool refuses_thin; /* during step 5 */
     bool needs_round;  /* a table may have erased values again, so step 5 has not committed */
@@ -156,6 +163,19 @@ static bool is_purged_table(const purge *job, uint64_t table)
     return false;
 }
 
+static sluice_status seek_erased_key(purge *job, st_snapshot *base, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(base)->schema;
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        if (!type->edge || job->needs_round)
+            continue;
+        if (is_purged_table(job, type->table) || is_purged_table(job, schema->types[type->from].table) ||
+            is_purged_table(job, schema->types[type->to].table))
+            PF_TRY(maintain_table_keeps_erased_key(&job->keys, base, type, &job->needs_round, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status check_commit(purge *job, const st_judged *judged, uint32_t index, sluice_error *err)
 {
     const st_commit *commit = &judged->generation->commits[index];
@@ -205,6 +225,7 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     if (job->refuses_thin) {
         PF_TRY(seek_thin_fragment(job, write->base, err));
         PF_TRY(seek_dead_rows(job, view->generation, err));
+        PF_TRY(seek_erased_key(job, write->base, err));
         if (job->needs_round)
             return SLUICE_OK;
         if (job->final_plans++ > 0) /* thin fragments of other tables conflict too, and must not use up its retries */
@@ -262,6 +283,9 @@ static sluice_status find_tables(purge *job, sluice_error *err)
                             err));
     job->incarnation = st_snapshot_view(snapshot)->incarnation;
     job->next_unchecked = st_snapshot_view(snapshot)->generation + 1;
+    job->began_at = (st_reach){
+        .incarnation = job->incarnation, .generation = st_snapshot_view(snapshot)->generation, .index = ST_INDEX_LAST};
+    job->keys = (maintain_key_check){.graph = job->graph, .earlier = &job->began_at};
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
     for (uint32_t i = 0; i < job->options->type_count; i++) {
         PF_GOTO(status, done, st_snapshot_type(snapshot, job->options->types[i], &type, err));
@@ -484,6 +508,7 @@ static sluice_status run_steps(purge *job, bool pooled, co_maintain_result *ret_
     while (status == SLUICE_OK) {
         job->refuses_thin = true;
         job->needs_round = false;
+        maintain_key_check_free(&job->keys); /* a key of an earlier round may be live again */
         status = commit(job, purged ? NOTHING : FOLD_ALL, operation, &(pf_id){0}, &ret_result->receipt, err);
         job->refuses_thin = false;
         if (status != SLUICE_OK || ret_result->receipt.committed || !job->needs_round)
@@ -554,6 +579,7 @@ sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool
     PF_TRY(look_up(&job, &ret_result->receipt, err));
     status = ret_result->receipt.repeated ? SLUICE_OK : run_steps(&job, pooled, ret_result, err);
     PF_ARRAY_FREE(&job.tables);
+    maintain_key_check_free(&job.keys);
     if (job.has_paused) /* if this fails, the pause expires, and the purge's outcome is the same */
         (void)wk_borrowing_pause(graph, job.incarnation, 0, &(sluice_error){0});
     if (status != SLUICE_OK)

@@ -113,9 +113,17 @@ static bool comes_again(const st_edit *edit, const char *fragment)
     return false;
 }
 
+static bool adds_coded_fragment(const st_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        if (edit->adds[i].codings.ends[0].directory.name[0] || edit->adds[i].codings.ends[1].directory.name[0])
+            return true;
+    return false;
+}
+
 bool co_read_set_misses(const co_read_set *set, const st_edit *edit)
 {
-    if (set->opposes_borrowing && (st_edit_borrows(edit) || st_edit_adds_dead_rows(edit)))
+    if (set->opposes_borrowing && (st_edit_borrows(edit) || st_edit_adds_dead_rows(edit) || adds_coded_fragment(edit)))
         return true;
     for (uint32_t i = 0; i < set->count; i++) {
         const st_change *mine = &set->reads[i].set;
