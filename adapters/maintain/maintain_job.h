@@ -1,7 +1,8 @@
 /*
  * The inside of the maintenance job. A survey reads the tables' files, and yields the work list (maintain_survey.c). That
- * is the input of the other phases. The first of them rewrites fragments and runs, one task for each item. The rest build
- * the adjacency of the items that are covered (adapters/common/covers.h).
+ * is the input of the other phases. Two make the key directories that the items need (optimize_codes.c). The *item phase* then
+ * rewrites fragments and runs, one task for each item. The rest build the adjacency of the items that are covered
+ * (adapters/common/covers.h).
  *
  * The payload half chooses what to do by the first base, writes the list, and has it done: a substitution
  * stays good whatever rows change meanwhile, so a restart makes the edits anew and stages nothing again. Tasks open
@@ -16,6 +17,7 @@
 #define ADAPTERS_MAINTAIN_MAINTAIN_JOB_H
 
 #include "adapters/common/covers.h"
+#include "adapters/common/directories.h"
 #include "adapters/maintain/erased_keys.h"
 #include "adapters/maintain/maintain.h"
 #include "platform/array.h"
@@ -31,8 +33,14 @@ typedef enum maintain_task {
     MAINTAIN_COMPACT,     /* fragments into one; its result is the substitution */
     MAINTAIN_COMPACT_RUN, /* one run of the MAINTAIN_COMPACT before it; its result is an st_run_ref */
     MAINTAIN_RUNS, /* a fragment's lost runs; its result is an edit that adds the fragment with all of its runs */
-    MAINTAIN_COVER /* only adjacency, so it has no task in the first phase */
+    MAINTAIN_COVER /* only adjacency, so it has no task in the item phase */
 } maintain_task;
+
+typedef struct maintain_keys { /* by which one endpoint of an item is coded */
+    uint64_t nodes;            /* the table of their type */
+    st_directory_ref kept;     /* that has them; without a name, they are those of the live nodes */
+    uint32_t pieces;           /* as in ad_key_set; 0: the endpoint is not coded */
+} maintain_keys;
 
 typedef struct maintain_item {
     uint64_t table;
@@ -46,10 +54,12 @@ typedef struct maintain_item {
     uint8_t compression;   /* likewise: st_compression */
     bool may_grow;         /* MAINTAIN_COMPACT: the user wants this rewrite even if the table grows */
     bool only_unlists;     /* MAINTAIN_COMPACT: of a fragment whose rows a thin one has taken over */
+    maintain_keys keys[2]; /* MAINTAIN_COMPACT */
 } maintain_item;
 
 typedef struct maintain_result { /* of an item */
-    uint32_t task;               /* its index in the first phase */
+    uint32_t task;               /* its index in the item phase */
+    uint32_t directories[2];     /* of its coded endpoints, among those of the work */
     st_edit edit;
     wk_cover cover;
 } maintain_result;
@@ -60,9 +70,10 @@ typedef struct maintain_work {
     st_snapshot *base; /* NULL: no list is open */
     PF_ARRAY(maintain_item) list;
     PF_ARRAY(uint32_t) fragments; /* numbers in the tables' lists at the base */
-    PF_ARRAY(uint32_t) tasks;     /* the items that have a task in the first phase */
+    PF_ARRAY(uint32_t) tasks;     /* the items that have a task in the item phase */
     PF_ARRAY(uint32_t) covers;    /* the items that are covered */
     maintain_result *results;     /* per item. In a worker, only the edits that it has needed */
+    ad_directories directories;
     st_edit_add planned;          /* stands for the unwritten fragment of this process's piece */
 } maintain_work;
 
@@ -153,6 +164,33 @@ sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *resul
 sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                             sluice_error *err);
 
+/* optimize_codes.c */
+typedef struct optimize_coding { /* the choice for one table */
+    const wk_spool *spool;
+    st_snapshot *base;
+    const st_type_def *type;
+    const st_table_list *list;
+    st_compression compression;
+    maintain_key_check *purge; /* NULL: it is no purge */
+    bool uses_live_keys[2];    /* for each endpoint */
+    uint32_t pieces[2];
+} optimize_coding;
+/* Assumes that directories of the live nodes pay, if the job may write any. */
+void optimize_coding_begin(optimize_coding *coding, bool may_write);
+/* Would such a directory replace text in this fragment? */
+bool optimize_would_code(const optimize_coding *coding, uint32_t fragment);
+/* Withdraws the assumption where it is wrong for the groups that were chosen under it. They must then be chosen again. */
+sluice_status optimize_coding_review(optimize_coding *coding, const maintain_work *work, bool *ret_holds,
+                                     sluice_error *err);
+/* Sets the keys of each item. */
+sluice_status optimize_coding_assign(const optimize_coding *coding, maintain_work *work, sluice_error *err);
+/* Fills work->directories, for a list that has its base and its results. */
+sluice_status optimize_list_directories(maintain_work *work, sluice_error *err);
+extern const co_task_phase optimize_keys_phase, optimize_directory_phase;
+/* For an item's task. The coders are valid until ad_directories_unmap. */
+sluice_status optimize_find_coders(maintain_job *job, uint32_t number, const st_key_coder *ret_coders[2],
+                                   sluice_error *err);
+
 /* optimize_size.c */
 bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two);
 /* Would these fragments clearly grow as one, with the compression that they have? Then it is not worth trying. */
@@ -162,8 +200,9 @@ sluice_status optimize_limit_output(maintain_work *work, st_snapshot *base, uint
 typedef struct optimize_sizes {
     double before, after; /* bytes */
 } optimize_sizes;
-/* Once the tasks have run: adds the files that an item replaces, and those that it has written. */
-sluice_status optimize_measure(const maintain_work *work, uint32_t number, optimize_sizes *sizes, sluice_error *err);
+/* Once the tasks have run: adds the files that the items [first, end) of one table replace, and those that they have written. */
+sluice_status optimize_measure_table(const maintain_work *work, uint32_t first, uint32_t end, optimize_sizes *sizes,
+                                     sluice_error *err);
 /* Once the tasks have run: empties the edits that would make a table larger. */
 sluice_status optimize_drop_growth(maintain_work *work, sluice_error *err);
 

@@ -20,6 +20,9 @@ void maintain_work_drop(maintain_work *work)
     for (size_t i = 0; work->results && i < work->list.count; i++)
         st_edit_free(&work->results[i].edit);
     free(work->results);
+    ad_directories_unmap(&work->directories);
+    free(work->directories.sets);
+    free(work->directories.items);
     st_snapshot_close(work->base);
     free(work->list.items);
     free(work->fragments.items);
@@ -78,7 +81,8 @@ static sluice_status open_base(maintain_job *job, const pf_id *commit, sluice_er
         if (work->list.items[i].covered > 0)
             PF_TRY(PF_ARRAY_PUSH(&work->covers, err, i));
     pf_id_text(commit, text);
-    return st_snapshot_open(job->runner.graph, job->spec->job.request.branch, text, &work->base, err);
+    PF_TRY(st_snapshot_open(job->runner.graph, job->spec->job.request.branch, text, &work->base, err));
+    return optimize_list_directories(work, err);
 }
 
 sluice_status maintain_work_begin(maintain_job *job, const pf_id *commit, sluice_error *err)

@@ -11,6 +11,9 @@
  * A thin fragment is as large as its rows, and is due once half of its footprint is dead. The fragment that it has
  * succeeded leaves the list by itself, so an update by column gives the next optimize no row to copy.
  *
+ * A large fragment whose endpoints are text is due if a key directory pays (optimize_codes.c). That depends on the rows of all groups,
+ * so they are first chosen as if it did, and again if it does not.
+ *
  * Size classes: a fragment that is not due joins a group only if the others have at least as many rows
  * (maintain_outweighs). A row's fragment thus doubles with each rewrite, of which there is a logarithmic number.
  * Fragments of up to MAINTAIN_CHEAP_BYTES are exempt, and so are neighbors from one load, unless they are thin.
@@ -44,6 +47,7 @@ typedef struct choosing {
     uint32_t *group;    /* fragments that go together so far */
     uint32_t count;
     uint64_t bytes, rows;       /* that live in them, about */
+    bool *stale;                /* per fragment: a purge must rewrite it */
     bool *due;                  /* per fragment: it is rewritten for its own sake */
     st_fragment_form *forms;    /* per fragment */
     st_footprint *sizes;        /* per fragment */
@@ -51,6 +55,7 @@ typedef struct choosing {
     bool converts;              /* a fragment with another compression is due */
     bool may_grow, has_vectors;
     maintain_key_check *keys;
+    optimize_coding coding;
 } choosing;
 
 static bool needs_conversion(const choosing *c, uint32_t i)
@@ -74,9 +79,17 @@ static bool is_thin(const choosing *c, uint32_t i)
     return c->list->fragments[i].borrows.count > 0;
 }
 
+static bool needs_coding(const choosing *c, uint32_t i)
+{
+    const uint64_t rows = c->list->fragments[i].fragment.rows, bytes = c->has_vectors ? 0 : c->forms[i].plain_bytes;
+    return optimize_would_code(&c->coding, i) && st_compression_packs(ST_COMPRESSION_UNSET, rows, bytes);
+}
+
 static bool is_due(const choosing *c, uint32_t i)
 {
     const uint64_t dead = c->list->dead_count[i];
+    if (c->stale[i] || (c->converts && needs_coding(c, i)))
+        return true;
     return (dead > 0 && dead >= c->list->fragments[i].fragment.rows / DEAD_SHARE) ||
            (is_thin(c, i) && st_footprint_is_half_dead(c->sizes[i])) || (c->converts && needs_conversion(c, i));
 }
@@ -104,6 +117,9 @@ static bool is_futile(const choosing *c, const uint32_t *group, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
         if (c->compression != ST_COMPRESSION_OFF && !st_form_is_compressed(&c->forms[group[i]]))
+            return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (optimize_would_code(&c->coding, group[i]))
             return false;
     return !c->may_grow && optimize_will_grow(c->list, c->sizes, group, count);
 }
@@ -191,7 +207,7 @@ static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
     uint64_t live = live_rows(c->list, i);
     if (info->attached) /* a fold moves its rows: it may go without an edit */
         return end_group(c, err);
-    c->due[i] |= is_due(c, i);
+    c->due[i] = is_due(c, i);
     if (is_succeeded(c, i))
         return add_group(c, &i, 1, err);
     if (!c->due[i] && !is_small(c, i))
@@ -281,14 +297,13 @@ static sluice_status read_forms(choosing *c, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Has the user asked for something that matters more than the table's size? So far, only a purge has made
- * fragments due. */
+/* Has the user asked for something that matters more than the table's size? */
 static bool allows_growth(const choosing *c)
 {
     const co_maintain_options *options = c->job->spec->options;
     bool purges = false, decompresses = false;
     for (uint32_t i = 0; i < c->list->count; i++) {
-        purges |= c->due[i];
+        purges |= c->stale[i];
         decompresses |= c->compression == ST_COMPRESSION_OFF && st_form_is_compressed(&c->forms[i]);
     }
     return purges || options->compression != ST_COMPRESSION_UNSET || options->keeps_compression ||
@@ -300,6 +315,29 @@ static sluice_status choose_groups(choosing *c, sluice_error *err)
     for (uint32_t i = 0; i < c->list->count; i++)
         PF_TRY(choose_fragment(c, i, err));
     return end_group(c, err);
+}
+
+/* A quota does not count the fragments that unasked maintenance writes, but it would count a new directory. */
+static bool may_write_directories(const choosing *c)
+{
+    return !pf_allowance_is_scheduled() || c->job->spec->options->purge;
+}
+
+static sluice_status choose_with_coding(choosing *c, sluice_error *err)
+{
+    c->coding = (optimize_coding){.spool = &c->job->runner.spool,
+                                  .base = c->base,
+                                  .type = c->type,
+                                  .list = c->list,
+                                  .compression = c->compression,
+                                  .purge = c->job->spec->options->purge ? c->keys : NULL};
+    optimize_coding_begin(&c->coding, may_write_directories(c));
+    for (bool holds = false; !holds;) {
+        maintain_work_drop(c->work);
+        PF_TRY(choose_groups(c, err));
+        PF_TRY(optimize_coding_review(&c->coding, c->work, &holds, err));
+    }
+    return optimize_coding_assign(&c->coding, c->work, err);
 }
 
 static sluice_status choose_with_compression(choosing *c, sluice_error *err)
@@ -314,7 +352,7 @@ static sluice_status choose_with_compression(choosing *c, sluice_error *err)
     c->converts = options->compression != ST_COMPRESSION_UNSET || !options->keeps_compression;
     for (uint32_t i = 0; i < c->type->property_count; i++)
         c->has_vectors |= st_vector_length(c->type->properties[i].type) > 0;
-    return choose_groups(c, err);
+    return choose_with_coding(c, err);
 }
 
 static sluice_status find_groups(const maintain_job *job, st_snapshot *base, const st_type_def *type,
@@ -332,16 +370,18 @@ static sluice_status find_groups(const maintain_job *job, st_snapshot *base, con
     PF_TRY(st_table_reader_get(base, type->table, &c.reader, err));
     c.list = st_table_reader_list(c.reader);
     PF_GOTO(status, done, PF_NEW(c.group, (size_t)c.list->count + 1, err));
+    PF_GOTO(status, done, PF_NEW(c.stale, (size_t)c.list->count + 1, err));
     PF_GOTO(status, done, PF_NEW(c.due, (size_t)c.list->count + 1, err));
     PF_GOTO(status, done, PF_NEW(c.forms, (size_t)c.list->count + 1, err));
     PF_GOTO(status, done, st_list_footprints(c.list, &c.sizes, err));
     PF_GOTO(status, done, read_forms(&c, err));
     c.rows_each = rows_of_each(&c);
     if (job->spec->options->purge)
-        PF_GOTO(status, done, optimize_find_stale(keys, base, type, c.list, c.due, err));
+        PF_GOTO(status, done, optimize_find_stale(keys, base, type, c.list, c.stale, err));
     status = choose_with_compression(&c, err);
 done:
     free(c.group);
+    free(c.stale);
     free(c.due);
     free(c.forms);
     free(c.sizes);
@@ -461,8 +501,10 @@ static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluic
 {
     uint64_t bytes = 0, dead = 0;
     optimize_sizes sizes = {0};
-    for (uint32_t i = 0; i < job->work.list.count; i++)
-        PF_TRY(optimize_measure(&job->work, i, &sizes, err));
+    for (uint32_t first = 0, end; first < job->work.list.count; first = end) {
+        end = maintain_table_end(&job->work, first);
+        PF_TRY(optimize_measure_table(&job->work, first, end, &sizes, err));
+    }
     for (const maintain_item *item = job->work.list.items; item < job->work.list.items + job->work.list.count; item++) {
         if (item->task != MAINTAIN_COMPACT)
             continue;
@@ -542,8 +584,13 @@ sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *resul
     st_table_reader *reader = NULL;
     PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
     maintain_names(job, number, compaction.prefix, &compaction.number);
-    return item->task == MAINTAIN_COMPACT ? write_fragment(&compaction, result, err)
-                                          : write_run(&compaction, item->run, result, err);
+    if (item->task != MAINTAIN_COMPACT)
+        return write_run(&compaction, item->run, result, err);
+    sluice_status status = optimize_find_coders(job, number, compaction.coders, err);
+    if (status == SLUICE_OK)
+        status = write_fragment(&compaction, result, err);
+    ad_directories_unmap(&job->work.directories);
+    return status;
 }
 
 /* ---- the edit ---- */

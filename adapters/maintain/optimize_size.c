@@ -6,7 +6,8 @@
  * After the tasks the files are measured, and if the table would still grow, the groups that grew are dropped.
  * Their files are orphans, like those of a task that was tried twice.
  *
- * Sizes include runs and adjacency, and the lenders of thin fragments (store/state/footprint.h).
+ * Sizes include runs and adjacency, and the lenders of thin fragments (store/state/footprint.h). Key directories count for the table,
+ * and not for a group.
  */
 #include "adapters/maintain/maintain_job.h"
 #include "store/fragment/adjacency.h"
@@ -95,7 +96,7 @@ sluice_status optimize_limit_output(maintain_work *work, st_snapshot *base, uint
 
 /* ---- after the tasks ---- */
 
-sluice_status optimize_measure(const maintain_work *work, uint32_t number, optimize_sizes *sizes, sluice_error *err)
+static sluice_status measure_item(const maintain_work *work, uint32_t number, optimize_sizes *sizes, sluice_error *err)
 {
     const maintain_item *item = &work->list.items[number];
     const st_edit *edit = &work->results[number].edit;
@@ -112,16 +113,64 @@ sluice_status optimize_measure(const maintain_work *work, uint32_t number, optim
     return SLUICE_OK;
 }
 
+/* Lists the key directories that the table has once these items are committed. */
+static sluice_status list_later_directories(const maintain_work *work, uint32_t first, uint32_t end,
+                                            const st_table_list *list, st_directory_set *set, sluice_error *err)
+{
+    bool *leaves = NULL;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(PF_NEW(leaves, (size_t)list->count + 1, err));
+    for (uint32_t i = first; i < end; i++) {
+        const maintain_item *item = &work->list.items[i];
+        const st_edit *edit = &work->results[i].edit;
+        for (uint32_t k = 0; k < item->count && edit->out_count > 0; k++)
+            leaves[work->fragments.items[item->first + k]] = true;
+        for (uint32_t k = 0; k < edit->add_count; k++)
+            PF_GOTO(status, done, st_directory_set_add(set, &edit->adds[k], err));
+    }
+    for (uint32_t i = 0; i < list->count; i++)
+        if (!leaves[i])
+            PF_GOTO(status, done, st_directory_set_add(set, &list->fragments[i], err));
+done:
+    free(leaves);
+    return status;
+}
+
+sluice_status optimize_measure_table(const maintain_work *work, uint32_t first, uint32_t end, optimize_sizes *sizes,
+                                     sluice_error *err)
+{
+    st_directory_set earlier = {0}, later = {0};
+    st_table_reader *reader = NULL;
+    sluice_status status;
+
+    for (uint32_t i = first; i < end; i++)
+        PF_TRY(measure_item(work, i, sizes, err));
+    PF_TRY(maintain_item_reader(work, &work->list.items[first], &reader, err));
+    const st_table_list *list = st_table_reader_list(reader);
+    for (uint32_t i = 0; i < list->count; i++)
+        PF_GOTO(status, done, st_directory_set_add(&earlier, &list->fragments[i], err));
+    PF_GOTO(status, done, list_later_directories(work, first, end, list, &later, err));
+    const double growth = (double)st_directory_set_bytes(&later) - (double)st_directory_set_bytes(&earlier);
+    if (growth > 0)
+        sizes->after += growth;
+    else
+        sizes->before -= growth;
+done:
+    PF_ARRAY_FREE(&earlier);
+    PF_ARRAY_FREE(&later);
+    return status;
+}
+
 /* The items [first, end) are those of one table. */
 static sluice_status drop_table_growth(maintain_work *work, uint32_t first, uint32_t end, sluice_error *err)
 {
     optimize_sizes table = {0};
 
-    for (uint32_t i = first; i < end; i++)
-        PF_TRY(optimize_measure(work, i, &table, err));
+    PF_TRY(optimize_measure_table(work, first, end, &table, err));
     for (uint32_t i = first; i < end && table.after > table.before + SLACK_BYTES; i++) {
         optimize_sizes group = {0};
-        PF_TRY(optimize_measure(work, i, &group, err));
+        PF_TRY(measure_item(work, i, &group, err));
         if (group.after <= group.before + SLACK_BYTES / (double)(end - first))
             continue;
         st_edit_free(&work->results[i].edit);

@@ -344,6 +344,7 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
                            .number = compaction->number,
                            .spool = compaction->spool,
                            .compression = compaction->compression,
+                           .coders = {compaction->coders[0], compaction->coders[1]},
                            .no_ends = compaction->no_ends,
                            .no_runs = compaction->no_runs && !m->run,
                            .only_run = m->run};

@@ -25,6 +25,7 @@ typedef struct wk_compaction {
     uint64_t number;            /* the first of WK_SINK_NAMES */
     st_compression compression; /* ST_COMPRESSION_UNSET: the table's */
     bool no_ends, no_runs;      /* as in wk_sink_setup */
+    const st_key_coder *coders[2]; /* likewise */
     const wk_spool *spool;      /* where entries of the new runs go that do not fit into memory */
     void (*advance)(void *context, uint64_t rows, uint64_t bytes); /* progress; NULL allowed */
     void *advance_context;

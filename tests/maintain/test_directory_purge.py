@@ -1,0 +1,106 @@
+"""optimize --purge, then gc: no key directory has the key of a node that is gone, even if no edge was deleted."""
+
+import os
+import signal
+import subprocess
+
+from maintain.test_key_directories import FORCED, CodedGraph, make_key
+from support.program import main
+from support.stored_text import files_holding
+
+SECRET = "5ec7e700-0000-4000-8000-123456789abc"
+
+
+class DirectoryPurge(CodedGraph):
+    def setUp(self) -> None:
+        """The secret node has no edge. K has its key in one directory, and L in one of two."""
+        super().setUp()
+        self.environment.update(FORCED)
+        self.load("P=" + self.write("secret.csv", f"id\n{SECRET}\n"))
+        links = self.write("l.csv", f"from,to\nq,{make_key(1)}\n")
+        self.load("P=" + self.write_nodes(300), "Q=" + self.write("q.csv", "id\nq\n"), "K=" + self.write_edges(900), "L=" + links)
+        self.optimize()
+        self.collect()
+        self.assertEqual([file.suffix for file in files_holding(self.path("G"), SECRET)].count(".keys"), 2)
+
+    def delete(self, key: str = SECRET) -> None:
+        self.done("query", "G", f"MATCH (p:P {{id: '{key}'}}) DETACH DELETE p")
+
+    def assert_erased(self) -> None:
+        self.collect()
+        self.assertEqual(files_holding(self.path("G"), SECRET), [])
+        self.clean()
+
+    def purge(self, *words: str) -> None:
+        before = self.content()
+        self.optimize("--purge", *words)
+        self.assertEqual(self.content(), before)
+        self.assert_erased()
+
+    def stop_purge(self, failpoint: str) -> tuple[subprocess.Popen[bytes], int]:
+        process = self.start("optimize", "G", "--purge", env={"SLUICE_FAILPOINT": failpoint})
+        return process, self.stopped_process(process)
+
+    def resume(self, process: subprocess.Popen[bytes], pid: int) -> None:
+        os.kill(pid, signal.SIGCONT)
+        result = self.finish(process)
+        self.assertEqual(result.code, 0, result.err)
+
+    def test_a_deleted_node(self) -> None:
+        self.delete()
+        self.purge()
+        self.assertEqual(len(self.list_files("*.keys")), 3)
+        self.assert_optimized("--purge")
+
+    def test_only_the_node_type_is_named(self) -> None:
+        self.delete()
+        self.purge("P")
+
+    def test_a_purge_of_other_nodes_leaves_clean_edges_alone(self) -> None:
+        self.done("query", "G", "MATCH ()-[k:K]->() WHERE k.n = 1 DELETE k")
+        files = self.list_files("*")
+        self.optimize("--purge", "P")
+        self.collect()
+        self.assertEqual(self.list_files("*"), files)
+
+    def test_an_overwrite_with_as_many_nodes(self) -> None:
+        self.nodes = 0
+        self.load("P=" + self.write_nodes(301), "--mode=overwrite")
+        self.purge("P")
+
+    def test_a_changed_key(self) -> None:
+        self.done("query", "G", f"MATCH (p:P {{id: '{SECRET}'}}) SET p.id = 'public'")
+        self.purge("P")
+
+    def test_edges_become_text_if_no_directory_pays(self) -> None:
+        self.delete()
+        self.load("P=" + self.write_nodes(3000))
+        del self.environment["SLUICE_TEST_PACK"]
+        self.purge()
+        self.assertEqual(len(self.list_files("*.keys")), 1)  # that of Q, which has no erased key
+
+    def test_a_killed_purge_is_repeated(self) -> None:
+        self.delete()
+        self.run_program("optimize", "G", "--purge", env={"SLUICE_FAILPOINT": "keys.after_directory=killpool"})
+        self.purge()
+
+    def test_a_node_that_is_deleted_meanwhile_starts_no_round(self) -> None:
+        self.delete()
+        stopped = self.stop_purge("purge.after_rewrite=stop@1,purge.after_segment=error@2")
+        self.delete(make_key(7))
+        self.resume(*stopped)
+        self.assert_erased()
+
+    def test_a_directory_that_is_added_meanwhile_starts_a_round(self) -> None:
+        load = self.start("load", "G", "K=" + self.write_edges(900), env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"})
+        loading = load, self.stopped_process(load)
+        self.delete()
+        stopped = self.stop_purge("purge.after_rewrite=stop@1")
+        self.resume(*loading)
+        self.resume(*stopped)
+        self.assertEqual(len(self.rows("K")), 1800)
+        self.assert_erased()
+
+
+if __name__ == "__main__":
+    main()
