@@ -16,25 +16,17 @@ const st_field st_directory_ref_fields[] = {
     {0},
 };
 
+/* A coding is absent if its first row is empty, so that row cannot be an inline table. */
 static const st_field coding_fields[] = {
-    ST_FIELD_INLINE(st_coding, directory, st_directory_ref_fields),
+    ST_FIELD_TEXT(st_coding, directory.name, "file", .valid = st_is_object_name),
+    ST_FIELD_INLINE(st_coding, directory, st_directory_ref_fields + 1),
     ST_FIELD_BOOL(st_coding, is_partial, "partial", .presence = ST_OPTIONAL),
     {0},
 };
 
-static bool codes_from(const void *codings)
-{
-    return ((const st_codings *)codings)->ends[0].directory.name[0] != '\0';
-}
-
-static bool codes_to(const void *codings)
-{
-    return ((const st_codings *)codings)->ends[1].directory.name[0] != '\0';
-}
-
 const st_field st_codings_fields[] = {
-    ST_FIELD_OBJECT(st_codings, ends[0], coding_fields, "from_keys", .presence = ST_OPTIONAL, .when = codes_from),
-    ST_FIELD_OBJECT(st_codings, ends[1], coding_fields, "to_keys", .presence = ST_OPTIONAL, .when = codes_to),
+    ST_FIELD_OBJECT(st_codings, ends[0], coding_fields, "from_keys", .presence = ST_OPTIONAL),
+    ST_FIELD_OBJECT(st_codings, ends[1], coding_fields, "to_keys", .presence = ST_OPTIONAL),
     {0},
 };
 
