@@ -16,10 +16,8 @@ const st_field st_directory_ref_fields[] = {
     {0},
 };
 
-/* A coding is absent if its first row is empty, so that row cannot be an inline table. */
 static const st_field coding_fields[] = {
-    ST_FIELD_TEXT(st_coding, directory.name, "file", .valid = st_is_object_name),
-    ST_FIELD_INLINE(st_coding, directory, st_directory_ref_fields + 1),
+    ST_FIELD_INLINE(st_coding, directory, st_directory_ref_fields),
     ST_FIELD_BOOL(st_coding, is_partial, "partial", .presence = ST_OPTIONAL),
     {0},
 };
