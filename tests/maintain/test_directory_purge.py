@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from maintain.test_key_directories import FORCED, CodedGraph, make_key
+from maintain.test_key_directories import FORCED, SCHEMA, CodedGraph, make_key
 from support.program import main
 from support.stored_text import files_holding
 
@@ -24,7 +24,13 @@ class DirectoryPurge(CodedGraph):
         self.assertEqual([file.suffix for file in files_holding(self.path("G"), SECRET)].count(".keys"), 2)
 
     def delete(self, key: str = SECRET) -> None:
-        self.done("query", "G", f"MATCH (p:P {{id: '{key}'}}) DETACH DELETE p")
+        """Another command may be stopped meanwhile."""
+        result = self.finish(self.start("query", "G", f"MATCH (p:P {{id: '{key}'}}) DETACH DELETE p"))
+        self.assertEqual(result.code, 0, result.err)
+
+    def change_nodes(self, key: str, properties: dict[str, str], *words: str) -> None:
+        nodes = {**SCHEMA["nodes"], "P": {"key": key, "properties": properties}}
+        self.done("schema", "apply", "G", self.write("changed.json", {**SCHEMA, "nodes": nodes}), *words)
 
     def assert_erased(self) -> None:
         self.collect()
@@ -69,7 +75,9 @@ class DirectoryPurge(CodedGraph):
         self.purge("P")
 
     def test_a_changed_key(self) -> None:
-        self.done("query", "G", f"MATCH (p:P {{id: '{SECRET}'}}) SET p.id = 'public'")
+        self.change_nodes("id", {"id": "string", "code": "string?"})
+        self.done("query", "G", "MATCH (p:P) SET p.code = reverse(p.id)")
+        self.change_nodes("code", {"code": "string"}, "--allow-drop")
         self.purge("P")
 
     def test_edges_become_text_if_no_directory_pays(self) -> None:
@@ -77,7 +85,7 @@ class DirectoryPurge(CodedGraph):
         self.load("P=" + self.write_nodes(3000))
         del self.environment["SLUICE_TEST_PACK"]
         self.purge()
-        self.assertEqual(len(self.list_files("*.keys")), 1)  # that of Q, which has no erased key
+        self.assertEqual(self.list_files("*.keys"), [])
 
     def test_a_killed_purge_is_repeated(self) -> None:
         self.delete()

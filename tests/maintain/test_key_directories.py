@@ -163,7 +163,7 @@ class Lifetime(CodedGraph):
         self.environment.update(FORCED)
         directory = self.code(nodes=300, edges=900)
         [branch] = self.done("status", "G", "--json").document["branches"]
-        [edges] = [table for table in branch["types"] if table["name"] == "K"]
+        [edges] = [table for table in branch["types"] if table["type"] == "K"]
         self.assertEqual(edges["bytes"], sum(file.stat().st_size for file in directory.parent.iterdir()))
 
     def test_a_backup_has_the_directory(self) -> None:
@@ -176,13 +176,13 @@ class Lifetime(CodedGraph):
     def test_a_merge_adopts_fragments_with_their_directory(self) -> None:
         self.environment.update(FORCED)
         self.done("branch", "create", "G", "side")
-        self.load("P=" + self.write_nodes(300), "K=" + self.write_edges(900), "--branch", "side", "--no-compress")
+        self.load("P=" + self.write_nodes(300), "K=" + self.write_edges(5000), "--branch", "side", "--no-compress")
         self.optimize("--branch", "side", "--compress")
         self.load("Q=" + self.write("q.csv", "id\nq\n"))
         self.done("merge", "G", "side")
         self.done("branch", "delete", "G", "side")
         self.assertEqual(len(self.collect()), 1)
-        self.assertEqual(len(self.rows("K")), 900)
+        self.assertEqual(len(self.rows("K")), 5000)
         self.clean()
 
 
