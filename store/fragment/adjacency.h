@@ -8,20 +8,25 @@
  * the hashes of their keys (store/fragment/key.h), not by row ids, so nothing but the covered fragments can make it
  * wrong. A hash may stand for several keys, unless it is exact: then the key follows from it. Deleted edges are in it:
  * the reader knows which are.
+ *
+ * A file may omit the far endpoints, which are then read from the fragments. Its name shows that too, so that a list
+ * alone tells which fragments `index` would improve.
  */
 #ifndef STORE_FRAGMENT_ADJACENCY_H
 #define STORE_FRAGMENT_ADJACENCY_H
 
 #include "store/bucket/partial.h"
+#include "store/fragment/key_directory.h"
 #include "store/fragment/run.h"
 #include "store/fragment/sealed.h"
 
 #define ST_ADJACENCY_EDGES_MAX UINT32_MAX
+#define ST_ADJACENCY_NEAR_ONLY ".n." /* before the extension of a file without far endpoints */
 
 typedef enum st_adjacency_direction { ST_ADJACENCY_OUT, ST_ADJACENCY_IN } st_adjacency_direction;
 
 typedef struct st_adjacent { /* one edge */
-    uint64_t far;            /* hash of the key at its far end */
+    uint64_t far;            /* hash of the key at its far end; st_mix(0) if the file omits it */
     uint32_t ordinal;        /* of the fragment that holds it, among the covered ones */
     uint32_t position;
 } st_adjacent;
@@ -31,12 +36,26 @@ typedef struct st_adjacency_cover { /* a covered fragment, by its number */
     uint64_t rows;
 } st_adjacency_cover;
 
+/* Those that code an endpoint in all covered fragments. The writer then gets spread ranks in place of near hashes, and ranks in place
+ * of far integer keys. Readers still see hashes. */
+typedef struct st_adjacency_directories {
+    st_directory_ref near, far; /* zeroed: the endpoint is not coded */
+} st_adjacency_directories;
+
+/* A rank times this is its *spread rank*. Those are spread as evenly as hashes are. */
+static inline uint64_t st_rank_spread(const st_directory_ref *directory)
+{
+    return UINT64_MAX / directory->keys;
+}
+
 /* The far endpoints of all covered edges. If they are integers that span at most 32 bits, the sorted entries can carry
  * them, which saves a cache miss and 8 bytes for each edge. An entry's `position` is then
  * (ordinal << ST_CARRIED_POSITION_BITS | position) << 32 | the low half of the key. */
 typedef struct st_far_ends {
     const uint64_t *const *hashes; /* by ordinal and position; NULL: they are carried */
     int64_t least, greatest;       /* of the carried keys */
+    bool are_omitted;              /* the file stores none, and the other members are zero */
+    st_adjacency_directories directories;
 } st_far_ends;
 #define ST_CARRIED_POSITION_BITS 22u
 
@@ -50,10 +69,12 @@ sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *
  * all. It is appended to `output`, which is flushed. Pieces are temporary: they have no version and no checksums. */
 sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
                                        const st_run_source *near, uint64_t count, st_far_ends far, sluice_error *err);
-/* `pieces`: at least one, by ascending range, which together have all edges. CORRUPT if their sizes do not fit. */
+/* `pieces`: at least one, by ascending range, which together have all edges. CORRUPT if their sizes do not fit, and NOT_FOUND if
+ * they were made without these directories. */
 sluice_status st_adjacency_join(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
-                                const st_adjacency_cover *covers, uint32_t cover_count, const pf_map *pieces,
-                                uint32_t piece_count, st_run_info *ret_info, sluice_error *err);
+                                const st_adjacency_cover *covers, uint32_t cover_count,
+                                const st_adjacency_directories *directories, const pf_map *pieces, uint32_t piece_count,
+                                st_run_info *ret_info, sluice_error *err);
 
 typedef struct st_adjacency st_adjacency;
 /* CORRUPT when it is missing, or not what the list says. */
@@ -62,6 +83,9 @@ sluice_status st_adjacency_open(pf_volume *volume, uint64_t table, const st_run_
 void st_adjacency_close(st_adjacency *adjacency); /* NULL allowed */
 const st_adjacency_cover *st_adjacency_covers(const st_adjacency *adjacency, uint32_t *ret_count);
 uint64_t st_adjacency_edges(const st_adjacency *adjacency);
+bool st_adjacency_has_far(const st_adjacency *adjacency);
+/* The same by the name of a file. An unused st_run_info has none. */
+bool st_adjacency_is_named_with_far(const st_run_info *file);
 /* The entries of a near hash: [*ret_first, *ret_end), ascending by (ordinal, position); both 0 when there are none. */
 sluice_status st_adjacency_find(st_adjacency *adjacency, uint64_t hash, uint64_t *ret_first, uint64_t *ret_end,
                                 sluice_error *err);
