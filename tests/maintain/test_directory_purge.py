@@ -77,7 +77,7 @@ class DirectoryPurge(CodedGraph):
     def test_a_changed_key(self) -> None:
         self.change_nodes("id", {"id": "string", "code": "string?"})
         self.done("query", "G", "MATCH (p:P) SET p.code = reverse(p.id)")
-        self.change_nodes("code", {"code": "string"}, "--allow-drop")
+        self.change_nodes("code", {"code": "string"}, "--allow-data-loss")
         self.purge("P")
 
     def test_edges_become_text_if_no_directory_pays(self) -> None:
