@@ -5,6 +5,7 @@ import collections
 import json
 import os
 import random
+import re
 import shutil
 import sys
 
@@ -50,13 +51,13 @@ class Split(ProgramTest):
             os.path.join(os.path.relpath(at, self.path(graph)), name)
             for at, _, names in os.walk(self.path(graph + "/tables"))
             for name in names
-            if name.endswith((".arrow", ".run", ".out", ".in"))
+            if name.endswith((".arrow", ".keys", ".run", ".out", ".in"))
         }
 
     def content_of(self, name):
-        """Of an adjacency file only the blocks, since its footer has the names of fragments."""
+        """Of an adjacency file only the blocks, since its footer has the names of fragments. A fragment names its key directory."""
         with open(self.path("G/" + name), "rb") as file:
-            data = file.read()
+            data = re.sub(rb"[0-9a-f-]+\.keys", b"", file.read())
         if name.endswith((".out", ".in")):
             data = data[: -int.from_bytes(data[-16:-8], "little")]
         return os.path.dirname(name), name.rsplit(".", 1)[1], data
