@@ -9,8 +9,10 @@
 #include "query/graph/graph_vectors.h"
 #include "query/value/stored_instants.h"
 #include "store/arrow/bits.h"
+#include "store/fragment/compression.h"
 #include "store/read/cell.h"
 #include "store/schema/points.h"
+#include "store/state/layout.h"
 
 #define LISTED_MAX   ((size_t)1 << 16) /* hashes of one probe: a commit lists no more (AD_LISTED_MAX) */
 #define VALUES_MAX   ((size_t)1 << 14)
@@ -437,8 +439,9 @@ sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pe
 #define WINDOWS     64
 #define FILTER_ROWS 256
 
-typedef struct window {   /* one batch of a column */
-    uint64_t first, rows; /* places */
+typedef struct window {     /* one batch of a column, or a stretch of it */
+    uint64_t first;         /* the place of the batch's first row */
+    uint64_t skipped, rows; /* which of its rows may be read */
     const st_column *column;
     const qy_row_map *pending;   /* NULL if no stored row of the table is */
     const qy_fragment *recorder; /* NULL if reads need no recording */
@@ -456,9 +459,42 @@ static bool is_float_list(st_type type)
     return st_vector_length(type) > 0 || type == ST_LIST_OF(ST_FLOAT32) || type == ST_LIST_OF(ST_FLOAT64);
 }
 
+typedef struct stretch { /* neighboring rows of a packed column of numbers, which are decoded without being kept */
+    uint64_t rows;       /* that are wanted; 0: the subjects are scattered */
+    st_column column;
+    st_cell_room room;
+} stretch;
+
+#define STRETCH_ROWS (sizeof((st_cell_room){}.bytes) / sizeof(int64_t))
+
+/* Fresh memory for a whole column costs several times as much as decoding it, so a pass over numbers keeps none. */
+static sluice_status open_stretch(qy_table *table, uint64_t place, uint32_t column, stretch *s, window *w,
+                                  sluice_error *err)
+{
+    const size_t width = qy_first_property(table) + table->stored->property_count;
+    const qy_fragment *fragment = table->fragments[place >> 32];
+    uint32_t batch = 0;
+    uint64_t first = 0;
+    bool is_decoded = false;
+
+    if (!fragment || !st_fragment_recorded_form(fragment->file)->is_packed)
+        return SLUICE_OK;
+    st_fragment_locate(fragment->file, (uint32_t)place, &batch, &first);
+    const int stored = st_layout_find(table->stored, fragment->file, column);
+    if (batch == UINT32_MAX || stored < 0 || fragment->columns[batch * width + column])
+        return SLUICE_OK;
+    const uint64_t left = st_fragment_batch_rows(fragment->file, batch) - first, rows = s->rows < left ? s->rows : left;
+    s->room.used = 0;
+    PF_TRY(st_fragment_decode_in(fragment->file, batch, (uint32_t)stored, (uint32_t)first, (uint32_t)(first + rows),
+                                 &s->room, &s->column, &is_decoded, err));
+    if (is_decoded)
+        *w = (window){place - first, first, rows, &s->column, .table = w->table, .has_extra = w->has_extra};
+    return SLUICE_OK;
+}
+
 /* Without rows unless the property has a complete stored column of a common type. */
-static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, bool only_presence, window *ret,
-                                 sluice_error *err)
+static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, bool only_presence, stretch *s,
+                                 window *ret, sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, row);
     const uint32_t property = (uint32_t)qy_table_column(table, name);
@@ -471,14 +507,19 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, boo
     if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING && !is_converted(type) &&
         !(only_presence && is_float_list(type)))
         return SLUICE_OK;
-    st_column room;
-    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &room, &ret->column, &at, err));
-    if (ret->column == &room) {
-        ret->column = NULL;
-        return SLUICE_OK;
+    const uint32_t column = qy_first_property(table) + property;
+    if (s->rows > 0 && st_type_width(type) > 0)
+        PF_TRY(open_stretch(table, row.id, column, s, ret, err));
+    if (!ret->column) {
+        st_column room;
+        PF_TRY(stored_column(graph, table, row.id, column, &room, &ret->column, &at, err));
+        if (ret->column == &room) {
+            ret->column = NULL;
+            return SLUICE_OK;
+        }
+        ret->first = row.id - at;
+        ret->rows = ret->column->length;
     }
-    ret->first = row.id - at;
-    ret->rows = ret->column->length;
     ret->pending = table->pending.stored_count > 0 ? &table->pending.by_place : NULL;
     ret->recorder = needs_recording(graph, table, property) ? table->fragments[row.id >> 32] : NULL;
     return SLUICE_OK;
@@ -497,7 +538,7 @@ static inline __attribute__((always_inline)) const uint16_t *read_typed(const wi
     for (; row < end; row++) {
         const qy_value *subject = qy_at(subjects, *row);
         const uint64_t at = subject->id - local.first;
-        if (subject->kind != kind || subject->table != local.table || at >= local.rows)
+        if (subject->kind != kind || subject->table != local.table || at - local.skipped >= local.rows)
             break;
         if (local.pending && qy_row_map_may_have(local.pending, subject->id) &&
             qy_row_map_get(local.pending, subject->id))
@@ -544,11 +585,28 @@ static const uint16_t *read_window(const window *w, qy_vector subjects, const ui
                                                   : row;
 }
 
+static bool is_in_window(const window *w, uint64_t place)
+{
+    return place - w->first - w->skipped < w->rows;
+}
+
+/* The rows of a stretch that begins with this subject, if some of the next subjects lie in it too; else 0. */
+static uint64_t measure_stretch(qy_vector subjects, const uint16_t *row, const uint16_t *end)
+{
+    enum { NEIGHBORS = 4 };
+
+    if (end - row <= NEIGHBORS || !qy_has_kind(*qy_at(subjects, row[NEIGHBORS]), QY_ENTITIES))
+        return 0;
+    const uint64_t distance = qy_at(subjects, row[NEIGHBORS])->id - qy_at(subjects, *row)->id;
+    return distance > 0 && distance < STRETCH_ROWS / 2 ? STRETCH_ROWS : 0;
+}
+
 static sluice_status gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name, bool only_presence,
                             qy_value *values)
 {
     window windows[WINDOWS]; /* direct-mapped, by place */
     uint64_t opened = 0;
+    stretch s; /* large, so not zeroed */
     for (const uint16_t *row = rows.at; row < rows.at + rows.count; row++) {
         const qy_value *subject = qy_at(subjects, *row);
         if (!qy_has_kind(*subject, QY_ENTITIES)) {
@@ -556,13 +614,16 @@ static sluice_status gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy
             continue;
         }
         const qy_ref ref = qy_ref_of(*subject);
-        const size_t slot = (7 * (ref.id >> 32) + (ref.id >> 14)) % WINDOWS;
+        const size_t slot = (7 * (ref.id >> 32) + (ref.id >> 13)) % WINDOWS;
         window *w = &windows[slot];
-        if (!(opened >> slot & 1) || w->table != ref.table || ref.id - w->first >= w->rows) {
-            PF_TRY(open_window(cx->graph, ref, name, only_presence, w, cx->err));
+        if (!(opened >> slot & 1) || w->table != ref.table || !is_in_window(w, ref.id)) {
+            s.rows = measure_stretch(subjects, row, rows.at + rows.count);
+            PF_TRY(open_window(cx->graph, ref, name, only_presence, &s, w, cx->err));
             opened |= UINT64_C(1) << slot;
         }
-        const bool stored = ref.id - w->first < w->rows && (!w->recorder || w->recorder->unrecorded);
+        if (w->column == &s.column) /* the next stretch replaces it */
+            opened &= ~(UINT64_C(1) << slot);
+        const bool stored = is_in_window(w, ref.id) && (!w->recorder || w->recorder->unrecorded);
         const uint16_t *next = stored ? read_window(w, subjects, row, rows.at + rows.count, values) : row;
         if (next > row)
             row = next - 1;

@@ -32,6 +32,11 @@ typedef struct st_cell_room {
  * of such reads leave nothing in memory. `room` may be NULL. */
 sluice_status st_fragment_cell_in(st_fragment *fragment, uint32_t batch, uint32_t column, uint64_t row,
                                   st_cell_room *room, st_column *ret_column, sluice_error *err);
+/* Decodes the rows [first, end) of a packed column into `room`. *ret_done is false, and nothing is read, if they do not fit or the column
+ * is not packed. */
+sluice_status st_fragment_decode_in(st_fragment *fragment, uint32_t batch, uint32_t column, uint32_t first,
+                                    uint32_t end, st_cell_room *room, st_column *ret_column, bool *ret_done,
+                                    sluice_error *err);
 /* Announces that all columns of a row will be read, so that they share requests. */
 sluice_status st_fragment_expect_row(st_fragment *fragment, uint32_t batch, uint64_t row, sluice_error *err);
 /* Reads no buffer if the batch has no null in this column. */

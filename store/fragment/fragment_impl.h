@@ -101,6 +101,7 @@ struct st_fragment {
     struct fg_packed **packed; /* of each own column of each batch, once it is verified; NULL until the first is */
     fg_coded *coded;           /* NULL: it names no key directory */
     fg_slices slices;
+    struct st_lease *lease; /* of `owned` and `slices`; NULL: none was asked for since the last drop */
     st_ipc_owned owned, spilled;
     uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
     bool is_streamed;                /* its reader frees decompressed columns as it goes */
@@ -186,6 +187,12 @@ sluice_status fg_read_slice(st_fragment *fragment, const fg_cells *wanted, st_co
 void fg_drop_slices(st_fragment *fragment);
 /* Opens the directory of a coded endpoint, and makes all of it present. */
 sluice_status fg_fetch_directory(st_fragment *file, pf_volume *volume, uint32_t end, sluice_error *err);
+
+/* ---- fragment_lease.c ---- */
+
+/* Frees the memory, or leaves it to the fragment's lease. */
+void fg_release_memory(st_fragment *fragment, st_ipc_owned *memory);
+void fg_end_lease(st_fragment *fragment); /* once all memory is released */
 
 /* ---- fragment_find.c ---- */
 

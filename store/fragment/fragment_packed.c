@@ -268,8 +268,7 @@ void fg_drop_slices(st_fragment *fragment)
 
     if (slices->owned.count == 0)
         return;
-    st_unpacked_remove(slices->owned.unpacked);
-    st_ipc_owned_free(&slices->owned);
+    fg_release_memory(fragment, &slices->owned);
     *slices = (fg_slices){.period = slices->period + 1};
 }
 
@@ -346,4 +345,17 @@ sluice_status fg_read_slice(st_fragment *fragment, const fg_cells *wanted, st_co
     }
     *ret_outcome = FG_SLICED;
     return memory ? decode(&d, memory, ret_column, err) : pf_fail_memory(err);
+}
+
+sluice_status st_fragment_decode_in(st_fragment *fragment, uint32_t batch, uint32_t column, uint32_t first,
+                                    uint32_t end, st_cell_room *room, st_column *ret_column, bool *ret_done,
+                                    sluice_error *err)
+{
+    fg_outcome outcome = FG_NOT_PACKED;
+
+    PF_ASSERT(room && batch < fragment->batch_count && first < end);
+    PF_TRY(fg_read_slice(fragment, &(fg_cells){batch, column, (uint32_t[]){first, end - 1}, 2, room}, ret_column,
+                         &outcome, err));
+    *ret_done = outcome == FG_SLICED;
+    return SLUICE_OK;
 }

@@ -22,9 +22,9 @@
 #define TAIL (4u + ST_IPC_MAGIC_LENGTH) /* behind the footer: its length and the magic */
 
 #define LARGE_FILE_BYTES (UINT64_C(4) << 20)
-#define LARGE_BUDGET (UINT64_C(512) << 20)
-#define EVICTIONS_MAX   3u
-#define PLAIN_BYTES_MAX (UINT64_C(1) << 40) /* a footer that claims more is not believed, so sums cannot overflow */
+#define LARGE_BUDGET     (UINT64_C(512) << 20)
+#define EVICTIONS_MAX    3u
+#define PLAIN_BYTES_MAX  (UINT64_C(1) << 40) /* a footer that claims more is not believed, so sums cannot overflow */
 
 /* Gives an error from below the file's name; `inner` is what was said there. */
 static sluice_status blame(const st_fragment *fragment, sluice_status status, const sluice_error *inner,
@@ -486,12 +486,11 @@ static void drop_unpacked(st_fragment *fragment, bool evicts, bool is_in_use)
     const size_t columns = fragment->columns;
 
     fragment->is_streamed = true;
-    if (!is_in_use)
-        fg_drop_slices(fragment);
-    if (fragment->owned.unpacked == 0 || is_in_use)
+    if (is_in_use || fragment->owned.unpacked + fragment->slices.owned.unpacked == 0)
         return;
-    st_unpacked_remove(fragment->owned.unpacked);
-    st_ipc_owned_free(&fragment->owned);
+    fg_drop_slices(fragment);
+    fg_release_memory(fragment, &fragment->owned);
+    fg_end_lease(fragment);
     for (size_t i = fragment->owned_first * columns; i < fragment->owned_end * columns; i++) {
         column_state *state = &fragment->states[i];
         if (state->is_owned)
@@ -542,8 +541,8 @@ void st_fragment_close(st_fragment *fragment)
     PF_ARRAY_FREE(&fragment->id_ranges);
     free(fragment->cache);
     free(fragment->states);
-    st_unpacked_remove(fragment->owned.unpacked);
-    st_ipc_owned_free(&fragment->owned);
+    fg_release_memory(fragment, &fragment->owned);
+    fg_end_lease(fragment);
     st_ipc_owned_free(&fragment->spilled);
     free(fragment->block_sums);
     free(fragment->checked_blocks);

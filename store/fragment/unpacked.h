@@ -35,7 +35,14 @@ void st_unpacked_restrict(bool restricts);
 bool st_fragment_may_be_kept(const st_fragment *fragment);
 /* If this is false, the caller is its only user, and sees all that other threads have done to it. */
 bool st_fragment_is_shared(const st_fragment *fragment);
-/* Like st_fragment_drop_unpacked, for a caller which knows that no other holder uses a column. */
+/* Like st_fragment_drop_unpacked, for a caller which knows that no other holder uses a column without a lease. */
 void st_fragment_force_drop_unpacked(st_fragment *fragment);
+
+/* A *lease* keeps the columns that were read so far valid, also once the fragment has dropped them. So a scan can hand out each batch,
+ * and its memory lasts only as long as the consumer needs it. The fragment owns the result until its next drop. */
+typedef struct st_lease st_lease;
+sluice_status st_fragment_lease(st_fragment *fragment, st_lease **ret_lease, sluice_error *err);
+void st_lease_hold(st_lease *lease); /* holds the fragment too */
+void st_lease_release(st_lease *lease);
 
 #endif

@@ -6,6 +6,7 @@
  */
 #include "store/arrow/c_stream.h"
 #include "store/fragment/fragment.h"
+#include "store/fragment/unpacked.h"
 #include "store/labels/split.h"
 #include "store/read/filter.h"
 #include <stdlib.h>
@@ -88,14 +89,14 @@ static sluice_status truncate_batch(scan_stream *scan, uint64_t rows, sluice_err
     return SLUICE_OK;
 }
 
-static void hold_fragment(void *fragment)
+static void hold_lease(void *lease)
 {
-    st_fragment_hold(fragment);
+    st_lease_hold(lease);
 }
 
-static void let_fragment_go(void *fragment)
+static void release_lease(void *lease)
 {
-    st_fragment_close(fragment);
+    st_lease_release(lease);
 }
 
 static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_error *err)
@@ -115,12 +116,15 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
         }
         if (rows < batch->rows)
             PF_TRY(truncate_batch(scan, rows, err));
+        st_lease *lease = NULL;
+        if (batch->source)
+            PF_TRY(st_fragment_lease(batch->source, &lease, err));
         *ret_batch = (st_c_batch){.rows = rows,
                                   .columns = scan->columns,
                                   .kept = scan->kept,
-                                  .keeper = batch->source,
-                                  .hold = hold_fragment,
-                                  .let_go = let_fragment_go};
+                                  .keeper = lease,
+                                  .hold = hold_lease,
+                                  .let_go = release_lease};
         scan->left -= rows;
         scan->begun = true;
         return SLUICE_OK;

@@ -53,6 +53,7 @@ struct st_scan {
     st_table_reader *keeper;                        /* keeps fragments open, and has the list; NULL: nobody does */
     st_table_reader *supplier;                      /* of a detached scan, while it is being opened */
     enum { NOT_LENT, LENT_FIRST, LENT_AGAIN } loan; /* of `fragment` */
+    bool is_alone; /* it has opened `fragment` for itself, so others hold that only by leases */
     bool no_row_ids;
     uint32_t next_fragment, end;
     st_read_ahead ahead;
@@ -284,6 +285,7 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
         kept = NULL;
     if (kept && kept->fragment)
         PF_TRY(may_share(kept->fragment, &shares, err));
+    scan->is_alone = !shares;
     if (shares) {
         scan->fragment = kept->fragment;
         st_fragment_hold(scan->fragment);
@@ -300,6 +302,7 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(st_fragment_is_compressed(scan->fragment, &compressed, err));
     if (!compressed) {
+        scan->is_alone = false;
         kept->fragment = scan->fragment;
         st_fragment_hold(scan->fragment);
     }
@@ -341,13 +344,21 @@ static st_pass pass_of(const st_scan *scan)
     return pass;
 }
 
-/* After its last batch, a compressed fragment goes to the keeper, with the columns that the scan's caller still holds. */
+static void drop_batches(const st_scan *scan)
+{
+    if (scan->is_alone)
+        st_fragment_force_drop_unpacked(scan->fragment);
+    else
+        st_fragment_drop_unpacked(scan->fragment);
+}
+
+/* After its last batch, a compressed fragment goes to the keeper. */
 static void leave_fragment(st_scan *scan)
 {
     st_opened *kept = scan->keeper && scan->fragment ? &scan->keeper->opened[scan->fragment_number] : NULL;
     if (kept && !kept->fragment && !pf_mappings_over_budget() && !st_fragment_is_partial(scan->fragment) &&
         st_fragment_may_be_kept(scan->fragment)) {
-        st_fragment_drop_unpacked(scan->fragment);
+        drop_batches(scan);
         kept->fragment = scan->fragment;
     } else {
         st_fragment_close(scan->fragment);
@@ -555,7 +566,7 @@ static uint64_t count_living(const st_scan *scan, const st_row_set *dead, const 
 static sluice_status enter_batch(st_scan *scan, const st_row_set *dead, uint64_t rows, sluice_error *err)
 {
     if (scan->loan == NOT_LENT)
-        st_fragment_drop_unpacked(scan->fragment);
+        drop_batches(scan);
     else if (scan->loan == LENT_FIRST || st_unpacked_is_over_budget())
         st_fragment_force_drop_unpacked(scan->fragment);
     scan->picks = (st_picks){0};

@@ -206,7 +206,8 @@ sluice_status st_edit_objects(const st_edit *edit, st_object_fn *each, void *con
             PF_TRY(name_object(edit->table, "fragments", add->borrows.lenders[k].file.name, each, context, err));
         for (unsigned end = 0; end < 2; end++)
             if (add->codings.ends[end].directory.name[0])
-                PF_TRY(name_object(edit->table, "fragments", add->codings.ends[end].directory.name, each, context, err));
+                PF_TRY(
+                    name_object(edit->table, "fragments", add->codings.ends[end].directory.name, each, context, err));
         for (uint32_t r = 0; r < add->run_count; r++) {
             char file[sizeof add->runs->info.name];
             bool shared = st_run_is_adjacency(&add->runs[r].info, file);
