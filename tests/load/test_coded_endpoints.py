@@ -130,12 +130,13 @@ class CodedEndpoints(ProgramTest):
         self.assertIn("K.csv:702", self.refused(4, "load", "G", *words, env=CODED).err)
 
     def test_a_node_that_is_deleted_meanwhile_fails_the_load(self):
-        for point, action in ("keys.after_directory", signal.SIGCONT), ("load.after_edits", signal.SIGCONT), (
-            "load.after_edits", signal.SIGKILL):
+        planned = [("load.after_edits", action) for action in (signal.SIGCONT, signal.SIGKILL)]
+        for point, action in ("keys.after_directory", signal.SIGCONT), *planned:
             with self.subTest(point=point, action=action):
                 self.load(self.nodes(), "--mode", "overwrite")
                 edges = self.edges([*self.pairs, (PEOPLE[0], PEOPLE[-1])])
-                process = self.start("load", "G", edges, "--workers", "1", env={**CODED, "SLUICE_FAILPOINT": f"{point}=stop"})
+                stop = {**CODED, "SLUICE_FAILPOINT": f"{point}=stop"}
+                process = self.start("load", "G", edges, "--workers", "1", env=stop)
                 worker = self.stopped_worker(process)
                 self.delete(PEOPLE[-1])
                 os.kill(worker, action)
@@ -219,8 +220,8 @@ class CodedEndpoints(ProgramTest):
         for number, point in enumerate([*points, "load.after_edits=kill"]):
             with self.subTest(point=point):
                 people = [*PEOPLE, f"new {number}"]
-                words = self.nodes(keys=people), self.edges(self.pairs[number:]), "--mode", "overwrite", "--workers", "2"
-                self.coded(*words, env={"SLUICE_FAILPOINT": point})
+                words = self.nodes(keys=people), self.edges(self.pairs[number:]), "--mode", "overwrite"
+                self.coded(*words, "--workers", "2", env={"SLUICE_FAILPOINT": point})
                 self.assertIn(" kill\n", self.read("trace"))
                 self.assert_stored(self.pairs[number:])
         self.done("gc", "G", "--keep", "1")
