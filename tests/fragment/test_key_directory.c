@@ -164,7 +164,8 @@ static void write_edges(scene *s)
 {
     static char names[][8] = {"from", "to", "id", "day", "time", "price", "amount", "uuid", "kind", "flag"};
     const st_type key = type_of_keys(s), decimal = ST_DECIMAL_OF(9, 2);
-    const st_type types[] = {key, key, ST_INT64, ST_DATE, ST_TIMESTAMP, ST_FLOAT64, decimal, ST_STRING, ST_STRING, ST_BOOL};
+    const st_type types[] = {key,        key,     ST_INT64,  ST_DATE,   ST_TIMESTAMP,
+                             ST_FLOAT64, decimal, ST_STRING, ST_STRING, ST_BOOL};
     const st_key_coder coder = {s->ref, s, rank_keys};
     sluice_error err = {0};
     st_column_spec specs[COUNT(types)];
@@ -234,8 +235,10 @@ static void expect_directory(const scene *s)
     for (uint64_t rank = s->keys; rank-- > 0;) {
         int32_t offsets[2] = {0};
         ASSERT_OK(st_directory_measure(directory, s->dir.volume, &rank, 1, &bytes, &err));
-        st_text_output tight = {offsets, text, text, text + bytes - (bytes > 0)}, out = {offsets, text, text, text + bytes};
-        ASSERT_FAILS(bytes > 0 ? SLUICE_CORRUPT : SLUICE_OK, st_directory_gather(directory, NULL, &rank, 1, &tight, &err));
+        st_text_output tight = {offsets, text, text, text + bytes - (bytes > 0)},
+                       out = {offsets, text, text, text + bytes};
+        ASSERT_FAILS(bytes > 0 ? SLUICE_CORRUPT : SLUICE_OK,
+                     st_directory_gather(directory, NULL, &rank, 1, &tight, &err));
         ASSERT_OK(st_directory_gather(directory, NULL, &rank, 1, &out, &err));
         expect_cell(&(st_column){type_of_keys(s), 1, .offsets = offsets, .data = text}, 0, view(s->sorted), rank);
         assert_int_equal(st_directory_hash(directory, rank), hash_key(view(s->sorted), rank));

@@ -12,8 +12,8 @@
 #define PREFIX         5u
 #define TEXT_BYTES_MAX (1u << 20)
 
-static const st_type types[] = {ST_STRING,  ST_INT32, ST_INT64,        ST_FLOAT32,  ST_FLOAT64,
-                                ST_DECIMAL_OF(38, 2), ST_BOOL,  ST_VECTOR_OF(2), ST_COMMIT_ID};
+static const st_type types[] = {ST_STRING, ST_INT32,        ST_INT64,    ST_FLOAT32, ST_FLOAT64, ST_DECIMAL_OF(38, 2),
+                                ST_BOOL,   ST_VECTOR_OF(2), ST_COMMIT_ID};
 
 typedef struct decoded {
     st_column column;
@@ -26,7 +26,8 @@ static decoded decode(const st_packed *packed, uint64_t first, uint64_t count)
 {
     const size_t width = st_type_width(packed->shape.type);
     const size_t size = width > 0 ? count * width : st_packed_measure(packed, first, count);
-    decoded d = {packed->shape, malloc(size + (width > 0 ? 0 : ST_PACK_SLACK)), calloc(count + 1, sizeof(int32_t)), true};
+    decoded d = {packed->shape, malloc(size + (width > 0 ? 0 : ST_PACK_SLACK)), calloc(count + 1, sizeof(int32_t)),
+                 true};
 
     fuzz_demand(d.bytes && d.offsets);
     if (width > 0) {

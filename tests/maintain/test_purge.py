@@ -118,7 +118,8 @@ class Erasure:
         keys = [self.people(0, 100), self.people(100, 100, compress=True, index=True), self.people(200, 100)]
         graph.optimize("P", compress=True)  # its fragment has row ids, so gc keeps it until its removal is folded
         word = self.text()
-        graph.load({"S": [{"k": word}, *({"k": self.public(str(i))} for i in range(50))], "Q": [{"id": 1, "old": self.text()}]})
+        words = [{"k": word}, *({"k": self.public(str(i))} for i in range(50))]
+        graph.load({"S": words, "Q": [{"id": 1, "old": self.text()}]})
         graph.load({"Gone": [{"text": self.text()}], "P": [{"id": 1000, "name": self.text(), "n": self.number()}]})
         graph.load({"P": [{"id": 1000, "name": "new", "n": 1}]}, mode="upsert")
         graph.load({"P": [{"id": 1001}, {"id": 1001, "name": self.text()}]}, on_error="skip")
@@ -278,7 +279,7 @@ class Packed(Packing, Local):
     test_refusals_and_retries = test_an_error_after_the_commit_of_a_step_reports_the_callers_operation = None
 
     def plant_keys(self):
-        """A secret key, at both endpoints of an edge. Returns it, and the fragments and key directories that hold it."""
+        """Loads a secret key and an edge. Returns the key, and the fragments and key directories that hold it."""
         self.create({"nodes": SCHEMA["nodes"], "edges": {"L": {"from": "S", "to": "S"}}})
         keys = [self.text(), *(self.public(str(i)) for i in range(300))]
         self.graph.load({"S": [{"k": key} for key in keys], "L": [{"from": key, "to": key} for key in keys]})

@@ -16,6 +16,8 @@ PACKED = {"SLUICE_TEST_PACK": "1", "SLUICE_NO_ATTACH": "1"}  # rows in the log s
 
 class PackedColumns(unittest.TestCase):
     def test_packing_changes_no_answer(self):
+        # scripts/test builds the programs that a test names, and test_history needs this one.
+        self.assertTrue(Path(os.environ["SLUICE_BUILD_DIR"], "tests", "history_actor").exists())
         for name in SCRIPTS:
             with self.subTest(name):
                 script = Path(__file__).parents[1] / f"{name}.py"

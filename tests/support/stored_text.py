@@ -1,7 +1,7 @@
 """Finds the files that hold a text, also where packing or zstd hides it from a search of their bytes.
 
-Every fragment and key directory is decoded, whether or not a commit names it. One that cannot be decoded raises `Undecodable`,
-and so never counts as clean.
+Every fragment and key directory is decoded, whether or not a commit names it. One that cannot be decoded raises
+`Undecodable`, and so never counts as clean.
 """
 
 import contextlib
