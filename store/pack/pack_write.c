@@ -114,9 +114,8 @@ static uint32_t *find_slot(const dictionary *known, const st_column *texts, st_d
         uint32_t *slot = &known->slots[(hash + step) & known->mask];
         if (*slot == 0)
             return slot;
-        const int32_t *offsets = &texts->offsets[*slot - 1];
-        const bool has_same_length = (size_t)(offsets[1] - offsets[0]) == text.length;
-        if (has_same_length && (text.length == 0 || st_same_bytes(texts->data + offsets[0], text.bytes, text.length)))
+        const st_datum other = st_column_datum(texts, *slot - 1);
+        if (other.length == text.length && (text.length == 0 || st_same_bytes(other.bytes, text.bytes, text.length)))
             return slot;
     }
     return NULL;
@@ -127,9 +126,10 @@ static sluice_status number_texts(const st_column *column, dictionary *known, in
                                   sluice_error *err)
 {
     const uint64_t most = (uint64_t)(column->offsets[column->length] - column->offsets[0]) / 2;
-    st_column texts = {0};
+    st_column texts;
     uint64_t bytes = 0;
 
+    st_builder_view(known->texts, &texts);
     for (uint64_t row = 0; row < column->length; row++) {
         const st_datum text = {column->data + column->offsets[row],
                                (size_t)(column->offsets[row + 1] - column->offsets[row])};

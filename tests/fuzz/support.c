@@ -16,12 +16,6 @@ bool __wrap_pf_xxh128_equal(pf_xxh128 a, pf_xxh128 b)
     return true;
 }
 
-void fuzz_demand(bool condition)
-{
-    if (!condition)
-        abort();
-}
-
 bool fuzz_is_refusal(sluice_status status)
 {
     return status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_RESOURCE_LIMIT;

@@ -10,6 +10,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #define FUZZ_TABLE 70u
 #define FUZZ_NAME  "input.out" /* so that adjacency can be named as a run */
@@ -18,7 +19,11 @@
 pf_sim_disk *fuzz_disk(const char *folder, const uint8_t *data, size_t size, pf_volume **ret_volume);
 void fuzz_disk_free(pf_sim_disk *disk, pf_volume *volume);
 /* Ends the process unless `condition`: what a target may demand of any input. */
-void fuzz_demand(bool condition);
+static inline void fuzz_demand(bool condition)
+{
+    if (!condition)
+        abort();
+}
 /* What hostile bytes may lead to. */
 bool fuzz_is_refusal(sluice_status status);
 
