@@ -31,6 +31,7 @@ class Tenant:
         self.directory = Path(host.path("tenants/" + host.operator.show("t")["entry"]))
 
     def load(self, size: int, rows: int = 300, **flags: object) -> None:
+        flags = {"no_compress": True, **flags}  # packing would halve the size
         lines = (f"{self.rows + i},{noise(size // rows // 2).hex()}\n" for i in range(rows))
         self.graph.load({"P": self.host.path(self.host.write("p.csv", "id,v\n" + "".join(lines)))}, **flags)
         self.rows += rows
