@@ -132,8 +132,13 @@ static sluice_status write_file(void *context, co_task *task, sluice_error *err)
 
 static const co_task_phase piece_phase = {"piece", write_piece, .id = 56, .streams = true, OF_THE_LIST};
 static const co_task_phase file_phase = {"index", write_file, .id = 52, OF_THE_LIST};
-const co_task_phase *const maintain_phases[] = {
-    &maintain_survey_phase, &optimize_keys_phase, &optimize_directory_phase, &item_phase, &piece_phase, &file_phase, NULL};
+const co_task_phase *const maintain_phases[] = {&maintain_survey_phase,
+                                                &optimize_keys_phase,
+                                                &optimize_directory_phase,
+                                                &item_phase,
+                                                &piece_phase,
+                                                &file_phase,
+                                                NULL};
 
 /* The leader: runs all phases, and fills the list's results. */
 static sluice_status run_work(maintain_job *job, sluice_error *err)

@@ -76,7 +76,7 @@ typedef struct maintain_work {
     PF_ARRAY(uint32_t) covers;    /* the items that are covered */
     maintain_result *results;     /* per item. In a worker, only the edits that it has needed */
     ad_directories directories;
-    st_edit_add planned;          /* stands for the unwritten fragment of this process's piece */
+    st_edit_add planned; /* stands for the unwritten fragment of this process's piece */
 } maintain_work;
 
 typedef struct maintain_slice { /* consecutive fragments of a table */

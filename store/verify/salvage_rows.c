@@ -246,7 +246,8 @@ static sluice_status rescue_batches(fragment_rescue *rescue, const st_fragment_i
     pf_volume *volume = st_graph_volume(rescue->salvage->graph);
     sluice_error found = {0};
 
-    PF_TRY(note_failure(rescue, st_fragment_open(volume, rescue->type->table, info, &rescue->file, &found), &found, err));
+    PF_TRY(
+        note_failure(rescue, st_fragment_open(volume, rescue->type->table, info, &rescue->file, &found), &found, err));
     while (rescue->file && has_batch(rescue)) {
         const uint64_t before = rescue->rescued;
         PF_TRY(note_failure(rescue, scan_rows(rescue, &found), &found, err));

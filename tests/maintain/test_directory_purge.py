@@ -18,7 +18,8 @@ class DirectoryPurge(CodedGraph):
         self.environment.update(FORCED)
         self.load("P=" + self.write("secret.csv", f"id\n{SECRET}\n"))
         links = self.write("l.csv", f"from,to\nq,{make_key(1)}\n")
-        self.load("P=" + self.write_nodes(300), "Q=" + self.write("q.csv", "id\nq\n"), "K=" + self.write_edges(900), "L=" + links)
+        self.write("q.csv", "id\nq\n")
+        self.load("P=" + self.write_nodes(300), "Q=q.csv", "K=" + self.write_edges(900), "L=" + links)
         self.optimize()
         self.collect()
         self.assertEqual([file.suffix for file in files_holding(self.path("G"), SECRET)].count(".keys"), 2)
@@ -100,13 +101,16 @@ class DirectoryPurge(CodedGraph):
         self.assert_erased()
 
     def test_a_directory_that_is_added_meanwhile_starts_a_round(self) -> None:
-        load = self.start("load", "G", "K=" + self.write_edges(900), env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"})
+        edges = self.write_edges(900)
+        load = self.start("load", "G", "K=" + edges, env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"})
         loading = load, self.stopped_process(load)
         self.delete()
         stopped = self.stop_purge("purge.after_rewrite=stop@1")
         self.resume(*loading)
         self.resume(*stopped)
         self.assertEqual(len(self.rows("K")), 1800)
+        kinds = [commit["kind"] for commit in self.done("log", "G", "--json").lines]
+        self.assertIn("optimize", kinds[: kinds.index("load")])
         self.assert_erased()
 
 

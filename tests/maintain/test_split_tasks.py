@@ -55,7 +55,7 @@ class Split(ProgramTest):
         }
 
     def content_of(self, name):
-        """Of an adjacency file only the blocks, since its footer has the names of fragments. A fragment names its key directory."""
+        """Without the names of other files: the footer of an adjacency file, and a fragment's key directory."""
         with open(self.path("G/" + name), "rb") as file:
             data = re.sub(rb"[0-9a-f-]+\.keys", b"", file.read())
         if name.endswith((".out", ".in")):

@@ -21,12 +21,12 @@ typedef struct wk_compaction {
     const st_type_def *type;
     const uint32_t *fragments; /* numbers in the base's list, ascending */
     uint32_t count;
-    char prefix[48];            /* of the files' names */
-    uint64_t number;            /* the first of WK_SINK_NAMES */
-    st_compression compression; /* ST_COMPRESSION_UNSET: the table's */
-    bool no_ends, no_runs;      /* as in wk_sink_setup */
+    char prefix[48];               /* of the files' names */
+    uint64_t number;               /* the first of WK_SINK_NAMES */
+    st_compression compression;    /* ST_COMPRESSION_UNSET: the table's */
+    bool no_ends, no_runs;         /* as in wk_sink_setup */
     const st_key_coder *coders[2]; /* likewise */
-    const wk_spool *spool;      /* where entries of the new runs go that do not fit into memory */
+    const wk_spool *spool;         /* where entries of the new runs go that do not fit into memory */
     void (*advance)(void *context, uint64_t rows, uint64_t bytes); /* progress; NULL allowed */
     void *advance_context;
     /* If `append` is set, the fragment is written for another schema, and the edit only adds it. */
