@@ -20,6 +20,7 @@ from tiers import TESTS, groups_of, read_tiers
 # Targets that a test, or each test of an area, needs without naming them.
 UNNAMED = {
     "install.test_install": "sluice_static|sluice_words",
+    "load.test_load_crash_coded": "area_load",
     "load.test_load_crash_early": "area_load",
     "matrix": "matrix_(driver|library)",
     "measure.test_bench": "bench_(commits|kinds|gate|statements)",

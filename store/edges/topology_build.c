@@ -18,6 +18,13 @@
 #define PLAIN_ROWS    32u
 #define EXCESS_BYTES  (UINT64_C(8) << 20) /* beyond the ceiling, for blocks that are too small to spill */
 
+typedef struct rank_map { /* of one key directory */
+    st_directory_ref ref;
+    const tp_nodes *nodes;
+    st_key_directory *directory;
+    uint32_t *numbers; /* by rank: 1 + the node number, or 0 if that is not known yet */
+} rank_map;
+
 typedef struct job {
     const st_topology *view;
     tp_kept *kept;
@@ -25,6 +32,8 @@ typedef struct job {
     sluice_error *err;
     bool unfit;
     uint32_t (*ends)[2]; /* while the base is built: node numbers, by row number */
+    rank_map maps[2];    /* by end; the first serves both if it can */
+    pf_buffer ranks[2];  /* of one batch of a fragment */
 } job;
 
 /* ---- memory ---- */
@@ -192,18 +201,83 @@ static sluice_status hash_batch(const batch *rows, const st_endpoint_key *key, u
     return SLUICE_OK;
 }
 
+static void close_map(rank_map *map)
+{
+    st_directory_close(map->directory);
+    free(map->numbers);
+    *map = (rank_map){0};
+}
+
+/* Reads the ranks of a batch's endpoint, and finds their map. That is NULL if the batch has text, or if memory is short. */
+static sluice_status read_ranks(job *j, const batch *rows, st_fragment *fragment, uint32_t number, uint32_t end,
+                                rank_map **ret_map)
+{
+    const st_directory_ref *ref = &st_fragment_codings(fragment)->ends[end].directory;
+    const tp_nodes *nodes = j->kept->nodes[end];
+    bool is_coded = false;
+
+    *ret_map = NULL;
+    if (ref->keys == 0 || !pf_budget_has_room(j->kept->handle->budget, ref->keys * sizeof(uint32_t)))
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_reserve(&j->ranks[end], st_fragment_batch_rows(fragment, number) * sizeof(uint64_t), j->err));
+    PF_TRY(st_fragment_ranks(fragment, number, end, (void *)j->ranks[end].data, &is_coded, j->err));
+    if (!is_coded)
+        return SLUICE_OK;
+    const bool shares_first = j->maps[0].nodes == nodes && st_directory_refs_equal(&j->maps[0].ref, ref);
+    rank_map *map = &j->maps[shares_first ? 0 : end];
+    if (!st_directory_refs_equal(&map->ref, ref)) {
+        close_map(map);
+        PF_TRY(st_directory_open(st_graph_volume(rows->reader->graph), rows->reader->table, ref, ST_FETCH_WHOLE,
+                                 &map->directory, j->err));
+        PF_TRY(st_directory_load(map->directory, st_graph_volume(rows->reader->graph), 0, ref->keys, j->err));
+        PF_TRY(PF_NEW(map->numbers, ref->keys, j->err));
+        map->ref = *ref;
+        map->nodes = nodes;
+    }
+    *ret_map = map;
+    return SLUICE_OK;
+}
+
+/* Each key is hashed once, however many edges it has. */
+static void number_ranks(job *j, rank_map *map, uint32_t end, const uint64_t *ranks, batch *rows)
+{
+    uint64_t hashes[BATCH];
+    uint32_t unknown[BATCH], numbers[BATCH], count = 0;
+
+    for (uint32_t i = 0; i < rows->count; i++) {
+        rows->numbers[end][i] = map->numbers[ranks[i]] - 1;
+        unknown[count] = i;
+        count += rows->numbers[end][i] == UINT32_MAX;
+    }
+    for (uint32_t k = 0; k < count; k++)
+        hashes[k] = st_directory_hash(map->directory, ranks[unknown[k]]);
+    number_hashes(j, j->kept->nodes[end], hashes, count, numbers);
+    for (uint32_t k = 0; k < count && !j->unfit; k++) {
+        rows->numbers[end][unknown[k]] = numbers[k];
+        map->numbers[ranks[unknown[k]]] = numbers[k] + 1;
+    }
+}
+
 static sluice_status number_fragment(job *j, st_fragment *fragment, bool own, batch *rows, batch_fn *each)
 {
     const uint32_t ends = rows->reader->type->edge ? 2 : 1;
     uint64_t hashes[BATCH];
     st_endpoint_key keys[2];
+    rank_map *maps[2];
     for (uint32_t i = 0; i < st_fragment_batches(fragment) && !j->unfit; i++) {
         const uint64_t count = st_fragment_batch_rows(fragment, i);
-        for (uint32_t end = 0; end < ends; end++)
-            PF_TRY(st_endpoint_keys(rows->reader, fragment, i, end, &keys[end], j->err));
+        for (uint32_t end = 0; end < ends; end++) {
+            PF_TRY(read_ranks(j, rows, fragment, i, end, &maps[end]));
+            if (!maps[end])
+                PF_TRY(st_endpoint_keys(rows->reader, fragment, i, end, &keys[end], j->err));
+        }
         for (uint64_t first = 0; first < count && !j->unfit; first += BATCH, rows->place += rows->count) {
             rows->count = count - first < BATCH ? (uint32_t)(count - first) : BATCH;
             for (uint32_t end = 0; end < ends; end++) {
+                if (maps[end]) {
+                    number_ranks(j, maps[end], end, (const uint64_t *)(void *)j->ranks[end].data + first, rows);
+                    continue;
+                }
                 PF_TRY(hash_batch(rows, &keys[end], first, hashes, j->err));
                 number_hashes(j, j->kept->nodes[rows->side + end], hashes, rows->count, rows->numbers[end]);
             }
@@ -573,6 +647,10 @@ sluice_status tp_show(const st_topology *view, const st_topology_demand *demand,
     job j = {.view = view, .kept = view->kept, .demand = demand, .err = err};
     j.unfit = j.kept->base.fragments == 0 && has_too_much_excess(j.kept->handle);
     const sluice_status status = j.unfit ? SLUICE_OK : show(&j);
+    for (uint32_t end = 0; end < 2; end++) {
+        close_map(&j.maps[end]);
+        pf_buffer_free(&j.ranks[end]);
+    }
     if (status != SLUICE_OK || j.unfit) {
         tp_discard(j.kept);
         return status;

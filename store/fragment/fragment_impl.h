@@ -20,6 +20,8 @@
 #include "store/fragment/thin_footer.h"
 #include "store/pack/pack.h"
 
+#define FG_LARGE_FILE_BYTES (UINT64_C(4) << 20) /* of decoded values, from which on large pages pay */
+
 typedef struct column_state {
     bool ready;
     bool is_sparse;          /* not ready, but cached without its values (cells.h) */

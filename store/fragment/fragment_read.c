@@ -21,10 +21,9 @@
 
 #define TAIL (4u + ST_IPC_MAGIC_LENGTH) /* behind the footer: its length and the magic */
 
-#define LARGE_FILE_BYTES (UINT64_C(4) << 20)
-#define LARGE_BUDGET     (UINT64_C(512) << 20)
-#define EVICTIONS_MAX    3u
-#define PLAIN_BYTES_MAX  (UINT64_C(1) << 40) /* a footer that claims more is not believed, so sums cannot overflow */
+#define LARGE_BUDGET    (UINT64_C(512) << 20)
+#define EVICTIONS_MAX   3u
+#define PLAIN_BYTES_MAX (UINT64_C(1) << 40) /* a footer that claims more is not believed, so sums cannot overflow */
 
 /* Gives an error from below the file's name; `inner` is what was said there. */
 static sluice_status blame(const st_fragment *fragment, sluice_status status, const sluice_error *inner,
@@ -824,7 +823,7 @@ static bool holds_other_batches(const st_fragment *fragment, uint32_t batch)
 /* A large page of which little is used is a small part of such a fragment and of such a budget. */
 static bool may_use_large_pages(const st_fragment *fragment)
 {
-    return fragment->form.plain_bytes >= LARGE_FILE_BYTES && st_unpacked_budget() >= LARGE_BUDGET;
+    return fragment->form.plain_bytes >= FG_LARGE_FILE_BYTES && st_unpacked_budget() >= LARGE_BUDGET;
 }
 
 sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, uint32_t skipped,

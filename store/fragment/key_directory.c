@@ -9,11 +9,13 @@
 #include "store/fragment/attached.h"
 #include "store/fragment/fragment_impl.h"
 #include "store/fragment/key.h"
+#include "store/fragment/unpacked.h"
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define IDLE_MAX 4u  /* directories without a user that stay open */
-#define AT_ONCE  64u /* keys whose cache misses overlap */
+#define IDLE_MAX    4u  /* directories without a user that stay open */
+#define BUDGET_PART 4u  /* of the budget for decoded columns, which an expanded directory may take */
+#define AT_ONCE     64u /* keys whose cache misses overlap */
 
 struct st_key_directory {
     st_key_directory *next;
@@ -25,6 +27,8 @@ struct st_key_directory {
     pthread_mutex_t mutex;
     st_fragment *file;
     st_type type;
+    atomic_uint_fast64_t gathered;       /* keys, by passes over many edges */
+    st_ipc_owned expanded;               /* the batches that expand() has decoded */
     _Atomic(const st_texts *) batches[]; /* NULL: not loaded */
 };
 
@@ -51,6 +55,8 @@ static void lock_listing(void)
 static void destroy(st_key_directory *directory)
 {
     st_fragment_close(directory->file);
+    st_unpacked_remove(directory->expanded.unpacked);
+    st_ipc_owned_free(&directory->expanded);
     PF_ALWAYS(pthread_mutex_destroy(&directory->mutex) == 0);
     free(directory);
 }
@@ -324,6 +330,50 @@ sluice_status st_directory_measure(st_key_directory *directory, pf_volume *volum
     return SLUICE_OK;
 }
 
+/* With the mutex. A batch stays as it is if it is malformed, or if memory is short. */
+static void expand_batch(st_key_directory *directory, uint32_t number)
+{
+    const st_texts *packed = directory->batches[number];
+
+    if (!packed || packed->coding != ST_TEXT_SYMBOLS)
+        return;
+    const size_t offset_bytes = ((size_t)packed->count + 1) * sizeof(int32_t);
+    st_texts *plain =
+        st_ipc_owned_add(&directory->expanded, sizeof *plain + offset_bytes + packed->plain_bytes + ST_PACK_SLACK);
+    if (!plain)
+        return;
+    int32_t *offsets = (void *)(plain + 1);
+    uint8_t *data = (uint8_t *)offsets + offset_bytes;
+    offsets[0] = 0;
+    if (!st_texts_read(packed, 0, packed->count, &(st_text_output){offsets, data, data, data + packed->plain_bytes}))
+        return;
+    *plain = (st_texts){ST_TEXT_VERBATIM,
+                        packed->count,
+                        packed->plain_bytes,
+                        packed->plain_bytes,
+                        {(const uint8_t *)offsets, .scale = 1, .width = 32},
+                        .stored = data};
+    directory->batches[number] = plain;
+}
+
+/* Copying a key is four times as fast as decoding its symbols. So once passes have gathered as many keys as there are, all are decoded. */
+static void expand_if_due(st_key_directory *directory, uint64_t count)
+{
+    const uint64_t before = atomic_fetch_add(&directory->gathered, count), keys = directory->ref.keys;
+    const st_fragment *file = directory->file;
+
+    if (before > keys || before + count <= keys)
+        return;
+    if (file->form.plain_bytes > st_unpacked_budget() / BUDGET_PART || st_unpacked_is_over_budget())
+        return;
+    PF_ALWAYS(pthread_mutex_lock(&directory->mutex) == 0);
+    directory->expanded.keeps_many = file->form.plain_bytes >= FG_LARGE_FILE_BYTES;
+    for (uint32_t i = 0; i < file->batch_count; i++)
+        expand_batch(directory, i);
+    st_unpacked_add(directory->expanded.unpacked);
+    PF_ALWAYS(pthread_mutex_unlock(&directory->mutex) == 0);
+}
+
 sluice_status st_directory_gather(st_key_directory *directory, pf_volume *volume, const uint64_t *ranks, uint64_t count,
                                   st_text_output *out, sluice_error *err)
 {
@@ -331,12 +381,15 @@ sluice_status st_directory_gather(st_key_directory *directory, pf_volume *volume
     st_datum stored[AT_ONCE];
     st_text_output to = *out;
 
+    if (count > ST_FEW_ROWS)
+        expand_if_due(directory, count);
     for (uint64_t done = 0, some; done < count; done += some) {
         some = count - done < AT_ONCE ? count - done : AT_ONCE;
         for (uint64_t i = 0; i < some; i++) {
             PF_TRY(find_batch(directory, volume, ranks[done + i], &batches[i], err));
             stored[i] = st_texts_locate(batches[i], ranks[done + i] % ST_DIRECTORY_BATCH);
             __builtin_prefetch(stored[i].bytes);
+            __builtin_prefetch(stored[i].bytes ? (const char *)stored[i].bytes + stored[i].length : NULL);
         }
         for (uint64_t i = 0; i < some; i++)
             if (!st_texts_decode(batches[i], stored[i], &to))
