@@ -7,7 +7,7 @@
 #include "ops/operation.h"
 #include "store/fragment/fragment.h"
 
-#define OP_NO_COMPRESS_FIELD {"no-compress", 0, OP_FLAG, NULL, "store the data uncompressed, also in later writes", 0}
+#define OP_NO_COMPRESS_FIELD {"no-compress", 0, OP_FLAG, NULL, "store plain Arrow files, also in later writes", 0}
 
 /* ST_COMPRESSION_UNSET if neither flag is given. */
 static inline sluice_status op_read_compression(const op_call *call, st_compression *ret_compression, sluice_error *err)

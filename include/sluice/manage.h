@@ -171,7 +171,7 @@ typedef struct sluice_load_options {
     bool create_branch;  /* options->branch must not be there, and is made with this load ... */
     const char *from;    /* ... at this branch or commit; NULL: main */
     bool ignore_unknown; /* columns that the schema does not have */
-    bool compress;       /* zstd in what is stored; scans then copy */
+    bool compress;       /* pack all files, and use zstd for a column where that is smaller */
     bool index;          /* the edges get their adjacency in the same commit, as by `sluice index` */
     uint64_t memory;     /* bytes; 0: half of what there is */
 

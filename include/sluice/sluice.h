@@ -149,8 +149,9 @@ typedef struct sluice_scan_options {
 } sluice_scan_options;
 /* The rows of a type as a stream of record batches, in no order that means anything. Types are Arrow's bool, int32,
  * int64, uint64, float, double, utf8, binary, date32, timestamp[us, UTC]; ends of edges with several key members are
- * structs. Rows of files that are not compressed are not copied: arrays point into the mapped file, which stays mapped
- * until they are released. The stream's get_next fails with EIO or ENOMEM, and get_last_error then says why. */
+ * structs. Large files are packed, unless they were written with "no_compress", and their rows are decoded into memory.
+ * Rows of plain files are not copied: arrays point into the mapped file. Either stays valid until the arrays are
+ * released. The stream's get_next fails with EIO or ENOMEM, and get_last_error then says why. */
 sluice_status sluice_scan(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
                           struct ArrowArrayStream *ret_stream, sluice_error *err);
 /* The same with the values of the filter's $names, as a JSON object (NULL: none), which is read only during the call. */

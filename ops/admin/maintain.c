@@ -17,7 +17,7 @@
 static const op_field index_fields[] = {COMMON_FIELDS, {0}};
 static const op_field optimize_fields[] = {
     COMMON_FIELDS,
-    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd), even if that saves little", OP_DENIABLE},
+    {"compress", 0, OP_FLAG, NULL, "pack all fragments, and use zstd where that is smaller", OP_DENIABLE},
     OP_NO_COMPRESS_FIELD,
     OP_NO_INDEX_FIELD,
     {"purge", 0, OP_FLAG, NULL,

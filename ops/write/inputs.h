@@ -68,7 +68,7 @@
     OP_STRICT_FIELDS, \
     {"as-before", 0, OP_FLAG, NULL, "read each file as the graph's earlier imports of its name did (the default)", 0}, \
     {"no-as-before", 0, OP_FLAG, NULL, "ignore how earlier imports read these files; links still apply", 0}, \
-    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0}, \
+    {"compress", 0, OP_FLAG, NULL, "pack all fragments, and use zstd where that is smaller", 0}, \
     OP_NO_COMPRESS_FIELD, \
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit, for fast traversals", 0}, \
     OP_NO_INDEX_FIELD, \

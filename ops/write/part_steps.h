@@ -16,7 +16,7 @@
     {"max-errors", 0, OP_NUMBER, "N", "fail if more than N rows are skipped", 0}
 #define OP_PARTS_STAGE_FIELDS \
     {"part", 0, OP_NUMBER, "N", "the number of this part, from 0", 0}, \
-    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0}, \
+    {"compress", 0, OP_FLAG, NULL, "pack all fragments, and use zstd where that is smaller", 0}, \
     OP_NO_COMPRESS_FIELD, \
     OP_PARTS_MODE_FIELDS, \
     OP_STRICT_FIELDS, \

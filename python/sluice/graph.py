@@ -788,7 +788,7 @@ class Graph:
                  map: Map | None = None, **flags: Any) -> Document:
         """Compacts types (default: all). Other arguments are the flags of `sluice optimize`, such as no_compress=True.
 
-        It compresses a type where that pays. With compress=False, each type keeps the compression that it has.
+        It also packs large plain fragments, unless compress=False. compress=True adds zstd where that is smaller.
         With purge=True, gc can then erase all deleted data, unless the result's "holders" keep it.
 
         With `map`, such as Executor.map, a scheduler's workers do the work, as for DistributedLoad.commit. `workers` is
