@@ -230,7 +230,7 @@ static uint64_t rows_aimed_at(const st_type_def *type)
 
 static bool is_small_file(const st_edit_add *add, const st_type_def *type, uint64_t aim)
 {
-    return !add->fragment.attached && st_add_row_bytes(add) < aim / 2 && add->fragment.rows < rows_aimed_at(type) / 2;
+    return !add->fragment.attached && st_add_plain_bytes(add) < aim / 2 && add->fragment.rows < rows_aimed_at(type) / 2;
 }
 
 /* A small file may be a full fragment, compressed. Footers are read only if the files reach the threshold. */

@@ -173,7 +173,7 @@ static sluice_status add_parts(schema_rewrite *rewrite, co_write *write, uint64_
             covered[rewrite->parts[p].fragments[i]] = true;
     for (uint32_t i = 0; i < reader->list.count; i++) {
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
-        const uint64_t row_bytes = st_add_row_bytes(&reader->list.fragments[i]);
+        const uint64_t row_bytes = st_add_plain_bytes(&reader->list.fragments[i]);
         if (covered[i] || info->rows == reader->list.dead_count[i])
             continue;
         if (rows + info->rows > PART_ROWS || bytes + row_bytes > PART_BYTES ||

@@ -243,6 +243,7 @@ static sluice_status scan_shared(search *search_, const edge_table *table, st_fr
         for (uint32_t end = 0; end < 2; end++)
             PF_TRY(st_table_reader_column(table->links->edges, fragment, i, end, &ends[end], err));
         PF_TRY(scan_batch(search_, table, ends, place, st_fragment_batch_rows(fragment, i), err));
+        st_fragment_drop_unpacked(fragment);
     }
     return SLUICE_OK;
 }

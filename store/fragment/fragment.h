@@ -20,7 +20,9 @@
 typedef struct st_fragment_info {
     char name[64]; /* file name below tables/<id>/fragments/: "<attempt id>-<n>.arrow" */
     uint64_t rows;
-    uint64_t bytes;    /* of the file */
+    uint64_t bytes; /* of the file */
+    uint64_t
+        plain_bytes;   /* about its size as a plain file, if it is packed; else 0. It only guides how work is divided */
     pf_sha256 footer;  /* digest of the footer */
     bool explicit_ids; /* has columns _row_id and _commit (else ids are bound: first id + position) */
     bool attached;     /* no file: it is an attachment of the record that publishes it */

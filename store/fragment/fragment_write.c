@@ -361,7 +361,8 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
     if (writer->thin && writer->thin->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)
         pairs[count++] = pair_of(thin_bounds, &writer->thin->bounds);
     if (writer->is_packed) {
-        const int length = snprintf(plain_bytes, sizeof plain_bytes, "%" PRIu64, st_ipc_plain_bytes(writer->ipc));
+        writer->info.plain_bytes = st_ipc_plain_bytes(writer->ipc);
+        const int length = snprintf(plain_bytes, sizeof plain_bytes, "%" PRIu64, writer->info.plain_bytes);
         pairs[count++] = (st_arrow_pair){packed, plain_bytes, sizeof packed - 1, (uint32_t)length};
     }
     if (!st_codings_equal(&codings, &(st_codings){0})) {

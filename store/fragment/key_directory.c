@@ -20,7 +20,6 @@
 struct st_key_directory {
     st_key_directory *next;
     const pf_volume *volume; /* only compared; NULL: it is not listed */
-    bool was_listed;         /* else it has one user */
     uint32_t holds;
     uint64_t table;
     st_directory_ref ref;
@@ -34,22 +33,23 @@ struct st_key_directory {
 
 /* ---- sharing ---- */
 
-static atomic_flag listing = ATOMIC_FLAG_INIT;
+static pthread_mutex_t listing = PTHREAD_MUTEX_INITIALIZER;
+static pthread_once_t once = PTHREAD_ONCE_INIT;
 static _Atomic(st_key_directory *) listed; /* the one that was opened last comes first */
-
-/* Gives up, since the child of a program that forked with threads may find the lock held for ever. Nothing is shared there. */
-static bool try_lock_listing(void)
-{
-    for (unsigned tries = 0; tries < 1u << 16; tries++)
-        if (!atomic_flag_test_and_set(&listing))
-            return true;
-    return false;
-}
 
 static void lock_listing(void)
 {
-    while (atomic_flag_test_and_set(&listing)) {
-    }
+    PF_ALWAYS(pthread_mutex_lock(&listing) == 0);
+}
+
+static void unlock_listing(void)
+{
+    PF_ALWAYS(pthread_mutex_unlock(&listing) == 0);
+}
+
+static void hold_over_forks(void)
+{
+    PF_ALWAYS(pthread_atfork(lock_listing, unlock_listing, unlock_listing) == 0);
 }
 
 static void destroy(st_key_directory *directory)
@@ -84,35 +84,41 @@ static void unlist(unlisting which, const pf_volume *volume)
     }
     *last = NULL;
     listed = kept;
-    atomic_flag_clear(&listing);
+    unlock_listing();
     for (st_key_directory *next; closed; closed = next) {
         next = closed->next;
         destroy(closed);
     }
 }
 
+static void unlist_volume(unlisting which, const pf_volume *volume)
+{
+    if (!listed) /* most graphs have no directory, and then no snapshot takes the lock */
+        return;
+    lock_listing();
+    unlist(which, volume);
+}
+
 void st_directories_trim(const pf_volume *volume)
 {
-    if (listed && try_lock_listing())
-        unlist(IDLE_OF_VOLUME, volume);
+    unlist_volume(IDLE_OF_VOLUME, volume);
 }
 
 void st_directories_forget(const pf_volume *volume)
 {
-    if (listed && try_lock_listing())
-        unlist(ALL_OF_VOLUME, volume);
+    unlist_volume(ALL_OF_VOLUME, volume);
 }
 
 static st_key_directory *hold_listed(const pf_volume *volume, uint64_t table, const st_directory_ref *ref)
 {
-    if (!try_lock_listing())
-        return NULL;
+    PF_ALWAYS(pthread_once(&once, hold_over_forks) == 0);
+    lock_listing();
     st_key_directory *found = listed;
     while (found && !(found->volume == volume && found->table == table && st_directory_refs_equal(&found->ref, ref)))
         found = found->next;
     if (found)
         found->holds++;
-    atomic_flag_clear(&listing);
+    unlock_listing();
     return found;
 }
 
@@ -120,10 +126,6 @@ void st_directory_close(st_key_directory *directory)
 {
     if (!directory)
         return;
-    if (!directory->was_listed) {
-        destroy(directory);
-        return;
-    }
     lock_listing();
     const bool is_abandoned = --directory->holds == 0 && !directory->volume;
     unlist(SURPLUS_IDLE, NULL);
@@ -179,13 +181,11 @@ sluice_status st_directory_open(pf_volume *volume, uint64_t table, const st_dire
 
     if (!directory) {
         PF_TRY(open_unlisted(volume, table, ref, mode, &directory, err));
-        directory->was_listed = try_lock_listing();
-        if (directory->was_listed) {
-            directory->volume = volume;
-            directory->next = listed;
-            listed = directory;
-            atomic_flag_clear(&listing);
-        }
+        lock_listing();
+        directory->volume = volume;
+        directory->next = listed;
+        listed = directory;
+        unlock_listing();
     }
     *ret_directory = directory;
     return SLUICE_OK;

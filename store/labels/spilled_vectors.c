@@ -193,7 +193,7 @@ sluice_status st_estimate_move(st_snapshot *rows, uint64_t table, const st_spill
     PF_ASSERT(survey->fitting > 0);
     PF_TRY(st_table_reader_get(rows, table, &reader, err));
     for (uint32_t i = 0; i < reader->list.count; i++) {
-        bytes += st_add_row_bytes(&reader->list.fragments[i]);
+        bytes += st_add_plain_bytes(&reader->list.fragments[i]);
         stored += reader->list.fragments[i].fragment.rows;
     }
     PF_ALWAYS(stored >= survey->fitting && stored > 0);

@@ -13,7 +13,7 @@ typedef struct st_slice {
     uint64_t first, end;
 } st_slice;
 
-/* The slice from `first` with about so many rows or stored bytes, whichever is less. It is empty at the end of the list. */
+/* The slice from `first` with about so many rows or plain bytes, whichever is less. It is empty at the end of the list. */
 st_slice st_slice_from(const st_table_list *list, uint64_t first, uint64_t rows, uint64_t bytes);
 /* Before the first batch of a scan without a filter. */
 void st_scan_only_slice(st_scan *scan, st_slice slice);

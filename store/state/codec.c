@@ -19,6 +19,7 @@ const st_field st_fragment_info_fields[] = {
     ST_FIELD_FILE(st_fragment_info, name, "fragment"),
     ST_FIELD_U64(st_fragment_info, rows, "rows", .min = 1, .max = ST_COLUMN_ROWS_MAX),
     ST_FIELD_U64(st_fragment_info, bytes, "bytes"),
+    ST_FIELD_U64(st_fragment_info, plain_bytes, "plain", .presence = ST_OPTIONAL, .max = UINT64_C(1) << 40),
     ST_FIELD_SHA256(st_fragment_info, footer, "footer"),
     {0},
 };

@@ -33,6 +33,18 @@ uint64_t st_add_row_bytes(const st_edit_add *add)
     return add->fragment.bytes + st_borrows_used(&add->borrows);
 }
 
+/* Borrowed columns are taken to be packed as well as its own. */
+uint64_t st_add_plain_bytes(const st_edit_add *add)
+{
+    const st_fragment_info *own = &add->fragment;
+
+    if (own->plain_bytes <= own->bytes)
+        return st_add_row_bytes(add);
+    const double borrowed =
+        (double)st_borrows_used(&add->borrows) * (double)own->plain_bytes / ((double)own->bytes + 1);
+    return own->plain_bytes + (uint64_t)(borrowed < 0x1p48 ? borrowed : 0x1p48);
+}
+
 const char *st_add_base_name(const st_edit_add *add)
 {
     return add->borrows.count > 0 ? add->borrows.lenders[0].file.name : add->fragment.name;

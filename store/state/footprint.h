@@ -22,6 +22,7 @@ typedef struct st_footprint {
 
 /* The stored size of all rows of a fragment, wherever their columns are. */
 uint64_t st_add_row_bytes(const st_edit_add *add);
+uint64_t st_add_plain_bytes(const st_edit_add *add); /* about the same without packing */
 /* The oldest file that a fragment needs. Two fragments with the same base have the same row at each position. */
 const char *st_add_base_name(const st_edit_add *add);
 /* As if the fragment shared no file. */

@@ -258,7 +258,7 @@ static sluice_status visit_place(const probe *p, uint64_t place, sluice_error *e
     const imp_stored *stored = p->stored;
     st_column columns[ST_KEY_MEMBERS_MAX + 1];
     imp_stored_row row = {columns, .count = stored->column_count};
-    st_row_at at;
+    st_row_at at = {0};
 
     PF_TRY(st_place_row_id(p->reader, place, &row.id, err));
     PF_TRY(st_table_reader_fragment(p->reader, (uint32_t)(place >> 32), &at.fragment, err));
