@@ -70,6 +70,30 @@ static bool has_table(const co_maintain_result *result, uint64_t table)
     return false;
 }
 
+static sluice_status add_table(st_snapshot *snapshot, uint64_t table, co_maintain_result *result, sluice_error *err)
+{
+    struct co_maintain_table *into = &result->tables[result->table_count++];
+
+    into->table = table;
+    PF_TRY(measure(snapshot, table, &into->after, err));
+    into->before = into->after;
+    return SLUICE_OK;
+}
+
+/* A purge of nodes includes their edges, for the key directories. */
+static sluice_status add_referring_tables(st_snapshot *snapshot, co_maintain_result *result, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        if (!type->edge || has_table(result, type->table))
+            continue;
+        if (has_table(result, schema->types[type->from].table) || has_table(result, schema->types[type->to].table))
+            PF_TRY(add_table(snapshot, type->table, result, err));
+    }
+    return SLUICE_OK;
+}
+
 /* Replaces result->tables, with both sizes of each table from one commit (NULL: the head). */
 static sluice_status measure_at(st_graph *graph, const co_maintain_options *options, const char *commit,
                                 co_maintain_result *result, sluice_error *err)
@@ -82,16 +106,15 @@ static sluice_status measure_at(st_graph *graph, const co_maintain_options *opti
     PF_TRY(st_snapshot_open(graph, options->branch, commit, &snapshot, err));
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
     const uint32_t count = named ? options->type_count : schema->type_count;
-    PF_GOTO(status, done, PF_NEW(result->tables, (size_t)count + 1, err));
+    PF_GOTO(status, done, PF_NEW(result->tables, (size_t)schema->type_count + 1, err));
     for (uint32_t i = 0; i < count; i++) {
         const st_type_def *type = named ? st_schema_find(schema, options->types[i]) : &schema->types[i];
         if (!type || (named && has_table(result, type->table)))
             continue;
-        struct co_maintain_table *into = &result->tables[result->table_count++];
-        into->table = type->table;
-        PF_GOTO(status, done, measure(snapshot, type->table, &into->after, err));
-        into->before = into->after;
+        PF_GOTO(status, done, add_table(snapshot, type->table, result, err));
     }
+    if (named && options->purge)
+        status = add_referring_tables(snapshot, result, err);
 done:
     st_snapshot_close(snapshot);
     return status;
