@@ -98,6 +98,8 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
     run->left = run->write.reads; /* a new schema must not hide a conflict */
     run->write.reads = (co_read_set){0};
     co_drop_repeatable_reads(&run->left);
+    if (run->left.moved_by) /* a commit of that kind only restarts the write */
+        run->left.reads_head = false;
     return SLUICE_OK;
 }
 

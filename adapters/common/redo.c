@@ -38,6 +38,17 @@ sluice_status ad_redo_refuse_purge(st_snapshot *base, uint64_t after, sluice_err
     return SLUICE_OK;
 }
 
+sluice_status ad_redo_find_purge(st_snapshot *base, uint64_t after, bool *ret_found, sluice_error *err)
+{
+    const sluice_status status = ad_redo_refuse_purge(base, after, err);
+
+    *ret_found = status == SLUICE_READ_SET_CHANGED;
+    if (!*ret_found)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 void ad_redo_read_purges(co_write *write)
 {
     write->reads.reads_head = true;

@@ -34,17 +34,35 @@
 
 static sluice_status stage_rows(load_job *job, co_write *write, sluice_error *err)
 {
-    bool has_orphans = false;
+    bool is_staged = false, has_orphans = false;
 
-    PF_TRY(load_payload_begin(job, write->base, err));
-    PF_TRY(load_keys_run(job, write->base, err));
-    PF_TRY(load_rows_run(job, err));
+    for (uint32_t edition = 0; !is_staged; edition++) {
+        bool is_obsolete = false;
+        write->attempt->litter |= edition > 0;
+        PF_TRY(load_payload_begin_edition(job, write->base, edition, err));
+        PF_TRY(load_keys_are_obsolete(job, write->base, &is_obsolete, err));
+        if (!is_obsolete)
+            PF_TRY(load_keys_stage_rows(job, write->base, &is_staged, err));
+    }
     PF_TRY(load_keys_find_orphans(job, &has_orphans, err));
     write->attempt->litter |= has_orphans;
     write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
     for (uint32_t i = 0; i < job->catalogue.count; i++)
         write->attempt->litter |= job->catalogue.items[i].tries > 0;
     return SLUICE_OK;
+}
+
+/* Stages the rows again if a purge may have erased a key of their directories. */
+static sluice_status renew_directories(load_job *job, co_write *write, sluice_error *err)
+{
+    bool is_obsolete = false;
+
+    if (job->keys && !job->wide)
+        PF_TRY(load_keys_are_obsolete(job, write->base, &is_obsolete, err));
+    if (!is_obsolete)
+        return SLUICE_OK;
+    PF_TRY(load_discard_plan(job, err));
+    return stage_rows(job, write, err);
 }
 
 static sluice_status digest_request(load_job *job, sluice_error *err)
@@ -226,7 +244,7 @@ static sluice_status annotate(load_job *job, co_write *write, sluice_error *err)
     return status == SLUICE_OK && st_delta_changes_notes(&write->delta) ? ad_gate_branch(write, err) : status;
 }
 
-/* Runs again after each conflict, over the same staged rows unless a binding no longer holds. */
+/* Runs again after each conflict, over the same staged rows unless a binding or a directory no longer holds. */
 static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
 {
     load_job *job = context;
@@ -242,10 +260,12 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
         PF_TRY(renew_binding(job, write, err));
     if (load_is_idle(job))
         return load_review_plan(job, err);
+    PF_TRY(renew_directories(job, write, err));
     PF_TRY(load_scoped_find(job->spec->options, write->base, &job->scoped, err));
     if (job->layout)
         PF_TRY(job->given->spec->options->binder->check_limits(job, write->base, err));
     PF_TRY((job->wide ? plan_wide_rows : plan_staged_rows)(job, write, err));
+    load_keys_read_purges(job, write);
     PF_TRY(annotate(job, write, err));
     for (size_t i = 0; i < sizeof reads / sizeof *reads; i++)
         if (reads[i])

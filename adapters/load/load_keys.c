@@ -1,16 +1,21 @@
 /* See load_keys.h. */
 #include "adapters/load/load_keys.h"
 #include "adapters/common/directories.h"
+#include "adapters/common/redo.h"
 #include "adapters/load/load_mode.h"
 #include "store/bucket/bucket.h"
 #include "store/read/row_cursor.h"
+#include <inttypes.h>
 #include <stdio.h>
 
-#define NO_SET UINT32_MAX
+#define NO_SET       UINT32_MAX
+#define NO_ROOM_NOTE "key-no-room" /* of the job: a payload with directories found no room */
+#define STAGED_NOTE  "key-staged"  /* of a payload: all row tasks are finished, so its pieces may be gone */
 
 /* The note of the choice is a choice_head, an array of chosen_set and an array of chosen_directory. */
 typedef struct choice_head {
     pf_id base;
+    uint64_t incarnation, generation; /* of the base */
     bool may_reuse;
 } choice_head;
 
@@ -270,15 +275,28 @@ static void name_note(const load_job *job, char ret_name[WK_SPOOL_NAME])
     (void)snprintf(ret_name, WK_SPOOL_NAME, "key-choice-%u", job->payload.number);
 }
 
+static sluice_status has_note(const load_job *job, const char *name, uint32_t number, bool *ret_has, sluice_error *err)
+{
+    return co_note_get(&job->runner.spool, name, number, &(uint8_t){0}, 1, ret_has, err);
+}
+
+static sluice_status put_note(const load_job *job, const char *name, uint32_t number, sluice_error *err)
+{
+    return co_note_put(&job->runner.spool, name, number, &(uint8_t){0}, 1, NULL, err);
+}
+
 /* A load with a bad node fails, so it needs no directory. On an object store a pin does not keep files from gc. */
 static sluice_status note_choice(load_job *job, st_snapshot *base, const char *name, sluice_error *err)
 {
-    choice c = {.job = job, .base = base, .head.base = st_snapshot_view(base)->head};
+    const st_view *view = st_snapshot_view(base);
+    choice c = {.job = job, .base = base, .head = {view->head, view->incarnation, view->generation}};
     const bool is_lost = has_fault(&job->keys->nodes);
+    bool has_no_room = false;
     pf_buffer bytes = {0};
     sluice_status status;
 
-    for (uint32_t i = 0; !is_lost && i < job->payload.schema->type_count; i++)
+    PF_TRY(has_note(job, NO_ROOM_NOTE, 0, &has_no_room, err));
+    for (uint32_t i = 0; !is_lost && !has_no_room && i < job->payload.schema->type_count; i++)
         if (job->keys->types[i].is_staged_early)
             PF_GOTO(status, done, choose_for_node(&c, i, err));
     c.head.may_reuse &= !st_is_bucket(job->runner.spool.volume);
@@ -409,7 +427,8 @@ static sluice_status pin_if_reused(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status load_keys_run(load_job *job, st_snapshot *base, sluice_error *err)
+/* Stages the nodes that directories need, and reads the choice or makes it. */
+static sluice_status choose_directories(load_job *job, st_snapshot *base, sluice_error *err)
 {
     char name[WK_SPOOL_NAME];
     bool is_chosen = false;
@@ -425,9 +444,163 @@ sluice_status load_keys_run(load_job *job, st_snapshot *base, sluice_error *err)
         PF_TRY(nodes_get(job, err));
         PF_TRY(note_choice(job, base, name, err));
     }
-    PF_TRY(choice_get(job, err));
+    return choice_get(job, err);
+}
+
+/* ---- room ---- */
+
+static sluice_status remove_pieces(load_job *job, sluice_error *err)
+{
+    const ad_directories *all = &job->keys->all;
+    uint32_t task = 0;
+
+    load_keys_unmap(job);
+    for (const ad_key_set *set = all->sets; set < all->sets + all->set_count; set++) {
+        for (uint32_t i = 0; i < set->pieces; i++) {
+            char name[WK_SPOOL_NAME], path[WK_SPOOL_PATH];
+            co_result_name(&job->runner, all->pieces, task++, name);
+            wk_spool_path(&job->runner.spool, name, path);
+            PF_TRY(pf_remove_if_there(job->runner.spool.volume, path, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+typedef struct staged_files {
+    const load_job *job;
+    char prefix[PF_ID_TEXT + 1], directory[64];
+} staged_files;
+
+/* The names of a payload's fragments, runs and directories begin with "<attempt>-<number from load_file_number>". */
+static sluice_status remove_if_staged(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    const staged_files *files = context;
+    const size_t length = strlen(files->prefix);
+    char path[WK_SPOOL_PATH];
+    char *end = NULL;
+
+    if (kind != PF_KIND_FILE || strncmp(name, files->prefix, length) != 0)
+        return SLUICE_OK;
+    const uint64_t number = strtoull(name + length, &end, 10);
+    if (end == name + length || *end != '.' || number >> 40 != files->job->payload.number)
+        return SLUICE_OK;
+    PF_ALWAYS(snprintf(path, sizeof path, "%s/%s", files->directory, name) < (int)sizeof path);
+    return pf_remove_if_there(files->job->runner.spool.volume, path, err);
+}
+
+static sluice_status remove_staged_files(const load_job *job, sluice_error *err)
+{
+    static const char *const kinds[] = {"fragments", "keys"};
+    const st_schema *schema = job->payload.schema;
+    staged_files files = {.job = job};
+    char attempt[PF_ID_TEXT];
+
+    pf_id_text(&job->runner.spool.attempt, attempt);
+    (void)snprintf(files.prefix, sizeof files.prefix, "%s-", attempt);
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        for (size_t i = 0; i < sizeof kinds / sizeof *kinds && load_is_named(job, type); i++) {
+            (void)snprintf(files.directory, sizeof files.directory, "tables/%" PRIu64 "/%s", type->table, kinds[i]);
+            PF_TRY(pf_list(job->runner.spool.volume, files.directory, remove_if_staged, &files, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* No plan has been made of this payload. The pieces go first, to make room for the note: a later leader can write them again. */
+static sluice_status give_up_directories(load_job *job, sluice_error *err)
+{
+    PF_TRY(remove_pieces(job, err));
+    PF_TRY(put_note(job, NO_ROOM_NOTE, 0, err));
+    return remove_staged_files(job, err);
+}
+
+static sluice_status stage_coded_rows(load_job *job, sluice_error *err)
+{
     PF_TRY(ad_directories_run(&job->runner, &job->keys->all, err));
-    return pin_if_reused(job, err);
+    PF_TRY(pin_if_reused(job, err));
+    PF_TRY(load_rows_run(job, err));
+    return put_note(job, STAGED_NOTE, job->payload.number, err);
+}
+
+sluice_status load_keys_stage_rows(load_job *job, st_snapshot *base, bool *ret_is_staged, sluice_error *err)
+{
+    bool was_staged = false;
+
+    *ret_is_staged = true;
+    PF_TRY(choose_directories(job, base, err));
+    if (job->keys->all.count == 0)
+        return load_rows_run(job, err);
+    PF_TRY(has_note(job, STAGED_NOTE, job->payload.number, &was_staged, err));
+    if (was_staged) {
+        PF_TRY(pin_if_reused(job, err));
+        PF_TRY(load_rows_run(job, err));
+        return remove_pieces(job, err);
+    }
+    const sluice_status status = stage_coded_rows(job, err);
+    if (status == SLUICE_OK)
+        return remove_pieces(job, err); /* later phases get their room */
+    if (status != SLUICE_QUOTA && status != SLUICE_NO_SPACE && status != SLUICE_RESOURCE_LIMIT)
+        return status;
+    pf_error_clear(err);
+    *ret_is_staged = false;
+    return give_up_directories(job, err);
+}
+
+/* ---- purges ---- */
+
+static bool has_stored_keys(const load_keys *keys)
+{
+    for (uint32_t i = 0; keys && i < keys->all.set_count; i++)
+        if (keys->sets[i].has_stored)
+            return true;
+    return false;
+}
+
+void load_keys_read_purges(const load_job *job, co_write *write)
+{
+    if (has_stored_keys(job->keys))
+        ad_redo_read_purges(write);
+}
+
+/* Directories of nodes that are unchanged equal those that this base would give, so a purge of other tables costs no staging. */
+static sluice_status may_have_erased_key(const load_job *job, st_snapshot *base, bool *ret_may, sluice_error *err)
+{
+    const load_keys *keys = job->keys;
+    bool is_purged = st_snapshot_view(base)->incarnation != keys->head.incarnation;
+
+    *ret_may = false;
+    if (!is_purged)
+        PF_TRY(ad_redo_find_purge(base, keys->head.generation, &is_purged, err));
+    for (uint32_t i = 0; is_purged && !*ret_may && i < keys->all.set_count; i++) {
+        const st_type_def *node = keys->all.sets[i].source.node;
+        pf_sha256 nodes = {0};
+        if (!keys->sets[i].has_stored)
+            continue;
+        if (has_same_stored_key(base, node))
+            PF_TRY(digest_nodes(base, node, &nodes, err));
+        *ret_may = !pf_sha256_equal(&nodes, &keys->sets[i].stored);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status load_keys_are_obsolete(load_job *job, st_snapshot *base, bool *ret_are_obsolete, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+    bool is_chosen = false;
+
+    *ret_are_obsolete = false;
+    PF_TRY(keys_get(job, err));
+    name_note(job, name);
+    if (job->keys->may_code)
+        PF_TRY(wk_spool_has(&job->runner.spool, name, &is_chosen, err));
+    if (!is_chosen)
+        return SLUICE_OK;
+    PF_TRY(choice_get(job, err));
+    if (job->keys->all.count > 0)
+        PF_TRY(has_note(job, NO_ROOM_NOTE, 0, ret_are_obsolete, err));
+    if (*ret_are_obsolete || !has_stored_keys(job->keys))
+        return SLUICE_OK;
+    return may_have_erased_key(job, base, ret_are_obsolete, err);
 }
 
 /* ---- staged edges ---- */

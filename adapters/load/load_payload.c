@@ -1,9 +1,10 @@
 /*
  * The payload of a load: the schema under which its rows are staged, and the columns of each input under that schema.
  * As an input of tasks it is the identity of a stored schema, or the text of one that the load brings.
- * With a binder, the number of a layout comes first (load_bound.h).
+ * It begins with its edition (load_keys.h) and, with a binder, the number of a layout (load_bound.h).
  */
 #include "adapters/load/load_carried.h"
+#include "adapters/load/load_keys.h"
 #include "adapters/load/load_mode.h"
 #include "store/graph/transaction.h"
 #include "store/read/table_compression.h"
@@ -174,6 +175,7 @@ static sluice_status open_payload(void *context, uint32_t number, co_result *byt
     uint32_t layout = LOAD_NO_LAYOUT;
 
     load_payload_drop(job);
+    (void)co_take(bytes); /* the edition */
     if (job->given) {
         co_take_copy(bytes, &layout, sizeof layout);
         PF_TRY(load_layout_enter(job, layout, err));
@@ -260,7 +262,7 @@ done:
     return status;
 }
 
-sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err)
+sluice_status load_payload_begin_edition(load_job *job, st_snapshot *snapshot, uint32_t edition, sluice_error *err)
 {
     const st_view *base = st_snapshot_view(snapshot);
     const uint32_t layout = load_layout_number(job);
@@ -268,6 +270,7 @@ sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_er
     uint32_t number = 0;
     sluice_status status;
 
+    PF_GOTO(status, done, co_put(&bytes, &edition, sizeof edition, err));
     if (job->given)
         PF_GOTO(status, done, co_put(&bytes, &layout, sizeof layout, err));
     PF_GOTO(status, done, put_compressions(job, snapshot, &bytes, err));
@@ -280,4 +283,9 @@ sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_er
 done:
     pf_buffer_free(&bytes);
     return status;
+}
+
+sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err)
+{
+    return load_payload_begin_edition(job, snapshot, 0, err);
 }

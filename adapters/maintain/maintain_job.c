@@ -4,6 +4,7 @@
  */
 #include "adapters/maintain/maintain_job.h"
 #include "adapters/common/commit.h"
+#include "adapters/common/redo.h"
 #include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -252,9 +253,21 @@ static sluice_status take_folders(maintain_job *job, const st_schema *schema, sl
 
 /* ---- the payload half ---- */
 
-/* The list of a leader that died, if it can be gone on with. */
-static sluice_status find_list(maintain_job *job, const st_view *base, sluice_error *err)
+/* Drops a list with key directories if a purge has committed since its base: they may have keys that it erased. */
+static sluice_status drop_purged_list(maintain_work *work, st_snapshot *base, bool *ret_is_dropped, sluice_error *err)
 {
+    *ret_is_dropped = false;
+    if (work->directories.count > 0)
+        PF_TRY(ad_redo_find_purge(base, st_snapshot_view(work->base)->generation, ret_is_dropped, err));
+    if (*ret_is_dropped)
+        maintain_work_drop(work);
+    return SLUICE_OK;
+}
+
+/* The list of a leader that died, if it can be gone on with. */
+static sluice_status find_list(maintain_job *job, st_snapshot *snapshot, sluice_error *err)
+{
+    const st_view *base = st_snapshot_view(snapshot);
     uint32_t lists = 0;
     sluice_error error = {0};
     PF_TRY(co_input_count(&job->runner, &maintain_work_input, &lists, err));
@@ -263,7 +276,7 @@ static sluice_status find_list(maintain_job *job, const st_view *base, sluice_er
     sluice_status status = co_input_open(&job->runner, &maintain_work_input, lists - 1, &error);
     if (status == SLUICE_OK &&
         pf_sha256_equal(&st_snapshot_view(job->work.base)->schema_identity, &base->schema_identity))
-        return SLUICE_OK;
+        return drop_purged_list(&job->work, snapshot, &(bool){false}, err);
     maintain_work_drop(&job->work);
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && err) /* not found: its base is collected */
         *err = error;
@@ -274,7 +287,7 @@ static sluice_status choose(maintain_job *job, co_write *write, sluice_error *er
 {
     const st_view *base = st_snapshot_view(write->base);
     bool optimizes = job->spec->options->kind == CO_OPTIMIZE;
-    PF_TRY(find_list(job, base, err));
+    PF_TRY(find_list(job, write->base, err));
     if (job->work.base)
         return SLUICE_OK;
     PF_TRY(maintain_survey_run(job, write->base, err));
@@ -460,6 +473,12 @@ static bool has_results(const maintain_job *job)
 sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
 {
     maintain_job *job = context;
+    bool is_dropped = false;
+    PF_TRY(drop_purged_list(&job->work, write->base, &is_dropped, err));
+    if (is_dropped)
+        PF_TRY(maintain_payload(job, write, err));
+    if (job->work.directories.count > 0)
+        ad_redo_read_purges(write);
     for (uint32_t first = 0, end; first < job->work.list.count; first = end) {
         end = maintain_table_end(&job->work, first);
         PF_TRY(add_edit(job, write, first, end, err));

@@ -15,6 +15,8 @@
  * | confirmed | not                       | all listed           | roll forward; later deletions are handed on |
  * | confirmed | not                       | one is gone          | discard; the winner is untouched            |
  * | any       | branch incarnation gone   | -                    | discard                                     |
+ *
+ * A plan with key directories also reads purges. Recovery discards its intent after any other commit (read_set.h, `moved_by`).
  */
 #include "adapters/maintain/maintain_job.h"
 #include "adapters/registry.h"

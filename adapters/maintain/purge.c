@@ -22,6 +22,7 @@
  * A key directory keeps the keys of deleted nodes, so step 2 also covers the edge tables that refer to a purged type. A load may add
  * a directory meanwhile. Therefore step 5 commits only if each key of those tables' directories is a live node, or was one when the
  * purge began, and conflicts with a commit that adds a coded fragment. Nodes that are deleted during the purge start no round.
+ * A load or an optimize that has not committed by then makes its directories again (load_keys.h, maintain_job.c).
  *
  * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds. Truth table of
  * what recovery finds:

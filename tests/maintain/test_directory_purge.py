@@ -11,7 +11,7 @@ from support.stored_text import files_holding
 SECRET = "5ec7e700-0000-4000-8000-123456789abc"
 
 
-class DirectoryPurge(CodedGraph):
+class SecretGraph(CodedGraph):
     def setUp(self) -> None:
         """The secret node has no edge. K has its key in one directory, and L in one of two."""
         super().setUp()
@@ -53,6 +53,8 @@ class DirectoryPurge(CodedGraph):
         result = self.finish(process)
         self.assertEqual(result.code, 0, result.err)
 
+
+class DirectoryPurge(SecretGraph):
     def test_a_deleted_node(self) -> None:
         self.delete()
         self.purge()
@@ -101,16 +103,18 @@ class DirectoryPurge(CodedGraph):
         self.assert_erased()
 
     def test_a_directory_that_is_added_meanwhile_starts_a_round(self) -> None:
-        edges = self.write_edges(900)
-        load = self.start("load", "G", "K=" + edges, env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"})
-        loading = load, self.stopped_process(load)
+        """A merge adopts the fragments of a branch, with their directory."""
+        self.done("branch", "create", "G", "side")
+        self.load("K=" + self.write_edges(900), "--branch=side")
         self.delete()
         stopped = self.stop_purge("purge.after_rewrite=stop@1")
-        self.resume(*loading)
+        result = self.finish(self.start("merge", "G", "side"))
+        self.assertEqual(result.code, 0, result.err)
         self.resume(*stopped)
         self.assertEqual(len(self.rows("K")), 1800)
         kinds = [commit["kind"] for commit in self.done("log", "G", "--json").lines]
-        self.assertIn("optimize", kinds[: kinds.index("load")])
+        self.assertIn("optimize", kinds[: kinds.index("merge")])
+        self.done("branch", "delete", "G", "side")
         self.assert_erased()
 
 
