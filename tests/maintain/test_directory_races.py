@@ -22,11 +22,6 @@ class LateDirectory(SecretGraph):
         result = self.finish(self.start("optimize", "G", "--purge", "P"))
         self.assertEqual(result.code, 0, result.err)
 
-    def remove_edges(self) -> None:
-        """Afterwards a purge has nothing to rewrite in K."""
-        self.done("query", "G", "MATCH ()-[k:K]->() DELETE k")
-        self.optimize("--purge")
-
     def kill_leader(self, process: subprocess.Popen[bytes], pid: int) -> None:
         os.kill(pid, signal.SIGKILL)
         result = self.finish(process)
