@@ -88,8 +88,9 @@ static void settle(load_fixture *f, bool acknowledged)
     load_fixture_expect_clean(f);
     /* one fragment and its runs for each load that stands; a killed load's staged files are gone */
     assert_int_equal(load_fixture_files(f, "tables/64/fragments"), settled ? 3 : 2);
-    const unsigned directories = st_packing_is_forced(); /* of the keys of P */
-    assert_int_equal(load_fixture_files(f, "tables/66/fragments"), settled ? 1 + directories : 0);
+    const unsigned directories = st_packing_is_forced(); /* of the keys of P; none after a lack of room */
+    const uint64_t files = load_fixture_files(f, "tables/66/fragments");
+    assert_true(settled ? files >= 1 && files <= 1 + directories : files == 0);
     assert_int_equal(load_fixture_files(f, "tables/66/indexes"), settled ? 2 : 0);
 }
 
