@@ -412,7 +412,7 @@ const co_task_phase load_key_piece_phase = {"key-piece",
                                             .streams = true,
                                             .after = load_after_result};
 const co_task_phase load_key_file_phase = {
-    "directory", write_file, .id = 59, .input = &load_payload_input, .lasting = true, .after = load_after_result};
+    "key-file", write_file, .id = 59, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 
 static sluice_status pin_if_reused(load_job *job, sluice_error *err)
 {

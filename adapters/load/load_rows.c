@@ -273,7 +273,7 @@ const co_task_phase load_named_phase = {"named",
                                         .lasting = true,
                                         .after = load_after_result};
 const co_task_phase load_nodes_phase = {
-    "nodes", stage_nodes, .id = 57, .input = &load_payload_input, .lasting = true, .after = load_after_result};
+    "key-nodes", stage_nodes, .id = 57, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 const co_task_phase load_rows_phase = {
     "rows", stage_rows, .id = 2, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 

@@ -10,6 +10,7 @@
 #include "platform/process/span.h"
 #include "store/bucket/bucket.h"
 #include <assert.h>
+#include <string.h>
 
 #define LEADER_MARKER "conducted" /* a file in the spool: a leader has begun the write */
 
@@ -227,6 +228,16 @@ static sluice_status run_pool(co_job *job, const wk_job *tasks, co_job_answer *a
     return status;
 }
 
+/* A phase with the name of another would take that one's result files for its own. A job may list a phase twice. */
+static void assert_distinct_phases(const co_job *job)
+{
+    for (const co_task_phase *const *phase = job->phases; *phase; phase++) {
+        PF_ALWAYS((*phase)->id > 0 && co_job_phase(job, (*phase)->id) == *phase);
+        for (const co_task_phase *const *earlier = job->phases; earlier < phase; earlier++)
+            PF_ASSERT(*earlier == *phase || strcmp((*earlier)->name, (*phase)->name) != 0);
+    }
+}
+
 sluice_status co_job_run(co_job *job, co_job_answer *answer, sluice_error *err)
 {
     const wk_job tasks = {.spec = job,
@@ -238,8 +249,7 @@ sluice_status co_job_run(co_job *job, co_job_answer *answer, sluice_error *err)
                           .task = run_task,
                           .conduct = lead};
 
-    for (const co_task_phase *const *phase = job->phases; *phase; phase++)
-        PF_ALWAYS((*phase)->id > 0 && co_job_phase(job, (*phase)->id) == *phase);
+    assert_distinct_phases(job);
     PF_TRY(pf_spans_check(err));
     job->started_ns = pf_monotonic_ns();
     PF_TRY(job->borrowed ? co_attempt_join(job->graph, job->borrowed, &job->attempt, err)
