@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #define NO_SET       UINT32_MAX
+#define CHOICE_NOTE  "key-choice"  /* of a payload: its key sets and directories */
 #define NO_ROOM_NOTE "key-no-room" /* of the job: a payload with directories found no room */
 #define STAGED_NOTE  "key-staged"  /* of a payload: all row tasks are finished, so its pieces may be gone */
 
@@ -270,9 +271,9 @@ static bool has_fault(const wk_catalogue *staged)
     return false;
 }
 
-static void name_note(const load_job *job, char ret_name[WK_SPOOL_NAME])
+static sluice_status has_choice(const load_job *job, bool *ret_has, sluice_error *err)
 {
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "key-choice-%u", job->payload.number);
+    return co_note_read(&job->runner.spool, CHOICE_NOTE, job->payload.number, NULL, ret_has, err);
 }
 
 static sluice_status has_note(const load_job *job, const char *name, uint32_t number, bool *ret_has, sluice_error *err)
@@ -286,7 +287,7 @@ static sluice_status put_note(const load_job *job, const char *name, uint32_t nu
 }
 
 /* A load with a bad node fails, so it needs no directory. On an object store a pin does not keep files from gc. */
-static sluice_status note_choice(load_job *job, st_snapshot *base, const char *name, sluice_error *err)
+static sluice_status note_choice(load_job *job, st_snapshot *base, sluice_error *err)
 {
     const st_view *view = st_snapshot_view(base);
     choice c = {.job = job, .base = base, .head = {view->head, view->incarnation, view->generation}};
@@ -303,7 +304,7 @@ static sluice_status note_choice(load_job *job, st_snapshot *base, const char *n
     PF_GOTO(status, done, co_put(&bytes, &c.head, sizeof c.head, err));
     PF_GOTO(status, done, co_put(&bytes, c.sets.items, c.sets.count * sizeof *c.sets.items, err));
     PF_GOTO(status, done, co_put(&bytes, c.directories.items, c.directories.count * sizeof *c.directories.items, err));
-    status = wk_spool_put(&job->runner.spool, name, bytes.data, bytes.length, NULL, err);
+    status = co_note_put(&job->runner.spool, CHOICE_NOTE, job->payload.number, bytes.data, bytes.length, NULL, err);
 done:
     pf_buffer_free(&bytes);
     free(c.sets.items);
@@ -317,13 +318,11 @@ static sluice_status choice_get(load_job *job, sluice_error *err)
     const st_type_def *types = job->payload.schema->types;
     load_keys *keys = job->keys;
     ad_directories *all = &keys->all;
-    char name[WK_SPOOL_NAME];
     bool found = false;
 
     if (keys->sets)
         return SLUICE_OK;
-    name_note(job, name);
-    PF_TRY(wk_spool_get(&job->runner.spool, name, &keys->note, &found, err));
+    PF_TRY(co_note_read(&job->runner.spool, CHOICE_NOTE, job->payload.number, &keys->note, &found, err));
     if (!found)
         return pf_fail(err, SLUICE_INTERNAL, "the load's choice of key directories is missing");
     co_result rest = {(const void *)keys->note.data, keys->note.length};
@@ -430,7 +429,6 @@ static sluice_status pin_if_reused(load_job *job, sluice_error *err)
 /* Stages the nodes that directories need, and reads the choice or makes it. */
 static sluice_status choose_directories(load_job *job, st_snapshot *base, sluice_error *err)
 {
-    char name[WK_SPOOL_NAME];
     bool is_chosen = false;
 
     PF_TRY(keys_get(job, err));
@@ -438,11 +436,10 @@ static sluice_status choose_directories(load_job *job, st_snapshot *base, sluice
         return SLUICE_OK;
     if (count_early_tasks(job) > 0)
         PF_TRY(co_phase_run(&job->runner, &load_nodes_phase, job->chunk_count, err));
-    name_note(job, name);
-    PF_TRY(wk_spool_has(&job->runner.spool, name, &is_chosen, err));
+    PF_TRY(has_choice(job, &is_chosen, err));
     if (!is_chosen) {
         PF_TRY(nodes_get(job, err));
-        PF_TRY(note_choice(job, base, name, err));
+        PF_TRY(note_choice(job, base, err));
     }
     return choice_get(job, err);
 }
@@ -585,14 +582,12 @@ static sluice_status may_have_erased_key(const load_job *job, st_snapshot *base,
 
 sluice_status load_keys_are_obsolete(load_job *job, st_snapshot *base, bool *ret_are_obsolete, sluice_error *err)
 {
-    char name[WK_SPOOL_NAME];
     bool is_chosen = false;
 
     *ret_are_obsolete = false;
     PF_TRY(keys_get(job, err));
-    name_note(job, name);
     if (job->keys->may_code)
-        PF_TRY(wk_spool_has(&job->runner.spool, name, &is_chosen, err));
+        PF_TRY(has_choice(job, &is_chosen, err));
     if (!is_chosen)
         return SLUICE_OK;
     PF_TRY(choice_get(job, err));

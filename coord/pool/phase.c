@@ -119,12 +119,21 @@ sluice_status co_note_put(const wk_spool *spool, const char *name, uint32_t numb
     return wk_spool_put(spool, note_name(name, number, file), bytes, length, ret_first, err);
 }
 
+sluice_status co_note_read(const wk_spool *spool, const char *name, uint32_t number, pf_buffer *ret_bytes,
+                           bool *ret_found, sluice_error *err)
+{
+    char file[WK_SPOOL_NAME];
+
+    if (!ret_bytes)
+        return wk_spool_has(spool, note_name(name, number, file), ret_found, err);
+    return wk_spool_get(spool, note_name(name, number, file), ret_bytes, ret_found, err);
+}
+
 sluice_status co_note_get(const wk_spool *spool, const char *name, uint32_t number, void *ret_bytes, size_t length,
                           bool *ret_found, sluice_error *err)
 {
-    char file[WK_SPOOL_NAME];
     pf_buffer buffer = {0};
-    sluice_status status = wk_spool_get(spool, note_name(name, number, file), &buffer, ret_found, err);
+    sluice_status status = co_note_read(spool, name, number, &buffer, ret_found, err);
     if (status == SLUICE_OK && *ret_found) {
         PF_ALWAYS(buffer.length == length);
         memcpy(ret_bytes, buffer.data, length);

@@ -113,12 +113,16 @@ sluice_status co_input_read(const wk_spool *spool, const co_input *input, uint32
 /* Does nothing if it is open. */
 sluice_status co_input_open(const co_runner *runner, const co_input *input, uint32_t number, sluice_error *err);
 
-/* ---- notes: values of a known length that the processes of a job share. The first that is put stays. ---- */
+/* ---- notes: values that the processes of a job share. The first that is put stays. ---- */
 
 /* `ret_first` may be NULL. */
 sluice_status co_note_put(const wk_spool *spool, const char *name, uint32_t number, const void *bytes, size_t length,
                           bool *ret_first, sluice_error *err);
+/* Of a known length. */
 sluice_status co_note_get(const wk_spool *spool, const char *name, uint32_t number, void *ret_bytes, size_t length,
                           bool *ret_found, sluice_error *err);
+/* Of any length. With `ret_bytes` NULL, it only checks that the note exists. */
+sluice_status co_note_read(const wk_spool *spool, const char *name, uint32_t number, pf_buffer *ret_bytes,
+                           bool *ret_found, sluice_error *err);
 
 #endif
