@@ -12,18 +12,27 @@
 
 bool ad_directory_may_pay(uint64_t edges, st_compression compression)
 {
+    if (compression == ST_COMPRESSION_ON) /* it packs tiny files too, but their edges would not pay for another file */
+        compression = ST_COMPRESSION_EAGER;
     return edges > 0 && st_compression_packs(compression, edges, 0);
 }
 
-bool ad_directory_pays(wk_key_size size, uint64_t edges, uint64_t endpoints, st_compression compression)
+bool ad_directory_fits(wk_key_size size)
 {
-    if (size.keys == 0 || size.keys > ST_COLUMN_ROWS_MAX || !ad_directory_may_pay(edges, compression))
+    if (size.keys == 0 || size.keys > ST_COLUMN_ROWS_MAX)
         return false;
     if (st_packing_is_forced())
         return true;
     /* All workers share the mapped pieces, so a worker's own limit is not divided again. */
     const uint64_t bytes = wk_key_pieces_bytes(size);
-    return 5 * endpoints >= 6 * size.keys && bytes <= pf_memory_available() / 4 && bytes <= pf_memory_limit();
+    return bytes <= pf_memory_available() / 4 && bytes <= pf_memory_limit();
+}
+
+bool ad_directory_pays(wk_key_size size, uint64_t edges, uint64_t endpoints, st_compression compression)
+{
+    if (!ad_directory_may_pay(edges, compression) || !ad_directory_fits(size))
+        return false;
+    return st_packing_is_forced() || 5 * endpoints >= 6 * size.keys;
 }
 
 /* ---- pieces ---- */

@@ -20,8 +20,9 @@
 
 /* Are so many edges of a table, written with this setting, enough for a directory of any size? */
 bool ad_directory_may_pay(uint64_t edges, st_compression compression);
-/* Does a directory of these keys save bytes, and do its pieces fit into memory? `endpoints` counts those of the edges that have the
- * keys' node type. */
+/* Can a directory have these keys, and do its pieces fit into memory? */
+bool ad_directory_fits(wk_key_size size);
+/* Does a directory of these keys fit, and save bytes? `endpoints` counts those of the edges that have the keys' node type. */
 bool ad_directory_pays(wk_key_size size, uint64_t edges, uint64_t endpoints, st_compression compression);
 
 typedef struct ad_key_set {

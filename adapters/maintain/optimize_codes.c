@@ -132,10 +132,8 @@ static sluice_status keep_directory(const optimize_coding *coding, const maintai
     if (has_erased_key || !wk_has_text_key(kept.node))
         return SLUICE_OK;
     PF_TRY(wk_keys_measure(coding->spool, &kept, &size, err));
-    uint64_t endpoints = count_endpoints(coding, rows);
-    if (stays_in_use(coding, work, ref)) /* it costs no disk, so only memory decides */
-        endpoints = 2 * size.keys;
-    if (ad_directory_pays(size, rows, endpoints, ST_COMPRESSION_ON))
+    const bool is_free = stays_in_use(coding, work, ref) && ad_directory_fits(size); /* it costs no disk */
+    if (is_free || ad_directory_pays(size, rows, count_endpoints(coding, rows), ST_COMPRESSION_ON))
         *keys = (maintain_keys){.nodes = kept.node->table, .kept = *ref, .pieces = wk_key_pieces_choose(size)};
     return SLUICE_OK;
 }
