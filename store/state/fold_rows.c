@@ -281,8 +281,8 @@ static bool has_short_batch(const st_row_mover *mover)
     return mover->is_rationed && mover->out.rows / SHORT_SHARE >= SHORT_ROWS;
 }
 
-/* Row ids would double a rationed copy of narrow rows, such as edges without properties. It compresses them if their
- * ranges can be listed (id_ranges.h), since readers would be slower otherwise. */
+/* Row ids would add half or more to a rationed copy of narrow rows, such as edges without properties. It compresses
+ * them if their ranges can be listed (id_ranges.h), since readers would be slower otherwise. */
 static bool should_list_row_ids(const st_row_mover *mover)
 {
     uint64_t row_bytes = 0;
@@ -294,7 +294,8 @@ static bool should_list_row_ids(const st_row_mover *mover)
             return false;
         row_bytes += st_type_width(type);
     }
-    return row_bytes <= sizeof(uint64_t);
+    const uint64_t keys = mover->type->edge ? 2 : 1;
+    return row_bytes <= keys * sizeof(uint64_t);
 }
 
 static sluice_status create_files(st_row_mover *mover, sluice_error *err)
