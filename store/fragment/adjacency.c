@@ -8,10 +8,10 @@
 #include "store/format/mix.h"
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
-#include "store/fragment/packed.h"
 #include "store/fragment/ranged.h"
 #include "store/fragment/search.h"
 #include "store/fragment/table_files.h"
+#include "store/pack/packed.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -12,7 +12,7 @@
 #include "store/format/mix.h"
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
-#include "store/fragment/packed.h"
+#include "store/pack/packed.h"
 #include <stdlib.h>
 #include <string.h>
 

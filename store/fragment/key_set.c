@@ -11,8 +11,8 @@
 #include "store/fragment/key_set.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
-#include "store/fragment/same_bytes.h"
 #include "store/fragment/sorter.h"
+#include "store/pack/same_bytes.h"
 #include <stdlib.h>
 
 #define BLOCK  64u

@@ -3,8 +3,8 @@
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/format/mix.h"
-#include "store/fragment/packed.h"
 #include "store/fragment/sealed.h"
+#include "store/pack/packed.h"
 
 #include <string.h>
 

@@ -9,7 +9,7 @@
 
 #include "platform/buffer.h"
 #include "store/arrow/column.h"
-#include "store/fragment/packed.h"
+#include "store/pack/packed.h"
 
 /* Decoders may read so many bytes past their input, and write so many past their output. Those bytes never affect a result. */
 #define ST_PACK_SLACK 32u

@@ -1,8 +1,8 @@
 /* Chooses the form of a packed column (pack.h), and writes it. The bytes depend only on the values of this and earlier batches. */
 #include "platform/array.h"
 #include "platform/digest.h"
-#include "store/fragment/same_bytes.h"
 #include "store/pack/pack.h"
+#include "store/pack/same_bytes.h"
 #include <math.h>
 
 #define ROUNDER     0x1.8p52 /* adding it rounds a float to an integer, if that is below EXACT_MAX */

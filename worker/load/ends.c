@@ -2,7 +2,7 @@
 
 #include "platform/check.h"
 #include "platform/process/memory.h"
-#include "store/fragment/same_bytes.h"
+#include "store/pack/same_bytes.h"
 #include "worker/load/texts.h"
 #include <stdlib.h>
 #include <string.h>

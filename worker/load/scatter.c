@@ -5,7 +5,7 @@
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/fragment/key_set.h"
-#include "store/fragment/same_bytes.h"
+#include "store/pack/same_bytes.h"
 #include <stdio.h>
 
 #define PREFIX       "scatter-"

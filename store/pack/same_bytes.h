@@ -1,8 +1,8 @@
 /*
  * Comparing keys that were prefetched. memcmp reads whole vectors, and so waits for cache lines beyond a short key.
  */
-#ifndef STORE_FRAGMENT_SAME_BYTES_H
-#define STORE_FRAGMENT_SAME_BYTES_H
+#ifndef STORE_PACK_SAME_BYTES_H
+#define STORE_PACK_SAME_BYTES_H
 
 #include "platform/bytes.h"
 #include <string.h>

@@ -1,11 +1,10 @@
 /*
- * Numbers of 0 to 64 bits that follow each other without gaps, the lowest bits first: of runs and of adjacency.
+ * Numbers of 0 to 64 bits that follow each other without gaps, the lowest bits first: of columns, runs and adjacency.
  */
-#ifndef STORE_FRAGMENT_PACKED_H
-#define STORE_FRAGMENT_PACKED_H
+#ifndef STORE_PACK_PACKED_H
+#define STORE_PACK_PACKED_H
 
 #include "platform/bytes.h"
-#include "store/fragment/sealed.h"
 
 #define ST_SHORT_BITS 57u /* a number of so many lies in eight bytes, wherever it begins */
 
