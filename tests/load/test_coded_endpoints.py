@@ -215,6 +215,39 @@ class CodedEndpoints(ProgramTest):
         self.assert_stored(self.pairs)
         self.clean()
 
+    def test_a_load_by_label_has_a_directory(self):
+        self.nodes()
+        self.edges(self.pairs)
+        self.done("load", "G", ":P=P.csv", ":K=K.csv", env={**CODED, "SLUICE_TEST_BY_LABEL": "1"})
+        self.assertEqual(len(self.directories()), 1)
+        self.assert_stored(self.pairs)
+        self.clean()
+
+    def test_an_upsert_of_a_few_linked_rows_follows_an_import(self):
+        def write_orders(name, orders):
+            self.write(name, "id,person_id\n" + "".join(f"{order},{person}\n" for order, person in orders.items()))
+
+        orders = {f"order/{i}": self.dice.choice(PEOPLE[:-1]) for i in range(400)}
+        changes = {"order/1": orders["order/1"], "order/2": PEOPLE[-1], "order/new": PEOPLE[0]}
+        self.nodes("person")
+        write_orders("orders.csv", orders)
+        os.mkdir(self.path("b"))
+        write_orders("b/orders.csv", changes)
+        self.done("import", "linked", "person.csv", "orders.csv", "--link", "orders.person_id=person", env=CODED)
+        self.done("import", "linked", "b/orders.csv", "--mode", "upsert", env=CODED)
+        links = self.done("query", "linked", "MATCH (o:orders)-->(p:person) RETURN o.id AS o, p.id AS p", "--json").lines
+        self.assertEqual(sorted((link["o"], link["p"]) for link in links), sorted((orders | changes).items()))
+        self.clean("linked")
+
+    def test_few_compressed_edges_have_no_directory(self):
+        self.environment.pop("SLUICE_TEST_PACK", None)
+        self.load(self.nodes(), self.edges(self.pairs), "--compress")
+        self.done("optimize", "G", "--compress")
+        self.assertEqual(self.directories(), [])
+        self.load(self.edges(self.pairs * 2), "--compress")
+        self.assertEqual(len(self.directories()), 1)
+        self.assert_stored(self.pairs * 3)
+
     def test_a_load_survives_the_death_of_any_worker(self):
         points = ["keys.after_directory=kill", *(f"load.after_task_result=kill@{n}" for n in range(2, 19, 3))]
         for number, point in enumerate([*points, "load.after_edits=kill"]):
