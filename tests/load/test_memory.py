@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """--memory: the anonymous memory of all processes of a load stays below it, as the kernel counts it, and the load writes the same
-bytes as one that may have what it likes; a bound that is too small is refused with the least that would do."""
+fragments and runs as one that may have what it likes; a bound that is too small is refused with the least that would do."""
 
+import glob
 import hashlib
 import os
 import random
+import re
 import shutil
 import time
 
@@ -35,13 +37,15 @@ class Memory(ProgramTest):
         self.sanitized, self.failpoints = bool(build["sanitizers"]), build["failpoints"]
 
     def contents(self, graph):
-        """Digests of fragments and runs; names carry the attempt's id and do not count."""
+        """Digests of fragments, key directories and runs. Names carry the attempt's id and do not count, even in a fragment's footer.
+        Nor does adjacency, since the memory decides how many fragments a file covers."""
         digests = []
         for folder, _, names in os.walk(self.path(graph + "/tables")):
             for name in names:
-                if not folder.endswith("lists"):
+                if not folder.endswith(("lists", "indexes")):
                     with open(os.path.join(folder, name), "rb") as file:
-                        digests.append(hashlib.file_digest(file, "sha256").hexdigest() + os.path.basename(folder))
+                        data = re.sub(rb"[0-9a-f-]{36}-[0-9]+\.keys", b"", file.read())
+                    digests.append(hashlib.sha256(data).hexdigest() + os.path.basename(folder))
         return sorted(digests)
 
     def watch(self, *words, **options):
@@ -81,6 +85,8 @@ class Memory(ProgramTest):
         self.write("p.csv", "id\n" + "".join("%d\n" % i for i in range(100)))
         self.write("k.csv", "from,to\n" + "".join("%d,%d\n" % (dice.randrange(100), dice.randrange(100)) for _ in range(1500000)))
         peak, without = self.check_bound(64, ("P=p.csv", "K=k.csv"))
+        self.assertTrue(glob.glob(glob.escape(self.path("bound")) + "/tables/*/indexes/*.out"))
+        self.clean("bound")  # which compares the adjacency with the fragments
         if not self.sanitized:
             # One worker beyond its share is enough: whether both have their most at the same moment is the scheduler's.
             self.assertGreater(without, max(peak, 64 * MIB // 2), "this input does not need the bound")

@@ -132,8 +132,9 @@ class Small(ProgramTest):
         for part in range(3):
             self.write("l.csv", "from,to\n" + "".join("%d,%d\n" % (i % 997, i % 1000) for i in range(count // 3)))
             self.load("L=l.csv")
-        for command in ("index", "optimize"):
-            told = self.done(command, "G", "L", "--workers", "2", "--memory", "64M", "--json").document
+        accepts_growth = ("--fragment-size", "64M")  # the loads are packed, so their row ids make the table larger
+        for command, words in (("index", ()), ("optimize", accepts_growth)):
+            told = self.done(command, "G", "L", *words, "--workers", "2", "--memory", "64M", "--json").document
             self.assertIsNotNone(told["commit"])
             self.assertLessEqual(told["memory_peak"], 64 << 20)
             self.assertEqual(told["tables"]["L"]["after"]["indexed"], told["tables"]["L"]["after"]["fragments"])
