@@ -137,7 +137,8 @@ class Nights(Table):
 class LargeSource(Table):
     def test_memory_does_not_grow_with_its_rows(self) -> None:
         ids = numpy.arange(3_600_000)
-        rows = pa.table({"id": ids, "text": pa.repeat("", len(ids))})
+        texts = pa.array(list("abcdefghijklmnop")).take(ids % 16)  # equal ones pack to nothing worth borrowing
+        rows = pa.table({"id": ids, "text": texts})
         options = {"use_dictionary": ["text"], "column_encoding": {"id": "DELTA_BINARY_PACKED"}}
         pyarrow.parquet.write_table(rows, self.path("rows.parquet"), **options)  # so small that it makes one fragment
         pyarrow.feather.write_feather(pa.table({"id": ids[::4], "score": ids[::4]}), self.path("scores.arrow"))

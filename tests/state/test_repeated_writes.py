@@ -192,7 +192,7 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
 
     def test_a_load_commits_when_its_merge_cannot_be_written(self) -> None:
         for number in range(8):
-            self.load_wide_rows(number, 1500)
+            self.load_wide_rows(number, 1500, "--no-compress")  # packed, their merge would be below the limit
         limit = (2 << 20, 2 << 20)
         self.done("load", "G", self.batch(8), preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, limit))
         self.assertEqual((self.table()["fragments"], len(glob.glob(self.path("G/tables/*/fragments/*")))), (9, 9))
