@@ -17,6 +17,7 @@ from neo4j.exceptions import AuthError, ClientError, Neo4jError, ServiceUnavaila
 from neo4j.spatial import CartesianPoint, WGS84Point
 from neo4j.time import Date, DateTime, Duration, Time
 from support.program import main
+from support.seeds import noise
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
 ROME = pytz.timezone("Europe/Rome")
@@ -319,8 +320,9 @@ class Driver(BoltTest):
             self.assertRaises(TransientError, self.value, driver, rows, n=700, pad="x" * 1000)
             self.assertEqual(len(list(unfetched)), 700)
         self.assertEqual(len(driver.execute_query(rows, n=700, pad="x" * 1000).records), 700)
+        pad = noise(450000).hex()  # packing can halve it at best
         with self.assertRaisesRegex(ClientError, "QUOTA"):
-            driver.execute_query("UNWIND range(1, 12) AS i CREATE (:N {text: $pad + i})", pad="x" * 900000)
+            driver.execute_query("UNWIND range(1, 24) AS i CREATE (:N {text: $pad + i})", pad=pad)
         self.end()
 
     def test_tls_is_that_of_the_api(self) -> None:

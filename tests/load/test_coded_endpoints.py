@@ -164,8 +164,8 @@ class CodedEndpoints(ProgramTest):
     def test_equal_hashes(self):
         self.environment = {**self.environment, **EQUAL_HASHES}
         self.coded(self.nodes(), self.edges(self.pairs))
-        self.assertFalse(self.coded(self.edges(self.pairs)))
-        self.assertEqual(len(self.directories()), 1)
+        self.assertTrue(self.coded(self.edges(self.pairs)))  # only one key of each hash has a rank, so a probe runs
+        self.assertEqual(self.directories(), [])  # no batch could be coded
         self.assert_stored(self.pairs * 2)
         dangling = self.edges([*self.pairs, (PEOPLE[0], "person/")])
         self.assertIn("K.csv:702", self.refused(4, "load", "G", dangling, env=CODED).err)

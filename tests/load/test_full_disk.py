@@ -9,6 +9,7 @@ import signal
 
 from support import disk
 from support.program import ProgramTest, main
+from support.seeds import noise
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string"}}},
           "edges": {"K": {"from": "P", "to": "P"}}}
@@ -49,7 +50,8 @@ class FullDisk(ProgramTest):
         return said
 
     def test_in_the_middle_of_a_load(self):
-        rows = self.write_rows(60000, 100)
+        rows = self.write_rows(60000, 1)
+        self.write("p.csv", "id,name\n" + "".join("%d,%s\n" % (i, noise(100).hex()) for i in range(1, 60001)))  # 6 MB when packed
         self.disk.fill(left=6 * MIB)
         self.refused_full(*rows)
         self.check_old()
@@ -63,9 +65,9 @@ class FullDisk(ProgramTest):
     def test_while_runs_are_spilled_and_inputs_unpacked(self):
         rows = self.write_rows(150000, 1)
         self.disk.fill(left=3 * MIB)
-        self.refused_full(rows[0], "--memory", "64M")
+        self.refused_full(rows[0], "--memory", "64M", "--no-compress")
         with open(self.path("p.csv"), "rb") as file:
-            said = self.run_program("load", "disk/G", "P=-", "--workers", "2", stdin=file)
+            said = self.run_program("load", "disk/G", "P=-", "--no-compress", "--workers", "2", stdin=file)
         self.assertEqual(said.code, 10, said.err)
         self.check_old()
         self.disk.give_back()

@@ -81,7 +81,7 @@ class Upkeep(ThinTest):
         self.update(a=1)
         self.assertIsNone(self.graph.optimize(if_dead=50_000)["commit"])
         self.graph.load({"P": [{"id": self.model.pop(key)["id"]} for key in range(100)]}, mode="delete")
-        self.graph.optimize(if_dead=50_000)
+        self.graph.optimize(if_dead=50_000, no_compress=True)  # the sizes below are those of plain texts
         self.graph.gc(keep=1)
         self.assertEqual((list_thin(self.location), self.base.exists()), ([], False))
         self.update(text="short")
