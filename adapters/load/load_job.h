@@ -6,9 +6,9 @@
  *   | boundaries | -       | a chunk, or small inputs       | their lanes, lines and digests        |
  *   | a binder's | its own | see load_bound.h               | routes, which replace the inputs      |
  *   | named      | payload | the same, if it names its rows | what was staged, and the names        |
- *   | nodes      | payload | the same, if edges are coded   | what was staged                       |
+ *   | key-nodes  | payload | the same, if edges are coded   | what was staged                       |
  *   | key-piece  | payload | a range of their keys' hashes  | those keys, sorted (load_keys.h)      |
- *   | directory  | payload | an edge type and a node type   | its key directory                     |
+ *   | key-file   | payload | an edge type and a node type   | its key directory                     |
  *   | rows       | payload | the same (load_tasks.h)        | what was staged                       |
  *   | rewrite    | plan    | some stored fragments          | their rows, retyped (load_rewrite.c)  |
  *   | the mode's | plan    |                                |                                       |
@@ -230,10 +230,17 @@ bool load_is_sparse(const load_job *job, uint32_t input);
 /* Opens the payload of this schema: an earlier leader's, or a new one. */
 sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err);
 
+/* load_stage.c: one task of staging, and the inputs that name their rows */
+extern const co_task_phase load_named_phase;
+/* `coders` are those of an edge type's two endpoints; NULL: none. */
+sluice_status load_stage_task(load_job *job, co_task *task, const st_key_coder *const *coders, sluice_error *err);
+uint64_t load_file_number(const load_job *job, uint32_t task);  /* the first in the names of the files that it stages */
+sluice_status load_named_run(load_job *job, sluice_error *err); /* the leader */
+sluice_status load_named_get(load_job *job, sluice_error *err); /* any process, afterwards: reads job->names */
+
 /* load_rows.c: staging */
-extern const co_task_phase load_named_phase, load_nodes_phase, load_rows_phase;
+extern const co_task_phase load_rows_phase;
 sluice_status load_rows_run(load_job *job, sluice_error *err);
-uint64_t load_file_number(const load_job *job, uint32_t task); /* the first in the names of the files that it stages */
 sluice_status load_catalogue_get(load_job *job, sluice_error *err);
 /* Makes the names of a catalogue's files durable, before anything refers to them. */
 sluice_status load_sync_folders(const load_job *job, const wk_catalogue *catalogue, sluice_error *err);

@@ -1,52 +1,13 @@
 /* See load_keys.h. */
 #include "adapters/load/load_keys.h"
-#include "adapters/common/directories.h"
 #include "adapters/common/redo.h"
+#include "adapters/load/load_keys_impl.h"
 #include "adapters/load/load_mode.h"
 #include "store/bucket/bucket.h"
 #include "store/read/row_cursor.h"
-#include <inttypes.h>
-#include <stdio.h>
 
-#define NO_SET       UINT32_MAX
-#define CHOICE_NOTE  "key-choice"  /* of a payload: its key sets and directories */
-#define NO_ROOM_NOTE "key-no-room" /* of the job: a payload with directories found no room */
-#define STAGED_NOTE  "key-staged"  /* of a payload: all row tasks are finished, so its pieces may be gone */
-
-/* The note of the choice is a choice_head, an array of chosen_set and an array of chosen_directory. */
-typedef struct choice_head {
-    pf_id base;
-    uint64_t incarnation, generation; /* of the base */
-    bool may_reuse;
-} choice_head;
-
-typedef struct chosen_set {
-    uint32_t type, pieces;
-    bool has_stored;  /* the keys of the base's nodes are among its keys */
-    pf_sha256 stored; /* those nodes, by digest_nodes */
-} chosen_set;
-
-typedef struct chosen_directory {
-    uint32_t type, set;
-} chosen_directory;
-
-typedef struct type_facts { /* under the payload */
-    uint64_t records;
-    st_compression compression;
-    bool is_staged_early; /* a node type with a text key, at an end of enough edges */
-} type_facts;
-
-typedef struct load_keys {
-    type_facts *types;
-    bool may_code; /* some type is staged early, and so there is a choice before any row task runs */
-    pf_buffer note;
-    choice_head head;
-    const chosen_set *sets; /* in `note`; NULL: that is not read yet */
-    const chosen_directory *directories;
-    ad_directories all;
-    wk_catalogue nodes; /* what was staged early */
-    st_snapshot *pinned;
-} load_keys;
+#define NO_SET      UINT32_MAX
+#define CHOICE_NOTE "key-choice" /* of a payload: its key sets and directories */
 
 /* ---- what follows from the payload ---- */
 
@@ -140,23 +101,6 @@ void load_keys_unmap(load_job *job)
 {
     if (job->keys)
         ad_directories_unmap(&job->keys->all);
-}
-
-void load_keys_free(load_job *job)
-{
-    load_keys *keys = job->keys;
-
-    if (!keys)
-        return;
-    ad_directories_unmap(&keys->all);
-    free(keys->all.sets);
-    free(keys->all.items);
-    load_catalogue_free(&keys->nodes);
-    st_snapshot_close(keys->pinned);
-    pf_buffer_free(&keys->note);
-    free(keys->types);
-    free(keys);
-    job->keys = NULL;
 }
 
 /* ---- the choice ---- */
@@ -271,19 +215,14 @@ static bool has_fault(const wk_catalogue *staged)
     return false;
 }
 
+static sluice_status has_found_no_room(const load_job *job, bool *ret_has, sluice_error *err)
+{
+    return co_note_read(&job->runner.spool, LOAD_NO_ROOM_NOTE, 0, NULL, ret_has, err);
+}
+
 static sluice_status has_choice(const load_job *job, bool *ret_has, sluice_error *err)
 {
     return co_note_read(&job->runner.spool, CHOICE_NOTE, job->payload.number, NULL, ret_has, err);
-}
-
-static sluice_status has_note(const load_job *job, const char *name, uint32_t number, bool *ret_has, sluice_error *err)
-{
-    return co_note_get(&job->runner.spool, name, number, &(uint8_t){0}, 1, ret_has, err);
-}
-
-static sluice_status put_note(const load_job *job, const char *name, uint32_t number, sluice_error *err)
-{
-    return co_note_put(&job->runner.spool, name, number, &(uint8_t){0}, 1, NULL, err);
 }
 
 /* A load with a bad node fails, so it needs no directory. On an object store a pin does not keep files from gc. */
@@ -296,7 +235,7 @@ static sluice_status note_choice(load_job *job, st_snapshot *base, sluice_error 
     pf_buffer bytes = {0};
     sluice_status status;
 
-    PF_TRY(has_note(job, NO_ROOM_NOTE, 0, &has_no_room, err));
+    PF_TRY(has_found_no_room(job, &has_no_room, err));
     for (uint32_t i = 0; !is_lost && !has_no_room && i < job->payload.schema->type_count; i++)
         if (job->keys->types[i].is_staged_early)
             PF_GOTO(status, done, choose_for_node(&c, i, err));
@@ -350,6 +289,18 @@ static sluice_status choice_get(load_job *job, sluice_error *err)
 }
 
 /* ---- the phases ---- */
+
+static sluice_status stage_nodes(void *context, co_task *task, sluice_error *err)
+{
+    load_job *job = context;
+    bool has_keys = false;
+
+    PF_TRY(load_keys_need_input(job, job->tasks[task->index].input, &has_keys, err));
+    return has_keys ? load_stage_task(job, task, NULL, err) : SLUICE_OK;
+}
+
+const co_task_phase load_nodes_phase = {
+    "key-nodes", stage_nodes, .id = 57, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 
 static sluice_status open_base(const load_job *job, st_snapshot **ret_base, sluice_error *err)
 {
@@ -413,7 +364,7 @@ const co_task_phase load_key_piece_phase = {"key-piece",
 const co_task_phase load_key_file_phase = {
     "key-file", write_file, .id = 59, .input = &load_payload_input, .lasting = true, .after = load_after_result};
 
-static sluice_status pin_if_reused(load_job *job, sluice_error *err)
+sluice_status load_keys_pin_if_reused(load_job *job, sluice_error *err)
 {
     load_keys *keys = job->keys;
 
@@ -426,8 +377,7 @@ static sluice_status pin_if_reused(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Stages the nodes that directories need, and reads the choice or makes it. */
-static sluice_status choose_directories(load_job *job, st_snapshot *base, sluice_error *err)
+sluice_status load_keys_choose(load_job *job, st_snapshot *base, sluice_error *err)
 {
     bool is_chosen = false;
 
@@ -442,105 +392,6 @@ static sluice_status choose_directories(load_job *job, st_snapshot *base, sluice
         PF_TRY(note_choice(job, base, err));
     }
     return choice_get(job, err);
-}
-
-/* ---- room ---- */
-
-static sluice_status remove_pieces(load_job *job, sluice_error *err)
-{
-    const ad_directories *all = &job->keys->all;
-    uint32_t task = 0;
-
-    load_keys_unmap(job);
-    for (const ad_key_set *set = all->sets; set < all->sets + all->set_count; set++) {
-        for (uint32_t i = 0; i < set->pieces; i++) {
-            char name[WK_SPOOL_NAME], path[WK_SPOOL_PATH];
-            co_result_name(&job->runner, all->pieces, task++, name);
-            wk_spool_path(&job->runner.spool, name, path);
-            PF_TRY(pf_remove_if_there(job->runner.spool.volume, path, err));
-        }
-    }
-    return SLUICE_OK;
-}
-
-typedef struct staged_files {
-    const load_job *job;
-    char prefix[PF_ID_TEXT + 1], directory[64];
-} staged_files;
-
-/* The names of a payload's fragments, runs and directories begin with "<attempt>-<number from load_file_number>". */
-static sluice_status remove_if_staged(void *context, const char *name, pf_kind kind, sluice_error *err)
-{
-    const staged_files *files = context;
-    const size_t length = strlen(files->prefix);
-    char path[WK_SPOOL_PATH];
-    char *end = NULL;
-
-    if (kind != PF_KIND_FILE || strncmp(name, files->prefix, length) != 0)
-        return SLUICE_OK;
-    const uint64_t number = strtoull(name + length, &end, 10);
-    if (end == name + length || *end != '.' || number >> 40 != files->job->payload.number)
-        return SLUICE_OK;
-    PF_ALWAYS(snprintf(path, sizeof path, "%s/%s", files->directory, name) < (int)sizeof path);
-    return pf_remove_if_there(files->job->runner.spool.volume, path, err);
-}
-
-static sluice_status remove_staged_files(const load_job *job, sluice_error *err)
-{
-    static const char *const kinds[] = {"fragments", "keys"};
-    const st_schema *schema = job->payload.schema;
-    staged_files files = {.job = job};
-    char attempt[PF_ID_TEXT];
-
-    pf_id_text(&job->runner.spool.attempt, attempt);
-    (void)snprintf(files.prefix, sizeof files.prefix, "%s-", attempt);
-    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
-        for (size_t i = 0; i < sizeof kinds / sizeof *kinds && load_is_named(job, type); i++) {
-            (void)snprintf(files.directory, sizeof files.directory, "tables/%" PRIu64 "/%s", type->table, kinds[i]);
-            PF_TRY(pf_list(job->runner.spool.volume, files.directory, remove_if_staged, &files, err));
-        }
-    }
-    return SLUICE_OK;
-}
-
-/* No plan has been made of this payload. The pieces go first, to make room for the note: a later leader can write them again. */
-static sluice_status give_up_directories(load_job *job, sluice_error *err)
-{
-    PF_TRY(remove_pieces(job, err));
-    PF_TRY(put_note(job, NO_ROOM_NOTE, 0, err));
-    return remove_staged_files(job, err);
-}
-
-static sluice_status stage_coded_rows(load_job *job, sluice_error *err)
-{
-    PF_TRY(ad_directories_run(&job->runner, &job->keys->all, err));
-    PF_TRY(pin_if_reused(job, err));
-    PF_TRY(load_rows_run(job, err));
-    return put_note(job, STAGED_NOTE, job->payload.number, err);
-}
-
-sluice_status load_keys_stage_rows(load_job *job, st_snapshot *base, bool *ret_is_staged, sluice_error *err)
-{
-    bool was_staged = false;
-
-    *ret_is_staged = true;
-    PF_TRY(choose_directories(job, base, err));
-    if (job->keys->all.count == 0)
-        return load_rows_run(job, err);
-    PF_TRY(has_note(job, STAGED_NOTE, job->payload.number, &was_staged, err));
-    if (was_staged) {
-        PF_TRY(pin_if_reused(job, err));
-        PF_TRY(load_rows_run(job, err));
-        return remove_pieces(job, err);
-    }
-    const sluice_status status = stage_coded_rows(job, err);
-    if (status == SLUICE_OK)
-        return remove_pieces(job, err); /* later phases get their room */
-    if (status != SLUICE_QUOTA && status != SLUICE_NO_SPACE && status != SLUICE_RESOURCE_LIMIT)
-        return status;
-    pf_error_clear(err);
-    *ret_is_staged = false;
-    return give_up_directories(job, err);
 }
 
 /* ---- purges ---- */
@@ -592,7 +443,7 @@ sluice_status load_keys_are_obsolete(load_job *job, st_snapshot *base, bool *ret
         return SLUICE_OK;
     PF_TRY(choice_get(job, err));
     if (job->keys->all.count > 0)
-        PF_TRY(has_note(job, NO_ROOM_NOTE, 0, ret_are_obsolete, err));
+        PF_TRY(has_found_no_room(job, ret_are_obsolete, err));
     if (*ret_are_obsolete || !has_stored_keys(job->keys))
         return SLUICE_OK;
     return may_have_erased_key(job, base, ret_are_obsolete, err);

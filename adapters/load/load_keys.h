@@ -19,9 +19,9 @@
 
 #include "adapters/load/load_job.h"
 
-extern const co_task_phase load_key_piece_phase, load_key_file_phase;
+extern const co_task_phase load_nodes_phase, load_key_piece_phase, load_key_file_phase;
 
-/* Is the input staged in the phase `nodes`? That depends only on the payload. */
+/* Is the input staged in the phase `key-nodes`? That depends only on the payload. */
 sluice_status load_keys_need_input(load_job *job, uint32_t input, bool *ret_is_needed, sluice_error *err);
 /* load_payload.c: load_payload_begin opens edition 0. */
 sluice_status load_payload_begin_edition(load_job *job, st_snapshot *snapshot, uint32_t edition, sluice_error *err);

@@ -1,7 +1,7 @@
 /*
  * Reading and freeing what a process of the load derives from its payload and its plan (adapters/load/load_job.h).
  */
-#include "adapters/load/load_keys.h"
+#include "adapters/load/load_keys_impl.h"
 #include "adapters/load/load_mode.h"
 #include <stdio.h>
 
@@ -113,6 +113,23 @@ void load_plan_drop(load_job *job)
     free(plan->probes);
     free(plan->refusals);
     *plan = (load_plan){0};
+}
+
+void load_keys_free(load_job *job)
+{
+    load_keys *keys = job->keys;
+
+    if (!keys)
+        return;
+    ad_directories_unmap(&keys->all);
+    free(keys->all.sets);
+    free(keys->all.items);
+    load_catalogue_free(&keys->nodes);
+    st_snapshot_close(keys->pinned);
+    pf_buffer_free(&keys->note);
+    free(keys->types);
+    free(keys);
+    job->keys = NULL;
 }
 
 void load_payload_drop(load_job *job)

@@ -186,9 +186,7 @@ sluice_status optimize_coding_review(optimize_coding *coding, const maintain_wor
                                      sluice_error *err);
 /* Sets the keys of each item. */
 sluice_status optimize_coding_assign(const optimize_coding *coding, maintain_work *work, sluice_error *err);
-/* Fills work->directories, for a list that has its base and its results. */
-sluice_status optimize_list_directories(maintain_work *work, sluice_error *err);
-extern const co_task_phase optimize_keys_phase, optimize_directory_phase;
+extern const co_task_phase optimize_keys_phase, optimize_directory_phase; /* maintain_work.c */
 /* For an item's task. The coders are valid until ad_directories_unmap. */
 sluice_status optimize_find_coders(maintain_job *job, uint32_t number, const st_key_coder *ret_coders[2],
                                    sluice_error *err);

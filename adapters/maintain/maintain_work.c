@@ -67,6 +67,70 @@ static sluice_status list_tasks(maintain_work *work, maintain_task task, sluice_
     return SLUICE_OK;
 }
 
+static bool is_set_of(const ad_key_set *set, uint64_t table, const maintain_keys *keys)
+{
+    const wk_key_source *source = &set->source;
+
+    if (source->node->table != keys->nodes)
+        return false;
+    if (!keys->kept.name[0])
+        return !source->directory;
+    return source->directory && source->table == table && st_directory_refs_equal(source->directory, &keys->kept);
+}
+
+/* Adds the set, unless an earlier item has it. */
+static sluice_status find_set(maintain_work *work, uint64_t table, const maintain_keys *keys, uint32_t *ret_set,
+                              sluice_error *err)
+{
+    ad_directories *all = &work->directories;
+    wk_key_source source = {.node = st_schema_find_table(st_snapshot_view(work->base)->schema, keys->nodes)};
+
+    for (*ret_set = 0; *ret_set < all->set_count; ++*ret_set)
+        if (is_set_of(&all->sets[*ret_set], table, keys))
+            return SLUICE_OK;
+    PF_ALWAYS(source.node);
+    if (keys->kept.name[0]) {
+        source.directory = &keys->kept;
+        source.table = table;
+    } else {
+        source.base = work->base;
+    }
+    return PF_APPEND(all->sets, all->set_count, err, (ad_key_set){.source = source, .pieces = keys->pieces});
+}
+
+/* Likewise. The directories of a table follow each other, as its items do. */
+static sluice_status find_directory(ad_directories *all, uint64_t table, uint32_t set, uint32_t *ret_directory,
+                                    sluice_error *err)
+{
+    for (uint32_t i = all->count; i-- > 0 && all->items[i].table == table;) {
+        if (all->items[i].set == set) {
+            *ret_directory = i;
+            return SLUICE_OK;
+        }
+    }
+    *ret_directory = all->count;
+    return PF_APPEND(all->items, all->count, err, (ad_directory){.table = table, .set = set});
+}
+
+/* Fills work->directories, for a list that has its base and its results. */
+static sluice_status list_directories(maintain_work *work, sluice_error *err)
+{
+    work->directories = (ad_directories){.pieces = &optimize_keys_phase,
+                                         .files = &optimize_directory_phase,
+                                         .first_number = (uint64_t)work->number << 40,
+                                         .reusable = work->base};
+    for (size_t i = 0; i < work->list.count; i++) {
+        const maintain_item *item = &work->list.items[i];
+        for (uint32_t end = 0, set = 0; end < 2; end++) {
+            if (item->keys[end].pieces == 0)
+                continue;
+            PF_TRY(find_set(work, item->table, &item->keys[end], &set, err));
+            PF_TRY(find_directory(&work->directories, item->table, set, &work->results[i].directories[end], err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 /* Completes a list that has its items. */
 static sluice_status open_base(maintain_job *job, const pf_id *commit, sluice_error *err)
 {
@@ -82,7 +146,7 @@ static sluice_status open_base(maintain_job *job, const pf_id *commit, sluice_er
             PF_TRY(PF_ARRAY_PUSH(&work->covers, err, i));
     pf_id_text(commit, text);
     PF_TRY(st_snapshot_open(job->runner.graph, job->spec->job.request.branch, text, &work->base, err));
-    return optimize_list_directories(work, err);
+    return list_directories(work, err);
 }
 
 sluice_status maintain_work_begin(maintain_job *job, const pf_id *commit, sluice_error *err)
@@ -123,3 +187,26 @@ static uint32_t current_work(const void *context)
 }
 
 const co_input maintain_work_input = {.name = "work", .limit = LISTS_MAX, .current = current_work, .open = open_work};
+
+/* ---- the tasks that make the key directories of a list ---- */
+
+static sluice_status write_keys(void *context, co_task *task, sluice_error *err)
+{
+    maintain_job *job = context;
+
+    return ad_directory_piece(&job->runner, &job->work.directories, task, err);
+}
+
+static sluice_status write_directory(void *context, co_task *task, sluice_error *err)
+{
+    maintain_job *job = context;
+    const sluice_status status = ad_directory_file(&job->runner, &job->work.directories, task, err);
+
+    ad_directories_unmap(&job->work.directories);
+    return status;
+}
+
+#define OF_THE_LIST .input = &maintain_work_input, .lasting = true
+
+const co_task_phase optimize_keys_phase = {"keys", write_keys, .id = 3, .streams = true, OF_THE_LIST};
+const co_task_phase optimize_directory_phase = {"directory", write_directory, .id = 4, OF_THE_LIST};
