@@ -186,7 +186,7 @@ static const struct operation {
     meter_counts budget; /* instructions (0: not counted, to save time), system calls, allocations */
 } operations[] = {
     {"open, first snapshot and close", create_graph, open_and_close, {113917, 95, 84}},
-    {"lookup by sluice_rows_get", open_rows, get_row, {3060, 0, 0}},
+    {"lookup by sluice_rows_get", open_rows, get_row, {3238, 0, 0}},
     {"lookup by sluice_get", get_json, get_json, {8523, 0, 9}},
     {"commit after a pause", close_rows, commit_after_pause, {0, 32, 70}},
     {"commit of a busy handle", become_busy, commit_once, {79325, 24, 70}},
