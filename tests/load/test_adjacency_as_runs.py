@@ -11,7 +11,7 @@ from support.program import ProgramTest, main
 
 LARGE, NODES = 262144, 4001
 MANY_FRAGMENTS = {"SLUICE_TEST_CHUNK": "125000"}  # between 17 and 32
-NEAR_ONLY, WITH_FAR = 4, 3  # versions of a file
+NEAR_ONLY, WITH_FAR, WITH_RANKS = 4, 3, 4  # versions of a file
 
 
 def edges_up_to(count: int) -> list[tuple[int, int]]:
@@ -57,7 +57,7 @@ class AdjacencyAsRuns(ProgramTest):
         self.clean()
 
     def test_a_load_omits_far_endpoints_and_index_adds_them(self) -> None:
-        for key_type in "int64", "string":
+        for key_type, version in ("int64", WITH_FAR), ("string", WITH_RANKS):
             with self.subTest(key_type):
                 self.setUp()
                 self.prepare(key_type=key_type)
@@ -67,9 +67,10 @@ class AdjacencyAsRuns(ProgramTest):
                 self.assertEqual((indexed, self.files()), (0, (0, [NEAR_ONLY] * 4)))
                 self.check_hops()
                 self.done("index", "G")
-                self.assertEqual((self.counts(), self.files()), ((fragments, fragments), (0, [WITH_FAR] * 4)))
+                self.assertEqual((self.counts(), self.files()), ((fragments, fragments), (0, [version] * 4)))
                 self.check_hops()
                 names = sorted(Path(self.path("G")).glob("tables/*/indexes/*"))
+                self.assertEqual([path for path in names if ".n." in path.name], [])  # none omits far endpoints
                 self.done("index", "G")
                 self.assertEqual(sorted(Path(self.path("G")).glob("tables/*/indexes/*")), names)
 

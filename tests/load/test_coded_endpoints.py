@@ -227,14 +227,14 @@ class CodedEndpoints(ProgramTest):
         def write_orders(name, orders):
             self.write(name, "id,person_id\n" + "".join(f"{order},{person}\n" for order, person in orders.items()))
 
-        orders = {f"order/{i}": self.dice.choice(PEOPLE[:-1]) for i in range(400)}
-        changes = {"order/1": orders["order/1"], "order/2": PEOPLE[-1], "order/new": PEOPLE[0]}
-        self.nodes("person")
+        orders = {order: self.dice.randrange(299) for order in range(400)}
+        changes = {1: orders[1], 2: 299, 400: 0}
+        self.nodes("person", range(300))
         write_orders("orders.csv", orders)
         os.mkdir(self.path("b"))
         write_orders("b/orders.csv", changes)
         self.done("import", "linked", "person.csv", "orders.csv", "--link", "orders.person_id=person", env=CODED)
-        self.done("import", "linked", "b/orders.csv", "--mode", "upsert", env=CODED)
+        self.done("import", "linked", "b/orders.csv", "--mode", "upsert", env={**CODED, "SLUICE_TEST_STORED": "probe"})
         links = self.done("query", "linked", "MATCH (o:orders)-->(p:person) RETURN o.id AS o, p.id AS p", "--json").lines
         self.assertEqual(sorted((link["o"], link["p"]) for link in links), sorted((orders | changes).items()))
         self.clean("linked")

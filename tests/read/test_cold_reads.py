@@ -22,7 +22,7 @@ class ColdReads(ProgramTest):
         self.init(SCHEMA)
         self.write("n.csv", "id,v\n" + "".join(key(i) + ",0\n" for i in range(NODES)))
         self.write("e.csv", "from,to\n" + "".join(f"{key(i % NODES)},{key(i // 2)}\n" for i in range(2 * NODES)))
-        self.load("N=n.csv", "E=e.csv", "--index")
+        self.load("N=n.csv", "E=e.csv", "--index", "--no-compress")  # packed, all keys would take only 1 MB
 
     def run_cold(self, most, *words):
         for path in filter(os.path.isfile, pathlib.Path(self.path("G/tables")).rglob("*")):
