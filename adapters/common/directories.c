@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
+#include "platform/test_switch.h"
 #include "store/fragment/compression.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,6 +13,8 @@
 
 bool ad_directory_may_pay(uint64_t edges, st_compression compression)
 {
+    if (pf_test_without("key-directories"))
+        return false;
     if (compression == ST_COMPRESSION_ON) /* it packs tiny files too, but their edges would not pay for another file */
         compression = ST_COMPRESSION_EAGER;
     return edges > 0 && st_compression_packs(compression, edges, 0);

@@ -24,6 +24,7 @@ class Passes(ProgramTest):
         if not self.done("version", "--json").document["build"]["failpoints"]:
             self.skipTest("a build without failpoints")
         self.chance = random.Random(seed_of_run())
+        self.environment["SLUICE_TEST_WITHOUT"] = "key-directories"  # ranks need no decompression
 
     def build(self, nodes, edges, *words):
         self.keys = [self.chance.randbytes(8).hex().ljust(KEY_BYTES, "x") for _ in range(nodes)]
