@@ -384,7 +384,7 @@ static sluice_status cover_common_values(load_job *job, keyless *k, sluice_error
         bool is_common = true;
         for (uint32_t i = 0; i < job->spec->input_count && is_common; i++)
             is_common = given.rows[i] == 0 || st_bit(load_columns_of_input(&given, i), column);
-        const bool is_covered = is_common || (int)column == k->stored.extra_column;
+        const bool is_covered = is_common || (int)column == st_properties_holder(&k->stored).column;
         skipped[column] = is_covered ? k->sync->diff.kept[column] : k->ends.kept[column];
     }
     k->ends.kept = skipped;
