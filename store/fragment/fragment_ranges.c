@@ -102,8 +102,10 @@ sluice_status fg_want_message(st_fragment *file, uint32_t batch, sluice_error *e
 void fg_want_small_batch(st_fragment *file, uint32_t batch)
 {
     const st_byte_range range = st_fragment_batch_range(file, batch);
+    /* A short last batch after large ones has no neighbour to share a request with. */
+    const bool is_among_small = st_fragment_batch_range(file, 0).length < ST_PARTIAL_FROM_BYTES;
 
-    if (st_form_is_compressed(&file->form) && range.length < ST_PARTIAL_FROM_BYTES)
+    if (st_form_is_compressed(&file->form) && is_among_small && range.length < ST_PARTIAL_FROM_BYTES)
         st_ranged_want(&file->map, range);
 }
 

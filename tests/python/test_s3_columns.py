@@ -40,7 +40,7 @@ class Columns(S3Test):
         )
         with sluice.Graph.open(self.graph) as graph:
             for first, count in zip(itertools.accumulate(LOADS, initial=0), LOADS):
-                graph.load({"P": self.table.slice(first, count)})
+                graph.load({"P": self.table.slice(first, count)}, no_compress=True)
         self.proxy = self.use_proxy()
         self.go_cold()
 
@@ -98,12 +98,49 @@ class Columns(S3Test):
                 self.assertEqual([request for request in self.traffic()[1] if "range" in request.headers], [], words)
 
     def test_compressed_batches_share_requests(self):
-        self.done("optimize", self.graph)
+        self.done("optimize", self.graph, "--compress")
         self.go_cold()
         self.check_scan("a")
         received, requests = self.traffic()
         self.assertLessEqual(received, 1.5 * STORED)
         self.assertLessEqual(len(requests), 3)  # the tail, the rest of the footer, and all batches
+
+    def load_packed(self, more_columns):
+        """Turns to a packed graph, and returns its fragments by key. Each column packs to 5 bytes a row."""
+        names, chance = ["a", *(f"c{i}" for i in range(more_columns))], random.Random(1)
+        columns = {name: [chance.getrandbits(40) for _ in range(ROWS)] for name in names}
+        self.graph, self.table = self.url("packed"), pyarrow.table({"id": range(ROWS), **columns})
+        properties = dict.fromkeys(self.table.column_names, "int64")
+        self.init({"nodes": {"P": {"key": "id", "properties": properties}}}, self.graph)
+        with sluice.Graph.open(self.graph) as graph:
+            graph.load({"P": self.table})
+        keys = [key for key in self.server.sizes(self.bucket, "packed/tables/") if "/fragments/" in key]
+        fragments = {key: self.server.get(self.bucket, key) for key in keys}
+        self.assertEqual({content[:6] for content in fragments.values()}, {b"SLUICE"})
+        self.go_cold()
+        return fragments
+
+    def test_small_packed_batches_come_whole_in_one_request(self):
+        self.load_packed(more_columns=2)
+        self.check_scan("a")
+        self.assertLessEqual(len(self.traffic()[1]), 2)  # the footer, and all batches
+        self.check_scan("c0", "c1")
+        self.assertEqual(self.traffic()[1], [])
+
+    def test_large_packed_batches_give_only_their_columns(self):
+        fragments = self.load_packed(more_columns=12)
+        self.check_scan("a")
+        received, requests = self.traffic()
+        self.assertLessEqual(received, 8 * ROWS)  # the plain column
+        self.assertLessEqual(len(requests), 2 * len(fragments) + 2 * 10)  # the footers, and each batch's message and column
+
+        first_batch = self.table["a"][:8192].to_pylist()
+        value = (first_batch[100] - min(first_batch)).to_bytes(5, "little")
+        (key,) = (key for key, content in fragments.items() if value in content)
+        self.server.put(self.bucket, key, fragments[key].replace(value, bytes(len(value))))
+        self.go_cold()
+        self.check_scan("c5")
+        self.assertIn("is not what was written", self.refused(6, "scan", self.graph, "P", "--columns", "a").err)
 
     def test_messages_of_fixed_width_rows_are_computed(self):
         rows = 4 * 65536 + 5000
