@@ -42,10 +42,11 @@ class Package(unittest.TestCase):
         self.graph = sluice.Graph.create(os.path.join(self.folder.name, "g"), SCHEMA)
         self.addCleanup(self.graph.close)
 
-    def load_people(self, count=1000):
+    def load_people(self, count=1000, **options):
         ids = list(range(count))
         return self.graph.load({"Person": pyarrow.table({"id": ids, "name": ["name %d" % i for i in ids],
-                                                         "age": [i % 100 if i % 3 else None for i in ids]})})
+                                                         "age": [i % 100 if i % 3 else None for i in ids]})},
+                               **options)
 
     def write(self, name, text):
         path = pathlib.Path(self.folder.name, name)
@@ -89,8 +90,15 @@ class Package(unittest.TestCase):
         self.assertEqual(table.column("age").null_count, 334)
         self.assertEqual(table.schema.field("age").type, pyarrow.int32())
 
+    def test_decoded_batches_outlive_the_graph(self):
+        self.load_people(200000)  # enough to be packed
+        batches = list(self.graph.scan("Person"))
+        self.graph.close()
+        rows = pyarrow.Table.from_batches(batches).to_pylist()
+        self.assertTrue(rows == [{"id": i, "name": f"name {i}", "age": i % 100 if i % 3 else None} for i in range(200000)])
+
     def test_batches_point_into_the_mapped_files(self):
-        self.load_people(200000)
+        self.load_people(200000, no_compress=True)
         batches = list(self.graph.scan("Person"))
         with open("/proc/self/maps", encoding="utf-8") as file:
             ranges = [tuple(int(end, 16) for end in line.split()[0].split("-")) for line in file if "/fragments/" in line]

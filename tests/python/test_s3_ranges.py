@@ -161,19 +161,20 @@ class Ranges(S3Test):
 
     def test_hops_and_lookups_in_large_runs_and_indexes(self):
         count, ids = 150000, numpy.arange(150000)
+        values = numpy.random.default_rng(1).permutation(count) * 1000003  # packing would shrink a line to nothing
         node = {"key": "id", "properties": {"id": "int64", "v": "int64"},
                 "indexes": {"v": {"kind": "sorted", "on": "v"}}}
         graph = self.create({"nodes": {"N": node}, "edges": {"E": {"from": "N", "to": "N"}}})
-        graph.load({"N": pyarrow.table({"id": ids, "v": ids * 1000003}),
+        graph.load({"N": pyarrow.table({"id": ids, "v": values}),
                     "E": pyarrow.table({"from": ids, "to": ids * 7 % count})}, index=True)
         hops = "UNWIND range(1, %d) AS i MATCH (:N {id: 400 * i})-[:E]->(n) RETURN sum(n.v) AS v"
-        self.assertEqual(self.cold("query", hops % 1), [{"v": 2800 * 1000003}])
+        self.assertEqual(self.cold("query", hops % 1), [{"v": values[2800]}])
         for part in ("/keys/", "/indexes/", "/fragments/"):
             self.assertEqual({is_range(request) for request in self.requests(part)}, {True}, part)
-        self.assertEqual(self.cold("query", f"MATCH (n:N {{v: {99 * 1000003}}}) RETURN n.id AS id"), [{"id": 99}])
+        self.assertEqual(self.cold("query", f"MATCH (n:N {{v: {values[99]}}}) RETURN n.id AS id"), [{"id": 99}])
         self.assertEqual({is_range(request) for request in self.requests("derived/")}, {True})
 
-        total = [{"v": sum(2800 * i % count for i in range(1, 301)) * 1000003}]
+        total = [{"v": sum(values[2800 * i % count] for i in range(1, 301))}]
         self.assertEqual(self.cold("query", hops % 300, size=sum(self.sizes("/tables/").values()), requests=60), total)
         for turn in range(12):  # a damaged range moves the reader to the whole file in the middle of its work
             self.proxy.rule = in_turn(*[None] * turn, "flip-reply", when=is_range)
@@ -318,13 +319,14 @@ class Ranges(S3Test):
                 self.check_get(snapshot, 777)
             self.check_get(graph, 300)
 
-    def test_gc_of_a_run_that_an_index_has_replaced(self):
-        count = 1 << 16
+    def check_gc_of_replaced_files(self, loads, directory):
+        count, total = 1 << 16, 1 << 18  # enough edges for adjacency to serve as runs
         node = {"key": "id", "properties": {"id": "int64"}}
         writer = self.create({"nodes": {"N": node}, "edges": {"E": {"from": "N", "to": "N"}}})
-        lines = "".join(f"{i // 4},{i % count}\n" for i in range(1 << 18))  # enough for adjacency to serve as runs
-        edges = self.path(self.write("e.csv", "from,to\n" + lines))
-        writer.load({"N": pyarrow.table({"id": range(count)}), "E": edges}, workers=0)
+        writer.load({"N": pyarrow.table({"id": range(count)})})
+        for first in range(0, total, total // loads):
+            lines = "".join(f"{i // 4},{i % count}\n" for i in range(first, first + total // loads))
+            writer.load({"E": self.path(self.write("e.csv", "from,to\n" + lines))}, workers=0)
         self.go_cold()
         with sluice.Graph.open(self.graph) as graph:
             for key in range(8):
@@ -332,10 +334,16 @@ class Ranges(S3Test):
                 self.assertEqual(found["to"].to_pylist(), list(range(4 * key, 4 * key + 4)))
                 graph.mutate([{"op": "delete", "node": "N", "key": 1000 + key, "detach": True}])
                 if key == 0:
-                    runs = {request.key for request in self.requests("/keys/") if is_range(request)}
+                    files = {request.key for request in self.requests(directory) if is_range(request)}
                     writer.index()
                     writer.gc(keep=1)
-                    self.assertTrue(runs - set(self.sizes("/keys/")))
+                    self.assertTrue(files - set(self.sizes(directory)))
+
+    def test_gc_of_a_run_that_an_index_has_replaced(self):
+        self.check_gc_of_replaced_files(2, "/keys/")  # each load is small enough to write runs
+
+    def test_gc_of_adjacency_that_an_index_has_replaced(self):
+        self.check_gc_of_replaced_files(1, "/indexes/")
 
 
 if __name__ == "__main__":

@@ -56,18 +56,24 @@ class Upkeep(S3Test):
         self.assertEqual([self.stored(suffix) for suffix in (".out", ".in", ".from.run")], [1, 1, 1])
         self.clean(self.graph)
 
-    def test_copies_of_text_keys_stay_on_the_machine(self) -> None:
+    def check_text_keys_stay_on_the_machine(self, option: str, phase: str) -> None:
         graph = self.url("texts")
         self.init({**SCHEMA, "nodes": {"P": {"key": "id", "properties": {"id": "string"}}}}, graph)
         self.write("p.csv", "id\n" + "".join(f"key{i}\n" for i in range(2000)))
         self.write("k.csv", "from,to\n" + "".join(f"key{i},key{i}\n" for i in range(2000)))
         self.write("gone.csv", "id\n" + "".join(f"key{i}\n" for i in range(1990)))
         env = {"SLUICE_TEST_RANGE": "400", "SLUICE_TASK_TRACE": self.path("trace")}
-        self.done("load", graph, "P=p.csv", "K=k.csv", "--compress", "--workers", "2", env=env)
-        self.assertIn(" phase release ", self.read("trace"))
+        self.done("load", graph, "P=p.csv", "K=k.csv", option, "--workers", "2", env=env)
+        self.assertIn(f" phase {phase} ", self.read("trace"))
         self.done("load", graph, "P=gone.csv", "--mode", "delete", "--detach", "--workers", "2", env=env)
         self.assertEqual(len(self.rows("K", graph)), 10)
         self.assertEqual([key for key in self.server.sizes(self.bucket, "texts/") if "attempts/" in key], [])
+
+    def test_copies_of_text_keys_stay_on_the_machine(self) -> None:
+        self.check_text_keys_stay_on_the_machine("--no-compress", "release")
+
+    def test_pieces_of_a_key_directory_stay_on_the_machine(self) -> None:
+        self.check_text_keys_stay_on_the_machine("--compress", "key-piece")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A host's maintenance compresses where that pays, unless its configuration or the type says otherwise."""
+"""A host's maintenance packs fragments, unless its configuration or the type says otherwise."""
 
 import pathlib
 
