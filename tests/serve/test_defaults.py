@@ -12,7 +12,7 @@ import prometheus
 from managed import ManagedTest, sluice
 from serving import insert
 from support.program import end_of_orphans, main
-from support.seeds import noise
+from support.seeds import noise_text
 
 MIB, DAY = 1 << 20, 86400
 OPTIMIZE = {"fragments": 64, "branches": ["main"]}
@@ -49,7 +49,7 @@ class Defaults(ManagedTest):
         self.assertGreater(self.count_collections(name), before)
 
     def overwrite(self, name: str, size: int = 100000) -> str:
-        self.write("rows.csv", f"id,v\n1,{noise(size // 2).hex()}\n")
+        self.write("rows.csv", f"id,v\n1,{noise_text(size)}\n")
         words = ("load", name, "P=rows.csv", "--mode", "overwrite", "--json")
         return str(self.command(*words, env={"SLUICE_SOCKET": self.socket_path}).document["commit"]["id"])
 
@@ -157,7 +157,7 @@ class Defaults(ManagedTest):
             commits = [self.overwrite("t"), self.overwrite("t")]
             graph.merge("merged")
             graph.create_branch("abandoned")
-            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="abandoned")
+            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise_text(2 * MIB)}, branch="abandoned")
             graph.delete_branch("abandoned")
 
             def read_history() -> list[object]:
@@ -171,7 +171,7 @@ class Defaults(ManagedTest):
             self.assertEqual(read_history(), before)
 
             graph.create_branch("large")
-            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="large")
+            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise_text(2 * MIB)}, branch="large")
             graph.delete_branch("large")
             graph.delete_branch("merged")
             before = read_history()
@@ -193,7 +193,7 @@ class Defaults(ManagedTest):
         self.restart("gc.after_move=sleep:600000", {"SLUICE_FAILPOINT_TRACE": trace})
         with sluice.connect(self.url("t"), token=token) as graph:
             graph.create_branch("abandoned")
-            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="abandoned")
+            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise_text(2 * MIB)}, branch="abandoned")
             graph.delete_branch("abandoned")
         self.await_rest()
         self.clock.skip(1000)

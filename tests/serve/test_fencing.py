@@ -16,7 +16,7 @@ import sluice
 from machines import Machine, MachinesTest
 from serving import insert
 from support.program import TIMEOUT, main
-from support.seeds import noise
+from support.seeds import noise_text
 
 
 def write(machine: Machine, token: str, key: int, tenant: str = "t") -> str:
@@ -63,7 +63,7 @@ class Fencing(MachinesTest):
         a.boot()
         retention = {"keep": 9, "fit_quota": True}
         token, other = a.tenant("t", mode="queued", quota="8M", retention=retention), a.tenant("u")
-        row = {"op": "insert", "node": "P", "set": {"id": 1, "v": noise(1_000_000).hex()}}
+        row = {"op": "insert", "node": "P", "set": {"id": 1, "v": noise_text(2_000_000)}}
         a.ok("POST", "mutate", json.dumps(row), graph="t", token=token)
         source, feeder = (self.enterContext(end) for end in socket.socketpair())
         load = a.connect().submit("t", "load", {"inputs": ["P=-"]}, [source.fileno()], inputs=["-"], once=True)
@@ -75,7 +75,7 @@ class Fencing(MachinesTest):
         self.assertEqual(write(twin, other, 2, "u"), "ok")  # so it has taken over the copy
         self.assertNotEqual(write(a, other, 1, "u"), "ok")
         a.await_role("fenced")
-        rows = "".join(f"{key},{noise(50_000).hex()}\n" for key in range(2, 162))  # twice the quota
+        rows = "".join(f"{key},{noise_text(100_000)}\n" for key in range(2, 162))  # twice the quota
         feeder.sendall(("id,v\n" + rows).encode())
         feeder.close()
         self.assertIn("FENCED", json.dumps(load.receive()))

@@ -9,7 +9,7 @@ from typing import Any
 
 from managed import ManagedTest, sluice
 from support.program import main
-from support.seeds import noise
+from support.seeds import noise_text
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}}}
 FIXTURE = Path(__file__).parent / "fixtures/fitting/entry.json"
@@ -30,7 +30,7 @@ class FitQuota(ManagedTest):
         self.commits: list[Any] = []
 
     def replace_rows(self, size: int = MIB) -> None:
-        rows = "".join(f"{key},{noise(size // 200).hex()}\n" for key in range(100))
+        rows = "".join(f"{key},{noise_text(size // 100)}\n" for key in range(100))
         result = self.graph.load({"P": self.path(self.write("p.csv", "id,v\n" + rows))}, mode="upsert")
         self.commits.append(result.commit)
         self.clock.skip(1)  # the ages differ

@@ -9,7 +9,7 @@ import unittest
 
 from serve.serving import ServeTest, insert, process_state, workers
 from support.program import TIMEOUT, descendants, main
-from support.seeds import noise
+from support.seeds import noise_text
 
 
 READS = ("get", "scan", "count", "describe", "neighbors", "log", "show", "diff", "verify")
@@ -283,7 +283,7 @@ class Hosted(ServeTest):
 
     def test_a_graph_beyond_its_quota_takes_no_more_and_others_do(self):
         self.graphs("G", "H")
-        self.write("wide.csv", "id,v\n" + "".join("%d,%s\n" % (100 + row, noise(50000).hex()) for row in range(50)))
+        self.write("wide.csv", "id,v\n" + "".join("%d,%s\n" % (100 + row, noise_text(100000)) for row in range(50)))
         self.done("load", "G", "P=wide.csv")
         self.configure({"path": "G", "quota": "8M"}, "H")
         self.serve()

@@ -39,8 +39,10 @@ def people(*keys, v="x"):
 
 
 def bulky(first, kibibytes):
+    """Rows of about that size, packed or not: each text is random over 127 characters."""
     keys = range(first, first + kibibytes)
-    return {"P": pyarrow.table({"id": keys, "v": [hashlib.shake_128(b"%d" % key).hexdigest(512) for key in keys]})}
+    texts = [bytes(1 + byte % 127 for byte in hashlib.shake_128(b"%d" % key).digest(1024)).decode() for key in keys]
+    return {"P": pyarrow.table({"id": keys, "v": texts})}
 
 
 def stage(load, number, data, **options):

@@ -9,7 +9,7 @@ import unittest
 
 from serve.serving import ServeTest, insert
 from support.program import SANITIZED, main
-from support.seeds import noise
+from support.seeds import noise_text
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 MIB = 1 << 20
@@ -65,7 +65,7 @@ class Group:
 
 class Limits(ServeTest):
     def table(self, name, first, rows, width):
-        self.write(name, "id,v\n" + "".join("%d,%s\n" % (first + row, noise(width // 2).hex()) for row in range(rows)))
+        self.write(name, "id,v\n" + "".join("%d,%s\n" % (first + row, noise_text(width)) for row in range(rows)))
         return "P=" + name
 
     def test_a_job_that_comes_to_need_more_than_the_quota_fails_and_leaves_nothing(self):

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from managed import ManagedTest, sluice
 from support.program import main
-from support.seeds import noise
+from support.seeds import noise_text
 
 ROW = 100000  # bytes
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int64?", "v": "string?"}}}}
@@ -33,7 +33,7 @@ class QuotaExits(ManagedTest):
         self.command(*line.replace("GRAPH", self.url(self.name)).split(), env={"SLUICE_TOKEN": self.tokens[role]})
 
     def write_rows(self, count: int) -> str:
-        return self.write("rows.csv", "id,v\n" + "".join(f"{key},{noise(ROW // 2).hex()}\n" for key in range(count)))
+        return self.write("rows.csv", "id,v\n" + "".join(f"{key},{noise_text(ROW)}\n" for key in range(count)))
 
     def overfill(self, prepare: Callable[[], object] = dict, **settings: object) -> None:
         """A new tenant whose rows exceed the quota."""
@@ -47,7 +47,7 @@ class QuotaExits(ManagedTest):
         self.writer.query("CREATE (:P {id: $id})", {"id": 1000 + next(self.numbers)})
 
     def update_row(self, _: int) -> None:
-        self.writer.query("MERGE (p:P {id: 1}) SET p.v = $v", {"v": noise(10000).hex()})
+        self.writer.query("MERGE (p:P {id: 1}) SET p.v = $v", {"v": noise_text(20000)})
 
     def can_write(self) -> bool:
         try:

@@ -16,7 +16,7 @@ import support.package  # noqa: F401
 import machines
 import sluice
 from support.program import main
-from support.seeds import noise
+from support.seeds import noise_text
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 DAYS, COMMITS, VALUE = (365, 60, 16_000) if LONG else (10, 20, 100_000)  # the last two of the busy tenant
@@ -62,13 +62,13 @@ class Year(machines.MachinesTest):
         self.host.await_rest()
 
     def load(self, name: str, keys: list[int]) -> None:
-        rows = {key: noise(ROW // 2).hex() for key in keys}
+        rows = {key: noise_text(ROW) for key in keys}
         file = self.write("rows.csv", "id,v\n" + "".join(f"{key},{value}\n" for key, value in rows.items()))
         self.tenants[name].load({"P": self.path(file)}, mode="upsert")
         self.values[name].update(rows)
 
     def update(self, name: str, key: int) -> None:
-        value = noise(VALUE // 2).hex()
+        value = noise_text(VALUE)
         change = [{"op": "update", "node": "P", "key": key, "set": {"v": value}}]
         self.tenants[name].mutate(change)
         self.values[name][key] = value

@@ -17,7 +17,7 @@ from typing import Any
 from managed import ManagedTest, sluice
 from serving import insert
 from support.program import main
-from support.seeds import noise
+from support.seeds import noise_text
 
 PACKAGED = json.loads((Path(__file__).parents[2] / "packaging/serve.json").read_text())["defaults"]
 OPTIMIZE = {**PACKAGED["maintenance"]["optimize"], "compress": False}  # so that sizes are known
@@ -28,7 +28,7 @@ NEW_ROWS = "MATCH (p:P) WHERE p.id >= 1000 RETURN p.id AS id, p.v AS v ORDER BY 
 
 def make_rows(first: int, size: int) -> str:
     """A hundred of them."""
-    return "id,v\n" + "".join(f"{key},{noise(size // 200).hex()}\n" for key in range(first, first + 100))
+    return "id,v\n" + "".join(f"{key},{noise_text(size // 100)}\n" for key in range(first, first + 100))
 
 
 class Room(ManagedTest):
@@ -241,7 +241,7 @@ class Room(ManagedTest):
 
     def test_the_files_of_a_refused_upsert_do_not_refuse_the_next_write(self) -> None:
         def reload(mode: str, count: int = QUOTA // 3 // 1024) -> None:
-            rows = "".join(f"{key},{noise(512).hex()}\n" for key in range(count))
+            rows = "".join(f"{key},{noise_text(1024)}\n" for key in range(count))
             self.graph.load({"P": self.path(self.write("p.csv", "id,v\n" + rows))}, mode=mode)
 
         self.begin()
@@ -259,7 +259,7 @@ class Room(ManagedTest):
         self.operator.update("t", retention={**PACKAGED["retention"], "fit_quota": False})
         self.load(0, 7 * MIB)
         for key in range(1000, 1030):
-            self.graph.mutate([{"op": "insert", "node": "P", "set": {"id": key, "v": noise(20_000).hex()}}])
+            self.graph.mutate([{"op": "insert", "node": "P", "set": {"id": key, "v": noise_text(40_000)}}])
             self.graph.mutate([{"op": "delete", "node": "P", "key": key}])
         self.operator.update("t", quota=QUOTA, retention=PACKAGED["retention"])
 

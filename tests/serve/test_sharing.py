@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from serve import prometheus
 from serve.serving import ServeTest, insert
 from support.program import SANITIZED, main, process_state
-from support.seeds import noise
+from support.seeds import noise_text
 
 MIB = 1 << 20
 TENANT = 65531
@@ -154,7 +154,7 @@ class Sharing(ServeTest):
 
     def test_work_that_frees_space_is_admitted_beyond_the_quota(self):
         self.graphs("G")
-        self.write("wide.csv", "id,v\n" + "".join("%d,%s\n" % (row, noise(50000).hex()) for row in range(60)))
+        self.write("wide.csv", "id,v\n" + "".join("%d,%s\n" % (row, noise_text(100000)) for row in range(60)))
         operation = self.load("P=wide.csv")["operation_id"]
         self.configure({"path": "G", "quota": "8M"})
         self.serve()

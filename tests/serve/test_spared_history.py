@@ -16,7 +16,7 @@ from machines import MachinesTest
 from managed import ManagedTest, sluice
 from serving import insert, process_state
 from support.program import main
-from support.seeds import noise
+from support.seeds import noise_text
 
 PACKAGED = json.loads((Path(__file__).parents[2] / "packaging/serve.json").read_text())["defaults"]
 OPTIMIZE = {**PACKAGED["maintenance"]["optimize"], "compress": False}  # so that sizes are known
@@ -26,7 +26,7 @@ QUOTA = 16 * MIB
 
 def make_rows(first: int, size: int) -> str:
     """A hundred of them."""
-    return "id,v\n" + "".join(f"{key},{noise(size // 200).hex()}\n" for key in range(first, first + 100))
+    return "id,v\n" + "".join(f"{key},{noise_text(size // 100)}\n" for key in range(first, first + 100))
 
 
 def read_status(pid: int) -> dict[str, str]:

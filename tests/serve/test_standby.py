@@ -13,6 +13,7 @@ import sluice
 from machines import MachinesTest
 from serving import SCHEMA, insert
 from support.program import TIMEOUT, main
+from support.seeds import noise_text
 
 FIXTURE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures", "owned")
 
@@ -201,7 +202,8 @@ class Standby(MachinesTest):
         a, b, c = (self.machine(listed, **backup) for _ in range(3))
         a.init(SCHEMA)
         a.command("query", "G", "CREATE INDEX FOR (p:P) ON (p.v)")
-        a.command("query", "G", "UNWIND range(1, 9000) AS i CREATE (:P {id: i, v: i + '%s'})" % ("x" * 600))
+        a.write("p.csv", "id,v\n" + "".join(f"{key},{noise_text(600)}\n" for key in range(9000)))
+        a.command("load", "G", "P=p.csv")
 
         def index_files(machine):
             return sorted(name for _, _, names in os.walk(machine.path("G/derived")) for name in names)

@@ -4,13 +4,13 @@
 
 from serve.serving import ServeTest, insert
 from support.program import main
-from support.seeds import noise
+from support.seeds import noise_text
 
 
 class Quota(ServeTest):
     def test_a_sync_may_delete_rows(self):
         self.graphs("G")
-        rows = ["%d,%s\n" % (row, noise(50000).hex()) for row in range(60)]
+        rows = ["%d,%s\n" % (row, noise_text(100000)) for row in range(60)]
         self.load("P=" + self.write("all.csv", "id,v\n" + "".join(rows)))
         self.configure({"path": "G", "quota": "8M"})
         self.serve()

@@ -4,6 +4,7 @@ A test takes all its choices from SLUICE_SEED. Only the fixed seed promises to r
 coverage floor only if has_fixed_seed(). With any other seed it asserts only that the answers are right.
 """
 
+import base64
 import functools
 import random
 from pathlib import Path
@@ -43,3 +44,8 @@ def _noise_generator() -> random.Random:
 def noise(size: int) -> bytes:
     """Bytes that do not compress. Each call gives others, and each run with one seed gives the same."""
     return _noise_generator().randbytes(size)
+
+
+def noise_text(length: int) -> str:
+    """Text that keeps about its size in a packed fragment, which would halve hexadecimal digits. It needs no quoting."""
+    return base64.b64encode(noise(length)).decode()[:length]
