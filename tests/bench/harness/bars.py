@@ -205,7 +205,7 @@ def of_s3(graph):
     yield Bar("load of %s to S3" % graph, "local load + bare upload", key("load", "sluice"), key("load", "local load + bare upload"), 1)
     yield Bar("warm scan of %s on S3" % graph, "a directory", key("warm scan", "sluice"), key("warm scan", "sluice, local"), 1.2)
     column = "cold scan of one column"
-    yield Bar("%s of %s on S3: bytes" % (column, graph), "its stored bytes", key(column, "sluice", "bytes"), key(column, "stored", "bytes"), 1.5)
+    yield Bar("%s of %s on S3: bytes" % (column, graph), "its plain bytes", key(column, "sluice", "bytes"), key(column, "stored", "bytes"), 1.5)
     yield Bar("%s of %s on S3" % (column, graph), "Lance", key(column, "sluice"), key(column, "lance"), 1)
     yield Bar("cold get of %s on S3" % graph, "", key("cold get", "sluice", "requests"), None, 10, unit=" requests")
     for work in ("scan", "optimize"):

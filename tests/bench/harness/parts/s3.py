@@ -14,10 +14,9 @@ from support import s3, s3_proxy  # noqa: E402
 
 WORKERS = ("--workers", "2")
 COLUMN = "weight"
-STORED_BYTES = """
+PLAIN_BYTES = """
 import sys, pyarrow
-tables = (pyarrow.ipc.open_file(pyarrow.memory_map(path)).read_all() for path in sys.argv[2:])
-print(sum(table[sys.argv[1]].nbytes for table in tables if sys.argv[1] in table.column_names))
+print(sum(batch.nbytes for batch in pyarrow.ipc.open_stream(sys.stdin.buffer)))
 """
 
 
@@ -107,7 +106,7 @@ class Part:
         self.timed("warm scan", {"sluice": lambda: self.scan(self.url), "sluice, local": lambda: self.scan(local)})
 
     def cold_column(self):
-        """The column's stored bytes are those of its buffers in the same graph in a directory."""
+        """The column's stored bytes are those of its Arrow buffers, as in a plain fragment."""
         bench, proxy = self.bench, s3_proxy.FaultProxy(self.server)
 
         def sluice(**variables):
@@ -116,8 +115,9 @@ class Part:
 
         subjects = {"sluice": sluice, "lance": lambda **variables: self.lance("column", COLUMN, **variables)}
         case = self.timed("cold scan of one column", subjects)
-        fragments = [path for path in self.local_files() if path.endswith(".arrow")]
-        stored = int(subprocess.check_output([bench.python, "-c", STORED_BYTES, COLUMN, *fragments]))
+        words = [bench.program, "scan", bench.path("s3 local"), "E", "--columns", COLUMN, "--format", "arrow"]
+        with subprocess.Popen(words, stdout=subprocess.PIPE) as scan:
+            stored = int(subprocess.check_output([bench.python, "-c", PLAIN_BYTES], stdin=scan.stdout))
         bench.results.add("s3", case, "stored", "bytes", "MB", 0, stored / 1e6)
         try:
             for name in subjects if self.with_lance else ["sluice"]:
