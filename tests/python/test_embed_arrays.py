@@ -13,6 +13,7 @@ from unittest import mock
 import numpy
 import support.package  # noqa: F401
 from support.program import main
+from support.seeds import noise_text
 
 import sluice
 
@@ -84,7 +85,7 @@ class Arrays(unittest.TestCase):
             return sum(path.stat().st_size for path in Path(self.graph.path, "tables").rglob("*.*"))
 
         self.create(TEXT, rows=1)
-        self.graph.load({"D": [{"n": n, "t": str(n).zfill(1000)} for n in range(1, 1500)]})
+        self.graph.load({"D": [{"n": n, "t": noise_text(1000)} for n in range(1, 1500)]})
         before = measure()
         self.assertEqual(self.embed(using=None, where="n < 0", single_commit=True), 0)
         self.assertEqual(self.embed(using=lambda texts: [[1, 2]] * len(texts), single_commit=True), 1500)
