@@ -1,5 +1,6 @@
 """Graph.embed through a host, within a token's role and a tenant's quota."""
 
+import random
 from typing import Any
 from unittest import mock
 
@@ -43,13 +44,14 @@ class HostedEmbedding(ManagedTest):
             return sum('"v":' not in (cell or "") for cell in cells)
 
         def using(texts: list[str]) -> list[list[float]]:
-            return [[n / 7 for n in range(1, 513)]] * len(texts)
+            return [[chance.random() for _ in range(512)] for _ in texts]  # equal vectors would be packed as one
 
+        chance = random.Random(1)
         self.manage()
         self.operator.create("a", open=True)
         token = self.operator.grant("a", "admin", role="admin")["token"]
         graph = self.enterContext(sluice.connect(self.url("a"), token=token))
-        graph.query("UNWIND range(1, 800) AS n CREATE (:D {t: toString(n)})")
+        graph.query("UNWIND range(1, 1600) AS n CREATE (:D {t: toString(n)})")
         graph.embed(":D", "v", source="t", using=using, model="m")
         schema = graph.schema()
         schema["nodes"]["D"]["properties"]["v"] = "list<float64>?"
@@ -70,9 +72,9 @@ class HostedEmbedding(ManagedTest):
         self.assertEqual(count_moved(), 0)
         self.operator.update("a", quota="100M")
         graph.query(warning[warning.index("MATCH ") :])
-        self.assertEqual(count_moved(), 800)
+        self.assertEqual(count_moved(), 1600)
         self.assertEqual(graph.query(create, branch="with_room").warnings, [])
-        self.assertEqual(count_moved("with_room"), 800)
+        self.assertEqual(count_moved("with_room"), 1600)
         self.end()
 
     def test_a_writer_moves_values_but_changes_no_closed_schema(self) -> None:

@@ -6,7 +6,7 @@ import os
 
 from serve.serving import ServeTest
 from support.program import main
-from support.seeds import noise
+from support.seeds import noise, noise_text
 
 
 class HostedCompaction(ServeTest):  # type: ignore[misc]
@@ -15,7 +15,7 @@ class HostedCompaction(ServeTest):  # type: ignore[misc]
         self.configure({"path": "G", "quota": "11M"}, {"path": "H", "quota": "64M"})
         self.serve()
         for first in range(0, 2700, 300):  # 4.3 MB in all, so a second copy would exceed the smaller quota
-            self.write("p.csv", "id,v\n" + "".join(f"{first + i},{noise(800).hex()}\n" for i in range(300)))
+            self.write("p.csv", "id,v\n" + "".join(f"{first + i},{noise_text(1600)}\n" for i in range(300)))
             for graph in "GH":
                 said = self.say(self.start("load", graph, "P=p.csv"))
                 self.assertEqual(said.code, 0, said.err)
@@ -60,7 +60,7 @@ class HostedCompaction(ServeTest):  # type: ignore[misc]
         self.configure({"path": "G", "quota": "24M"})
         self.serve()
         for first in range(0, 2700, 300):  # eight of them, 1.9 MB, are merged
-            self.write("p.csv", "id,v\n" + "".join(f"{first + i},{noise(400).hex()}\n" for i in range(300)))
+            self.write("p.csv", "id,v\n" + "".join(f"{first + i},{noise_text(800)}\n" for i in range(300)))
             self.assertEqual(self.say(self.start("load", "G", "P=p.csv")).code, 0)
         self.end()
         self.serve()
@@ -68,7 +68,7 @@ class HostedCompaction(ServeTest):  # type: ignore[misc]
         self.assertGreater(self.count_omitted_bytes(), 1_900_000)
         self.assertGreater(self.graph_status("G")["directory_bytes"], self.count_charged_bytes() + 1_900_000)
         room = (24 << 20) - self.count_charged_bytes()
-        self.write("p.csv", "id,v\n" + "".join(f"{-i},{'x' * 100_000}\n" for i in range(1, room // 100_000 - 5)))
+        self.write("p.csv", "id,v\n" + "".join(f"{-i},{noise_text(100_000)}\n" for i in range(1, room // 100_000 - 5)))
         said = self.say(self.start("load", "G", "P=p.csv"))
         self.assertEqual(said.code, 0, said.err)
         self.assertEqual(self.say(self.start("gc", "G", "--keep", "1")).code, 0)

@@ -8,6 +8,7 @@ from typing import Any
 
 from serve.serving import ServeTest
 from support.program import main
+from support.seeds import noise
 
 ROWS = 50
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int64"}}}}
@@ -49,6 +50,7 @@ class SpooledStatements(ServeTest):
         self.init({"open": True, "nodes": {}})
         text = "--param=text=" + "x" * 20000
         self.done("query", "G", "UNWIND range(1, 200) AS i CREATE (:P {id: i, text: $text})", text)
+        pathlib.Path(self.path("G/filler")).write_bytes(noise(4 << 20))  # the rows pack to less than the least quota
         used = sum(path.stat().st_blocks * 512 for path in pathlib.Path(self.path("G")).rglob("*"))
         self.configure({"path": "G", "quota": f"{(used >> 20) + 2}M", "memory": "64M", "maintenance": False})
         self.serve(env={"SLUICE_TEST_SPOOL": "1"})
