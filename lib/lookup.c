@@ -3,17 +3,22 @@
  */
 #include "lib/handle.h"
 #include "lib/value.h"
+#include "platform/arena.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/edges/links.h"
 #include "store/fragment/cells.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source.h"
+#include "store/state/footprint.h"
 #include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* ---- rows ---- */
+
+/* A text stays valid until its handle is closed. So a packed one is copied, until the copies are this part of the table. */
+#define COPIES_PART 8u
 
 struct sluice_rows {
     sluice_snapshot *snapshot;
@@ -26,6 +31,8 @@ struct sluice_rows {
     pf_buffer *texts; /* per column: the text of a decimal or list */
     /* Per fragment: held once a text points into it, since other readers of the snapshot free decompressed columns. */
     st_fragment **held;
+    pf_arena copies;      /* of packed texts that were looked up */
+    uint64_t copies_most; /* bytes, beyond which whole columns are decoded instead */
     lib_key key;
     lib_closer closer;
 };
@@ -89,6 +96,7 @@ static void destroy_rows(void *handle)
     for (uint32_t i = 0; rows->held && i < rows->fragments; i++)
         st_fragment_close(rows->held[i]);
     free(rows->held);
+    pf_arena_free(&rows->copies);
     if (rows->snapshot)
         lib_snapshot_release(rows->snapshot);
     free(rows->columns);
@@ -136,6 +144,8 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
     PF_GOTO(status, failed, st_table_reader_get(snapshot->snapshot, rows->type->table, &rows->reader, err));
     rows->fragments = st_table_reader_fragments(rows->reader);
     PF_GOTO(status, failed, make_places(rows, err));
+    for (uint32_t i = 0; i < rows->fragments; i++)
+        rows->copies_most += st_add_plain_bytes(&st_table_reader_list(rows->reader)->fragments[i]) / COPIES_PART;
     rows->snapshot = snapshot;
     lib_snapshot_hold(snapshot);
     *ret_rows = rows;
@@ -165,7 +175,8 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
                                 uint32_t i, sluice_value *ret_value, sluice_error *err)
 {
     int32_t *place = &rows->places[(size_t)fragment * rows->width + i];
-    const bool has_number = st_type_width(rows->type->properties[rows->columns[i]].type) > 0; /* which is copied */
+    const bool may_copy =
+        st_type_width(rows->type->properties[rows->columns[i]].type) > 0 || rows->copies.bytes < rows->copies_most;
     st_column column;
     st_cell_room room;
     room.used = 0;
@@ -174,10 +185,14 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
     if (*place == ABSENT)
         PF_TRY(st_table_reader_column(rows->reader, opened, batch, rows->columns[i], &column, err));
     else
-        PF_TRY(st_fragment_cell_in(opened, batch, (uint32_t)*place, row, has_number ? &room : NULL, &column, err));
+        PF_TRY(st_fragment_cell_in(opened, batch, (uint32_t)*place, row, may_copy ? &room : NULL, &column, err));
     if ((st_type_kind(column.type) != ST_DECIMAL && st_type_kind(column.type) != ST_LIST) ||
         st_column_is_null(&column, row)) {
         *ret_value = lib_value_at(&column, row);
+        if (has_bytes(ret_value) && room.used > 0) {
+            ret_value->bytes = pf_arena_copy(&rows->copies, ret_value->bytes, ret_value->length);
+            return ret_value->bytes ? SLUICE_OK : pf_fail_memory(err);
+        }
         if (has_bytes(ret_value) && !rows->held[fragment]) { /* promised until the handle is closed */
             (void)st_table_reader_pin(rows->reader, fragment);
             st_fragment_hold(opened);

@@ -11,6 +11,7 @@
 #include "platform/volume/mappings.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/attached.h"
+#include "store/fragment/compression.h"
 #include "store/read/attached_index.h"
 #include "store/read/cell.h"
 #include "store/read/key_tiers.h"
@@ -418,22 +419,30 @@ static sluice_status hash_batch(st_table_reader *reader, st_fragment *fragment, 
     return SLUICE_OK;
 }
 
+/* A packed file is opened again, since callers may hold columns of the reader's instance, which could then not be dropped. */
 sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
                                   st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
 {
-    st_fragment *fragment = NULL;
+    const st_fragment_info *info = &reader->list.fragments[i].fragment;
+    st_fragment *fragment = NULL, *own = NULL;
+    sluice_status status = SLUICE_OK;
     uint64_t first = 0;
     *ret_entries = NULL;
     *ret_count = 0;
     PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
-    *ret_entries = malloc((reader->list.fragments[i].fragment.rows + 1) * sizeof **ret_entries);
-    if (!*ret_entries)
-        return pf_fail_memory(err);
-    for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
-        PF_TRY(hash_batch(reader, fragment, batch, run, first, *ret_entries, ret_count, err));
-        first += st_fragment_batch_rows(fragment, batch);
+    PF_TRY(PF_RESIZE(*ret_entries, info->rows + 1, err));
+    if (st_fragment_recorded_form(fragment)->is_packed && !st_fragment_is_partial(fragment)) {
+        PF_TRY(st_fragment_open(st_graph_volume(reader->graph), reader->table, info, &own, err));
+        fragment = own;
     }
-    return SLUICE_OK;
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
+        status = hash_batch(reader, fragment, batch, run, first, *ret_entries, ret_count, err);
+        first += st_fragment_batch_rows(fragment, batch);
+        if (own)
+            st_fragment_drop_unpacked(own);
+    }
+    st_fragment_close(own);
+    return status;
 }
 
 /* Compares sums of digests, so that the fragment's entries need no sorting. */

@@ -499,6 +499,38 @@ static void texts_outlive_the_mappings_beyond_the_budget(void **state)
     pf_mappings_budget(PF_MAPPINGS_BUDGET, UINT64_MAX);
 }
 
+/* The first texts are copies, the next are slices of their columns, and the last lie in columns that are decoded whole. */
+static void packed_texts_stay_valid_until_the_handle_is_closed(void **state)
+{
+    enum { ROWS = 40000, STEP = 7919 };
+    fixture *f = *state;
+    sluice_error err = {0};
+    sluice_rows *rows = NULL;
+    sluice_value *values = calloc(ROWS, sizeof *values);
+    char path[512], name[48];
+    bool found = false;
+    (void)snprintf(path, sizeof path, "%s/t.csv", f->folder);
+    FILE *file = fopen(path, "w");
+    assert_true(values && file && fputs("name\n", file) >= 0);
+    for (int i = 0; i < ROWS; i++)
+        assert_true(fprintf(file, "https://shop.example/item/%d\n", i) > 0);
+    assert_int_equal(fclose(file), 0);
+    ASSERT_OK(sluice_load(f->graph, &(sluice_input){.type = "T", .path = path}, 1, SLUICE_LOAD_INSERT, NULL, NULL, &err));
+
+    ASSERT_OK(sluice_rows_open(newest(f), "T", NULL, 0, &rows, &err));
+    for (int i = 0; i < ROWS; i++) {
+        (void)snprintf(name, sizeof name, "https://shop.example/item/%d", i * STEP % ROWS);
+        const sluice_value key = text(name);
+        ASSERT_OK(sluice_rows_get(rows, &key, 1, &values[i], &found, &err));
+    }
+    for (int i = 0; i < ROWS; i++) {
+        (void)snprintf(name, sizeof name, "https://shop.example/item/%d", i * STEP % ROWS);
+        assert_text(&values[i], name);
+    }
+    sluice_rows_close(rows);
+    free(values);
+}
+
 #define IN_GRAPH(name) cmocka_unit_test_setup_teardown(name, make, unmake)
 
 int main(void)
@@ -513,6 +545,7 @@ int main(void)
         IN_GRAPH(links_are_every_edge_with_an_index_and_without),
         IN_GRAPH(links_lead_to_keys_of_every_form),
         IN_GRAPH(texts_outlive_the_mappings_beyond_the_budget),
+        IN_GRAPH(packed_texts_stay_valid_until_the_handle_is_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
