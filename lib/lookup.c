@@ -10,15 +10,11 @@
 #include "store/fragment/cells.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source.h"
-#include "store/state/footprint.h"
 #include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* ---- rows ---- */
-
-/* A text stays valid until its handle is closed. So a packed one is copied, until the copies are this part of the table. */
-#define COPIES_PART 8u
 
 struct sluice_rows {
     sluice_snapshot *snapshot;
@@ -31,8 +27,9 @@ struct sluice_rows {
     pf_buffer *texts; /* per column: the text of a decimal or list */
     /* Per fragment: held once a text points into it, since other readers of the snapshot free decompressed columns. */
     st_fragment **held;
-    pf_arena copies;      /* of packed texts that were looked up */
-    uint64_t copies_most; /* bytes, beyond which whole columns are decoded instead */
+    /* A text stays valid until the handle is closed. So a packed one is copied, until whole columns would take no more memory. */
+    pf_arena copies;
+    uint64_t copies_left;
     lib_key key;
     lib_closer closer;
 };
@@ -145,7 +142,7 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
     rows->fragments = st_table_reader_fragments(rows->reader);
     PF_GOTO(status, failed, make_places(rows, err));
     for (uint32_t i = 0; i < rows->fragments; i++)
-        rows->copies_most += st_add_plain_bytes(&st_table_reader_list(rows->reader)->fragments[i]) / COPIES_PART;
+        rows->copies_left += st_table_reader_list(rows->reader)->fragments[i].fragment.rows / 2;
     rows->snapshot = snapshot;
     lib_snapshot_hold(snapshot);
     *ret_rows = rows;
@@ -175,8 +172,7 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
                                 uint32_t i, sluice_value *ret_value, sluice_error *err)
 {
     int32_t *place = &rows->places[(size_t)fragment * rows->width + i];
-    const bool may_copy =
-        st_type_width(rows->type->properties[rows->columns[i]].type) > 0 || rows->copies.bytes < rows->copies_most;
+    const bool may_copy = st_type_width(rows->type->properties[rows->columns[i]].type) > 0 || rows->copies_left > 0;
     st_column column;
     st_cell_room room;
     room.used = 0;
@@ -190,6 +186,7 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
         st_column_is_null(&column, row)) {
         *ret_value = lib_value_at(&column, row);
         if (has_bytes(ret_value) && room.used > 0) {
+            rows->copies_left--;
             ret_value->bytes = pf_arena_copy(&rows->copies, ret_value->bytes, ret_value->length);
             return ret_value->bytes ? SLUICE_OK : pf_fail_memory(err);
         }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Records a graph with packed columns, key directories and adjacency by rank in releases/NAME. It is run like freeze.py."""
+"""Records a graph with packed columns, key directories and ranks in releases/NAME. It is run like freeze.py."""
 
 import json
 import pathlib

@@ -515,7 +515,8 @@ static void packed_texts_stay_valid_until_the_handle_is_closed(void **state)
     for (int i = 0; i < ROWS; i++)
         assert_true(fprintf(file, "https://shop.example/item/%d\n", i) > 0);
     assert_int_equal(fclose(file), 0);
-    ASSERT_OK(sluice_load(f->graph, &(sluice_input){.type = "T", .path = path}, 1, SLUICE_LOAD_INSERT, NULL, NULL, &err));
+    ASSERT_OK(
+        sluice_load(f->graph, &(sluice_input){.type = "T", .path = path}, 1, SLUICE_LOAD_INSERT, NULL, NULL, &err));
 
     ASSERT_OK(sluice_rows_open(newest(f), "T", NULL, 0, &rows, &err));
     for (int i = 0; i < ROWS; i++) {

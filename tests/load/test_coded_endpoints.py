@@ -235,7 +235,8 @@ class CodedEndpoints(ProgramTest):
         write_orders("b/orders.csv", changes)
         self.done("import", "linked", "person.csv", "orders.csv", "--link", "orders.person_id=person", env=CODED)
         self.done("import", "linked", "b/orders.csv", "--mode", "upsert", env={**CODED, "SLUICE_TEST_STORED": "probe"})
-        links = self.done("query", "linked", "MATCH (o:orders)-->(p:person) RETURN o.id AS o, p.id AS p", "--json").lines
+        statement = "MATCH (o:orders)-->(p:person) RETURN o.id AS o, p.id AS p"
+        links = self.done("query", "linked", statement, "--json").lines
         self.assertEqual(sorted((link["o"], link["p"]) for link in links), sorted((orders | changes).items()))
         self.clean("linked")
 

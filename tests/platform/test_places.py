@@ -76,7 +76,8 @@ class Copies(Places):
 
     def test_gc_and_status_name_a_reader_that_holds_space_back(self):
         self.init(SCHEMA)
-        self.load("P=" + self.write("p.csv", "id,v\n" + "".join(f"{i},{'x' * 9000}\n" for i in range(300))), "--no-compress")
+        rows = "".join(f"{i},{'x' * 9000}\n" for i in range(300))
+        self.load("P=" + self.write("p.csv", "id,v\n" + rows), "--no-compress")
         reader = self.start("scan", "G", "P", "--json")
         reader.stdout.peek(1)
         self.assertEqual(self.beside("status", "G", "--json").document["readers"], [])

@@ -132,7 +132,7 @@ class Columns(S3Test):
         self.check_scan("a")
         received, requests = self.traffic()
         self.assertLessEqual(received, 8 * ROWS)  # the plain column
-        self.assertLessEqual(len(requests), 2 * len(fragments) + 2 * 10)  # the footers, and each batch's message and column
+        self.assertLessEqual(len(requests), 2 * len(fragments) + 2 * 10)  # footers, messages and columns
 
         first_batch = self.table["a"][:8192].to_pylist()
         value = (first_batch[100] - min(first_batch)).to_bytes(5, "little")

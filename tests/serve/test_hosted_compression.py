@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A host's maintenance packs what it merges unless the type is kept plain, and converts unless it is configured not to."""
+"""A host's maintenance packs what it merges unless the type is kept plain, and converts unless told not to."""
 
 import pathlib
 

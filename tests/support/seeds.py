@@ -47,5 +47,5 @@ def noise(size: int) -> bytes:
 
 
 def noise_text(length: int) -> str:
-    """Text that keeps about its size in a packed fragment, which would halve hexadecimal digits. It needs no quoting."""
+    """Text that keeps about its size when it is packed, as hexadecimal digits do not. It needs no quoting."""
     return base64.b64encode(noise(length)).decode()[:length]
