@@ -229,7 +229,7 @@ static sluice_status has_choice(const load_job *job, bool *ret_has, sluice_error
 static sluice_status note_choice(load_job *job, st_snapshot *base, sluice_error *err)
 {
     const st_view *view = st_snapshot_view(base);
-    choice c = {.job = job, .base = base, .head = {view->head, view->incarnation, view->generation}};
+    choice c = {.job = job, .base = base, .head = {view->head, view->incarnation, .generation = view->generation}};
     const bool is_lost = has_fault(&job->keys->nodes);
     bool has_no_room = false;
     pf_buffer bytes = {0};

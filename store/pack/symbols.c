@@ -42,8 +42,9 @@ static inline uint32_t match_symbol(const st_symbol_encoder *encoder, uint64_t w
     const uint32_t longer = encoder->by_triple[hash_triple(word)], length = longer >> 8;
     const uint32_t shorter = left > 1 ? encoder->by_pair[(uint16_t)word] : encoder->by_byte[(uint8_t)word];
     const bool is_equal = keep_bytes(word, length) == pf_get_u64(encoder->table.symbols[longer & 255]);
+    const bool fits = length - UINT64_C(1) < left; /* an empty entry does not */
 
-    return (length - UINT64_C(1) < left) & is_equal ? longer : shorter;
+    return (fits & is_equal) ? longer : shorter;
 }
 
 sluice_status st_symbols_encode(const st_symbol_encoder *encoder, const st_column *texts, pf_buffer *codes,
