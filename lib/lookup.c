@@ -27,13 +27,15 @@ struct sluice_rows {
     pf_buffer *texts; /* per column: the text of a decimal or list */
     /* Per fragment: held once a text points into it, since other readers of the snapshot free decompressed columns. */
     st_fragment **held;
-    /* A text stays valid until the handle is closed. So a packed one is copied, until whole columns would take no more memory. */
+    /* A text stays valid until the handle is closed. So a packed one is copied, until whole columns would take no more memory
+     * or the copies reach COPIES_BYTES. Later texts lie in decoded columns, which have a budget. */
     pf_arena copies;
     uint64_t copies_left;
     lib_key key;
     lib_closer closer;
 };
 enum { NOT_LOOKED_UP = -2, ABSENT = -1 };
+enum { COPIES_BYTES = 16 << 20 };
 
 /* Other callers read the member of their column's kind, so they get null for a value that does not fit it. */
 #define ANY_KIND ":any"
@@ -186,7 +188,7 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
         st_column_is_null(&column, row)) {
         *ret_value = lib_value_at(&column, row);
         if (has_bytes(ret_value) && room.used > 0) {
-            rows->copies_left--;
+            rows->copies_left = rows->copies.bytes < COPIES_BYTES ? rows->copies_left - 1 : 0;
             ret_value->bytes = pf_arena_copy(&rows->copies, ret_value->bytes, ret_value->length);
             return ret_value->bytes ? SLUICE_OK : pf_fail_memory(err);
         }

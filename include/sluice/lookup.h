@@ -1,7 +1,7 @@
 /*
- * Many look-ups: rows by key, and the nodes at the other ends of a node's edges, without texts and without memory that
- * is allocated for each. For programs that ask a snapshot thousands of times; sluice_get and sluice_neighbors answer a
- * single question more handily.
+ * Many look-ups: rows by key, and the nodes at the other ends of a node's edges, without formatting them as text and
+ * without results that must be freed. For programs that ask a snapshot thousands of times; sluice_get and
+ * sluice_neighbors answer a single question more handily.
  *
  *   sluice_rows *people;
  *   const char *columns[] = {"name", "age"};

@@ -302,6 +302,10 @@ static sluice_status read_few_rows(st_fragment *fragment, const fg_cells *few, s
     fg_outcome outcome = FG_NOT_PACKED;
 
     PF_TRY(fg_read_slice(fragment, few, ret_column, &outcome, err));
+    if (outcome == FG_READ_WHOLE && few->room) { /* the value is too long for the room, but still cheaper alone */
+        const fg_cells without_room = {few->batch, few->column, few->rows, few->count, NULL};
+        PF_TRY(fg_read_slice(fragment, &without_room, ret_column, &outcome, err));
+    }
     *ret_done = outcome == FG_SLICED;
     if (outcome != FG_NOT_PACKED) {
         fragment->states[at].is_sparse = *ret_done;

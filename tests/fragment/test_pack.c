@@ -471,6 +471,11 @@ static void values_in_a_room_leave_nothing_in_memory(void **)
     assert_int_equal(st_fragment_unpacked(fragment), 0);
     ASSERT_OK(st_fragment_cell(fragment, 0, 0, 7, &got, &err));
     assert_true(st_fragment_is_sparse(fragment, 0, 0) && st_fragment_unpacked(fragment) <= 4096);
+
+    st_cell_room full = {.used = sizeof full.bytes}; /* a value that does not fit is still decoded alone */
+    ASSERT_OK(st_fragment_cell_in(fragment, 0, 0, 9, &full, &got, &err));
+    expect_row(&m, 9, &got, 9);
+    assert_true(st_fragment_is_sparse(fragment, 0, 0) && st_fragment_unpacked(fragment) <= 4096);
     st_fragment_close(fragment);
     table_dir_remove(&dir);
     st_column_builder_free(m.builder);
