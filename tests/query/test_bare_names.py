@@ -104,9 +104,11 @@ class BareNames(ProgramTest):
     def test_optimize_and_index(self) -> None:
         graph = self.create(DOCS)
         self.assertEqual(list(graph.optimize("Doc")["tables"]), ["Doc"])
-        self.assertEqual(list(graph.optimize(":Doc", "X", purge=True)["tables"]), ["Doc", "Doc_X"])
-        indexed = self.done("index", "G", "CITES", "--json").document["tables"]
-        self.assertEqual(list(indexed), ["Doc_CITES_Doc_X", "Doc_X_CITES_Doc"])
+        self.assertEqual(list(graph.optimize(":Doc", "X")["tables"]), ["Doc", "Doc_X"])
+        edges = ["Doc_CITES_Doc_X", "Doc_X_CITES_Doc"]
+        purged = graph.optimize(":Doc", "X", purge=True)["tables"]  # key directories of edges hold the nodes' keys
+        self.assertEqual(list(purged), ["Doc", "Doc_X", *edges])
+        self.assertEqual(list(self.done("index", "G", "CITES", "--json").document["tables"]), edges)
         self.assertIn('no type "Y"', self.refused(2, "optimize", "G", "Y").err)
 
     def test_diff_counts_by_label_in_any_placement(self) -> None:
