@@ -16,7 +16,7 @@
 
 typedef struct fg_packed {
     st_packed column;
-    uint64_t sliced_rows; /* in this period: */
+    uint64_t sliced_rows, sliced_text_bytes; /* in this period: */
     uint32_t period;
 } fg_packed;
 
@@ -298,10 +298,11 @@ static void *allocate_slice(fg_slices *slices, uint64_t bytes)
 static bool charge_slice(const fg_slices *slices, fg_packed *packed, uint64_t rows)
 {
     if (packed->period != slices->period)
-        packed->sliced_rows = 0;
+        packed->sliced_rows = packed->sliced_text_bytes = 0;
     packed->period = slices->period;
     packed->sliced_rows += rows + SLICE_ROWS;
-    return packed->sliced_rows < packed->column.shape.length && !st_unpacked_must_spill();
+    return packed->sliced_rows < packed->column.shape.length &&
+           packed->sliced_text_bytes <= packed->column.header.plain_bytes && !st_unpacked_must_spill();
 }
 
 static row_range enclose_rows(const uint32_t *rows, uint64_t count)
@@ -336,6 +337,7 @@ sluice_status fg_read_slice(st_fragment *fragment, const fg_cells *wanted, st_co
     bytes = (bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
     void *memory = NULL;
     if (!room) {
+        packed->sliced_text_bytes += d.text_bytes; /* one row may hold most of the column's text */
         memory = allocate_slice(&fragment->slices, bytes);
     } else if (bytes <= sizeof room->bytes - room->used) {
         memory = room->bytes + room->used;

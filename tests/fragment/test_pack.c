@@ -481,6 +481,24 @@ static void values_in_a_room_leave_nothing_in_memory(void **)
     st_column_builder_free(m.builder);
 }
 
+static void a_long_text_is_not_decoded_again_for_each_read(void **)
+{
+    sluice_error err = {0};
+    table_dir dir = table_dir_simulate();
+    const made m = make_column(&(recipe){"huge", make_huge_text, .type = ST_BYTES}, FULL_ROWS, 0);
+    st_fragment *fragment = write_and_open(&dir, &m, ST_COMPRESSION_UNSET);
+    st_column got;
+
+    for (int i = 0; i < 20; i++) {
+        ASSERT_OK(st_fragment_cell_in(fragment, 0, 0, 1, &(st_cell_room){0}, &got, &err));
+        expect_row(&m, 1, &got, 1);
+    }
+    assert_in_range(st_fragment_unpacked(fragment), TEXT_MAX, 4 * TEXT_MAX);
+    st_fragment_close(fragment);
+    table_dir_remove(&dir);
+    st_column_builder_free(m.builder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -489,6 +507,7 @@ int main(void)
         cmocka_unit_test(only_exact_uuids_are_parsed),
         cmocka_unit_test(fragments_return_every_value_on_every_path),
         cmocka_unit_test(values_in_a_room_leave_nothing_in_memory),
+        cmocka_unit_test(a_long_text_is_not_decoded_again_for_each_read),
         cmocka_unit_test(subnormals_survive_a_process_that_flushes_them),
     };
     dice.state = test_seed();
