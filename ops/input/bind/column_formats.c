@@ -335,9 +335,11 @@ sluice_status bind_list_columns(const bind_state *binder, const bind_input *inpu
 static void note_numbers_as_text(const bind_state *binder, const bind_field *field)
 {
     const st_type own = imp_values_type(&field->values);
+    const st_guess guess = find_guess(binder->input, field);
 
-    warn(binder, imp_doubt_later_numbers(binder->job, binder->input->table, binder->input->name, field->name,
-                                         &field->values, find_guess(binder->input, field)));
+    if (guess & ST_GUESS_WORDS)
+        warn(binder, imp_doubt_later_numbers(binder->job, binder->input->table, binder->input->name, field->name,
+                                             &field->values, guess));
     if (own != ST_STRING && own != WK_UNTYPED && field->values.typed > 1 && !field->is_key)
         op_warn(binder->job->call, OP_WARN_NUMBERS_AS_TEXT,
                 "%s.%s stays text, since the graph has only text there; to convert the column, add %s",

@@ -1,41 +1,60 @@
 /*
- * Numbers and dates that a load by type would store as text, only because the property's first file had a single word such as NA
- * (store/schema/guess.h). An import and a load by label find those in their survey. A load by type has none, so it reads the columns of
- * such properties first, until each has shown some other text.
+ * Numbers and dates that would be stored as text, only because earlier files did not show the type of their property: they had no value
+ * for it, or a single word such as NA (store/schema/guess.h).
+ *
+ * An import finds those in its survey. A load by type has none, so it reads the columns of such properties first. Workers look for a
+ * value, since most empty columns stay empty. The caller then reads each column that has one, until it has shown some other text.
  */
 #include "ops/input/import/value_formats.h"
+#include "store/labels/first_value.h"
 #include "store/schema/grow.h"
 
-/* The binder surveys the inferred columns of an open graph. */
-static bool is_worded_text(const imp_job *job, const st_property *property)
+sluice_status imp_has_unproven_text(imp_job *job, const st_type_def *type, const st_property *property, bool *ret_has,
+                                    sluice_error *err)
 {
-    return property->type == ST_STRING && property->guess & ST_GUESS_WORDS &&
-           !(job->base->open && st_property_is_inferred(property));
+    st_snapshot *seen;
+
+    *ret_has = property->type == ST_STRING && property->guess & ST_GUESS_WORDS;
+    if (*ret_has || property->type != ST_STRING || !st_property_is_inferred(property) || imp_evolves(job))
+        return SLUICE_OK;
+    PF_TRY(imp_see(job, &seen, err));
+    PF_TRY(imp_record_read_of(job, type->name, property->name, IMP_FOR_ADVICE, &(uint32_t){0}, err));
+    return st_column_is_provisional(seen, type->table, property->name, false, ret_has, err);
 }
 
-/* NULL unless it has such a property. */
-static const st_type_def *find_worded_type(const imp_job *job, const co_load_input *input)
+/* The binder surveys the inferred columns of an open graph. */
+static sluice_status needs_survey(imp_job *job, const st_type_def *type, uint32_t at, bool *ret_needs,
+                                  sluice_error *err)
+{
+    *ret_needs = false;
+    if (job->base->open && st_property_is_inferred(&type->properties[at]))
+        return SLUICE_OK;
+    return imp_has_unproven_text(job, type, &type->properties[at], ret_needs, err);
+}
+
+/* NULL if the input names no type. */
+static const st_type_def *find_type(const imp_job *job, const co_load_input *input)
 {
     const char *name = imp_without_type_prefix(input->type);
     const char *label = name + strspn(name, "[:");
     char bare[256];
 
     (void)snprintf(bare, sizeof bare, "%.*s", (int)strcspn(label, "]"), label);
-    const st_type_def *type = input->is_exported ? NULL : st_schema_find(job->base, bare);
-    for (uint32_t i = 0; type && i < type->property_count; i++)
-        if (is_worded_text(job, &type->properties[i]))
-            return type;
-    return NULL;
+    return input->is_exported ? NULL : st_schema_find(job->base, bare);
 }
 
-bool imp_meets_worded_text(const imp_job *job)
+sluice_status imp_meets_unproven_text(imp_job *job, bool *ret_meets, sluice_error *err)
 {
     const co_load_input *inputs = (const void *)job->inputs.data;
 
-    for (uint32_t i = 0; job->base && job->options.mode != CO_LOAD_DELETE && i < job->options.input_count; i++)
-        if (find_worded_type(job, &inputs[i]))
-            return true;
-    return false;
+    *ret_meets = false;
+    for (uint32_t i = 0; job->base && job->options.mode != CO_LOAD_DELETE && i < job->options.input_count; i++) {
+        const st_type_def *type = find_type(job, &inputs[i]);
+        for (uint32_t at = 0; type && at < type->property_count && !*ret_meets; at++)
+            PF_TRY(needs_survey(job, type, at, ret_meets, err));
+    }
+    imp_forget_reads(job);
+    return SLUICE_OK;
 }
 
 /* IMP_NONE if the table lacks it. */
@@ -55,9 +74,39 @@ static uint32_t find_column(const imp_table *table, const st_type_def *type, uin
 
 typedef struct column_survey {
     imp_job *job;
+    const st_property *property;
     uint32_t column;
+    bool has_value;
     imp_values values;
 } column_survey;
+
+typedef struct table_survey {
+    column_survey *columns;
+    uint32_t count;
+} table_survey;
+
+static uint64_t want_all_rows(void *context, const imp_table *table)
+{
+    (void)context;
+    (void)table;
+    return IMP_ALL_ROWS;
+}
+
+static sluice_status find_values(void *context, imp_table *table, sluice_error *err)
+{
+    const table_survey *survey = context;
+    bool is_done = true;
+
+    for (column_survey *one = survey->columns; one < survey->columns + survey->count; one++) {
+        if (!one->has_value && imp_has_value(table, one->column)) {
+            PF_TRY(imp_tally(one->job, &one->has_value, sizeof one->has_value, imp_merge_flags, err));
+            one->has_value = true;
+        }
+        is_done &= one->has_value;
+    }
+    table->stop = is_done;
+    return SLUICE_OK;
+}
 
 static sluice_status add_cell(void *context, imp_table *table, sluice_error *err)
 {
@@ -70,30 +119,49 @@ static sluice_status add_cell(void *context, imp_table *table, sluice_error *err
     return SLUICE_OK;
 }
 
-static sluice_status examine_property(imp_job *job, imp_table *table, const st_type_def *type, uint32_t at,
-                                      sluice_error *err)
+static sluice_status examine_column(column_survey *survey, imp_table *table, const st_type_def *type, sluice_error *err)
 {
-    const st_property *property = &type->properties[at];
-    column_survey survey = {job, .column = find_column(table, type, at)};
+    imp_job *job = survey->job;
 
-    if (survey.column == IMP_NONE ||
-        imp_find_column_type(job, table, survey.column, type->name, property->name).is_stated)
-        return SLUICE_OK;
-    PF_TRY(imp_scan_run(&(imp_scan){job, table, IMP_ALL_ROWS, add_cell, &survey, .with_malformed = true}, err));
-    const imp_finding_note doubt =
-        imp_doubt_later_numbers(job, table, type->name, property->name, &survey.values, property->guess);
+    PF_TRY(imp_scan_run(&(imp_scan){job, table, IMP_ALL_ROWS, add_cell, survey, .with_malformed = true}, err));
+    const imp_finding_note doubt = imp_doubt_later_numbers(job, table, type->name, survey->property->name,
+                                                           &survey->values, survey->property->guess);
     if (doubt.text)
         op_warn(job->call, doubt.code, "warning: %s", doubt.text);
     return SLUICE_OK;
 }
 
-sluice_status imp_examine_worded_text(imp_job *job, sluice_error *err)
+static sluice_status examine_table(imp_job *job, imp_table *table, const st_type_def *type, sluice_error *err)
+{
+    table_survey survey = {0};
+
+    IMP_NEW(job, survey.columns, type->property_count + 1);
+    for (uint32_t at = 0; at < type->property_count; at++) {
+        const st_property *property = &type->properties[at];
+        const uint32_t column = find_column(table, type, at);
+        bool is_needed = false;
+        if (column != IMP_NONE && !imp_find_column_type(job, table, column, type->name, property->name).is_stated)
+            PF_TRY(needs_survey(job, type, at, &is_needed, err));
+        if (is_needed)
+            survey.columns[survey.count++] = (column_survey){job, property, .column = column};
+    }
+    imp_forget_reads(job);
+    if (survey.count == 0)
+        return SLUICE_OK;
+    PF_TRY(imp_pass_run(
+        job, &(imp_pass){&survey, want_all_rows, .tables = table, .table_count = 1, .each = find_values}, err));
+    for (uint32_t i = 0; i < survey.count; i++)
+        if (survey.columns[i].has_value)
+            PF_TRY(examine_column(&survey.columns[i], table, type, err));
+    return SLUICE_OK;
+}
+
+sluice_status imp_examine_unproven_text(imp_job *job, sluice_error *err)
 {
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        const st_type_def *type = table->format == WK_FORMAT_CSV ? find_worded_type(job, &table->given) : NULL;
-        for (uint32_t i = 0; type && i < type->property_count; i++)
-            if (is_worded_text(job, &type->properties[i]))
-                PF_TRY(examine_property(job, table, type, i, err));
+        const st_type_def *type = table->format == WK_FORMAT_CSV ? find_type(job, &table->given) : NULL;
+        if (type)
+            PF_TRY(examine_table(job, table, type, err));
     }
     return SLUICE_OK;
 }

@@ -595,8 +595,14 @@ imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, c
 {
     const bool has_own_type = values->typed > 0 && imp_values_type(values) != ST_STRING;
 
-    if (!(guess & ST_GUESS_WORDS) || (!has_own_type && !imp_find_spelling(job, table, values).options))
+    if (!has_own_type && !imp_find_spelling(job, table, values).options)
         return (imp_finding_note){0};
+    if (!(guess & ST_GUESS_WORDS))
+        return (imp_finding_note){OP_WARN_VALUE_UNFIT,
+                                  imp_format(job,
+                                             "%s: column %s would be stored as text, only because it was empty so far; "
+                                             "to give it the type of these values, add --evolve, and otherwise %s",
+                                             table->given.path, column, imp_type_flag(job, type, column, "string"))};
     return (imp_finding_note){
         OP_WARN_WORD_AS_NULL,
         imp_format(job,

@@ -106,7 +106,7 @@ typedef struct imp_floats { /* a property whose values become floats */
     const char *options; /* of its spelling; NULL */
 } imp_floats;
 
-/* Of a later file, for a property of text with this guess. */
+/* Of a later file, for a property of unproven text (imp_has_unproven_text) with this guess. */
 imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
                                          const imp_values *values, st_guess guess);
 imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *column, const imp_values *values,
@@ -133,10 +133,13 @@ bool imp_meets_inferred_vector(const imp_job *job); /* in the type of an input *
 
 /* ---- later_numbers.c ---- */
 
-/* Does a load by type have an input for a property whose first file had only a word such as NA? */
-bool imp_meets_worded_text(const imp_job *job);
+/* Is the property text only because no file has shown its type? Under --evolve, one without a value takes the type of the input. */
+sluice_status imp_has_unproven_text(imp_job *job, const st_type_def *type, const st_property *property, bool *ret_has,
+                                    sluice_error *err);
+/* Does a load have an input for such a property, which the binder would not survey? */
+sluice_status imp_meets_unproven_text(imp_job *job, bool *ret_meets, sluice_error *err);
 /* Raises the doubt of imp_doubt_later_numbers for such inputs, whose tables must be open. */
-sluice_status imp_examine_worded_text(imp_job *job, sluice_error *err);
+sluice_status imp_examine_unproven_text(imp_job *job, sluice_error *err);
 
 /* ---- files that quote every field ---- */
 

@@ -113,6 +113,21 @@ static sluice_status check_first_values(imp_inference *in, const imp_table *tabl
     return add_doubt(in, imp_doubt_unstated_format(job, table, type->name, property->name, values), err);
 }
 
+/* Doubts about values without a word, for a property that the graph has. */
+static sluice_status check_later_values(imp_inference *in, const imp_table *table, const imp_type *type,
+                                        const st_type_def *home, const st_property *stored,
+                                        const imp_property *property, sluice_error *err)
+{
+    bool is_unproven;
+
+    PF_TRY(imp_has_unproven_text(in->job, home, stored, &is_unproven, err));
+    if (!is_unproven)
+        return SLUICE_OK;
+    PF_TRY(imp_need_all_rows(in->job, err)); /* the first values may follow the sample */
+    return add_doubt(
+        in, imp_doubt_later_numbers(in->job, table, type->name, property->name, &property->values, stored->guess), err);
+}
+
 /* Decides by the first column that fills the property. */
 static sluice_status settle_property(imp_inference *in, const imp_group *group, uint32_t column, sluice_error *err)
 {
@@ -136,10 +151,8 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
     if (!property->declared && is_untyped && imp_is_stored(property))
         PF_TRY(check_first_values(in, table, type, property, err));
-    else if (!property->declared && stored && stored->type == ST_STRING)
-        PF_TRY(add_doubt(
-            in, imp_doubt_later_numbers(job, table, type->name, property->name, &property->values, stored->guess),
-            err));
+    else if (!property->declared && stored && !property->values.has_word)
+        PF_TRY(check_later_values(in, table, type, home, stored, property, err));
     if (property->declared || job->schema_only || !imp_is_stored(property))
         return check_digits(in, type, property, stored, &given, err);
     const bool is_recalled = stored && given.is_found && imp_trusts_spelling(job, table, &given);
