@@ -4,6 +4,7 @@
 #include "adapters/registry.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
+#include "store/state/footprint.h"
 
 #define WORKER_WORK   (UINT64_C(16) << 20) /* in bytes of fragments */
 #define ROW_WORK      32u
@@ -31,7 +32,7 @@ static uint64_t count_work(const index_files *files)
 {
     uint64_t work = 0;
     for (const index_file *file = files->items; file < files->items + files->count; file++)
-        work += file->fragment.bytes + file->lender.bytes + file->fragment.rows * ROW_WORK;
+        work += st_file_plain_bytes(&file->fragment) + file->lender.bytes + file->fragment.rows * ROW_WORK;
     return work;
 }
 

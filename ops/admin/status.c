@@ -17,7 +17,7 @@
 typedef struct type_status {
     char *name;
     bool edge;
-    uint64_t rows, bytes, fragments;
+    uint64_t rows, bytes, plain_bytes, fragments;
     uint64_t indexed;   /* fragments that adjacency covers */
     pf_buffer coverage; /* JSON; empty for a type without indexes */
 } type_status;
@@ -135,6 +135,7 @@ static sluice_status gather_types(graph_status *status, branch_status *branch, c
             .name = strdup(entry->name), .edge = entry->edge, .rows = entry->rows, .fragments = list.count};
         for (uint32_t k = 0; k < list.count; k++)
             type->indexed += st_adjacency_is_named_with_far(&list.fragments[k].index.out);
+        type->plain_bytes = st_list_plain_bytes(&list);
         sluice_status gathered = st_list_stored_bytes(&list, &type->bytes, err);
         if (gathered == SLUICE_OK)
             gathered =
@@ -283,6 +284,7 @@ static void put_types(st_json *json, const branch_status *branch)
         op_put_text(json, "kind", type->edge ? "edge" : "node");
         op_put_number(json, "rows", type->rows);
         op_put_number(json, "bytes", type->bytes);
+        op_put_number(json, "plain_bytes", type->plain_bytes);
         op_put_number(json, "fragments", type->fragments);
         op_put_number(json, "indexed", type->indexed);
         if (type->coverage.length > 0) {

@@ -165,7 +165,7 @@ static sluice_status check_nodes_of_branch(void *context, const char *name, uint
 }
 
 /* Of the main branch; what cannot be read counts as 0, and is reported later. */
-static uint64_t stored_bytes(st_graph *graph)
+static uint64_t measure_rows(st_graph *graph)
 {
     st_snapshot *snapshot = NULL;
     uint64_t bytes = 0;
@@ -173,7 +173,7 @@ static uint64_t stored_bytes(st_graph *graph)
         return 0;
     for (uint32_t i = 0; i < snapshot->view->table_count; i++) {
         uint64_t own = 0;
-        if (st_table_stored_bytes(graph, snapshot->view, &snapshot->view->tables[i], &own, NULL) == SLUICE_OK)
+        if (st_table_plain_bytes(graph, snapshot->view, &snapshot->view->tables[i], &own, NULL) == SLUICE_OK)
             bytes += own;
     }
     st_snapshot_close(snapshot);
@@ -189,7 +189,7 @@ sluice_status op_verify_in_pool(op_call *call, op_work objects, bool *ret_intact
     if (!call->owns_process)
         return SLUICE_OK;
     PF_TRY(op_open(call, PF_READ, err));
-    PF_TRY(op_pool_workers(call, stored_bytes(call->graph), WORKER_BYTES, &pool.workers, err));
+    PF_TRY(op_pool_workers(call, measure_rows(call->graph), WORKER_BYTES, &pool.workers, err));
     if (pool.workers < 2)
         return SLUICE_OK;
     pool.tasks = 2 * pool.workers;

@@ -227,7 +227,7 @@ static sluice_status count_workers(const export_job *job, unsigned *ret_workers,
         const st_type_def *type = st_schema_find_table(view->schema, view->tables[i].id);
         uint64_t own = 0;
         if (type && !job->files[type - view->schema->types].is_shared)
-            PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+            PF_TRY(st_table_plain_bytes(call->graph, view, &view->tables[i], &own, err));
         bytes += own;
         largest = own > largest ? own : largest;
     }

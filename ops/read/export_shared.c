@@ -246,7 +246,7 @@ sluice_status op_export_shared_types(export_job *job, exported *files, sluice_er
     sluice_status status;
 
     for (uint32_t i = 0; i < view->table_count; i++) {
-        PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+        PF_TRY(st_table_plain_bytes(call->graph, view, &view->tables[i], &own, err));
         bytes += own;
     }
     PF_TRY(op_pool_workers(call, bytes, OP_EXPORT_WORKER_BYTES, &workers, err));
@@ -260,7 +260,7 @@ sluice_status op_export_shared_types(export_job *job, exported *files, sluice_er
     shared->workers = workers;
     for (uint32_t i = 0; i < view->table_count; i++) {
         const st_type_def *type = st_schema_find_table(view->schema, view->tables[i].id);
-        PF_GOTO(status, done, st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+        PF_GOTO(status, done, st_table_plain_bytes(call->graph, view, &view->tables[i], &own, err));
         if (type && own >= bytes / workers * 3 / 2)
             PF_GOTO(status, done, add_shared_file(shared, type, files, err));
     }

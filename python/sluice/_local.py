@@ -162,15 +162,15 @@ class Local:
             return False
 
     def _measure_types(self, operation: Operation) -> int:
-        """The stored bytes of the types that an operation names. Any other name, such as a label, counts as all."""
+        """The unpacked size of the types that an operation names. Any other name, such as a label, counts as all."""
         status = Operation("status", {})
         try:
             call_library(status, path=self._path)
         except SluiceError:  # the operation reports it
             return 0
         branch = operation.request.get("branch") or "main"
-        sizes = {each["type"]: each["bytes"] for listed in status.document["branches"] if listed["branch"] == branch
-                 for each in listed.get("types") or ()}
+        sizes = {each["type"]: each["plain_bytes"] for listed in status.document["branches"]
+                 if listed["branch"] == branch for each in listed.get("types") or ()}
         named = operation.request.get("types") or ()
         chosen = named if named and all(isinstance(name, str) and name in sizes for name in named) else sizes
         return sum(sizes[name] for name in chosen)

@@ -5,6 +5,7 @@
 #include "store/fragment/blocks.h"
 #include "store/index/internal.h"
 #include "store/index/vector.h"
+#include "store/state/footprint.h"
 #include "store/state/layout.h"
 
 #define WANTED_ROWS  4096u
@@ -31,12 +32,12 @@ static size_t test_memory(void)
 bool st_index_is_wanted(const st_fragment_info *fragment)
 {
     return !fragment->attached &&
-           (fragment->rows >= WANTED_ROWS || fragment->bytes >= WANTED_BYTES || test_memory() > 0);
+           (fragment->rows >= WANTED_ROWS || st_file_plain_bytes(fragment) >= WANTED_BYTES || test_memory() > 0);
 }
 
 bool st_index_wants_file(const st_index *index, const st_fragment_info *fragment)
 {
-    const uint64_t bytes = index->lender.bytes + (index->lender.name[0] ? 0 : fragment->bytes);
+    const uint64_t bytes = index->lender.bytes + (index->lender.name[0] ? 0 : st_file_plain_bytes(fragment));
     return st_index_is_wanted(
         &(st_fragment_info){.rows = fragment->rows, .bytes = bytes, .attached = fragment->attached});
 }

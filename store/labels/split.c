@@ -6,6 +6,7 @@
 #include "store/bucket/bucket.h"
 #include "store/format/fields.h"
 #include "store/read/reader.h"
+#include "store/state/footprint.h"
 #include <string.h>
 
 static const st_field split_fields[] = {
@@ -41,7 +42,7 @@ static sluice_status extend(st_split *split, st_source *source, uint32_t end, sl
         PF_TRY(st_source_fragment(source, split->end, &list, &i, err));
         const uint64_t live = list->fragments[i].fragment.rows - list->dead_count[i];
         split->rows += live;
-        split->bytes += live ? list->fragments[i].fragment.bytes + st_borrows_used(&list->fragments[i].borrows) : 0;
+        split->bytes += live ? st_add_plain_bytes(&list->fragments[i]) : 0;
     }
     return SLUICE_OK;
 }

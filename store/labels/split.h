@@ -10,7 +10,7 @@
 
 #include "store/labels/source.h"
 
-#define ST_SPLIT_BYTES (UINT64_C(64) << 20) /* of fragments in a split, unless the caller gives a count */
+#define ST_SPLIT_BYTES (UINT64_C(64) << 20) /* of plain rows in a split, unless the caller gives a count */
 
 typedef struct st_split {
     pf_id graph, commit;
@@ -18,7 +18,7 @@ typedef struct st_split {
     uint32_t index;
     uint64_t table;       /* or the hash of a name that is not a type's */
     uint32_t first, end;  /* of the fragments */
-    uint64_t rows, bytes; /* live rows, also of other labels, and the size of the fragments that have any */
+    uint64_t rows, bytes; /* live rows, also of other labels, and the plain size of the fragments that have any */
 } st_split;
 
 /* Appends at least one split and at most `count`, of about equal bytes, one a line. 0: one for each ST_SPLIT_BYTES. */

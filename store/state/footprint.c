@@ -169,15 +169,24 @@ done:
     return status;
 }
 
-sluice_status st_table_stored_bytes(st_graph *graph, const st_view *view, const st_table_entry *entry,
-                                    uint64_t *ret_bytes, sluice_error *err)
+uint64_t st_list_plain_bytes(const st_table_list *list)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < list->count; i++)
+        bytes += st_add_plain_bytes(&list->fragments[i]);
+    return bytes;
+}
+
+sluice_status st_table_plain_bytes(st_graph *graph, const st_view *view, const st_table_entry *entry,
+                                   uint64_t *ret_bytes, sluice_error *err)
 {
     st_table_list list = {0};
     *ret_bytes = entry->bytes;
     if (!entry->live)
         return SLUICE_OK;
     PF_TRY(st_table_materialise(graph, view, entry->id, &list, err));
-    const sluice_status status = st_list_stored_bytes(&list, ret_bytes, err);
+    *ret_bytes = st_list_plain_bytes(&list);
     st_table_list_free(&list);
-    return status;
+    return SLUICE_OK;
 }

@@ -23,6 +23,11 @@ typedef struct st_footprint {
 /* The stored size of all rows of a fragment, wherever their columns are. */
 uint64_t st_add_row_bytes(const st_edit_add *add);
 uint64_t st_add_plain_bytes(const st_edit_add *add); /* about the same without packing */
+/* That size of one file alone. */
+static inline uint64_t st_file_plain_bytes(const st_fragment_info *file)
+{
+    return file->plain_bytes > file->bytes ? file->plain_bytes : file->bytes;
+}
 /* The oldest file that a fragment needs. Two fragments with the same base have the same row at each position. */
 const char *st_add_base_name(const st_edit_add *add);
 /* As if the fragment shared no file. */
@@ -39,8 +44,10 @@ uint64_t st_directory_set_bytes(const st_directory_set *set);
 
 /* The bytes of all footprints and key directories. */
 sluice_status st_list_stored_bytes(const st_table_list *list, uint64_t *ret_bytes, sluice_error *err);
-/* The same for a table of a view. */
-sluice_status st_table_stored_bytes(st_graph *graph, const st_view *view, const st_table_entry *entry,
-                                    uint64_t *ret_bytes, sluice_error *err);
+
+/* The size of the rows without packing. Work and memory follow it, and not the stored size, so it decides how a job is divided. */
+uint64_t st_list_plain_bytes(const st_table_list *list);
+sluice_status st_table_plain_bytes(st_graph *graph, const st_view *view, const st_table_entry *entry,
+                                   uint64_t *ret_bytes, sluice_error *err);
 
 #endif
