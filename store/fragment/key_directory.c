@@ -9,6 +9,7 @@
 #include "store/fragment/attached.h"
 #include "store/fragment/fragment_impl.h"
 #include "store/fragment/key.h"
+#include "store/fragment/substitute_directory.h"
 #include "store/fragment/unpacked.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -187,6 +188,23 @@ sluice_status st_directory_open(pf_volume *volume, uint64_t table, const st_dire
         listed = directory;
         unlock_listing();
     }
+    *ret_directory = directory;
+    return SLUICE_OK;
+}
+
+sluice_status st_directory_substitute(const pf_volume *volume, pf_volume *source, uint64_t table,
+                                      const st_directory_ref *ref, st_key_directory **ret_directory, sluice_error *err)
+{
+    st_key_directory *directory = NULL;
+
+    PF_TRY(open_unlisted(source, table, ref, ST_FETCH_WHOLE, &directory, err));
+    st_fragment_set_volume(directory->file, NULL);
+    PF_ALWAYS(pthread_once(&once, hold_over_forks) == 0);
+    lock_listing();
+    directory->volume = volume;
+    directory->next = listed; /* so it hides a damaged one that is open */
+    listed = directory;
+    unlock_listing();
     *ret_directory = directory;
     return SLUICE_OK;
 }

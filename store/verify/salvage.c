@@ -17,6 +17,7 @@
 #include "store/state/list.h"
 #include "store/state/list_edit.h"
 #include "store/state/places.h"
+#include "store/verify/salvage_keys.h"
 #include "store/verify/salvage_thin.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -63,6 +64,7 @@ sluice_status st_salvage_guess(st_salvage *salvage, const char *object, sluice_e
 
 void st_salvage_close(st_salvage *salvage)
 {
+    st_salvage_directories_close(salvage);
     st_snapshot_close(salvage->snapshot);
     *salvage = (st_salvage){0};
 }

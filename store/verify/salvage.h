@@ -25,6 +25,7 @@ typedef struct st_salvage {
     bool from_files;             /* there is no state: the view has a schema, and no table */
     bool files_taken;            /* fragments that no list names: rows may be there twice */
     uint64_t losses, guesses;
+    struct st_checked_directory *directories; /* salvage_keys.h */
 } st_salvage;
 
 /* Finds the state, or that there is none. CORRUPT: nothing says what types there were; NOT_FOUND: no such branch. */
@@ -35,7 +36,8 @@ void st_salvage_close(st_salvage *salvage); /* safe on a zeroed one */
  * left. Once per type. */
 sluice_status st_salvage_table(st_salvage *salvage, const st_type_def *type, uint32_t *ret_fragments,
                                sluice_error *err);
-/* The intact rows of one of these fragments; the loss of the others is reported. A batch of edges may lack row ids. */
+/* The intact rows of one of these fragments; the loss of the others is reported. A batch of edges may lack row ids.
+ * For edges, st_salvage_table must have read their endpoint types too. */
 typedef sluice_status st_salvage_batch_fn(void *context, const st_column_spec *specs, uint32_t count,
                                           const st_batch *batch, sluice_error *err);
 sluice_status st_salvage_fragment(st_salvage *salvage, const st_type_def *type, uint32_t fragment,

@@ -4,14 +4,16 @@
  * A scan reads up to the first batch that fails, and another one starts after that batch. So damage in a fragment costs only the
  * batches that it touches.
  *
- * A damaged batch of a key directory fails nearly every batch of a coded fragment, but concerns few of their rows. Such a batch is
- * therefore read again: its coded endpoints row by row, and its other columns by a scan. Only the edges with a lost key are dropped.
+ * A damaged key directory is first rebuilt from the nodes (salvage_keys.h). If that is impossible, one damaged batch of it fails
+ * nearly every batch of a coded fragment, but concerns few of their rows. Such a batch is therefore read again: its coded
+ * endpoints row by row, and its other columns by a scan. Only the edges with a lost key are dropped.
  */
 #include "platform/array.h"
 #include "store/fragment/cells.h"
 #include "store/read/reader.h"
 #include "store/read/scan_slice.h"
 #include "store/verify/salvage_files.h"
+#include "store/verify/salvage_keys.h"
 #include <stdio.h>
 
 typedef struct fragment_rescue {
@@ -248,6 +250,8 @@ static sluice_status rescue_batches(fragment_rescue *rescue, const st_fragment_i
 
     PF_TRY(
         note_failure(rescue, st_fragment_open(volume, rescue->type->table, info, &rescue->file, &found), &found, err));
+    if (rescue->file && rescue->type->edge)
+        PF_TRY(st_salvage_directories(rescue->salvage, rescue->type, st_fragment_codings(rescue->file), err));
     while (rescue->file && has_batch(rescue)) {
         const uint64_t before = rescue->rescued;
         PF_TRY(note_failure(rescue, scan_rows(rescue, &found), &found, err));

@@ -193,6 +193,12 @@ class Damage(CodedGraph):
         self.clean("S")
         return set(self.content("S")["K"])
 
+    def forget_a_node(self) -> None:
+        """Afterwards only the directory has its key, and so cannot be rebuilt."""
+        self.done("query", "G", f"MATCH (p:P {{id: '{make_key(0)}'}}) DETACH DELETE p")
+        self.optimize("P", "--no-compress")
+        self.collect()
+
     def test_verify_reports_a_directory_once(self) -> None:
         directory = self.code()
         name = str(directory.relative_to(self.path("G")))
@@ -203,6 +209,7 @@ class Damage(CodedGraph):
 
     def test_a_damaged_batch_of_keys_loses_only_their_edges(self) -> None:
         directory = self.code()
+        self.forget_a_node()
         self.done("query", "G", "MATCH ()-[k:K]->() WHERE k.n % 100 = 0 DELETE k")
         before = set(self.content()["K"])
         flip_byte(directory, 0.5)
@@ -219,9 +226,11 @@ class Damage(CodedGraph):
         self.assertEqual(len(self.salvage()), self.edges - 8192)
 
     def test_a_missing_directory_loses_no_node(self) -> None:
-        self.code().unlink()
+        directory = self.code()
+        self.forget_a_node()
+        directory.unlink()
         self.assertEqual(self.salvage(), set())
-        self.assertEqual(len(self.rows("P", "S")), self.nodes)
+        self.assertEqual(len(self.rows("P", "S")), self.nodes - 1)
 
     def test_a_fragment_that_no_list_names_finds_its_directory(self) -> None:
         directory = self.code()
