@@ -12,11 +12,13 @@
 
 enum {
     ROWS = 65536,
+    FEW_ROWS = 32000, /* too few to be packed without a setting */
     ROW = 30001,
     FAR_ROW = 60001,
-    NULL_ROW = 40000,
-    LONG_ROW = 50001,
-    SHORT_ROW = 65000,
+    EARLY_ROW = 5001,
+    NULL_ROW = 20000,
+    LONG_ROW = 31001,
+    SHORT_ROW = 31900,
     TEXT_BYTES = 12
 };
 enum { TEXTS, NUMBERS };
@@ -30,7 +32,7 @@ typedef struct fixture {
 } fixture;
 
 /* Unless `is_even`, one text is longer and one is shorter, so only the checksum shows that. */
-static fixture write_fixture(st_compression compression, bool is_even)
+static fixture write_rows(st_compression compression, bool is_even, uint64_t rows)
 {
     static char text_name[] = "t", number_name[] = "n", texts[ROWS * TEXT_BYTES + 2];
     static int32_t offsets[ROWS + 1];
@@ -39,8 +41,8 @@ static fixture write_fixture(st_compression compression, bool is_even)
     const st_column_spec specs[] = {{.name = text_name, .type = ST_STRING, .nullable = true, .property = 1},
                                     {.name = number_name, .type = ST_INT64, .property = 2}};
     const st_column columns[] = {
-        {ST_STRING, ROWS, .nulls = 1, .validity = validity, .offsets = offsets, .data = (const uint8_t *)texts},
-        {ST_INT64, ROWS, .values = numbers}};
+        {ST_STRING, rows, .nulls = 1, .validity = validity, .offsets = offsets, .data = (const uint8_t *)texts},
+        {ST_INT64, rows, .values = numbers}};
     fixture made = {.dir = table_dir_make()};
     st_fragment_writer *writer = NULL;
     st_fragment *fragment = NULL;
@@ -56,7 +58,7 @@ static fixture write_fixture(st_compression compression, bool is_even)
         numbers[row] = row;
     }
     ASSERT_OK(st_fragment_create(made.dir.volume, TABLE, NAME, specs, 2, compression, &writer, &err));
-    ASSERT_OK(st_fragment_write(writer, columns, ROWS, &err));
+    ASSERT_OK(st_fragment_write(writer, columns, rows, &err));
     ASSERT_OK(st_fragment_finish(writer, &made.info, &err));
     made.bytes = table_dir_read(&made.dir, "fragments/" NAME);
     ASSERT_OK(st_fragment_open(made.dir.volume, TABLE, &made.info, &fragment, &err));
@@ -66,6 +68,11 @@ static fixture write_fixture(st_compression compression, bool is_even)
                          (fragment->batches[0].layout.codec == ST_ARROW_PLAIN ? 0 : ST_CODEC_MARK);
     st_fragment_close(fragment);
     return made;
+}
+
+static fixture write_fixture(st_compression compression, bool is_even)
+{
+    return write_rows(compression, is_even, ROWS);
 }
 
 static void remove_fixture(fixture *made)
@@ -110,10 +117,9 @@ static sluice_status read_damaged(fixture *made, uint64_t at, uint32_t column, u
     return status;
 }
 
-static void damage_is_found_in_the_blocks_of_a_row_and_only_there(void **state)
+/* `far_row` shares no block with ROW. Removes the fixture. */
+static void check_blocks_of_row(fixture made, uint64_t far_row)
 {
-    (void)state;
-    fixture made = write_fixture(ST_COMPRESSION_OFF, false);
     const struct {
         uint64_t at;
         uint32_t column;
@@ -123,12 +129,20 @@ static void damage_is_found_in_the_blocks_of_a_row_and_only_there(void **state)
                 {made.starts[NUMBER_VALUES] + (uint64_t)8 * ROW, NUMBERS}};
     for (size_t i = 0; i < sizeof used / sizeof *used; i++) {
         assert_int_equal(read_damaged(&made, used[i].at, used[i].column, ROW, 1), SLUICE_CORRUPT);
-        assert_int_equal(read_damaged(&made, used[i].at, used[i].column, FAR_ROW, 1), SLUICE_OK);
+        assert_int_equal(read_damaged(&made, used[i].at, used[i].column, far_row, 1), SLUICE_OK);
         /* A reader that stays gets the whole column, and so checks it all. */
-        assert_int_equal(read_damaged(&made, used[i].at, used[i].column, FAR_ROW, 200), SLUICE_CORRUPT);
+        assert_int_equal(read_damaged(&made, used[i].at, used[i].column, far_row, 200), SLUICE_CORRUPT);
     }
     assert_int_equal(read_damaged(&made, made.starts[VALIDITY] + ROW / 8, TEXTS, ROW, 1), SLUICE_CORRUPT);
     remove_fixture(&made);
+}
+
+static void damage_is_found_in_the_blocks_of_a_row_and_only_there(void **state)
+{
+    (void)state;
+    check_blocks_of_row(write_fixture(ST_COMPRESSION_OFF, false), FAR_ROW);
+    /* Its buffers have no mark of a codec, like those of all plain loads of release 0.6.0. */
+    check_blocks_of_row(write_rows(ST_COMPRESSION_UNSET, false, FEW_ROWS), EARLY_ROW);
 }
 
 static void a_value_in_two_blocks_needs_both(void **state)
@@ -186,7 +200,8 @@ static void every_row_comes_back_and_the_column_becomes_whole(void **state)
         for (uint32_t column = TEXTS; column <= NUMBERS; column++) {
             assert_int_equal(read_row(fragment, column, NULL_ROW), SLUICE_OK);
             assert_int_equal(read_row(fragment, column, 5), SLUICE_OK);
-            assert_true(st_fragment_is_sparse(fragment, 0, column) || forms[form] == ST_COMPRESSION_ON);
+            const bool has_zstd = forms[form] == ST_COMPRESSION_ON && !fg_is_packed(fragment, 0, column);
+            assert_int_equal(st_fragment_is_sparse(fragment, 0, column), !has_zstd);
             for (uint64_t row = 0; row < ROWS; row += 7)
                 assert_int_equal(read_row(fragment, column, row), SLUICE_OK);
             assert_false(st_fragment_is_sparse(fragment, 0, column));

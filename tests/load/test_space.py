@@ -57,6 +57,13 @@ class Space(Session):
         self.done("optimize", "N")
         self.expect(loaded)
 
+    def test_a_late_wide_value_is_kept_under_either_flag(self):
+        pairs = (self.pairs * 22)[:BATCH] + [(7, HIGH + 1), (LOW, 7)]
+        for flag in "--compress", "--no-compress":
+            self.load(self.edges(pairs), flag, "--mode", "overwrite", graph="N")
+            self.expect(pairs)
+        self.clean("N")
+
     def test_a_late_wide_value_widens_only_its_batch(self):
         pairs = (self.pairs * 22)[:BATCH] + [(7, HIGH + 1), (LOW, 7)]
         self.load(self.edges(pairs), graph="N")

@@ -4,10 +4,12 @@
 `test_golden_derived.py --write DIRECTORY` makes one with bounds. A change of format needs a new version and fixture.
 """
 
+import os
 import re
 import sys
 import tarfile
 from pathlib import Path
+from unittest import mock
 
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
@@ -55,11 +57,23 @@ class Golden(ProgramTest):
 
     def test_gc_removes_the_topology_file(self) -> None:
         derived = Path(self.path("G"), "derived")
-        self.assertEqual(len(list(derived.glob("*/*/*"))), 1)
-        self.assertEqual(self.rows(HOPS), [(3,)])
+        [file] = derived.glob("*/*/*")
+        self.assertIn(b"SLUICET1", file.read_bytes())
+        self.assertIn(file.name, self.done("gc", "G", "--dry-run").out)
+        self.assertTrue(file.exists())
         self.done("gc", "G")
         self.assertEqual(list(derived.iterdir()), [])
         self.done("verify", "G")
+
+    def test_a_traversal_neither_reads_nor_writes_a_topology_file(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_TOPOLOGY="1"))
+        derived = Path(self.path("G"), "derived")
+        [file] = derived.glob("*/*/*")
+        self.assertEqual(self.rows(HOPS), [(3,)])
+        file.write_bytes(b"damaged")
+        self.assertEqual((self.rows(HOPS), file.read_bytes()), ([(3,)], b"damaged"))
+        file.unlink()
+        self.assertEqual((self.rows(HOPS), list(derived.glob("*/*/*"))), ([(3,)], []))
 
 
 if __name__ == "__main__":
