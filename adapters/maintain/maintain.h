@@ -19,7 +19,7 @@ typedef struct co_maintain_options {
     const char *branch;       /* NULL: main */
     const char *const *types; /* none: all */
     uint32_t type_count;
-    st_compression compression; /* optimize: ON or OFF converts the types; UNSET compresses those for which it pays */
+    st_compression compression; /* optimize: converts the types, EAGER to the default; UNSET keeps their settings */
     bool keeps_compression;     /* optimize, with UNSET: converts nothing */
     bool purge;                 /* optimize: rewrites every fragment that stores more than live values (purge.h) */
     uint64_t fragment_bytes;    /* 0: CO_FRAGMENT_BYTES */

@@ -58,6 +58,12 @@ typedef struct choosing {
     optimize_coding coding;
 } choosing;
 
+/* Was the file written under --compress or --no-compress? */
+static bool has_chosen_form(const st_fragment_form *form)
+{
+    return form->compression == ST_COMPRESSION_ON || form->compression == ST_COMPRESSION_OFF;
+}
+
 static bool needs_conversion(const choosing *c, uint32_t i)
 {
     const st_compression asked = c->job->spec->options->compression;
@@ -67,6 +73,8 @@ static bool needs_conversion(const choosing *c, uint32_t i)
         return asked == ST_COMPRESSION_OFF ? form->compression != asked : st_form_is_compressed(form);
     if (c->compression == ST_COMPRESSION_ON)
         return form->compression != ST_COMPRESSION_ON || (asked == ST_COMPRESSION_ON && !form->is_packed);
+    if (asked == ST_COMPRESSION_EAGER && has_chosen_form(form))
+        return true;
     /* Vectors stay plain, so their bytes do not count. */
     return !st_form_is_compressed(form) && form->compression != ST_COMPRESSION_OFF &&
            !c->list->fragments[i].fragment.attached &&
@@ -129,6 +137,8 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
 {
     maintain_item item = {.table = c->type->table, .task = MAINTAIN_COMPACT, .count = count, .may_grow = c->may_grow};
     bool indexed = false, has_far = false, compresses = c->compression == ST_COMPRESSION_ON;
+    const bool keeps_zstd =
+        c->compression != ST_COMPRESSION_OFF && c->job->spec->options->compression != ST_COMPRESSION_EAGER;
     if (count == 0 || (count == 1 && !c->due[group[0]]))
         return SLUICE_OK;
     if (is_futile(c, group, count)) { /* a member with many deleted rows may still shrink alone */
@@ -141,7 +151,7 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
         item.size.dead += c->sizes[group[i]].dead;
         indexed |= c->list->fragments[group[i]].index.present;
         has_far |= st_adjacency_is_named_with_far(&c->list->fragments[group[i]].index.out);
-        compresses |= c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression == ST_COMPRESSION_ON;
+        compresses |= keeps_zstd && c->forms[group[i]].compression == ST_COMPRESSION_ON;
     }
     item.only_unlists = is_succeeded(c, group[0]);
     item.compression = (uint8_t)(compresses ? ST_COMPRESSION_ON : c->compression);
@@ -442,6 +452,8 @@ static sluice_status note_compression(const maintain_job *job, st_snapshot *base
     PF_TRY(st_compression_read_note(volume, table, &noted, err));
     if (!largest.info && noted == ST_COMPRESSION_UNSET && job->spec->options->type_count == 0)
         return SLUICE_OK;
+    if (compression == ST_COMPRESSION_EAGER)
+        compression = ST_COMPRESSION_UNSET;
     return st_compression_write_note(volume, table, compression, err);
 }
 

@@ -19,6 +19,7 @@ static const op_field optimize_fields[] = {
     COMMON_FIELDS,
     {"compress", 0, OP_FLAG, NULL, "pack all fragments, and use zstd where that is smaller", OP_DENIABLE},
     OP_NO_COMPRESS_FIELD,
+    {"pack", 0, OP_FLAG, NULL, "return to the default, packing without zstd, after --compress or --no-compress", 0},
     OP_NO_INDEX_FIELD,
     {"purge", 0, OP_FLAG, NULL,
      "rewrite all files that hold deleted rows, old values or dropped properties, so that gc can erase them", 0},
@@ -98,6 +99,17 @@ static sluice_status run_purge(op_call *call, const co_maintain_options *options
     return co_purge(call->graph, options, call->owns_process, &executor, ret_result, ret_clean, err);
 }
 
+static sluice_status read_compression(const op_call *call, st_compression *ret_compression, sluice_error *err)
+{
+    PF_TRY(op_read_compression(call, ret_compression, err));
+    if (!op_given(call, "pack"))
+        return SLUICE_OK;
+    if (*ret_compression != ST_COMPRESSION_UNSET)
+        return pf_fail(err, SLUICE_USAGE, "give only one of --pack, --compress and --no-compress");
+    *ret_compression = ST_COMPRESSION_EAGER;
+    return SLUICE_OK;
+}
+
 static sluice_status maintain_types(op_call *call, sluice_error *err)
 {
     co_maintain_options options = {.kind = call->op->fields == index_fields ? CO_INDEX : CO_OPTIMIZE,
@@ -119,7 +131,7 @@ static sluice_status maintain_types(op_call *call, sluice_error *err)
     st_reach clean = {0};
     sluice_status status;
     if (options.kind == CO_OPTIMIZE) {
-        PF_TRY(op_read_compression(call, &options.compression, err));
+        PF_TRY(read_compression(call, &options.compression, err));
         options.keeps_compression = op_arg(call, "compress")->denied;
         options.purge = op_given(call, "purge");
         options.fragment_bytes = op_number(call, "fragment-size");

@@ -203,6 +203,30 @@ class Compression(ProgramTest):  # type: ignore[misc]
             self.run_program("optimize", "G", "--compress", "--no-compress", "--json").error["code"], "USAGE"
         )
 
+    def test_pack_returns_to_the_default(self) -> None:
+        self.create()
+        for flag in "no_compress", "compress":
+            self.load(make_rows(), mode="overwrite", **{flag: True})
+            self.load(make_rows(ROWS))
+            self.load(make_rows(n=1).drop(["text"]), mode="upsert")
+            before = self.content()
+            self.optimize(pack=True)
+            self.assertEqual((self.settings(), set(map(is_packed, self.files()))), ({"declined"}, {True}), flag)
+            self.assertEqual(self.content(), before)
+            self.assertIsNone(self.optimize()["commit"])
+            self.load(make_rows(count=2000), mode="overwrite", max_deleted="100%")
+            self.graph.gc(keep=1)
+            self.assertEqual(self.settings(), {"unset"}, flag)
+            self.assertEqual(self.run_program("optimize", "G", "--pack", "--" + flag.replace("_", "-")).code, 2)
+        self.clean()
+
+    def test_pack_clears_the_setting_of_an_empty_type(self) -> None:
+        self.create()
+        self.done("optimize", "G", "P", "--no-compress")
+        self.done("optimize", "G", "--pack")
+        self.load(make_rows())
+        self.assertEqual(self.settings(), {"unset"})
+
     def test_compressed_fragments_do_not_become_small_ones(self) -> None:
         self.create()
         for number in range(3):

@@ -136,6 +136,14 @@ class Optimize(CodedGraph):
         self.assertEqual(self.content(), before)
         self.assert_optimized()
 
+    def test_pack_codes_a_plain_type_again(self) -> None:
+        self.fill()
+        before = self.content()
+        self.optimize("--pack")
+        self.assertEqual(len(self.collect()), 1)
+        self.assertEqual(self.content(), before)
+        self.assert_optimized("--pack")
+
     def test_a_kill_after_the_directories_leaves_only_orphans(self) -> None:
         self.fill()
         before = self.content()
