@@ -136,6 +136,14 @@ class Optimize(CodedGraph):
         self.assertEqual(self.content(), before)
         self.assert_optimized()
 
+    def test_pack_codes_a_plain_type_again(self) -> None:
+        self.fill()
+        before = self.content()
+        self.optimize("--pack")
+        self.assertEqual(len(self.collect()), 1)
+        self.assertEqual(self.content(), before)
+        self.assert_optimized("--pack")
+
     def test_a_kill_after_the_directories_leaves_only_orphans(self) -> None:
         self.fill()
         before = self.content()
@@ -193,6 +201,12 @@ class Damage(CodedGraph):
         self.clean("S")
         return set(self.content("S")["K"])
 
+    def forget_a_node(self) -> None:
+        """Afterwards only the directory has its key, and so cannot be rebuilt."""
+        self.done("query", "G", f"MATCH (p:P {{id: '{make_key(0)}'}}) DETACH DELETE p")
+        self.optimize("P", "--no-compress")
+        self.collect()
+
     def test_verify_reports_a_directory_once(self) -> None:
         directory = self.code()
         name = str(directory.relative_to(self.path("G")))
@@ -203,6 +217,7 @@ class Damage(CodedGraph):
 
     def test_a_damaged_batch_of_keys_loses_only_their_edges(self) -> None:
         directory = self.code()
+        self.forget_a_node()
         self.done("query", "G", "MATCH ()-[k:K]->() WHERE k.n % 100 = 0 DELETE k")
         before = set(self.content()["K"])
         flip_byte(directory, 0.5)
@@ -219,9 +234,11 @@ class Damage(CodedGraph):
         self.assertEqual(len(self.salvage()), self.edges - 8192)
 
     def test_a_missing_directory_loses_no_node(self) -> None:
-        self.code().unlink()
+        directory = self.code()
+        self.forget_a_node()
+        directory.unlink()
         self.assertEqual(self.salvage(), set())
-        self.assertEqual(len(self.rows("P", "S")), self.nodes)
+        self.assertEqual(len(self.rows("P", "S")), self.nodes - 1)
 
     def test_a_fragment_that_no_list_names_finds_its_directory(self) -> None:
         directory = self.code()
