@@ -36,6 +36,9 @@ typedef struct st_ipc_options {
     /* Sees each message (prefix to padding), each buffer as it is stored (also empty ones) and the footer. NULL
      * allowed. */
     sluice_status (*see)(void *context, st_ipc_part part, const void *bytes, size_t length, sluice_error *err);
+    /* Is called before each body instead of putting its message, and the footer then lists no batch. NULL allowed. */
+    sluice_status (*replace_message)(void *context, const st_arrow_batch *batch, uint64_t body_length,
+                                     sluice_error *err);
 } st_ipc_options;
 
 typedef struct st_ipc_writer st_ipc_writer;

@@ -536,6 +536,10 @@ sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns,
         block.body_length += (length + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
     }
     writer->body_bytes += block.body_length;
+    if (writer->options.replace_message) {
+        PF_TRY(writer->options.replace_message(writer->options.context, &writer->batch, block.body_length, err));
+        return put_body(writer, err);
+    }
     PF_TRY(begin_message(writer, err));
     PF_TRY(st_arrow_encode_batch(&writer->batch, block.body_length, &writer->message, err));
     PF_TRY(put_message(writer, err));

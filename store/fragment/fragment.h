@@ -1,6 +1,6 @@
 /*
  * Fragments: immutable files (.arrow) that hold the rows of one table. A *plain* one is an Arrow IPC file, which other programs can
- * open. A *packed* one has the same container, but its columns have smaller forms of their own (fragment_format.h).
+ * open. A *packed* one has a similar container, but its columns have smaller forms of their own (fragment_format.h).
  *
  * The footer has a checksum of every message and buffer. The *footer digest* is the SHA-256 of the footer, and is in the table's
  * edit. So it covers every byte.

@@ -109,8 +109,7 @@ static uint32_t last_buffer(const stored_column *stored)
 
 static st_byte_range locate_column(const stored_column *stored)
 {
-    const st_byte_range first = locate_buffer(stored, 0), last = locate_buffer(stored, last_buffer(stored));
-    return (st_byte_range){first.offset, last.offset + last.length - first.offset};
+    return fg_column_range(stored->file, stored->batch, stored->batch, stored->column);
 }
 
 static bool is_intact(const stored_column *stored, st_byte_range range)

@@ -1,6 +1,6 @@
 /*
  * Fetching columns (fragment_columns.h) in rounds, each for all fragments at once: the footer locates the batches'
- * messages, and these locate the columns' buffers.
+ * messages, and these locate the columns' buffers. The footer of a packed file locates the buffers itself.
  *
  * The lenders of thin fragments (borrows.h) follow in the same rounds, once the thin fragments' footers are known.
  */
@@ -26,7 +26,7 @@ typedef struct fetch {
 
 static sluice_status want_tail(fetch *one, sluice_error *err)
 {
-    const uint64_t length = ST_FRAGMENT_FOOTER_GUESS(one->info->bytes);
+    const uint64_t length = fg_guess_footer(one->info);
 
     (void)err;
     st_partial_want(one->partial, one->info->bytes - length, length);

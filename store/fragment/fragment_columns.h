@@ -43,7 +43,8 @@ sluice_status st_fragment_column_bytes(st_fragment *fragment, uint32_t column, u
 sluice_status st_fragment_open_partial(st_partial *partial, const char *path, uint64_t table,
                                        const st_fragment_info *info, st_fragment **ret_fragment, sluice_error *err);
 st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch);
-st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batch);    /* its message and body */
+st_byte_range st_fragment_batch_range(const st_fragment *fragment,
+                                      uint32_t batch); /* of a plain file: its message and body */
 const struct st_fragment_form *st_fragment_recorded_form(const st_fragment *fragment); /* by the footer alone */
 /* Reads the batch's message. */
 sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, uint32_t column, st_byte_range *ret_range,

@@ -10,6 +10,8 @@
  * Messages and batches follow each other without gaps.
  *
  * A *packed* file has another magic, since Arrow's readers would misread it, and sluice.packed, its decimal size as a plain file.
+ * Its batches are small, so they are stored in *groups*, each column by column: a scan then reads one range of a group for a column.
+ * They have no messages. Instead of those and of sluice.checksums, sluice.layout has the nulls, lengths and checksums of each batch.
  * A column of a batch is packed (store/pack/pack.h) if its second buffer is empty. The first then has all of it.
  * sluice.codings names the key directories of its endpoints (key_directory.h).
  */
@@ -29,13 +31,16 @@
 #define ST_FRAGMENT_KEY_TYPE  "sluice.schema"
 #define ST_FRAGMENT_HEX       32u /* digits per checksum */
 
-#define ST_FRAGMENT_KEY_BLOCKS          "sluice.blocks"
-#define ST_FRAGMENT_BLOCK_HEX           16u
-#define ST_FRAGMENT_FOOTER_GUESS(bytes) (8192u + (bytes) / 2048u)
+#define ST_FRAGMENT_KEY_BLOCKS "sluice.blocks"
+#define ST_FRAGMENT_BLOCK_HEX  16u
 
 #define ST_FRAGMENT_PACKED_MAGIC "SLUICE"
 #define ST_FRAGMENT_KEY_PACKED   "sluice.packed"
 #define ST_FRAGMENT_KEY_CODINGS  "sluice.codings"
+#define ST_FRAGMENT_KEY_LAYOUT   "sluice.layout"
+#define ST_LAYOUT_BEGINS_GROUP   1u /* the flags of a batch */
+#define ST_LAYOUT_ZSTD           2u
+#define ST_LAYOUT_DIGEST         16u
 
 #define ST_FRAGMENT_KEY_COMPRESSION "sluice.compression"
 #define ST_FRAGMENT_ON              "on,"

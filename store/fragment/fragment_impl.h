@@ -32,10 +32,11 @@ typedef struct column_state {
 } column_state;
 
 typedef struct stored_batch {
-    st_arrow_block block;
+    st_arrow_block block; /* in a packed file: its group */
     uint64_t first_row, rows;
     st_arrow_batch layout; /* once it is `decoded` */
     bool decoded;
+    bool begins_group;       /* in a packed file */
     uint32_t missed_columns; /* by readers of single rows of a partial copy */
 } stored_batch;
 
@@ -53,11 +54,17 @@ typedef struct fg_thin {
     uint32_t reserved;                    /* of so many lenders, those that are not open count as mappings */
 } fg_thin;
 
-typedef struct fg_demand { /* how one column of a partial copy has been read */
+typedef struct fg_pass {   /* over one column of a packed file */
+    uint32_t first, end;   /* the last batches that were read in order */
+    uint32_t expected_end; /* of those that were announced to the kernel */
+} fg_pass;
+
+typedef struct fg_demand { /* how one column has been read */
     uint64_t cost;         /* of its misses, in bytes */
     uint64_t position;     /* of the last row that was read alone */
     uint32_t streak;       /* of such rows that followed each other closely */
     uint32_t next_batch;   /* after the last one that was missed as a whole */
+    fg_pass pass;
 } fg_demand;
 
 typedef struct fg_coded {
@@ -98,7 +105,7 @@ struct st_fragment {
     column_state *states;
     char *block_sums;          /* as in the footer; NULL: it has none */
     bool *checked_blocks;      /* with `block_sums` */
-    fg_demand *demands;        /* of each own column, if it was opened from a partial copy */
+    fg_demand *demands;        /* of each own column, if it is packed or was opened from a partial copy */
     uint8_t **masked;          /* only in tests (fragment_masks.c): values and offsets of each column of each batch */
     struct fg_packed **packed; /* of each own column of each batch, once it is verified; NULL until the first is */
     fg_coded *coded;           /* NULL: it names no key directory */
@@ -127,6 +134,21 @@ static inline st_byte_range fg_buffer_range(const st_fragment *file, uint32_t ba
     const stored_batch *in = &file->batches[batch];
     const st_arrow_buffer *at = &in->layout.buffers[buffer];
     return (st_byte_range){in->block.offset + in->block.metadata_length + at->offset, at->length};
+}
+
+/* From an own column of the decoded batch `first` to the end of that column in `last`. */
+static inline st_byte_range fg_column_range(const st_fragment *file, uint32_t first, uint32_t last, uint32_t column)
+{
+    const uint64_t start = fg_buffer_range(file, first, file->buffers[column]).offset;
+    const st_byte_range end = fg_buffer_range(file, last, fg_last_buffer(file, column));
+    return (st_byte_range){start, end.offset + end.length - start};
+}
+
+/* The bytes at the end of a file that probably hold its footer. A packed file has more batches for its size. */
+static inline uint64_t fg_guess_footer(const st_fragment_info *info)
+{
+    const uint64_t for_packing = info->plain_bytes / 1024, most = info->bytes / 2;
+    return 8192 + info->bytes / 2048 + (for_packing < most ? for_packing : most);
 }
 
 /* The part of a file that has blocks. */
@@ -163,6 +185,13 @@ sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t co
                               sluice_error *err);
 /* Does nothing if the lender is open. */
 sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err);
+
+/* ---- fragment_layout.c ---- */
+
+/* Sets the batches and checksums, after the own columns and the form are known. */
+sluice_status fg_take_batches(st_fragment *fragment, const st_arrow_footer *footer, sluice_error *err);
+uint32_t fg_group_end(const st_fragment *file,
+                      uint32_t batch); /* of a packed file: the first batch of the next group */
 
 /* ---- fragment_packed.c ---- */
 
@@ -218,8 +247,10 @@ sluice_status fg_read_by_blocks(st_fragment *fragment, uint32_t batch, uint32_t 
 sluice_status fg_compute_message(const st_fragment *file, uint32_t batch, pf_buffer *message, sluice_error *err);
 /* Adds a batch's message to the next fetch, unless it is known. */
 sluice_status fg_want_message(st_fragment *file, uint32_t batch, sluice_error *err);
-/* Adds a small compressed batch with all its columns, so that neighbours share one request. */
+/* Adds a small batch of a compressed Arrow file with all its columns, so that neighbours share one request. */
 void fg_want_small_batch(st_fragment *file, uint32_t batch);
+/* Announces that an own column of a batch of a packed file is about to be read (st_ranged_expect). */
+void fg_expect_column(st_fragment *file, uint32_t batch, uint32_t column);
 /* Makes an own column of a batch present. */
 sluice_status fg_fetch_column(st_fragment *file, uint32_t batch, uint32_t column, sluice_error *err);
 

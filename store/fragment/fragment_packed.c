@@ -42,6 +42,7 @@ static sluice_status parse_column(st_fragment *file, uint32_t batch, uint32_t co
 
     if (file->map.is_partial)
         PF_TRY(fg_fetch_column(file, batch, column, err));
+    fg_expect_column(file, batch, column);
     PF_TRY(fg_check_buffers(file, batch, file->buffers[column], fg_last_buffer(file, column) + 1, err));
     if (!st_packed_open((st_datum){file->map.data + range.offset, range.length}, shape, ret_packed))
         return st_sealed_damaged(err, file->path, "column %u of batch %u is malformed", column, batch);

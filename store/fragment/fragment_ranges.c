@@ -6,6 +6,8 @@
  * A buffer's checksum can only be verified on all of it. Single values are verified by the checksums of the file's blocks
  * instead. So a compressed buffer, or one in a file without those checksums, is always fetched whole.
  *
+ * A packed file has no messages, and a column's batches follow each other within a group, so they share one request.
+ *
  * A request costs a server more than its bytes do. The message of an uncompressed batch without nulls and without values
  * of varying length follows from its row count, so it is computed, and fetched only if that fails the footer's checksum.
  */
@@ -14,17 +16,18 @@
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/fragment_impl.h"
 
-#define MISS_BYTES  (1u << 20)   /* a miss counts as a download of this size, */
-#define RANGE_BYTES (256u << 10) /* and each batch of a column that is fetched in parallel as this */
-#define ROW_COLUMNS 4u           /* a reader that misses so many columns of a row probably reads all */
-#define STREAK_GAP  4u           /* rows that are no further apart follow each other */
+#define MISS_BYTES   (1u << 20)   /* a miss counts as a download of this size, */
+#define RANGE_BYTES  (256u << 10) /* and each batch of a column that is fetched in parallel as this */
+#define ROW_COLUMNS  4u           /* a reader that misses so many columns of a row probably reads all */
+#define PASS_BATCHES 3u           /* a reader of a column in so many batches in order probably goes on */
+#define STREAK_GAP   4u           /* rows that are no further apart follow each other */
 
-/* A file of at most this size is downloaded in about the time of the rounds for one column. It is fetched whole for a
+/* A plain file of at most this size is downloaded in about the time of the rounds for one column. It is fetched whole for a
  * column that is at least this part of it. */
 #define SMALL_FILE_BYTES  (16u << 20)
 #define LARGE_COLUMN_PART 16u
 
-/* A whole row comes with its batch if either is at most this large. That is one request instead of one for each buffer. */
+/* A whole row of a plain file comes with its batch if either is at most this large. That is one request instead of one for each buffer. */
 #define SMALL_BATCH_BYTES (512u << 10)
 #define NARROW_ROW_BYTES  80u
 
@@ -85,9 +88,11 @@ sluice_status fg_compute_message(const st_fragment *file, uint32_t batch, pf_buf
 
 sluice_status fg_want_message(st_fragment *file, uint32_t batch, sluice_error *err)
 {
-    const st_byte_range range = st_fragment_message_range(file, batch);
     pf_buffer computed = {0};
 
+    if (file->batches[batch].decoded)
+        return SLUICE_OK;
+    const st_byte_range range = st_fragment_message_range(file, batch);
     if (st_ranged_has(&file->map, range))
         return SLUICE_OK;
     PF_TRY(fg_compute_message(file, batch, &computed, err));
@@ -101,11 +106,12 @@ sluice_status fg_want_message(st_fragment *file, uint32_t batch, sluice_error *e
 
 void fg_want_small_batch(st_fragment *file, uint32_t batch)
 {
+    if (file->form.is_packed || file->form.compression != ST_COMPRESSION_ON)
+        return;
     const st_byte_range range = st_fragment_batch_range(file, batch);
     /* A short last batch after large ones has no neighbour to share a request with. */
     const bool is_among_small = st_fragment_batch_range(file, 0).length < ST_PARTIAL_FROM_BYTES;
-
-    if (st_form_is_compressed(&file->form) && is_among_small && range.length < ST_PARTIAL_FROM_BYTES)
+    if (is_among_small && range.length < ST_PARTIAL_FROM_BYTES)
         st_ranged_want(&file->map, range);
 }
 
@@ -143,7 +149,7 @@ sluice_status fg_fetch_column(st_fragment *file, uint32_t batch, uint32_t column
     const bool is_in_order =
         batch > 0 && batch == demand->next_batch && strcmp(file->specs[column].name, ST_FRAGMENT_ROW_ID) != 0;
     if (file->map.volume && (is_in_order || is_column_cheaper(file, column, range.length))) {
-        if (file->map.length <= SMALL_FILE_BYTES &&
+        if (!file->form.is_packed && file->map.length <= SMALL_FILE_BYTES &&
             range.length >= file->batches[batch].block.body_length / LARGE_COLUMN_PART)
             st_ranged_want(&file->map, (st_byte_range){0, file->map.length});
         else
@@ -153,6 +159,23 @@ sluice_status fg_fetch_column(st_fragment *file, uint32_t batch, uint32_t column
     demand->cost += MISS_BYTES + range.length;
     demand->next_batch = batch + 1;
     return SLUICE_OK;
+}
+
+/* The kernel's read-ahead would mostly read other batches for a lookup, and other columns for a scan. So a lookup announces its batch,
+ * and a pass the rest of the column in its group. */
+void fg_expect_column(st_fragment *file, uint32_t batch, uint32_t column)
+{
+    fg_pass *pass = &file->demands[column].pass;
+
+    if (batch != pass->end)
+        pass->first = pass->expected_end = batch;
+    pass->end = batch + 1;
+    if (batch < pass->expected_end)
+        return;
+    pass->expected_end = pass->end - pass->first < PASS_BATCHES ? pass->end : fg_group_end(file, batch);
+    st_byte_range range = fg_column_range(file, batch, pass->expected_end - 1, column);
+    range.length += ST_PACK_SLACK; /* the footer is longer */
+    st_ranged_expect(&file->map, range);
 }
 
 /* ---- cells ---- */
@@ -355,12 +378,13 @@ sluice_status st_fragment_cell_in(st_fragment *fragment, uint32_t batch, uint32_
 
 static sluice_status expect_row_in(st_fragment *file, uint32_t batch, uint32_t row, sluice_error *err)
 {
-    const st_byte_range range = st_fragment_batch_range(file, batch);
-
     if (!file->map.is_partial)
         return SLUICE_OK;
-    if (range.length <= SMALL_BATCH_BYTES || range.length / file->batches[batch].rows <= NARROW_ROW_BYTES)
-        return st_ranged_fetch(&file->map, range, err);
+    if (!file->form.is_packed) {
+        const st_byte_range range = st_fragment_batch_range(file, batch);
+        if (range.length <= SMALL_BATCH_BYTES || range.length / file->batches[batch].rows <= NARROW_ROW_BYTES)
+            return st_ranged_fetch(&file->map, range, err);
+    }
     PF_TRY(fg_decode_batch(file, batch, err));
     want_row(&(cells){.file = file, .batch = batch, .rows = &row, .count = 1});
     return SLUICE_OK;

@@ -44,7 +44,7 @@ bool fg_has_magic(const uint8_t *bytes)
            memcmp(bytes, ST_FRAGMENT_PACKED_MAGIC, ST_IPC_MAGIC_LENGTH) == 0;
 }
 
-static sluice_status find_footer(st_fragment *fragment, const pf_sha256 *expected, const uint8_t **ret_footer,
+static sluice_status find_footer(st_fragment *fragment, const st_fragment_info *info, const uint8_t **ret_footer,
                                  uint32_t *ret_length, sluice_error *err)
 {
     const uint8_t *data = fragment->map.data;
@@ -58,9 +58,11 @@ static sluice_status find_footer(st_fragment *fragment, const pf_sha256 *expecte
     fragment->footer_at = size - TAIL - *ret_length;
     const uint64_t marker_at = fragment->footer_at - ST_IPC_PREFIX;
     PF_TRY(st_ranged_fetch(&fragment->map, (st_byte_range){marker_at, size - marker_at}, err));
+    if (size - marker_at > fg_guess_footer(info))
+        st_ranged_expect(&fragment->map, (st_byte_range){marker_at, size - marker_at});
     *ret_footer = fragment->map.data + fragment->footer_at;
     pf_sha256 digest = pf_sha256_of(*ret_footer, *ret_length);
-    if (!pf_sha256_equal(&digest, expected))
+    if (!pf_sha256_equal(&digest, &info->footer))
         return st_sealed_damaged(err, fragment->path, "its footer is not the one that was written");
     return SLUICE_OK;
 }
@@ -120,81 +122,12 @@ static sluice_status take_columns(st_fragment *fragment, const st_arrow_footer *
     return status == SLUICE_OK ? index_columns(fragment, err) : blame(fragment, status, &inner, err);
 }
 
-/* A row of `count` checksums in hexadecimal. */
-static sluice_status take_checksums(const st_fragment *fragment, const st_arrow_pairs *pairs, const char *key,
-                                    uint64_t count, pf_xxh128 **ret_sums, sluice_error *err)
-{
-    uint32_t length;
-    const char *text = st_arrow_pairs_find(pairs, key, &length);
-    char digits[PF_XXH128_TEXT] = {0};
-
-    if (!text || length % ST_FRAGMENT_HEX || length / ST_FRAGMENT_HEX != count)
-        return st_sealed_damaged(err, fragment->path, "it has the wrong number of checksums");
-    *ret_sums = calloc(count + 1, sizeof **ret_sums);
-    if (!*ret_sums)
-        return pf_fail_memory(err);
-    for (uint64_t i = 0; i < count; i++) {
-        memcpy(digits, text + i * ST_FRAGMENT_HEX, ST_FRAGMENT_HEX);
-        if (!pf_xxh128_parse(digits, &(*ret_sums)[i]))
-            return st_sealed_damaged(err, fragment->path, "a checksum is malformed");
-    }
-    return SLUICE_OK;
-}
-
-/* Takes "<digits>," off the front of a text; false when it does not begin so, or the number is 0 or too large. */
-static bool take_rows(const char **text, uint64_t *ret_rows)
-{
-    const char *at = *text;
-
-    *ret_rows = 0;
-    for (; *at >= '0' && *at <= '9'; at++) {
-        *ret_rows = *ret_rows * 10 + (uint64_t)(*at - '0');
-        if (*ret_rows == 0 || *ret_rows > ST_COLUMN_ROWS_MAX)
-            return false;
-    }
-    *text = at + 1;
-    return *at == ',' && *ret_rows;
-}
-
-/* What the footer says of the batches: rows, and that they tile the file from the schema to the end of the stream. */
-static sluice_status take_batches(st_fragment *fragment, const st_arrow_footer *footer, sluice_error *err)
-{
-    static const uint8_t end[ST_IPC_PREFIX] = {0xFF, 0xFF, 0xFF, 0xFF};
-    uint64_t end_at = fragment->footer_at - sizeof end;
-    uint64_t at = footer->batch_count ? footer->batches[0].offset : end_at;
-    uint32_t length;
-    const char *rows = st_arrow_pairs_find(&footer->metadata, ST_FRAGMENT_KEY_ROWS, &length);
-
-    fragment->batches = calloc((size_t)footer->batch_count + 1, sizeof *fragment->batches);
-    if (!fragment->batches)
-        return pf_fail_memory(err);
-    fragment->batch_count = footer->batch_count;
-    if (fragment->footer_at < ST_IPC_FILE_START + sizeof end || at < ST_IPC_FILE_START || at > end_at)
-        return st_sealed_damaged(err, fragment->path, "it has no schema");
-    for (uint32_t i = 0; i < footer->batch_count; i++) {
-        const st_arrow_block *block = &footer->batches[i];
-        stored_batch *into = &fragment->batches[i];
-        uint64_t room = end_at - at;
-        if (block->offset != at || block->metadata_length < ST_IPC_PREFIX || block->metadata_length > room ||
-            block->body_length > room - block->metadata_length || (at + block->metadata_length) % ST_IPC_ALIGNMENT)
-            return st_sealed_damaged(err, fragment->path, "batch %u is not where it should be", i);
-        *into = (stored_batch){.block = *block, .first_row = fragment->rows};
-        if (!rows || !take_rows(&rows, &into->rows))
-            return st_sealed_damaged(err, fragment->path, "the row count of batch %u is missing", i);
-        fragment->rows += into->rows; /* fewer than 2^31 each: cannot overflow */
-        at += block->metadata_length + block->body_length;
-    }
-    if (at != end_at || (rows && *rows) || memcmp(fragment->map.data + at, end, sizeof end) != 0)
-        return st_sealed_damaged(err, fragment->path, "its batches do not end where the footer begins");
-    return SLUICE_OK;
-}
-
 static sluice_status take_bounds(const st_fragment *fragment, const st_arrow_footer *footer, const char *key,
                                  uint32_t columns, st_bounds **ret_bounds, sluice_error *err)
 {
     uint32_t length;
     const char *text = st_arrow_pairs_find(&footer->metadata, key, &length);
-    const uint64_t count = (uint64_t)footer->batch_count * columns;
+    const uint64_t count = (uint64_t)fragment->batch_count * columns;
 
     if (text && count <= length && !(*ret_bounds = calloc(count + 1, sizeof **ret_bounds)))
         return pf_fail_memory(err);
@@ -269,7 +202,7 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
     const uint8_t *bytes = NULL;
     uint32_t length = 0;
 
-    PF_TRY(find_footer(fragment, &info->footer, &bytes, &length, err));
+    PF_TRY(find_footer(fragment, info, &bytes, &length, err));
     bool shares = has_same_schema(fragment, like);
     status = shares ? st_arrow_decode_footer_blocks(bytes, length, &footer, &inner)
                     : st_arrow_decode_footer(bytes, length, &footer, &inner);
@@ -281,12 +214,8 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
         PF_GOTO(status, done, check_identity(fragment, &footer, table, err));
         PF_GOTO(status, done, take_columns(fragment, &footer, err));
     }
-    PF_GOTO(status, done,
-            take_checksums(fragment, &footer.metadata, ST_FRAGMENT_KEY_HEADS, (uint64_t)footer.batch_count + 1,
-                           &fragment->messages, err));
-    PF_GOTO(status, done,
-            take_checksums(fragment, &footer.metadata, ST_FRAGMENT_KEY_SUMS,
-                           (uint64_t)footer.batch_count * fragment->buffers_per_batch, &fragment->checksums, err));
+    take_form(fragment, &footer.metadata);
+    PF_GOTO(status, done, fg_take_batches(fragment, &footer, err));
     PF_GOTO(status, done, take_bounds(fragment, &footer, ST_BOUNDS_KEY, fragment->own_columns, &fragment->bounds, err));
     if (!shares && is_thin(&footer) && !info->as_lender) {
         PF_GOTO(status, done, fg_thin_parse(fragment, &footer.metadata, table, err));
@@ -294,12 +223,10 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
                 take_bounds(fragment, &footer, ST_THIN_KEY_BOUNDS, fragment->thin->footer.column_count,
                             &fragment->thin->bounds, err));
     }
-    take_form(fragment, &footer.metadata);
     PF_GOTO(status, done, fg_codings_parse(fragment, &footer.metadata, table, err));
-    PF_GOTO(status, done, take_batches(fragment, &footer, err));
     PF_GOTO(status, done, take_id_ranges(fragment, &footer.metadata, err));
     PF_GOTO(status, done, fg_blocks_prepare(fragment, &footer.metadata, err));
-    if (fragment->map.is_partial)
+    if (fragment->map.is_partial || fragment->form.is_packed)
         status = PF_NEW(fragment->demands, fragment->own_columns, err);
 done:
     st_arrow_footer_free(&footer);
@@ -360,8 +287,8 @@ static sluice_status map_and_open(pf_volume *volume, uint64_t table, const st_fr
     if (info->attached)
         PF_TRY(map_content(fragment, info, err));
     else
-        PF_TRY(st_ranged_open(volume, fragment->path, info->bytes, fragment->mode,
-                              ST_FRAGMENT_FOOTER_GUESS(info->bytes), &fragment->map, err));
+        PF_TRY(st_ranged_open(volume, fragment->path, info->bytes, fragment->mode, fg_guess_footer(info),
+                              &fragment->map, err));
     PF_TRY(is_row_block(fragment) ? decode_row_block(fragment, info->rows, like, err)
                                   : open_mapped(fragment, table, info, like, err));
     return finish_opening(fragment, info, err);
@@ -618,7 +545,7 @@ void st_fragment_locate(const st_fragment *fragment, uint64_t position, uint32_t
 /* Full batches of fixed-width columns have equal messages, so a partial copy needs only the first. */
 st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch)
 {
-    PF_ASSERT(batch < fragment->batch_count);
+    PF_ASSERT(batch < fragment->batch_count && !fragment->form.is_packed);
     const st_arrow_block *own = &fragment->batches[batch].block, *first = &fragment->batches[0].block;
     bool repeats = !st_ranged_has(&fragment->map, (st_byte_range){own->offset, own->metadata_length}) &&
                    own->metadata_length == first->metadata_length &&
@@ -703,15 +630,13 @@ sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, ui
 {
     PF_ASSERT(batch < fragment->batch_count && column < fragment->own_columns);
     PF_TRY(fg_decode_batch(fragment, batch, err));
-    const st_byte_range last = fg_buffer_range(fragment, batch, fg_last_buffer(fragment, column));
-    ret_range->offset = fg_buffer_range(fragment, batch, fragment->buffers[column]).offset;
-    ret_range->length = last.offset + last.length - ret_range->offset;
+    *ret_range = fg_column_range(fragment, batch, batch, column);
     return SLUICE_OK;
 }
 
 st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batch)
 {
-    PF_ASSERT(batch < fragment->batch_count);
+    PF_ASSERT(batch < fragment->batch_count && !fragment->form.is_packed);
     const st_arrow_block *block = &fragment->batches[batch].block;
     return (st_byte_range){block->offset, block->metadata_length + block->body_length};
 }
@@ -783,6 +708,8 @@ static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_
     PF_TRY(fg_resolve_column(&fragment, number, &column, err));
     if (fg_is_packed(fragment, number, column))
         return fg_decode_packed(fragment, number, column, owned, ret_column, err);
+    if (fragment->form.is_packed && skipped == 0)
+        fg_expect_column(fragment, number, column);
     if (!is_row_block(fragment))
         PF_TRY(fg_check_buffers(fragment, number, fragment->buffers[column],
                                 fg_last_buffer(fragment, column) + 1 - skipped, err));

@@ -31,7 +31,7 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
     const stored_batch *in = &fragment->batches[number];
     const uint8_t *body = fragment->map.data + in->block.offset + in->block.metadata_length;
 
-    if (!is_row_block(fragment))
+    if (in->block.metadata_length > 0)
         PF_TRY(fg_check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err));
     PF_TRY(fg_decode_batch(fragment, number, err));
     for (uint32_t i = 0; i < fragment->own_columns; i++) {

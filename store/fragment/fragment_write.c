@@ -13,6 +13,7 @@
 #include "store/fragment/bounds.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/fragment_groups.h"
 #include "store/fragment/fragment_packer.h"
 #include "store/fragment/id_ranges.h"
 #include "store/fragment/sealed.h"
@@ -31,6 +32,7 @@ struct st_fragment_writer {
     st_column_spec *specs;
     st_ipc_writer *ipc; /* NULL before the first rows */
     fg_packer packer;   /* of a packed file */
+    fg_groups groups;   /* likewise; any other file passes through it */
     bool may_pack, is_packed;
     pf_buffer checksums, messages, blocks; /* hexadecimal */
     pf_buffer rows;                        /* of the batches */
@@ -55,7 +57,7 @@ st_fragment_totals st_fragments_written(void)
     return (st_fragment_totals){written_rows, written_bytes};
 }
 
-/* `bytes` begin a block, and put() has reserved the room. */
+/* `bytes` begin a block, and write_bytes() has reserved the room. */
 static void hash_blocks(void *context, const uint8_t *bytes, size_t length)
 {
     pf_buffer *text = &((st_fragment_writer *)context)->blocks;
@@ -73,7 +75,7 @@ static void finish_blocks(st_fragment_writer *writer)
     writer->output.see = NULL;
 }
 
-static sluice_status put(void *context, const void *bytes, size_t length, sluice_error *err)
+static sluice_status write_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
 {
     st_fragment_writer *writer = context;
     if (writer->info.attached)
@@ -82,6 +84,17 @@ static sluice_status put(void *context, const void *bytes, size_t length, sluice
         PF_TRY(pf_buffer_reserve(&writer->blocks,
                                  ((writer->output.staged + length) / ST_BLOCK + 2) * ST_FRAGMENT_BLOCK_HEX, err));
     return st_output_append(&writer->output, bytes, length, err);
+}
+
+static sluice_status put(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    return fg_groups_put(&((st_fragment_writer *)context)->groups, bytes, length, err);
+}
+
+static sluice_status begin_packed_batch(void *context, const st_arrow_batch *batch, uint64_t body_length,
+                                        sluice_error *err)
+{
+    return fg_groups_begin_batch(&((st_fragment_writer *)context)->groups, batch, body_length, err);
 }
 
 static sluice_status see(void *context, st_ipc_part part, const void *bytes, size_t length, sluice_error *err)
@@ -93,6 +106,8 @@ static sluice_status see(void *context, st_ipc_part part, const void *bytes, siz
         writer->info.footer = pf_sha256_of(bytes, length);
         return SLUICE_OK;
     }
+    if (part == ST_IPC_BUFFER && writer->is_packed)
+        return fg_groups_note_buffer(&writer->groups, bytes, length, err);
     pf_xxh128_text(pf_xxh128_of(bytes, length), text);
     return pf_buffer_append(part == ST_IPC_MESSAGE ? &writer->messages : &writer->checksums, text, ST_FRAGMENT_HEX,
                             err);
@@ -104,6 +119,7 @@ static void writer_free(st_fragment_writer *writer)
     pf_buffer_free(&writer->memory);
     st_ipc_writer_free(writer->ipc);
     fg_packer_free(&writer->packer);
+    fg_groups_free(&writer->groups);
     for (uint32_t i = 0; i < writer->columns; i++)
         st_column_spec_free(&writer->specs[i]);
     free(writer->specs);
@@ -141,6 +157,7 @@ static sluice_status begin(st_fragment_writer *writer, const st_column *columns,
     writer->is_packed |= writer->may_pack && st_compression_packs(writer->compression, rows, bytes);
     if (writer->is_packed)
         PF_TRY(fg_packer_prepare(&writer->packer, writer->columns, err));
+    writer->groups = (fg_groups){writer->specs, writer->columns, writer, .write = write_bytes};
     st_ipc_options options = {.file = true,
                               .magic = writer->is_packed ? ST_FRAGMENT_PACKED_MAGIC : ST_IPC_MAGIC,
                               .packed = true,
@@ -149,7 +166,8 @@ static sluice_status begin(st_fragment_writer *writer, const st_column *columns,
                               .compress_commits = writer->thin != NULL,
                               .context = writer,
                               .put = put,
-                              .see = see};
+                              .see = see,
+                              .replace_message = writer->is_packed ? begin_packed_batch : NULL};
     const char *format = writer->thin ? ST_THIN_FORMAT : ST_FRAGMENT_FORMAT;
     st_arrow_pairs metadata = {0};
     sluice_status status;
@@ -333,19 +351,22 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
                 type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY, compression[] = ST_FRAGMENT_KEY_COMPRESSION;
     static char thin[] = ST_THIN_KEY, thin_bounds[] = ST_THIN_KEY_BOUNDS, blocks[] = ST_FRAGMENT_KEY_BLOCKS;
     static char id_ranges[] = ST_ID_RANGES_KEY, packed[] = ST_FRAGMENT_KEY_PACKED, coded[] = ST_FRAGMENT_KEY_CODINGS;
+    static char layout[] = ST_FRAGMENT_KEY_LAYOUT;
     const st_codings codings = fg_packer_codings(&writer->packer);
     char setting[32], plain_bytes[24];
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
     if (!writer->ipc)
         PF_TRY(begin(writer, NULL, 0, err));
+    PF_TRY(fg_groups_flush(&writer->groups, err));
+    const st_arrow_pair buffers =
+        writer->is_packed ? pair_of(layout, &writer->groups.layout) : pair_of(sums, &writer->checksums);
+    const size_t buffer_bytes = writer->checksums.length + writer->groups.layout.length;
     PF_TRY(st_id_ranges_format(&writer->id_ranges, &writer->id_text, err));
-    const size_t batch_bytes =
-        writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length;
+    const size_t batch_bytes = writer->rows.length + writer->messages.length + buffer_bytes + writer->bounds.length;
     if (batch_bytes + writer->id_text.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[12] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
-                               pair_of(sums, &writer->checksums)};
+    st_arrow_pair pairs[12] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages), buffers};
     uint32_t count = 3;
     finish_blocks(writer);
     if (writer->blocks.length > 0)

@@ -197,11 +197,8 @@ sluice_status st_directory_open(pf_volume *volume, uint64_t table, const st_dire
 static sluice_status load_batches(st_key_directory *directory, uint32_t first, uint32_t last, sluice_error *err)
 {
     st_fragment *file = directory->file;
-    const st_byte_range start = st_fragment_batch_range(file, first), end = st_fragment_batch_range(file, last);
-    const st_byte_range range = {start.offset, end.offset + end.length - start.offset};
 
-    PF_TRY(st_ranged_fetch(&file->map, range, err));
-    st_ranged_expect(&file->map, range);
+    PF_TRY(st_ranged_fetch(&file->map, fg_column_range(file, first, last, 0), err));
     for (uint32_t i = first; i <= last; i++) {
         const st_packed *packed = NULL;
         PF_TRY(fg_open_packed(file, i, 0, &packed, err));

@@ -17,7 +17,7 @@
 #include "store/pack/texts.h"
 
 #define ST_DIRECTORY_EXTENSION ".keys"
-#define ST_DIRECTORY_BATCH     4096u /* keys of each batch but the last */
+#define ST_DIRECTORY_BATCH     2048u /* keys of each batch but the last. A cold hop reads one for each neighbour */
 
 typedef struct st_directory_ref {
     char name[64]; /* "": there is none */

@@ -7,6 +7,7 @@
 #include "platform/volume/allowance.h"
 #include "sample.h"
 #include "store/arrow/metadata.h"
+#include "store/fragment/fragment_impl.h"
 #include "table_dir.h"
 
 #include <stdio.h>
@@ -295,7 +296,10 @@ static void a_writer_that_failed_stays_failed(void **state)
     pf_volume_set_fence(dir.volume, refuse, &fenced);
     ASSERT_OK(st_fragment_create(dir.volume, TABLE, "2.arrow", sample_specs, SAMPLE_COLUMNS, false, &writer, &err));
     fenced = true;
-    ASSERT_FAILS(SLUICE_FENCED, st_fragment_write(writer, columns, columns[0].length, &err));
+    sluice_status status = SLUICE_OK;
+    for (int i = 0; i < 20 && status == SLUICE_OK; i++) /* until a group is full */
+        status = st_fragment_write(writer, columns, columns[0].length, &err);
+    ASSERT_FAILS(SLUICE_FENCED, status);
     fenced = false;
     ASSERT_FAILS(SLUICE_FENCED, st_fragment_write(writer, columns, columns[0].length, &err));
     ASSERT_FAILS(SLUICE_FENCED, st_fragment_finish(writer, &info, &err));
@@ -364,11 +368,12 @@ static sealed take_apart(table_dir *dir, const char *path)
     const uint8_t *at = memmem(file.bytes.data, file.bytes.length, heads, length);
     assert_non_null(at);
     file.heads_at = (uint64_t)(at - file.bytes.data);
-    const char *sums = st_arrow_pairs_find(&file.footer.metadata, "sluice.checksums", &length);
+    const char *key = file.footer.batch_count > 0 ? "sluice.checksums" : "sluice.layout";
+    const char *sums = st_arrow_pairs_find(&file.footer.metadata, key, &length);
     at = memmem(file.bytes.data, file.bytes.length, sums, length);
     assert_non_null(at);
     file.sums_at = (uint64_t)(at - file.bytes.data);
-    file.messages = calloc(file.footer.batch_count, sizeof *file.messages);
+    file.messages = calloc(file.footer.batch_count + 1, sizeof *file.messages);
     assert_non_null(file.messages);
     for (uint32_t b = 0; b < file.footer.batch_count; b++) {
         const st_arrow_block *block = &file.footer.batches[b];
@@ -401,6 +406,25 @@ static pf_sha256 reseal(const sealed *file, uint8_t *bytes)
     return pf_sha256_of(bytes + file->footer_at, file->bytes.length - 10 - file->footer_at);
 }
 
+/* The same for a packed file, whose checksums are found by their old values. */
+static pf_sha256 reseal_packed(const sealed *file, const st_fragment *original, uint8_t *bytes)
+{
+    const uint8_t *sum = file->bytes.data + file->sums_at, *end = file->bytes.data + file->bytes.length;
+
+    put_hex(bytes + file->heads_at, bytes + 8, original->batches[0].block.offset - 8);
+    for (uint32_t i = 0; i < original->batch_count * original->buffers_per_batch; i++) {
+        const st_byte_range range =
+            fg_buffer_range(original, i / original->buffers_per_batch, i % original->buffers_per_batch);
+        if (range.length == 0)
+            continue;
+        const pf_xxh128 old = original->checksums[i], digest = pf_xxh128_of(bytes + range.offset, range.length);
+        sum = memmem(sum, (size_t)(end - sum), (uint64_t[]){old.low, old.high}, ST_LAYOUT_DIGEST);
+        assert_non_null(sum);
+        memcpy(bytes + (sum++ - file->bytes.data), (uint64_t[]){digest.low, digest.high}, ST_LAYOUT_DIGEST);
+    }
+    return pf_sha256_of(bytes + file->footer_at, file->bytes.length - 10 - file->footer_at);
+}
+
 static void hostile_bytes_are_refused_or_harmless(void **state)
 {
     (void)state;
@@ -414,6 +438,8 @@ static void hostile_bytes_are_refused_or_harmless(void **state)
         st_fragment_info info = sample_write(dir.volume, TABLE, name, 0, 20, 12, compress), hostile = info;
         sealed file = take_apart(&dir, path);
         test_random random = {(uint64_t)compress};
+        st_fragment *original = NULL;
+        ASSERT_OK(st_fragment_open(dir.volume, TABLE, &info, &original, &err));
         for (int round = 0; round < 2500; round++) {
             uint8_t *copy = malloc(file.bytes.length);
             assert_non_null(copy);
@@ -425,7 +451,7 @@ static void hostile_bytes_are_refused_or_harmless(void **state)
                 uint8_t value = (uint8_t)test_random_next(&random);
                 copy[at] = round % 3 == 0 ? value : round % 3 == 1 ? (uint8_t)(copy[at] + 1) : copy[at] ^ 0x80;
             }
-            hostile.footer = reseal(&file, copy);
+            hostile.footer = compress ? reseal_packed(&file, original, copy) : reseal(&file, copy);
             table_dir_write(&dir, path, copy, file.bytes.length);
             uint64_t wrong;
             sluice_status status = read_all(dir.volume, &hostile, 0, round % 2, &wrong, &err);
@@ -441,6 +467,7 @@ static void hostile_bytes_are_refused_or_harmless(void **state)
         for (uint32_t b = 0; b < file.footer.batch_count; b++)
             st_arrow_message_free(&file.messages[b]);
         free(file.messages);
+        st_fragment_close(original);
         st_arrow_footer_free(&file.footer);
         pf_buffer_free(&file.bytes);
     }

@@ -40,7 +40,7 @@ class Columns(S3Test):
         )
         with sluice.Graph.open(self.graph) as graph:
             for first, count in zip(itertools.accumulate(LOADS, initial=0), LOADS):
-                graph.load({"P": self.table.slice(first, count)}, no_compress=True)
+                graph.load({"P": self.table.slice(first, count)})
         self.proxy = self.use_proxy()
         self.go_cold()
 
@@ -66,6 +66,11 @@ class Columns(S3Test):
 
     def copies(self):
         return list(self.cache.glob("*/objects/*"))
+
+    def pack_value(self):
+        """The stored bytes of one value of `a`."""
+        first_batch = self.table["a"][:8192].to_pylist()
+        return (first_batch[100] - min(first_batch)).to_bytes(5, "little")
 
     def test_each_reader_transfers_little_more_than_its_columns(self):
         self.check_scan("a")
@@ -109,38 +114,26 @@ class Columns(S3Test):
         """Turns to a packed graph, and returns its fragments by key. Each column packs to 5 bytes a row."""
         names, chance = ["a", *(f"c{i}" for i in range(more_columns))], random.Random(1)
         columns = {name: [chance.getrandbits(40) for _ in range(ROWS)] for name in names}
-        self.graph, self.table = self.url("packed"), pyarrow.table({"id": range(ROWS), **columns})
+        self.graph, self.table = self.url(f"packed{more_columns}"), pyarrow.table({"id": range(ROWS), **columns})
         properties = dict.fromkeys(self.table.column_names, "int64")
         self.init({"nodes": {"P": {"key": "id", "properties": properties}}}, self.graph)
         with sluice.Graph.open(self.graph) as graph:
             graph.load({"P": self.table})
-        keys = [key for key in self.server.sizes(self.bucket, "packed/tables/") if "/fragments/" in key]
+        keys = [key for key in self.server.sizes(self.bucket, f"packed{more_columns}/tables/") if "/fragments/" in key]
         fragments = {key: self.server.get(self.bucket, key) for key in keys}
         self.assertEqual({content[:6] for content in fragments.values()}, {b"SLUICE"})
         self.go_cold()
         return fragments
 
-    def test_small_packed_batches_come_whole_in_one_request(self):
-        self.load_packed(more_columns=2)
-        self.check_scan("a")
-        self.assertLessEqual(len(self.traffic()[1]), 2)  # the footer, and all batches
-        self.check_scan("c0", "c1")
-        self.assertEqual(self.traffic()[1], [])
-
-    def test_large_packed_batches_give_only_their_columns(self):
-        fragments = self.load_packed(more_columns=12)
-        self.check_scan("a")
-        received, requests = self.traffic()
-        self.assertLessEqual(received, 8 * ROWS)  # the plain column
-        self.assertLessEqual(len(requests), 2 * len(fragments) + 2 * 10)  # footers, messages and columns
-
-        first_batch = self.table["a"][:8192].to_pylist()
-        value = (first_batch[100] - min(first_batch)).to_bytes(5, "little")
-        (key,) = (key for key, content in fragments.items() if value in content)
-        self.server.put(self.bucket, key, fragments[key].replace(value, bytes(len(value))))
-        self.go_cold()
-        self.check_scan("c5")
-        self.assertIn("is not what was written", self.refused(6, "scan", self.graph, "P", "--columns", "a").err)
+    def test_a_packed_column_takes_one_request_for_each_group(self):
+        for more_columns in 2, 12:
+            fragments = self.load_packed(more_columns)
+            self.assertLess(max(map(len, fragments.values())), 4 << 20)  # so each has one group
+            for column, requests_per_fragment in ("a", 2), ("c1", 1):  # the first also fetches the footer
+                self.check_scan(column)
+                received, requests = self.traffic()
+                self.assertLessEqual(received, 1.25 * 5 * ROWS)
+                self.assertEqual(len(requests), requests_per_fragment * len(fragments))
 
     def test_messages_of_fixed_width_rows_are_computed(self):
         rows = 4 * 65536 + 5000
@@ -173,15 +166,15 @@ class Columns(S3Test):
 
     def test_a_killed_download_or_a_damaged_copy_changes_no_result(self):
         words = ("scan", self.graph, "P", "--columns", "a", "--limit", "1")
-        for hit in (1, 2, 3):  # the footer, the messages, the column
+        for hit in (1, 2):  # the footer, the column
             self.go_cold()
             killed = self.run_program(*words, env={"SLUICE_FAILPOINT": f"cache.before_admit=kill@{hit}"})
             self.assertEqual(killed.code, -9)
             self.traffic()
             self.check_scan("a")
             self.assertLessEqual(self.traffic()[0], 1.25 * STORED)
-        value = self.table["a"][100].as_py().to_bytes(8, "little")
-        for lost, words in itertools.product((value, b"ARROW1"), ((), ("select sum(a)::bigint s from P",))):
+        value = self.pack_value()
+        for lost, words in itertools.product((value, b"SLUICE"), ((), ("select sum(a)::bigint s from P",))):
             self.go_cold()
             self.check_scan("a")
             largest = max(self.copies(), key=lambda path: path.stat().st_size)
@@ -201,7 +194,7 @@ class Columns(S3Test):
         sizes = self.server.sizes(self.bucket, "g/tables/")
         key = max(sizes, key=sizes.get)
         content = self.server.get(self.bucket, key)
-        self.server.put(self.bucket, key, content.replace(self.table["a"][100].as_py().to_bytes(8, "little"), bytes(8)))
+        self.server.put(self.bucket, key, content.replace(self.pack_value(), bytes(5)))
         self.check_scan("b")
         words = ("scan", self.graph, "P", "--columns", "a")
         self.assertIn("is not what was written", self.refused(6, *words).err)

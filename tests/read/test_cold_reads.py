@@ -3,6 +3,7 @@
 import collections
 import os
 import pathlib
+import random
 import resource
 
 from support.program import ProgramTest, main
@@ -16,14 +17,7 @@ def key(number):
     return "%0128d" % number  # a column of keys has 6 MB or more in a batch
 
 
-class ColdReads(ProgramTest):
-    def setUp(self):
-        super().setUp()
-        self.init(SCHEMA)
-        self.write("n.csv", "id,v\n" + "".join(key(i) + ",0\n" for i in range(NODES)))
-        self.write("e.csv", "from,to\n" + "".join(f"{key(i % NODES)},{key(i // 2)}\n" for i in range(2 * NODES)))
-        self.load("N=n.csv", "E=e.csv", "--index", "--no-compress")  # packed, all keys would take only 1 MB
-
+class ColdTest(ProgramTest):
     def run_cold(self, most, *words):
         for path in filter(os.path.isfile, pathlib.Path(self.path("G/tables")).rglob("*")):
             with open(path) as file:
@@ -34,6 +28,14 @@ class ColdReads(ProgramTest):
         read = 512 * (resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock - before)
         self.assertLess(read, most, words)
         return result
+
+class ColdReads(ColdTest):
+    def setUp(self):
+        super().setUp()
+        self.init(SCHEMA)
+        self.write("n.csv", "id,v\n" + "".join(key(i) + ",0\n" for i in range(NODES)))
+        self.write("e.csv", "from,to\n" + "".join(f"{key(i % NODES)},{key(i // 2)}\n" for i in range(2 * NODES)))
+        self.load("N=n.csv", "E=e.csv", "--index", "--no-compress")  # packed, all keys would take only 1 MB
 
     def test_hops_read_no_endpoints(self):
         statement = f"MATCH (:N {{id: '{key(7)}'}})-[:E]->()-[:E]->(n) RETURN n.id ORDER BY n.id"
@@ -68,6 +70,24 @@ class ColdReads(ProgramTest):
         refused = self.run_program("load", "G", "N=few.csv", "--mode", "upsert")
         self.assertNotEqual(refused.code, 0)
         self.assertIn("is not what was written", refused.err)
+
+
+class PackedColdReads(ColdTest):
+    """The fragments have 4 MB. Each column takes 500 KB, and 41 KB in a batch. A lookup also reads 420 KB of runs."""
+
+    def test_reads_take_their_columns_and_batches(self):
+        names, chance = [f"c{i}" for i in range(8)], random.Random(1)
+        self.init({"nodes": {"N": {"key": "id", "properties": dict.fromkeys(["id", *names], "int64")}}})
+        rows = [[i, *(chance.getrandbits(40) for _ in names)] for i in range(100000)]
+        self.write("n.csv", "".join(",".join(map(str, row)) + "\n" for row in [["id", *names], *rows]))
+        self.load("N=n.csv")
+        for most, statement, expected in (
+            (550_000, "MATCH (n:N {id: 50000}) RETURN n.c3", rows[50000][4]),
+            (650_000, "MATCH (n:N) RETURN max(n.c3)", max(row[4] for row in rows)),
+        ):
+            words = ("query", "G", statement, "--format", "csv")
+            self.done(*words)  # brings the program into the cache
+            self.assertEqual(self.run_cold(most, *words).out.split()[1:], [str(expected)])
 
 
 class SharedHashes(ProgramTest):
