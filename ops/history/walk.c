@@ -95,45 +95,73 @@ static void sift_down(log_cursor *cursors, size_t count, size_t at)
     }
 }
 
-static sluice_status walk_cursors(log_cursor *cursors, uint32_t count, st_lineage_fn *each, void *context,
-                                  sluice_error *err)
+struct op_ancestors {
+    uint32_t count;
+    bool has_begun;
+    log_cursor cursors[]; /* a heap; there is one more, so that the root exists */
+};
+
+void op_ancestors_close(op_ancestors *walk)
 {
-    bool stop = false;
-    for (size_t i = count / 2; i-- > 0;)
-        sift_down(cursors, count, i);
-    while (cursors->log) {
-        PF_TRY(each(context, &cursors->generation, --cursors->left, &stop, err));
-        if (stop)
-            break;
-        PF_TRY(find_commit(cursors, err));
-        sift_down(cursors, count, 0);
+    for (uint32_t i = 0; walk && i < walk->count; i++)
+        st_generation_free(&walk->cursors[i].generation);
+    free(walk);
+}
+
+/* The whole history, over all parents: of each log that it reaches into, everything up to there (ancestry.h). */
+sluice_status op_ancestors_open(st_graph *graph, const st_view *view, op_ancestors **ret_walk, sluice_error *err)
+{
+    st_history history = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_history_of(graph, view, &history, err));
+    op_ancestors *walk = *ret_walk = calloc(1, sizeof *walk + ((size_t)history.count + 1) * sizeof *walk->cursors);
+    if (!walk) {
+        status = pf_fail_memory(err);
+        goto done;
+    }
+    walk->count = history.count;
+    for (uint32_t i = 0; i < history.count; i++)
+        PF_GOTO(status, done, open_cursor(graph, &history.items[i], &walk->cursors[i], err));
+    for (size_t i = walk->count / 2; i-- > 0;)
+        sift_down(walk->cursors, walk->count, i);
+done:
+    st_history_free(&history);
+    return status;
+}
+
+sluice_status op_ancestors_next(op_ancestors *walk, const st_generation **ret_generation, uint32_t *ret_index,
+                                sluice_error *err)
+{
+    log_cursor *root = walk->cursors;
+    *ret_generation = NULL;
+    if (walk->has_begun) {
+        PF_TRY(find_commit(root, err));
+        sift_down(root, walk->count, 0);
+    }
+    walk->has_begun = true;
+    if (root->log) {
+        *ret_generation = &root->generation;
+        *ret_index = --root->left;
     }
     return SLUICE_OK;
 }
 
-/* The whole history, over all parents: of each log that it reaches into, everything up to there (ancestry.h). */
 sluice_status op_walk_history(st_graph *graph, const char *branch, const char *at, st_lineage_fn *each, void *context,
                               sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
-    st_history history = {0};
-    log_cursor *cursors = NULL;
-    sluice_status status;
+    op_ancestors *walk = NULL;
+    const st_generation *generation = NULL;
+    uint32_t index = 0;
     PF_TRY(st_snapshot_open(graph, branch, at, &snapshot, err));
-    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(snapshot), &history, err));
-    cursors = calloc((size_t)history.count + 1, sizeof *cursors);
-    if (!cursors) {
-        status = pf_fail_memory(err);
-        goto done;
+    sluice_status status = op_ancestors_open(graph, st_snapshot_view(snapshot), &walk, err);
+    for (bool stop = false; !stop && status == SLUICE_OK;) {
+        status = op_ancestors_next(walk, &generation, &index, err);
+        if (!generation)
+            break;
+        status = each(context, generation, index, &stop, err);
     }
-    for (uint32_t i = 0; i < history.count; i++)
-        PF_GOTO(status, done, open_cursor(graph, &history.items[i], &cursors[i], err));
-    status = walk_cursors(cursors, history.count, each, context, err);
-done:
-    for (uint32_t i = 0; cursors && i < history.count; i++)
-        st_generation_free(&cursors[i].generation);
-    free(cursors);
-    st_history_free(&history);
+    op_ancestors_close(walk);
     st_snapshot_close(snapshot);
     return status;
 }

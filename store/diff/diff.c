@@ -309,6 +309,14 @@ static sluice_status name_row(const diff *diff_, side *side_, const st_row_place
     return st_reader_key_cells(side_->reader, at, parallel ? both_ends : side_->columns, count, storage, key, err);
 }
 
+sluice_status st_change_read_key(st_table_reader *reader, st_row_place place, st_row_key *key, st_row_change *change,
+                                 sluice_error *err)
+{
+    side own = {.type = reader->type, .reader = reader};
+    own.column_count = st_run_columns(own.type, ST_RUN_KEY, 0, own.columns);
+    return name_row(&(diff){0}, &own, &place, key->storage, key->columns, change, err);
+}
+
 static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *err)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];

@@ -49,6 +49,11 @@ static inline const st_property *st_changed_property(const st_row_change *change
     return at < kept ? &change->newer->properties[at] : &change->older->properties[at - kept];
 }
 
+struct st_row_key; /* store/read/key_pass.h */
+/* Sets the members of `change` that name a row, as a diff would. They point into `key` and into the reader's fragment. */
+sluice_status st_change_read_key(st_table_reader *reader, st_row_place place, struct st_row_key *key,
+                                 st_row_change *change, sluice_error *err);
+
 /* `change` is valid during the call. */
 typedef sluice_status st_row_change_fn(void *context, const st_row_change *change, sluice_error *err);
 

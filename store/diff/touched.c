@@ -18,7 +18,7 @@ typedef struct search {
     st_graph *graph;
     uint64_t table;
     const st_view *views[2];
-    st_row_set *ids;
+    st_row_set *ids, *deleted; /* of the rows that are written, and of those deleted or updated; may be one set */
 } search;
 
 static sluice_status add_stored_ids(const search *s, const st_edit_add *add)
@@ -56,7 +56,7 @@ static sluice_status add_edit(const search *s, const st_edit *edit, uint64_t nex
                    : st_row_set_add_range(s->ids, bound ? next_id : add->first_row, add->fragment.rows, NULL));
         next_id += bound ? add->fragment.rows : 0;
     }
-    return st_deleted_rows(s->graph, edit, s->ids, NULL);
+    return st_deleted_rows(s->graph, edit, s->deleted, NULL);
 }
 
 static sluice_status add_commit(const search *s, const st_record *record, const st_commit *commit)
@@ -71,6 +71,13 @@ static sluice_status add_commit(const search *s, const st_record *record, const 
         PF_TRY(status);
     }
     return SLUICE_OK;
+}
+
+bool st_commit_touched_rows(st_graph *graph, const st_record *record, const st_commit *commit, uint64_t table,
+                            st_row_set *written, st_row_set *deleted)
+{
+    const search s = {.graph = graph, .table = table, .ids = written, .deleted = deleted};
+    return !record->collected && add_commit(&s, record, commit) == SLUICE_OK;
 }
 
 /* The commits of a generation from `first` to the path's last one. */
@@ -139,9 +146,10 @@ bool st_table_is_untouched(const st_snapshot *one, const st_snapshot *two, uint6
 st_row_set *st_touched_rows(st_snapshot *one, st_snapshot *two, uint64_t table, uint64_t generations_max)
 {
     search s = {.graph = one->graph, .table = table, .views = {one->view, two->view}};
-    if (one->rewritten || two->rewritten)
+    if (one->rewritten || two->rewritten || st_row_set_new(&s.ids, NULL) != SLUICE_OK)
         return NULL;
-    if (st_row_set_new(&s.ids, NULL) == SLUICE_OK && walk_back(&s, generations_max) == SLUICE_OK)
+    s.deleted = s.ids;
+    if (walk_back(&s, generations_max) == SLUICE_OK)
         return s.ids;
     st_row_set_free(s.ids);
     return NULL;

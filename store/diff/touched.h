@@ -12,6 +12,9 @@ bool st_table_is_untouched(const st_snapshot *one, const st_snapshot *two, uint6
 /* The ids of those rows of a table, on both paths from the snapshots' last common first parent. The caller frees them.
  * NULL if the log cannot tell: history has expired, a list was replaced, or it takes over `generations_max`. */
 st_row_set *st_touched_rows(st_snapshot *one, st_snapshot *two, uint64_t table, uint64_t generations_max);
+/* The same for one commit of a record, into the caller's sets. An updated row is in both. False if the log cannot tell. */
+bool st_commit_touched_rows(st_graph *graph, const st_record *record, const st_commit *commit, uint64_t table,
+                            st_row_set *written, st_row_set *deleted);
 /* Adds the ids of the rows that one edit deletes or updates. */
 sluice_status st_deleted_rows(st_graph *graph, const st_edit *edit, st_row_set *ids, sluice_error *err);
 

@@ -129,6 +129,16 @@ static sluice_status check_checkpoint(const st_origin *origin, sluice_error *err
     return refuse(err);
 }
 
+sluice_status st_place_check_history(st_graph *graph, const char *text, sluice_error *err)
+{
+    st_origin origin;
+    if (!name_filter || !text)
+        return SLUICE_OK;
+    PF_TRY(st_place_find_origin(graph, text, &origin, err));
+    origin.steps++;
+    return origin.kind == ST_ORIGIN_CHECKPOINT ? check_checkpoint(&origin, err) : SLUICE_OK;
+}
+
 /* Completes an origin whose text is that of a literal place, a checkpoint or a branch. */
 static sluice_status identify_origin(st_graph *graph, const st_control *control, st_origin *origin, bool *ret_found,
                                      sluice_error *err)

@@ -37,5 +37,7 @@ void st_place_limit_names(st_name_filter *allows, const char *patterns);
 bool st_place_limits_names(void); /* is such a limit set? */
 /* PERMISSION if that limit excludes the name. */
 sluice_status st_place_check_name(const char *name, sluice_error *err);
+/* PERMISSION if that limit forbids reading the commits before a place (NULL: the head), as it does for a checkpoint. */
+sluice_status st_place_check_history(st_graph *graph, const char *text, sluice_error *err);
 
 #endif

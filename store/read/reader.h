@@ -17,6 +17,7 @@ struct st_snapshot {
     pf_file *pins;   /* holds the shared lock on the generation's byte; NULL: not pinned */
     st_reach pinned; /* that byte: of the generation itself, or for a base of one shortly before it */
     bool base;       /* of a write */
+    uint64_t branch; /* the incarnation by whose name it was opened; 0: none */
     struct st_table_reader **readers;
     uint32_t reader_count;
 };

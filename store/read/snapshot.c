@@ -182,6 +182,7 @@ static sluice_status open_once(st_snapshot *snapshot, const char *branch, const 
     uint64_t incarnation = 0, now = 0;
     PF_ERROR(opening);
     PF_TRY((snapshot->base ? st_ref_recall : st_ref_read)(snapshot->graph, branch, &incarnation, err));
+    snapshot->branch = incarnation;
     sluice_status status = open_in(snapshot, incarnation, at, ret_done, &opening);
     if (incarnation != ST_MAIN_INCARNATION) {
         PF_TRY(st_ref_read(snapshot->graph, branch, &now, err));
@@ -349,6 +350,11 @@ void st_snapshot_close(st_snapshot *snapshot)
 const st_view *st_snapshot_view(const st_snapshot *snapshot)
 {
     return snapshot->view;
+}
+
+uint64_t st_snapshot_branch(const st_snapshot *snapshot)
+{
+    return snapshot->branch ? snapshot->branch : snapshot->view->incarnation;
 }
 
 sluice_status st_snapshot_type(const st_snapshot *snapshot, const char *name, const st_type_def **ret_type,

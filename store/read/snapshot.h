@@ -43,6 +43,8 @@ void st_snapshot_suspend(st_snapshot *snapshot);
 /* Pins it again if it is still the head of the branch. False also on an error, which opening another one reports. */
 bool st_snapshot_resume(st_snapshot *snapshot, const char *branch);
 const st_view *st_snapshot_view(const st_snapshot *snapshot);
+/* The incarnation of the branch on which its place was looked up. Its view may be of a log that this was forked from. */
+uint64_t st_snapshot_branch(const st_snapshot *snapshot);
 /* The same rows as another schema of the same tables would show them: for checking a schema before it stands. Both must
  * outlive its last read. Closing it uses neither. */
 sluice_status st_snapshot_recast(st_snapshot *from, st_schema *schema, st_snapshot **ret_snapshot, sluice_error *err);

@@ -62,46 +62,65 @@ sluice_status st_lineage_log(st_graph *graph, st_log *log, uint64_t number, st_l
     return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }
 
-static sluice_status each_of_generation(st_log *log, uint64_t number, uint32_t last, st_lineage_fn *each, void *context,
-                                        bool *stop, sluice_error *err)
+sluice_status st_lineage_begin(st_graph *graph, st_log *log, uint64_t number, uint32_t index, st_lineage_walk *ret_walk,
+                               sluice_error *err)
 {
-    st_record record = {0};
-    st_generation generation = {0};
-    sluice_status status;
-    PF_GOTO(status, done, st_generation_read_unless_dropped(log, number, &record, &generation, err));
-    uint32_t count = generation.commit_count;
-    if (last != ST_INDEX_LAST && last + 1 < count) /* the branch begins in the middle of it */
-        count = last + 1;
-    for (uint32_t i = count; i > 0 && !*stop; i--)
-        PF_GOTO(status, done, each(context, &generation, i - 1, stop, err));
-done:
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
+    *ret_walk = (st_lineage_walk){.graph = graph, .next = number};
+    PF_TRY(st_lineage_log(graph, log, number, &ret_walk->log, &ret_walk->last, err));
+    if (index < ret_walk->last)
+        ret_walk->last = index;
+    return SLUICE_OK;
+}
+
+void st_lineage_end(st_lineage_walk *walk)
+{
+    st_generation_free(&walk->generation);
+    st_record_free(&walk->record);
+    walk->generation = (st_generation){0};
+    walk->record = (st_record){0};
+}
+
+/* Reads the next older generation, or moves to the parent's log if this one has no more. */
+static sluice_status step_back(st_lineage_walk *walk, sluice_error *err)
+{
+    if (walk->next == 0 || walk->next < st_log_first(walk->log)) {
+        if (++walk->forks == ST_FORKS_MAX)
+            return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
+        return st_lineage_parent(walk->graph, walk->log, &walk->log, &walk->next, &walk->last, err);
+    }
+    st_lineage_end(walk);
+    PF_TRY(st_generation_read_unless_dropped(walk->log, walk->next, &walk->record, &walk->generation, err));
+    walk->index = walk->generation.commit_count;
+    if (walk->last < walk->index) /* a branch, or the walk, begins in the middle of it */
+        walk->index = walk->last + 1;
+    walk->last = ST_INDEX_LAST;
+    walk->next = st_log_known_until(walk->log, walk->next - 1);
+    return SLUICE_OK;
+}
+
+sluice_status st_lineage_next(st_lineage_walk *walk, const st_commit **ret_commit, sluice_error *err)
+{
+    *ret_commit = NULL;
+    while (walk->log && walk->index == 0)
+        PF_TRY(step_back(walk, err));
+    if (walk->log)
+        *ret_commit = &walk->generation.commits[--walk->index];
+    return SLUICE_OK;
 }
 
 sluice_status st_lineage_each(st_graph *graph, st_log *log, st_lineage_fn *each, void *context, sluice_error *err)
 {
-    uint64_t end = st_log_end(log).number;
-    uint32_t last = ST_INDEX_LAST;
-    bool stop = false;
-    for (unsigned forks = 0; forks < ST_FORKS_MAX; forks++) {
-        st_log *parent = NULL;
-        uint64_t fork = 0;
-        uint32_t fork_last = ST_INDEX_LAST;
-        for (uint64_t number = end; number >= st_log_first(log) && number > 0 && !stop;
-             number = st_log_known_until(log, number - 1))
-            PF_TRY(each_of_generation(log, number, number == end ? last : ST_INDEX_LAST, each, context, &stop, err));
-        if (stop)
-            return SLUICE_OK;
-        PF_TRY(st_lineage_parent(graph, log, &parent, &fork, &fork_last, err));
-        if (!parent)
-            return SLUICE_OK;
-        log = parent;
-        end = fork;
-        last = fork_last;
+    st_lineage_walk walk = {.graph = graph, .log = log, .next = st_log_end(log).number, .last = ST_INDEX_LAST};
+    const st_commit *commit = NULL;
+    sluice_status status = SLUICE_OK;
+    for (bool stop = false; !stop && status == SLUICE_OK;) {
+        status = st_lineage_next(&walk, &commit, err);
+        if (!commit)
+            break;
+        status = each(context, &walk.generation, walk.index, &stop, err);
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
+    st_lineage_end(&walk);
+    return status;
 }
 
 /* The generation from which gc has retained all of this log; 0 if none has expired. */

@@ -24,6 +24,26 @@ sluice_status st_lineage_parent(st_graph *graph, st_log *log, st_log **ret_paren
 typedef sluice_status st_lineage_fn(void *context, const st_generation *generation, uint32_t index, bool *stop,
                                     sluice_error *err);
 sluice_status st_lineage_each(st_graph *graph, st_log *log, st_lineage_fn *each, void *context, sluice_error *err);
+
+/* The same commits, one for each call, on the graph's thread. Callers may read the members up to `index`, which describe the
+ * last commit that was returned. */
+typedef struct st_lineage_walk {
+    st_log *log; /* NULL: the walk has ended */
+    st_record record;
+    st_generation generation;
+    uint32_t index;
+    st_graph *graph;
+    uint64_t next; /* the generation to read after this one */
+    uint32_t last; /* its last commit that belongs to the walk */
+    unsigned forks;
+} st_lineage_walk;
+/* The walk starts with this commit of the log's lineage. It owns nothing until the first st_lineage_next. */
+sluice_status st_lineage_begin(st_graph *graph, st_log *log, uint64_t number, uint32_t index, st_lineage_walk *ret_walk,
+                               sluice_error *err);
+/* *ret_commit is valid until the next call. It is NULL after the oldest commit, and on failure. */
+sluice_status st_lineage_next(st_lineage_walk *walk, const st_commit **ret_commit, sluice_error *err);
+void st_lineage_end(st_lineage_walk *walk); /* safe on a zeroed one */
+
 /* A dropped generation reads as one without commits, which points to the known one before it. gc spares the commits that
  * a merge needs (coord/gc/gc_metadata.c). */
 sluice_status st_generation_read_unless_dropped(st_log *log, uint64_t number, st_record *ret_record,
