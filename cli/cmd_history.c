@@ -72,15 +72,8 @@ const cli_command cli_show = {.name = "show",
                               .forms = {{&op_show_def, .render = render_show}}};
 
 /* One line for each value of a changed row, or a single one if it has none. */
-static sluice_status render_values(cli_run *run, const st_node *row, sluice_error *err)
+static sluice_status render_each_value(cli_run *run, const cli_column *columns, const st_node *row, sluice_error *err)
 {
-    static const cli_column columns[] = {{"change", "{row.change}", 0, 0},
-                                         {"type", "{row.type}", 0, 1},
-                                         {"key", "{row.caption?{row.caption}|{row.key}}", CLI_CUT, 0},
-                                         {"property", "{value.property}", 0, 0},
-                                         {"before", "{value.before}", CLI_CUT, 0},
-                                         {"after", "{value.after}", CLI_CUT, 0},
-                                         {0}};
     const st_node *value = op_member_first(row, "values");
     if (!row)
         return cli_render_row(run, columns, NULL, err);
@@ -109,8 +102,15 @@ static sluice_status render_diff(cli_run *run, const st_node *entry, sluice_erro
                                         {"key", "{caption?{caption}|{key}}", 0, 0},
                                         {"properties", "{properties*{.}|, }", 0, 0},
                                         {0}};
+    static const cli_column by_value[] = {{"change", "{row.change}", 0, 0},
+                                          {"type", "{row.type}", 0, 1},
+                                          {"key", "{row.caption?{row.caption}|{row.key}}", CLI_CUT, 0},
+                                          {"property", "{value.property}", 0, 0},
+                                          {"before", "{value.before}", CLI_CUT, 0},
+                                          {"after", "{value.after}", CLI_CUT, 0},
+                                          {0}};
     if (op_given(&run->call, "values"))
-        return render_values(run, entry, err);
+        return render_each_value(run, by_value, entry, err);
     return cli_render_row(run, op_given(&run->call, "keys") ? by_row : by_type, entry, err);
 }
 
@@ -149,6 +149,48 @@ const cli_command cli_changes = {.name = "changes",
                                  .least = 1,
                                  .most = 1,
                                  .forms = {{.op = &op_changes_def}}};
+
+static sluice_status render_history(cli_run *run, const st_node *entry, sluice_error *err)
+{
+    static const cli_column changes[] = {
+        {"edge", "{row.row}", 0, 0},
+        {"generation", "{row.generation}", CLI_RIGHT, 0},
+        {"change", "{row.change}", 0, 0},
+        {"property", "{value.renamed_from?{value.renamed_from} -> }{value.property}", 0, 0},
+        {"before", "{value.before}", CLI_CUT, 0},
+        {"after", "{value.after}", CLI_CUT, 0},
+        {"commit", "{row.commit}", 0, 1},
+        {"time", "{row.time}", 0, 3},
+        {"actor", "{row.actor}", 0, 2},
+        {"message", "{row.message}", CLI_CUT, 0},
+        {0}};
+    static const cli_column blame[] = {
+        {"edge", "{row}", 0, 0},
+        {"property", "{property}", 0, 0},
+        {"value", "{value:json}", CLI_CUT, 0},
+        {"generation", "{commit?{generation}|expired}", CLI_RIGHT, 0},
+        {"commit", "{commit}", 0, 1},
+        {"time", "{time}", 0, 3},
+        {"actor", "{actor}", 0, 2},
+        {"message", "{commit?{message}|unchanged since commit {unchanged_since}}", CLI_CUT, 0},
+        {0}};
+    const size_t first = op_given(&run->call, "to-key") ? 0 : 1;
+    if (op_given(&run->call, "blame"))
+        return cli_render_row(run, &blame[first], entry, err);
+    if (!entry || op_member(entry, "type"))
+        return render_each_value(run, &changes[first], entry, err);
+    PF_TRY(cli_end_table(run, err));
+    return cli_render(
+        run, "retained history ends at commit {commit}, generation {generation}: earlier changes have expired\n", entry,
+        err);
+}
+
+const cli_command cli_history = {.name = "history",
+                                 .operands = "GRAPH TYPE KEY [TO-KEY]",
+                                 .summary = "List the changes of a node or of the edges between two, newest first.",
+                                 .least = 3,
+                                 .most = 4,
+                                 .forms = {{&op_history_def, .render = render_history}}};
 
 #define NAME_AND_PLACE " {$name}{commit? at commit {commit.id}, generation {commit.generation}}\n"
 static const char created[] = CLI_REPEATED "created" NAME_AND_PLACE;

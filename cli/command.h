@@ -71,6 +71,7 @@ extern const cli_command cli_init, cli_import, cli_load, cli_mutate, cli_scan, c
     cli_export, cli_log, cli_show, cli_diff, cli_checkpoint, cli_revert, cli_undo, cli_imports, cli_status, cli_verify,
     cli_recover, cli_gc, cli_branch, cli_merge, cli_schema, cli_serve, cli_jobs, cli_cancel, cli_top, cli_reload,
     cli_optimize, cli_index, cli_version, cli_help;
+extern const cli_command cli_history;
 extern const cli_command cli_backup, cli_salvage, cli_completion, cli_describe, cli_changes, cli_sql, cli_path,
     cli_token, cli_tenant, cli_host, cli_upgrade, cli_query, cli_shell, cli_ui, cli_mcp, cli_search;
 /* All of them, in the order of the help; ends with NULL. */

@@ -26,7 +26,7 @@ const cli_command *const cli_commands[] = {
     &cli_init, &cli_schema, &cli_imports, &cli_mutate, &cli_get, &cli_scan, &cli_count, &cli_describe, &cli_search,
     &cli_neighbors, &cli_path, &cli_mcp,
     /* History */
-    &cli_show, &cli_changes, &cli_checkpoint,
+    &cli_show, &cli_history, &cli_changes, &cli_checkpoint,
     /* Maintenance and repair */
     &cli_optimize, &cli_index, &cli_gc, &cli_backup, &cli_verify, &cli_recover, &cli_salvage, &cli_upgrade,
     /* Hosts */

@@ -22,6 +22,7 @@
     X(export)                                                                                                          \
     X(gc)                                                                                                              \
     X(get)                                                                                                             \
+    X(history)                                                                                                         \
     X(import)                                                                                                          \
     X(imports_forget)                                                                                                  \
     X(imports_show)                                                                                                    \

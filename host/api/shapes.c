@@ -103,6 +103,10 @@ static const struct {
           ",caption?:text,renamed_from?:{types:{*:text},properties:{*:{*:text}}}"
           ",branch:text,time:time,operation_id:?id,cursor:text}", ",cursor:text"),
      "Pass cursor as since to read on"},
+    {"History", "history ",
+     LIST("{change?:text,type?:text," ROW_NAME ",before?:?Row,after?:?Row,renamed_from?:{*:text},property?:text,value?:any,"
+          "commit:?id,unchanged_since?:id,generation?:int,index?:int,time?:time,kind?:text,actor?:text,message?:?text}", ""),
+     "The changes of a row, or with blame=true its properties"},
     {"Branches", "branch_list ",
      LIST("{branch:?text,damaged:bool,incarnation?:int,generation?:int,head?:?id,time?:time,"
           "from?:?{branch:?text,ancestor?:?text," POSITION "}}", ""), NULL},

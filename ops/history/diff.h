@@ -5,6 +5,7 @@
 #ifndef OPS_HISTORY_DIFF_H
 #define OPS_HISTORY_DIFF_H
 
+#include "adapters/merge/merge_pairs.h"
 #include "ops/operation.h"
 #include "store/diff/diff.h"
 #include "store/feed/row_json.h"
@@ -13,6 +14,8 @@
 #define OP_DIFF_TYPE_FIELD \
     {"type", 0, OP_LIST, "TYPE", "only the rows of this type, label or relationship type (repeatable)", OP_ONE_OR_MORE}
 /* clang-format on */
+
+#define OP_DIFF_OPTIONS ((st_diff_options){.without_twins = true, CO_DIFF_ELEMENTS})
 
 /* The two states of a diff, and which of their rows it covers. With only the snapshots set, it covers all. */
 typedef struct op_diff {
@@ -25,6 +28,8 @@ typedef struct op_diff {
 
 /* Restricts the diff to the names in a request's field "type". USAGE for a name that neither snapshot knows. */
 sluice_status op_diff_choose(op_diff *diff, const op_value *names, sluice_error *err);
+/* Adds the rows that one name means in one of the snapshots. USAGE if it means nothing there. */
+sluice_status op_diff_add_source(op_diff *diff, st_snapshot *snapshot, const char *name, sluice_error *err);
 void op_diff_free(op_diff *diff);
 
 typedef enum op_coverage { OP_COVERS_NONE, OP_COVERS_SOME, OP_COVERS_ALL } op_coverage;
@@ -40,6 +45,9 @@ sluice_status op_diff_table(const op_diff *diff, uint64_t table, st_diff_pairs t
 /* Calls `each` for the changed rows of all covered types, with twins paired. It begins `text` for each type. */
 sluice_status op_diff_rows(const op_diff *diff, st_change_text *text, st_row_change_fn *each, void *context,
                            sluice_error *err);
+/* Appends the name by which people know a changed row, such as 7 -> 8. */
+sluice_status op_diff_append_name(const st_type_def *type, const st_row_change *change, pf_buffer *text,
+                                  sluice_error *err);
 /* The result of `diff --keys` and `diff --values`. */
 sluice_status op_diff_list(op_call *call, const op_diff *diff, sluice_error *err);
 

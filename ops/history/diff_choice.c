@@ -4,13 +4,12 @@
  * A name is looked up in both snapshots, because either may lack it. In a closed graph, a bare name stands for its type and
  * also for its label, so that a review misses no row of either.
  */
-#include "adapters/merge/merge_pairs.h"
 #include "ops/history/diff.h"
 #include "store/labels/source.h"
 #include "store/read/row_cursor.h"
 #include <stdlib.h>
 
-static sluice_status add_source(op_diff *diff, st_snapshot *snapshot, const char *name, sluice_error *err)
+sluice_status op_diff_add_source(op_diff *diff, st_snapshot *snapshot, const char *name, sluice_error *err)
 {
     PF_TRY(PF_ARRAY_RESERVE(&diff->chosen, 1, err));
     PF_TRY(st_source_open_given(snapshot, name, ST_WANT_ANY, &diff->chosen.items[diff->chosen.count], err));
@@ -23,8 +22,8 @@ static sluice_status add_name(op_diff *diff, st_snapshot *snapshot, const char *
     char label[ST_LABEL_NAME_BYTES];
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
     if (!schema->open && st_spell_label(schema, name, ST_WANT_ANY, label))
-        PF_TRY(add_source(diff, snapshot, label, err));
-    return add_source(diff, snapshot, name, err);
+        PF_TRY(op_diff_add_source(diff, snapshot, label, err));
+    return op_diff_add_source(diff, snapshot, name, err);
 }
 
 sluice_status op_diff_choose(op_diff *diff, const op_value *names, sluice_error *err)
@@ -98,7 +97,9 @@ static sluice_status pass_if_covered(void *context, const st_row_change *change,
 sluice_status op_diff_table(const op_diff *diff, uint64_t table, st_diff_pairs twins, st_row_change_fn *each,
                             void *context, sluice_error *err)
 {
-    const st_diff_options options = {.pairs = twins, .watch = diff->watch, .without_twins = true, CO_DIFF_ELEMENTS};
+    st_diff_options options = OP_DIFF_OPTIONS;
+    options.pairs = twins;
+    options.watch = diff->watch;
     row_filter filter = {diff, table, each, context};
     switch (op_diff_coverage(diff, table)) {
     case OP_COVERS_ALL:

@@ -50,8 +50,8 @@ static void put_rows(st_json *json, const st_change_text *text)
 
 /* ---- diff ---- */
 
-static sluice_status append_name(const st_type_def *type, const st_row_change *change, pf_buffer *text,
-                                 sluice_error *err)
+sluice_status op_diff_append_name(const st_type_def *type, const st_row_change *change, pf_buffer *text,
+                                  sluice_error *err)
 {
     char digits[32];
     uint32_t at = 0;
@@ -83,7 +83,7 @@ static sluice_status put_name(listing *list, const st_row_change *change, st_jso
     op_put_text(json, "change", op_difference_name(change->kind));
     if (list->call->detail) {
         list->key.length = 0;
-        PF_TRY(append_name(type, change, &list->key, err));
+        PF_TRY(op_diff_append_name(type, change, &list->key, err));
         op_put_buffer(json, "key", &list->key);
     } else {
         PF_TRY(st_row_change_name(type, change, json, err));

@@ -54,15 +54,26 @@ static sluice_status find_node(st_source *source, const char *name, bool is_json
     return found ? st_table_reader_get(source->snapshot, type->table, &ret_node->reader, err) : status;
 }
 
+sluice_status op_find_node(st_source *source, const char *name, bool is_json, st_element *ret_node, sluice_error *err)
+{
+    bool belongs = false;
+    *ret_node = (st_element){0};
+    PF_TRY(st_source_hint_at_label(source, find_node(source, name, is_json, ret_node, err), err));
+    if (ret_node->reader)
+        PF_TRY(st_source_has_row(source, ret_node->reader->type, ret_node->place, &belongs, err));
+    if (!belongs)
+        ret_node->reader = NULL;
+    return SLUICE_OK;
+}
+
 sluice_status op_get_node(st_source *source, const char *name, bool is_json, st_json *json, bool *ret_found,
                           sluice_error *err)
 {
-    st_element node = {0};
+    st_element node;
     *ret_found = false;
-    PF_TRY(st_source_hint_at_label(source, find_node(source, name, is_json, &node, err), err));
-    if (node.reader)
-        PF_TRY(st_source_has_row(source, node.reader->type, node.place, ret_found, err));
-    return *ret_found ? st_source_row_json(source, node.reader->type, node.place, json, err) : SLUICE_OK;
+    PF_TRY(op_find_node(source, name, is_json, &node, err));
+    *ret_found = node.reader != NULL;
+    return node.reader ? st_source_row_json(source, node.reader->type, node.place, json, err) : SLUICE_OK;
 }
 
 static sluice_status get_all(op_call *call, st_source *source, sluice_error *err)

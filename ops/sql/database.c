@@ -1,4 +1,5 @@
 #include "ops/sql/database.h"
+#include "ops/sql/history_tables.h"
 #include "ops/sql/names.h"
 #include "ops/sql/search_function.h"
 #include "ops/sql/sql_text.h"
@@ -62,6 +63,7 @@ sluice_status sql_session_open(sql_session *session, const char *allowed_path, s
     sql_add_names(session);
     PF_TRY(sql_add_traversals(session, err));
     PF_TRY(sql_add_search(session, err));
+    PF_TRY(sql_add_history(session, err));
     (void)snprintf(settings, sizeof settings,
                    "SET GLOBAL TimeZone = 'UTC'; SET allowed_paths = [%s]; SET enable_external_access = false; SET "
                    "lock_configuration = true",
@@ -107,6 +109,7 @@ void sql_session_end(sql_session *session, const char *text)
     st_kept *kept = text ? st_graph_kept(session->call->graph, ST_KEPT_SQL) : NULL;
     pf_duck_disconnect(&session->db);
     sql_close_tables(session);
+    sql_close_places(session);
     session->call = NULL;
     if (session->shared && kept && !kept->data && only_reads(text) &&
         pf_monotonic_ns() - session->ready_ns < LONG_CALL_NS)

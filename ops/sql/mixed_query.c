@@ -4,6 +4,7 @@
  */
 #include "ops/sql/mixed_impl.h"
 #include "ops/sql/names.h"
+#include "ops/sql/parameters.h"
 
 static const char *text_of(mx_rewriter *r, const sql_node *object, const char *member)
 {
@@ -34,21 +35,21 @@ static void rename_columns(mx_rewriter *r, mx_columns *columns, const sql_node *
 
 /* ---- tables ---- */
 
-static sluice_status open_table(sql_session *session, const char *name, bool is_identifier, sql_table **ret_table,
+/* Without a place, the name is an identifier. */
+static sluice_status open_table(sql_session *session, const char *name, const sql_place *place, sql_table **ret_table,
                                 sluice_error *err)
 {
-    PF_TRY(is_identifier ? sql_find_table(session, name, strlen(name), ret_table, err)
-                         : sql_open_table(session, name, ret_table, err));
+    PF_TRY(place ? sql_open_table(session, name, *place, ret_table, err)
+                 : sql_find_table(session, name, strlen(name), ret_table, err));
     return *ret_table ? sql_describe_table(session, *ret_table, err) : SLUICE_OK;
 }
 
-static mx_columns read_stored_table(mx_rewriter *r, const char *name, bool is_identifier)
+static mx_columns read_stored_table(mx_rewriter *r, const char *name, const sql_place *place)
 {
     mx_columns columns = {0};
     sql_table *table = NULL;
     sluice_error error = {0};
-    const sluice_status status =
-        SQL_WITH_CALL(r->session, open_table(r->session, name, is_identifier, &table, &error), &error);
+    const sluice_status status = SQL_WITH_CALL(r->session, open_table(r->session, name, place, &table, &error), &error);
     if (status != SLUICE_OK && status != SLUICE_USAGE && r->tree.failure.code == SLUICE_OK)
         r->tree.failure = error;
     if (status != SLUICE_OK || !table) { /* DuckDB reports an unknown name, if the query uses it */
@@ -77,7 +78,7 @@ static mx_columns read_named_table(mx_rewriter *r, const mx_scope *scope, const 
     while (scope && !mx_same_name(scope->cte, name))
         scope = scope->outer;
     if (!scope)
-        return read_stored_table(r, name, true);
+        return read_stored_table(r, name, NULL);
     for (size_t i = 0; i < scope->results.count; i++)
         mx_add_column(r, &columns, scope->results.items[i]);
     return columns;
@@ -98,6 +99,38 @@ static void add_aliases(mx_rewriter *r, mx_columns *columns, mx_value row, const
     }
 }
 
+/* The text of an argument that is a literal or a parameter with a string; otherwise NULL. */
+static const char *read_argument(mx_rewriter *r, const sql_node *argument)
+{
+    const sql_node *expression = sql_member(argument, "expression"), *literal = sql_member(expression, "literal");
+    const char *text = NULL;
+    sql_value value = {0};
+    if (sql_member_in(literal, "kind", "STRING INTEGER"))
+        return text_of(r, literal, "text");
+    if (sql_member_in(expression, "class", "PARAMETER") &&
+        sql_compared_value(r->parameters, text_of(r, expression, "identifier"), &value) && value.type == ST_STRING &&
+        value.datum.bytes)
+        text = sql_format(&r->tree, "%.*s", (int)value.datum.length, (const char *)value.datum.bytes);
+    sql_value_free(&value);
+    return text;
+}
+
+/* Reads the place of a call of scan. False if only DuckDB can, because an argument is computed. */
+static bool read_place(mx_rewriter *r, const sql_node *call, sql_place *ret_place)
+{
+    *ret_place = (sql_place){0};
+    for (const sql_node *each = sql_elements(call, "arguments")->next; each; each = each->next) {
+        const char *text = read_argument(r, each);
+        if (text && sql_member_in(each, "name", "at"))
+            ret_place->at = text;
+        else if (text && sql_member_in(each, "name", "branch"))
+            ret_place->branch = text;
+        else if (!sql_member_in(each, "name", "where params"))
+            return false;
+    }
+    return true;
+}
+
 static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node *call)
 {
     mx_columns columns = {0};
@@ -111,12 +144,13 @@ static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node
         return columns;
     }
     mx_visit_other(r, scope, sql_member(call, "arguments"));
-    if (name && sql_member_in(call, "function_name", "scan"))
-        return read_stored_table(r, text_of(r, name, "text"), false);
+    sql_place place;
+    if (name && sql_member_in(call, "function_name", "scan") && read_place(r, call, &place))
+        return read_stored_table(r, text_of(r, name, "text"), &place);
     if (name && sql_member_in(call, "function_name", "query_table"))
         return read_named_table(r, scope, text_of(r, name, "text"));
     mx_value row = {0};
-    if (!sql_member_in(call, "function_name", "range generate_series repeat json_each json_tree"))
+    if (!sql_member_in(call, "function_name", "range generate_series repeat json_each json_tree commits diff changes"))
         row = mx_any_row(r->session);
     add_gap(r, &columns, row);
     if (sql_member_in(call, "function_name", "query")) { /* its text is not rewritten */

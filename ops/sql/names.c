@@ -22,24 +22,32 @@ static sluice_status add_table(sql_session *session, const char *name, st_source
     return SLUICE_OK;
 }
 
-static sql_table *find_opened(const sql_session *session, const char *name)
+static sql_table *find_opened(const sql_session *session, const st_snapshot *snapshot, const char *name)
 {
     sql_table *table = session->tables;
-    while (table && strcmp(table->name, name) != 0)
+    while (table && (table->source->snapshot != snapshot || strcmp(table->name, name) != 0))
         table = table->next;
     return table;
 }
 
-sluice_status sql_open_table(sql_session *session, const char *name, sql_table **ret_table, sluice_error *err)
+sluice_status sql_open_table(sql_session *session, const char *name, sql_place place, sql_table **ret_table,
+                             sluice_error *err)
 {
+    st_snapshot *snapshot = NULL;
     st_source *source = NULL;
-    if ((*ret_table = find_opened(session, name)))
+    PF_TRY(sql_open_place(session, place, &snapshot, err));
+    if ((*ret_table = find_opened(session, snapshot, name)))
         return SLUICE_OK;
     if (session->exports)
-        PF_TRY(st_source_open(session->call->snapshot, name, ST_WANT_ANY, &source, err));
+        PF_TRY(st_source_open(snapshot, name, ST_WANT_ANY, &source, err));
     else
-        PF_TRY(st_source_open_given(session->call->snapshot, name, ST_WANT_ANY, &source, err));
+        PF_TRY(st_source_open_given(snapshot, name, ST_WANT_ANY, &source, err));
     return add_table(session, name, source, ret_table, err);
+}
+
+static sluice_status open_table(sql_session *session, const char *name, sql_table **ret_table, sluice_error *err)
+{
+    return sql_open_table(session, name, (sql_place){0}, ret_table, err);
 }
 
 static bool mentions(const char *text, const char *name)
@@ -121,16 +129,16 @@ sluice_status sql_find_table(sql_session *session, const char *name, size_t leng
     for (uint32_t i = 0; i < schema->type_count; i++)
         offer(&s, schema->types[i].name, false);
     if (st_resolve_name(schema, exact, ST_WANT_ANY, label) != exact)
-        return sql_open_table(session, exact, ret_table, err);
+        return open_table(session, exact, ret_table, err);
     if (s.found)
-        return s.several ? SLUICE_OK : sql_open_table(session, s.found, ret_table, err);
+        return s.several ? SLUICE_OK : open_table(session, s.found, ret_table, err);
     s.wanted += exact[0] == ':';
     st_each_label(schema, offer, &s);
     if (s.found && !s.several) {
         memcpy(exact + (exact[0] == ':'), s.found, strlen(s.found) + 1);
-        return sql_open_table(session, exact, ret_table, err);
+        return open_table(session, exact, ret_table, err);
     }
-    if (!(*ret_table = find_opened(session, exact)))
+    if (!(*ret_table = find_opened(session, session->call->snapshot, exact)))
         PF_TRY(st_source_open_folded(session->call->snapshot, exact, &source, err));
     return source ? add_table(session, source->name, source, ret_table, err) : SLUICE_OK;
 }

@@ -7,11 +7,12 @@
 #ifndef OPS_SQL_NAMES_H
 #define OPS_SQL_NAMES_H
 
-#include "ops/sql/session.h"
+#include "ops/sql/places.h"
 #include "ops/sql/sql_text.h"
 
-/* By its exact name; USAGE if there is none. The session owns the table. */
-sluice_status sql_open_table(sql_session *session, const char *name, sql_table **ret_table, sluice_error *err);
+/* By its exact name at that place; USAGE if there is none. The session owns the table. */
+sluice_status sql_open_table(sql_session *session, const char *name, sql_place place, sql_table **ret_table,
+                             sluice_error *err);
 /* By an identifier, whose case does not matter. NULL if there is none, or if two types differ only by case.
  * In an open graph, a label that is spelled exactly comes first. */
 sluice_status sql_find_table(sql_session *session, const char *name, size_t length, sql_table **ret_table,

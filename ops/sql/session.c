@@ -15,6 +15,17 @@ sluice_status sql_leave(sql_session *session, sluice_status status)
     return status;
 }
 
+static sluice_status check_stopped(void *session, uint64_t rows, sluice_error *err)
+{
+    (void)rows;
+    return ((sql_session *)session)->stopped ? pf_fail(err, SLUICE_CANCELLED, "the query was cancelled") : SLUICE_OK;
+}
+
+st_watch sql_watch(sql_session *session)
+{
+    return (st_watch){check_stopped, session};
+}
+
 void sql_lock(sql_session *session)
 {
     PF_ALWAYS(pthread_mutex_lock(&session->lock) == 0);
@@ -39,6 +50,43 @@ char *sql_take_text(void *value)
     char *text = value && !duck.is_null_value(value) ? duck.get_varchar(value) : NULL;
     duck.destroy_value(&value);
     return text;
+}
+
+static sluice_status list_to_json(void *list, pf_buffer *text, sluice_error *err)
+{
+    st_json json;
+    st_json_begin(&json, text);
+    st_json_array(&json);
+    for (uint64_t i = 0; i < duck.get_list_size(list); i++) {
+        char *item = sql_take_text(duck.get_list_child(list, i));
+        if (item)
+            st_json_text(&json, item);
+        else
+            st_json_null(&json);
+        duck.free(item);
+    }
+    st_json_array_end(&json);
+    PF_TRY(st_json_end(&json, false, err));
+    return pf_buffer_append(text, "", 1, err);
+}
+
+sluice_status sql_take_argument(void *value, bool has_items, pf_buffer *text, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    if (value && !duck.is_null_value(value) && duck.get_type_id(duck.get_value_type(value)) == DUCK_LIST) {
+        if (!has_items)
+            status = list_to_json(value, text, err);
+        for (uint64_t i = 0; has_items && i < duck.get_list_size(value) && status == SLUICE_OK; i++)
+            status = sql_take_argument(duck.get_list_child(value, i), false, text, err);
+        if (status == SLUICE_OK && text->length == 0)
+            status = pf_fail(err, SLUICE_USAGE, "the list of edge types is empty: omit it to follow all types");
+        duck.destroy_value(&value);
+        return status;
+    }
+    char *given = sql_take_text(value);
+    status = given ? pf_buffer_append(text, given, strlen(given) + 1, err) : SLUICE_OK;
+    duck.free(given);
+    return status;
 }
 
 sluice_status sql_filter_parameters(const sql_session *session, const char *where, pf_buffer *storage,

@@ -1,5 +1,5 @@
 /*
- * A DuckDB database and the query that uses it, whose tables read one pinned snapshot.
+ * A DuckDB database and the query that uses it, whose tables read pinned snapshots.
  *
  *   sql.c        the operation: cancelling, results
  *   database.c   confinement, and keeping the database between calls
@@ -10,10 +10,11 @@
  *   names.c      types and labels as tables
  *   tables.c     reading them
  *   traversal.c  neighbors and path as table functions
+ *   places.c     other commits than the query's own; history_tables.c lists and compares them
  *
  * Table functions run on DuckDB's threads. The snapshot is single-threaded, so they hold `lock` whenever they use it.
  * Those threads may outlive the call (sql.c), so they use `call`, its snapshot and its schema only between sql_enter and
- * sql_leave. What DuckDB destroys later borrows nothing from them, except the scans, which sql_detach closes.
+ * sql_leave. What DuckDB destroys later borrows nothing from them, except the scans and the pins, which sql_detach closes.
  */
 #ifndef OPS_SQL_SESSION_H
 #define OPS_SQL_SESSION_H
@@ -43,16 +44,18 @@ typedef struct sql_session {
     pf_duck db;
     struct pf_draft *spill; /* the database's temporary directory, or NULL */
     pthread_mutex_t lock;
-    sluice_error failure;      /* the first of a table function; DuckDB would keep only its text */
-    sql_table *tables;         /* a list */
-    const char *text;          /* of the current query; it lives as long as the call */
-    bool exports;              /* its names are those of types */
-    struct thread_scan *scans; /* a list, under `lock` */
-    atomic_uint entered;       /* threads */
-    atomic_bool stopped;       /* cancelled or timed out */
-    uint64_t memory;           /* the database's limit */
-    bool shared;               /* it may be kept */
-    int64_t ready_ns;          /* when the query could begin: a slow start is a reason to keep the database */
+    sluice_error failure;               /* the first of a table function; DuckDB would keep only its text */
+    sql_table *tables;                  /* a list */
+    const char *text;                   /* of the current query; it lives as long as the call */
+    bool exports;                       /* its names are those of types */
+    struct thread_scan *scans;          /* a list, under `lock` */
+    struct history_scan *history_scans; /* likewise */
+    struct sql_pin *pins;               /* a list: the snapshots of places.h */
+    atomic_uint entered;                /* threads */
+    atomic_bool stopped;                /* cancelled or timed out */
+    uint64_t memory;                    /* the database's limit */
+    bool shared;                        /* it may be kept */
+    int64_t ready_ns;                   /* when the query could begin: a slow start is a reason to keep the database */
 } sql_session;
 
 /* CANCELLED once the session is stopped. Call sql_leave also then. */
@@ -63,6 +66,7 @@ sluice_status sql_leave(sql_session *session, sluice_status status); /* returns 
     sql_leave(session, sql_enter(session, err) == SLUICE_OK ? (work) : SLUICE_CANCELLED)
 /* Makes a stopped session independent of its call. False: a thread still uses the call. */
 bool sql_detach(sql_session *session);
+st_watch sql_watch(sql_session *session); /* ends a pass once the session is stopped */
 
 void sql_lock(sql_session *session);
 void sql_unlock(sql_session *session);
@@ -70,6 +74,9 @@ void sql_unlock(sql_session *session);
 const char *sql_note_failure(sql_session *session, const sluice_error *error);
 /* Destroys a table function's argument and returns its text, for duck.free; NULL if it is absent or NULL. */
 char *sql_take_text(void *value);
+/* The same into `text`, with a zero byte after each item if it `has_items`. Otherwise a list is a composite key, and becomes
+ * JSON, which DuckDB's own text for it is not. */
+sluice_status sql_take_argument(void *value, bool has_items, pf_buffer *text, sluice_error *err);
 /* The query's parameters that a filter mentions, as a JSON object in `storage`, which stays empty if there are none. */
 sluice_status sql_filter_parameters(const sql_session *session, const char *where, pf_buffer *storage,
                                     sluice_error *err);

@@ -133,7 +133,7 @@ static sluice_status fail_missing(const query *q, const char *missing, size_t le
     (void)snprintf(name, sizeof name, "%.*s", (int)length, missing);
     pf_fail_private(err, SLUICE_USAGE, "the query names an unknown table",
                     "Catalog Error: Table with name %s does not exist", name);
-    if (sql_open_table(q->session, name, &table, &cause) == SLUICE_USAGE)
+    if (sql_open_table(q->session, name, (sql_place){0}, &table, &cause) == SLUICE_USAGE)
         pf_hint(err, "%s", cause.hint);
     return SLUICE_USAGE;
 }
@@ -366,6 +366,39 @@ static sluice_status refuse_statement(const query *q, sluice_error *err)
     return SLUICE_USAGE;
 }
 
+/* Is a parameter among the arguments of a call of scan? */
+static bool scans_by_parameter(const char *text)
+{
+    unsigned depth = 0; /* of brackets within such a call */
+    for (sql_token before = {text, 0}, at = sql_first_token(text); at.length > 0;
+         before = at, at = sql_next_token(at)) {
+        if (*at.text == '(' && (depth > 0 || sql_token_in(before, "scan \"scan\"")))
+            depth++;
+        else if (*at.text == ')' && depth > 0)
+            depth--;
+        else if (depth > 0 && sql_is_parameter(at))
+            return true;
+    }
+    return false;
+}
+
+/* DuckDB binds such a scan only when the query runs, which is too late for rewriting. Describing the query binds it sooner.
+ * A mistake in the query is reported when it runs itself. */
+static sluice_status open_parameterized_tables(query *q, sluice_error *err)
+{
+    sluice_error failure = {0};
+    if (!scans_by_parameter(q->text))
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append_text(&q->sql, "DESCRIBE FROM", err));
+    const sluice_status status = execute_around(q, "", &failure);
+    q->sql.length = 0;
+    if (status == SLUICE_OK || status == SLUICE_USAGE)
+        return SLUICE_OK;
+    if (err)
+        *err = failure;
+    return status;
+}
+
 /* Preparing opens the tables, even if it then fails. If the query uses their mixed columns, it is rewritten. */
 static sluice_status prepare_query(query *q, sluice_error *err)
 {
@@ -401,6 +434,7 @@ static sluice_status bind_query(query *q, sluice_error *err)
 {
     PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
     PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
+    PF_TRY(open_parameterized_tables(q, err));
     const sluice_status status = prepare_query(q, err);
     if (status == SLUICE_USAGE)
         PF_TRY(SQL_WITH_CALL(q->session, hint_at_labels(q->session, status, err), err));

@@ -1,8 +1,9 @@
 /*
- * The table function scan(NAME, "where" := FILTER). Each thread takes the next fragment under the
+ * The table function scan(NAME, "where" := FILTER, "at" := PLACE). Each thread takes the next fragment under the
  * session's lock and reads only the projected columns of it, without the lock. A lookup instead runs on one thread and
  * under the lock, in the fragments that the handle keeps open.
  */
+#include "ops/sql/history_tables.h"
 #include "ops/sql/names.h"
 #include "store/read/selection.h"
 #include "store/read/skipping.h"
@@ -116,7 +117,7 @@ static sluice_status open_filter(table *bound, const char *where, const char *pa
     return status;
 }
 
-static sluice_status bind_type(void *info, sql_session *session, const char *name, const char *where,
+static sluice_status bind_type(void *info, sql_session *session, const char *name, sql_place place, const char *where,
                                const char *parameters, sluice_error *err)
 {
     table *bound = calloc(1, sizeof *bound);
@@ -124,7 +125,7 @@ static sluice_status bind_type(void *info, sql_session *session, const char *nam
         return pf_fail_memory(err);
     duck.bind_set_bind_data(info, bound, release);
     bound->session = session;
-    PF_TRY(sql_open_table(session, name, &bound->use, err));
+    PF_TRY(sql_open_table(session, name, place, &bound->use, err));
     PF_TRY(sql_describe_table(session, bound->use, err));
     if (where)
         PF_TRY(open_filter(bound, where, parameters, err));
@@ -140,14 +141,19 @@ static void bind_scan(void *info)
     char *name = sql_take_text(duck.bind_get_parameter(info, 0));
     char *where = sql_take_text(duck.bind_get_named_parameter(info, "where"));
     char *parameters = sql_take_text(duck.bind_get_named_parameter(info, "params"));
+    char *branch = sql_take_text(duck.bind_get_named_parameter(info, "branch"));
+    char *at = sql_take_text(duck.bind_get_named_parameter(info, "at"));
+    const sql_place place = {.branch = branch, .at = at};
     sluice_error error = {0};
     sql_lock(session);
     sluice_status status =
-        SQL_WITH_CALL(session, bind_type(info, session, name ? name : "", where, parameters, &error), &error);
+        SQL_WITH_CALL(session, bind_type(info, session, name ? name : "", place, where, parameters, &error), &error);
     sql_unlock(session);
     duck.free(name);
     duck.free(where);
     duck.free(parameters);
+    duck.free(branch);
+    duck.free(at);
     if (status != SLUICE_OK)
         duck.bind_set_error(info, sql_note_failure(session, &error));
 }
@@ -241,6 +247,8 @@ bool sql_detach(sql_session *session)
         st_source_scan_close(each->scan);
         each->scan = NULL;
     }
+    sql_detach_history(session);
+    sql_close_places(session);
     session->call = NULL;
     sql_unlock(session);
     return true;
@@ -262,12 +270,6 @@ static void begin_thread(void *info)
     duck.init_set_init_data(info, own, end_thread);
 }
 
-static sluice_status check_stopped(void *session, uint64_t rows, sluice_error *err)
-{
-    (void)rows;
-    return ((sql_session *)session)->stopped ? pf_fail(err, SLUICE_CANCELLED, "the query was cancelled") : SLUICE_OK;
-}
-
 static sluice_status open_scan(const table_scan *all, uint32_t fragment, st_source_scan **ret_scan, sluice_error *err)
 {
     const st_reading reading = {all->columns,
@@ -278,7 +280,7 @@ static sluice_status open_scan(const table_scan *all, uint32_t fragment, st_sour
                                 !all->lookup,
                                 fragment,
                                 fragment + 1,
-                                .watch = {check_stopped, all->table.session}};
+                                .watch = sql_watch(all->table.session)};
     return st_source_scan_open(all->table.use->source, &reading, ret_scan, err);
 }
 
@@ -348,6 +350,8 @@ sluice_status sql_add_tables(sql_session *session, sluice_error *err)
     sql_add_parameter(function, NULL);
     sql_add_parameter(function, "where");
     sql_add_parameter(function, "params");
+    sql_add_parameter(function, "branch");
+    sql_add_parameter(function, "at");
     duck.table_function_set_bind(function, bind_scan);
     duck.table_function_set_init(function, begin_scan);
     duck.table_function_set_local_init(function, begin_thread);

@@ -48,44 +48,6 @@ static void free_traversal(void *data)
     free(bound);
 }
 
-static sluice_status list_to_json(void *list, pf_buffer *text, sluice_error *err)
-{
-    st_json json;
-    st_json_begin(&json, text);
-    st_json_array(&json);
-    for (uint64_t i = 0; i < duck.get_list_size(list); i++) {
-        char *item = sql_take_text(duck.get_list_child(list, i));
-        if (item)
-            st_json_text(&json, item);
-        else
-            st_json_null(&json);
-        duck.free(item);
-    }
-    st_json_array_end(&json);
-    PF_TRY(st_json_end(&json, false, err));
-    return pf_buffer_append(text, "", 1, err);
-}
-
-/* Destroys `value`. Unless the field is a list, a list is a composite key, and DuckDB's text for it is not JSON. */
-static sluice_status take_argument(void *value, bool has_items, pf_buffer *text, sluice_error *err)
-{
-    sluice_status status = SLUICE_OK;
-    if (value && !duck.is_null_value(value) && duck.get_type_id(duck.get_value_type(value)) == DUCK_LIST) {
-        if (!has_items)
-            status = list_to_json(value, text, err);
-        for (uint64_t i = 0; has_items && i < duck.get_list_size(value) && status == SLUICE_OK; i++)
-            status = take_argument(duck.get_list_child(value, i), false, text, err);
-        if (status == SLUICE_OK && text->length == 0)
-            status = pf_fail(err, SLUICE_USAGE, "the list of edge types is empty: omit it to follow all types");
-        duck.destroy_value(&value);
-        return status;
-    }
-    char *given = sql_take_text(value);
-    status = given ? pf_buffer_append(text, given, strlen(given) + 1, err) : SLUICE_OK;
-    duck.free(given);
-    return status;
-}
-
 static void bind_traversal(void *info, const op_def *op, uint32_t count)
 {
     traversal *bound = malloc(sizeof *bound);
@@ -100,7 +62,7 @@ static void bind_traversal(void *info, const op_def *op, uint32_t count)
         void *value = op->fields[i].traits & OP_OPERAND
                           ? duck.bind_get_parameter(info, position++)
                           : duck.bind_get_named_parameter(info, op_member_name(&op->fields[i], name));
-        if (take_argument(value, op->fields[i].kind == OP_LIST, &bound->arguments[i], &error) != SLUICE_OK)
+        if (sql_take_argument(value, op->fields[i].kind == OP_LIST, &bound->arguments[i], &error) != SLUICE_OK)
             duck.bind_set_error(info, sql_note_failure(bound->session, &error));
         bound->count += bound->arguments[i].length > 0 && strcmp(op->fields[i].name, "weight") == 0;
     }

@@ -23,6 +23,7 @@ from .graph import Graph, import_graph, infer_schema
 from .parquet import to_parquet
 from .parts import DistributedLoad, stage
 from .point import Point
+from .history import Blame, RowChange
 from .remote import connect
 from .result import Changes, Result, Row
 from .results import (Branch, Change, Checkpoint, CodedWarning, Collected, Commit, Conflict, Copied, Difference,
@@ -37,4 +38,4 @@ __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", 
            "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
            "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path", "Point",
            "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview", "Operator", "Difference",
-           "CodedWarning"]
+           "CodedWarning", "Blame", "RowChange"]

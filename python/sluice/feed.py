@@ -43,10 +43,13 @@ def change_from_c(change: Any, caption: Any) -> Change:
     return made
 
 
-def change_from_json(line: Document, **of_commit: Any) -> Change:
+def row_name(line: Document) -> Document:
     members = ("key", "from", "to", "stored_in", "_row_id", "renamed_from")
-    name = {member: line[member] for member in members if member in line}
-    change = Change(line["change"], line.get("type"), name, line.get("before"), line.get("after"), **of_commit)
+    return {member: line[member] for member in members if member in line}
+
+
+def change_from_json(line: Document, **of_commit: Any) -> Change:
+    change = Change(line["change"], line.get("type"), row_name(line), line.get("before"), line.get("after"), **of_commit)
     if "caption" in line:
         change.caption = line["caption"]
     return change

@@ -11,7 +11,7 @@ import os
 import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import IO, TYPE_CHECKING, Any, Unpack, get_args
+from typing import IO, TYPE_CHECKING, Any, Literal, Unpack, get_args, overload
 
 from . import _command, copies, search
 from ._arguments import Direction, LoadMode, OnError, PathOptions, ScanOptions, SearchOptions, WriteMode
@@ -27,10 +27,11 @@ from ._values import Document, Path, Place, Schema, choice, filter_parameters, p
 from .embed import Embedder, embed
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
+from .history import Blame, RowChange, blame_from_json, row_change_from_json
 from .result import EXPLAIN_SECONDS, Result
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject)
-from .snapshot import Snapshot, joined, query_request, read_through_file, sql_request, sql_table
+from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file, sql_request, sql_table
 from .table import Table
 
 if TYPE_CHECKING:
@@ -660,6 +661,24 @@ class Graph:
     def changes(self, since: Place | None = None, *, branch: str | None = None) -> Feed:
         """The changes of a branch after a cursor, commit or other place (default: all of them)."""
         return Feed(self, branch, since)
+
+    @overload
+    def history(self, type: str, key: Any, to_key: Any = None, *, blame: Literal[False] = False,
+                branch: str | None = None, at: Place | None = None) -> list[RowChange]: ...
+
+    @overload
+    def history(self, type: str, key: Any, to_key: Any = None, *, blame: Literal[True],
+                branch: str | None = None, at: Place | None = None) -> list[Blame]: ...
+
+    def history(self, type: str, key: Any, to_key: Any = None, *, blame: bool = False,
+                branch: str | None = None, at: Place | None = None) -> list[RowChange] | list[Blame]:
+        """The changes of the node with this key or unique value, or of the edges from it to `to_key`, newest first.
+
+        blame=True gives each present property instead, with the commit that last set it. NOT_FOUND if there is no such row.
+        """
+        lines = self._run("history", type=type, key=_key_text(key), to_key=None if to_key is None else _key_text(to_key),
+                          blame=bool(blame) or None, branch=branch, at=place(at)).lines
+        return list(map(blame_from_json, lines)) if blame else list(map(row_change_from_json, lines))
 
     def revert(self, to: Place, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
                if_head: str | None = None, strict: bool = True, allow: str | Iterable[str] = ()) -> Receipt:

@@ -69,6 +69,8 @@ REQUESTS = [
     ("diff", "from=1&to=head&keys=true"),
     ("diff", "from=then&to=head&keys=true"),
     ("snapshot_diff", "at=then&to=head"),
+    ("history", "type=P&key=2"),
+    ("history", "type=P&key=2&blame=true"),
     ("revert", "to=head"),
     ("undo", "commit=head&dry_run=true"),
     ("optimize", "purge=true"),

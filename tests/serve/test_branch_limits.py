@@ -31,6 +31,7 @@ VALID = {
     "splits": ({**OWN, "type": "P"}, None),
     "scan": ({**OWN, "type": "P"}, None),
     "get": ({**OWN, "type": "P", "keys": 1}, None),
+    "history": ({**OWN, "type": "P", "key": 1}, None),
     "neighbors": ({**OWN, "type": "P", "key": 1}, None),
     "path": ({**OWN, "type": "P", "key": 1, "to_type": "P", "to_key": 1}, None),
     "search": ({**OWN, "type": "P"}, None),
@@ -136,6 +137,34 @@ class Limits(ManagedTest):
         with sluice.connect(self.url(), token="job") as graph, graph.snapshot("shared", "job/1~0") as snapshot:
             self.assertEqual(snapshot.count("P"), 1)
             self.assertEqual(len(graph.diff("head~1", "head", branch="job/1", types="P")), 1)
+        self.end()
+
+    def test_sql_and_history_check_each_place(self):
+        self.ok("POST", "mutate", json.dumps({"op": "delete", "node": "P", "key": 666}), token="all", branch="secret")
+        self.ok("POST", "checkpoint_create", token="all", name="job/mark", branch="secret")
+        self.ok("POST", "mutate", insert(1), token="all", branch="job/1")
+        forms = ("scan('P', at := {})", "scan('P', branch := {})", "diff('P', 'head', {})", "diff('P', {}, 'head')")
+        forms += ("changes('P', at := {})", "changes('P', since := {})", "commits(branch := {})")
+        refused = [form.format(name) for form in forms for name in ("'sec' || 'ret'", "'mark'")]
+        refused += ["scan('P', at := 'secret~1')", "scan('P', at := 'job/mark~1')", "changes('P', at := 'job/mark')"]
+        refused += [f"scan('P', branch := '{name}', at := 2)" for name in ("secret", "main")]
+        cases = [({}, call) for call in refused]
+        cases += [({"at": "job/mark"}, call) for call in ("scan('P', at := 'head~1')", "changes('P')", "commits()")]
+        for place, call in cases:
+            self.assertTrue(self.refuses("sql", {**OWN, **place}, "FROM " + call), call)
+        self.assertTrue(self.refuses("history", {**OWN, "at": "job/mark", "type": "P", "key": 666}))
+        with sluice.connect(self.url(), token="job") as graph:
+            for place in ({}, {"at": 1}, {"at": "job/mark"}):  # the first commit is in the log of main
+                ids = graph.sql("SELECT id FROM scan('P', at := 2)", branch="job/1", **place)["id"]
+                self.assertEqual(ids.to_pylist(), [1])
+                with self.assertRaises(sluice.SluiceError) as caught:
+                    graph.sql("FROM scan('P', at := ?)", [self.commit], branch="job/1", **place)
+                self.assertEqual(caught.exception.code, "NOT_FOUND")
+            keys = graph.sql("SELECT key FROM diff('P', 'job/mark', 'job/1')", branch="shared")["key"]
+            self.assertEqual(keys.to_pylist(), ["1"])
+            self.assertEqual([each.change for each in graph.history("P", 1, branch="job/1")], ["insert"])
+        with sluice.connect(self.url(), token="all") as graph:
+            self.assertEqual([each.change for each in graph.history("P", 666, at="job/mark")], ["delete", "insert"])
         self.end()
 
     def test_an_undo_does_not_look_into_a_merged_branch(self):
