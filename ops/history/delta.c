@@ -13,7 +13,7 @@ void op_delta_reset(op_delta *delta, st_snapshot *before, st_snapshot *after)
         pf_buffer_free(&delta->texts[side]);
     }
     PF_ARRAY_FREE(&delta->values);
-    *delta = (op_delta){.snapshots = {before, after}};
+    *delta = (op_delta){.newest = delta->newest, .snapshots = {before, after}};
 }
 
 /* ---- reading ---- */
@@ -46,10 +46,17 @@ done:
     return status;
 }
 
-static bool may_vary_in_labels(st_element row)
+static bool may_vary_in_labels(const st_snapshot *snapshot, uint64_t table)
 {
-    return row.reader && !row.reader->type->edge &&
-           (row.reader->schema->open || st_type_stores_labels(row.reader->type));
+    const st_schema *schema = snapshot ? st_snapshot_view(snapshot)->schema : NULL;
+    const st_type_def *type = schema ? st_schema_find_table(schema, table) : NULL;
+    return type && !type->edge && (schema->open || st_type_stores_labels(type));
+}
+
+static bool shows_labels(const op_delta *delta, uint64_t table)
+{
+    return may_vary_in_labels(delta->newest, table) || may_vary_in_labels(delta->snapshots[OP_BEFORE], table) ||
+           may_vary_in_labels(delta->snapshots[OP_AFTER], table);
 }
 
 static sluice_status read_row(op_delta *delta, unsigned side, sluice_error *err)
@@ -66,7 +73,7 @@ static sluice_status read_row(op_delta *delta, unsigned side, sluice_error *err)
     st_json_begin(&json, text);
     st_json_object(&json);
     PF_TRY(st_source_row_json(*elements, type, row.place, &json, err));
-    if (may_vary_in_labels(delta->rows[OP_BEFORE]) || may_vary_in_labels(delta->rows[OP_AFTER]))
+    if (shows_labels(delta, type->table))
         PF_TRY(put_labels(row, &json, err));
     st_json_object_end(&json);
     PF_TRY(st_json_end(&json, false, err));

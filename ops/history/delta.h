@@ -21,7 +21,8 @@ typedef struct op_delta_value {     /* a property that has a value on at least o
     bool differs;
 } op_delta_value;
 
-typedef struct op_delta { /* zeroed at first */
+typedef struct op_delta {      /* zeroed at first */
+    const st_snapshot *newest; /* optional: if a type has `_labels` there, it has them in all deltas */
     st_snapshot *snapshots[OP_SIDES];
 
     /* Of the row that was read last, until its snapshots are read otherwise. */

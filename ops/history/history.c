@@ -7,7 +7,6 @@
  */
 #include "ops/history/diff.h"
 #include "ops/history/trail.h"
-#include "platform/check.h"
 #include "platform/reason.h"
 #include "store/read/place.h"
 
@@ -194,7 +193,8 @@ static sluice_status blame_event(listing *list, const op_trail_event *event, slu
             continue;
         while (value < end && strcmp(value->name, blamed->name) != 0)
             value++;
-        PF_ALWAYS(value < end); /* the row is unchanged between steps */
+        if (value == end) /* a row is unchanged between steps */
+            return pf_fail(err, SLUICE_INTERNAL, "a property was lost while its history was followed");
         if (!value->differs) {
             if (strcmp(value->former_name, blamed->name) != 0)
                 blamed->name = pf_arena_copy(&list->arena, value->former_name, strlen(value->former_name));

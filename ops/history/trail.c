@@ -530,6 +530,7 @@ sluice_status op_trail_open(const op_trail_request *request, op_trail **ret_trai
     PF_TRY(PF_NEW(*ret_trail, 1, err));
     op_trail *trail = *ret_trail;
     *trail = (op_trail){.request = *request, .diff.watch = request->watch, .ends = {nowhere, nowhere}};
+    trail->event.row.newest = request->anchor;
     PF_TRY(open_name(trail, err));
     PF_TRY(take_step(trail, request->anchor, err));
     if (!request->lists_present)

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import logging
 import os
 import random
 import subprocess
@@ -58,9 +59,17 @@ class ClosedGraph:
         key, other, value = chance.choice(KEYS), chance.choice(KEYS[:2]), chance.choice([None, 1, 2, 3])
         pair = f"MATCH (:{name} {{id: {other}}})-[k:K]->(:{name} {{id: {key}}})"
         ends = f"MATCH (a:{name} {{id: {other}}}), (b:{name} {{id: {key}}})"
-        statements = [f"MERGE (p:{name} {{id: {key}}}) SET p.{v} = $x", f"MATCH (p:{name} {{id: {key}}}) DETACH DELETE p"]
+        statements = [
+            f"MERGE (p:{name} {{id: {key}}}) SET p.{v} = $x",
+            f"MATCH (p:{name} {{id: {key}}}) DETACH DELETE p",
+        ]
         statements += [f"{ends} CREATE (a)-[:K {{n: {next(self.numbers)}, w: $x}}]->(b)"] * 2
-        statements += ["MATCH ()-[k:K]->() WHERE k.n % 2 = 0 SET k.w = $x", f"{pair} WITH k LIMIT 1 DELETE k", None, None]
+        statements += [
+            "MATCH ()-[k:K]->() WHERE k.n % 2 = 0 SET k.w = $x",
+            f"{pair} WITH k LIMIT 1 DELETE k",
+            None,
+            None,
+        ]
         if statement := chance.choice(statements):
             self.graph.query(statement, {"x": value} if "$x" in statement else {}, branch=branch)
         else:
@@ -83,7 +92,9 @@ class ClosedGraph:
         """Nodes and edges by their identity, each with the keys that name it and its values."""
         with self.graph.snapshot(at=commit) as snapshot:
             nodes, edges = (snapshot.to_arrow(name).to_pylist() for name in (self.node_name(at=commit), "K"))
-        return {row["id"]: ((row["id"],), row) for row in nodes}, {row["n"]: ((row["from"], row["to"]), row) for row in edges}
+        return {row["id"]: ((row["id"],), row) for row in nodes}, {
+            row["n"]: ((row["from"], row["to"]), row) for row in edges
+        }
 
 
 class OpenGraph:
@@ -117,11 +128,18 @@ class OpenGraph:
         with self.graph.snapshot(at=commit) as snapshot:
             nodes = snapshot.query("MATCH (p:P) RETURN elementId(p), properties(p), labels(p)").all()
             edges = snapshot.query("MATCH (a)-[k:K]->(b) RETURN elementId(k), a.id, b.id, properties(k)").all()
-        return ({row[0]: ((row[1]["id"],), {**row[1], "_labels": sorted(row[2])}) for row in nodes},
-                {row[0]: ((row[1], row[2]), row[3]) for row in edges})
+        return (
+            {row[0]: ((row[1]["id"],), {**row[1], "_labels": sorted(row[2])}) for row in nodes},
+            {row[0]: ((row[1], row[2]), row[3]) for row in edges},
+        )
 
 
 class RandomHistories(ProgramTest):
+    def setUp(self):
+        super().setUp()
+        logging.disable(logging.WARNING)  # the model also queries early commits, which lack its labels
+        self.addCleanup(logging.disable, logging.NOTSET)
+
     def play(self, subject, steps):
         graph, chance = subject.graph, subject.chance
         for step in range(steps):
@@ -162,7 +180,11 @@ class RandomHistories(ProgramTest):
         if oldest:
             self.assertEqual((found[-1].change, found.pop().commit), ("expired", oldest))
         self.assertEqual([each for each in found if each.change == "schema" and (each.before or each.after)], [])
-        found = [(each.commit, each.change, plain(each.before), plain(each.after)) for each in found if each.change != "schema"]
+        found = [
+            (each.commit, each.change, plain(each.before), plain(each.after))
+            for each in found
+            if each.change != "schema"
+        ]
         self.assertEqual(unordered(found), unordered(expected), (name, keys))
         self.assertEqual([each[0] for each in found], [each[0] for each in expected])
         if not present:
@@ -171,12 +193,16 @@ class RandomHistories(ProgramTest):
         blamed = []
         for identity, values in present.items():
             for property, value in plain(values).items():
-                setters = (commit for commit, own, _, (_, _, after) in changes if own == identity and property in (after or ()))
+                setters = (
+                    commit for commit, own, _, (_, _, after) in changes if own == identity and property in (after or ())
+                )
                 if value is not None:
                     commit = next(setters, None)
                     blamed.append(({property: value}, commit, None if commit else oldest))
-        found = [(plain({each.property: each.value}), each.commit, each.unchanged_since)
-                 for each in graph.history(name, *keys, blame=True)]
+        found = [
+            (plain({each.property: each.value}), each.commit, each.unchanged_since)
+            for each in graph.history(name, *keys, blame=True)
+        ]
         self.assertEqual(unordered(each for each in found if each[0]), unordered(blamed), (name, keys))
 
     def check(self, subject, states, oldest):
@@ -184,9 +210,16 @@ class RandomHistories(ProgramTest):
         for part, name in enumerate((subject.node_name(), "K")):
             changes = list(self.changes_of(states, part))
             self.kinds |= {(part, change[0]) for *_, change in changes}
-            rows = graph.sql("SELECT commit, change, before::TEXT AS b, after::TEXT AS a FROM changes(?)", [name]).to_pylist()
-            found = [(row["commit"], row["change"], *(plain(json.loads(row[side] or "null")) for side in "ba")) for row in rows]
-            expected = [(commit, *change) for commit, _, _, change in changes] + [(oldest, "expired", None, None)] * bool(oldest)
+            rows = graph.sql(
+                "SELECT commit, change, before::TEXT AS b, after::TEXT AS a FROM changes(?)", [name]
+            ).to_pylist()
+            found = [
+                (row["commit"], row["change"], *(plain(json.loads(row[side] or "null")) for side in "ba"))
+                for row in rows
+            ]
+            expected = [(commit, *change) for commit, _, _, change in changes] + [
+                (oldest, "expired", None, None)
+            ] * bool(oldest)
             self.assertEqual(unordered(found), unordered(expected), name)
             for keys in itertools.product(KEYS[:2], KEYS) if part else zip(KEYS):
                 present = {identity: values for identity, (own, values) in head[part].items() if own == keys}
@@ -195,9 +228,15 @@ class RandomHistories(ProgramTest):
     def check_places(self, subject, states):
         (newer, new), (older, old) = sorted(subject.chance.sample(states[:-3], 2), key=states.index)
         name = subject.node_name(at=newer)
-        rows = subject.graph.sql("SELECT change, before::TEXT AS b, after::TEXT AS a FROM diff(?, ?, ?)", [name, older, newer])
-        found = [(row["change"], *(plain(json.loads(row[side] or "null")) for side in "ba")) for row in rows.to_pylist()]
-        self.assertEqual(unordered(found), unordered(each[3] for each in self.changes_of([(newer, new), (older, old)], 0)))
+        rows = subject.graph.sql(
+            "SELECT change, before::TEXT AS b, after::TEXT AS a FROM diff(?, ?, ?)", [name, older, newer]
+        )
+        found = [
+            (row["change"], *(plain(json.loads(row[side] or "null")) for side in "ba")) for row in rows.to_pylist()
+        ]
+        self.assertEqual(
+            unordered(found), unordered(each[3] for each in self.changes_of([(newer, new), (older, old)], 0))
+        )
         ids = subject.graph.sql("SELECT id FROM scan(?, at := ?) ORDER BY id", [name, newer])["id"].to_pylist()
         self.assertEqual(ids, sorted(keys[0] for keys, _ in new[0].values()))
 
@@ -263,14 +302,36 @@ class Cases(ProgramTest):
         apply("reuse", "P", "id", v="int64?", t="string?", d="int64", s={"type": "string", "default": "a"})
         apply("convert", "P", "id", v="string?", t="string?", d="int64", s="string")
         apply("rekey", "P", ["s", "d"], v="string?", t="string?", d="int64", s="string")
-        self.assertEqual(self.blame("P", ["a", 9]), {"id": "load", "v": "convert", "t": "load", "d": "default", "s": "reuse"})
+        self.assertEqual(
+            self.blame("P", ["a", 9]), {"id": "load", "v": "convert", "t": "load", "d": "default", "s": "reuse"}
+        )
         found = [(each.change, each.after, each.renamed_from) for each in graph.history("P", ["a", 9])]
-        self.assertEqual(found, [("schema", {"v": "5"}, {}), ("schema", {"s": "a"}, {}), ("schema", {}, {"t": "s"}),
-                                 ("schema", {"d": 9}, {}), ("insert", {"id": 1, "v": 5, "s": "a"}, {})])
+        self.assertEqual(
+            found,
+            [
+                ("schema", {"v": "5"}, {}),
+                ("schema", {"s": "a"}, {}),
+                ("schema", {}, {"t": "s"}),
+                ("schema", {"d": 9}, {}),
+                ("insert", {"id": 1, "v": 5, "s": "a"}, {}),
+            ],
+        )
         self.assertEqual(self.sql("SELECT message FROM changes('P', key := ['a', '9'])"), [("load",)])
         apply("drop", "Other", "id")
         self.assertEqual(graph.history("P", "a,9")[0][:3], ("delete", "P", {"key": ["a", 9]}))
         self.assertEqual(self.sql("SELECT change, key FROM changes('P')"), [("delete", "a,9"), ("insert", "1")])
+
+    def test_a_graph_that_was_opened_and_widened(self):
+        graph = self.create(
+            {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "f": "float32", "n": "int32"}}}}
+        )
+        graph.load({"P": [{"id": 1, "f": 7.1, "n": 1}]}, message="load")
+        graph.query("MATCH (p:P) SET p.n = 2", message="set")
+        graph.load({"P": [{"id": 2, "f": 0.1234567890123, "n": 2**40}]}, evolve=True, strict=False, message="widen")
+        graph.open_schema()
+        graph.query("MATCH (p:P {id: 1}) SET p.x = 1", message="spill")
+        graph.optimize()
+        self.assertEqual(self.blame("P", 1), {"id": "load", "f": "load", "n": "set", "x": "spill", "_labels": "load"})
 
     def test_a_name_that_another_type_has_taken(self):
         graph = self.create({"nodes": {"P": PERSON}})
@@ -289,18 +350,27 @@ class Cases(ProgramTest):
         self.done("init", "G", "--open", "--shared-types")
         graph = self.graph = self.enterContext(sluice.Graph.open(self.path("G")))
         graph.query("CREATE CONSTRAINT FOR (p:P) REQUIRE p.name IS UNIQUE")
-        graph.query("CREATE (a:P {name: 'Al', day: '2020-01-01'})-[:K]->(b:P {name: 'Bo'}), (a)-[:L]->(b)", message="create")
+        graph.query(
+            "CREATE (a:P {name: 'Al', day: '2020-01-01'})-[:K]->(b:P {name: 'Bo'}), (a)-[:L]->(b)", message="create"
+        )
         graph.query("MATCH ()-[k:K]->() DELETE k", message="unlink")
         graph.query("MATCH (p:P {name: 'Al'}) SET p.name = 'Ada', p:Author", message="rename")
         graph.query("MATCH (p:Author) SET p.day = date('2020-01-01')", message="date")
-        self.assertEqual(self.blame("P", "Ada"), {"_id": "create", "name": "rename", "_labels": "rename", "day": "date"})
+        self.assertEqual(
+            self.blame("P", "Ada"), {"_id": "create", "name": "rename", "_labels": "rename", "day": "date"}
+        )
         self.assertEqual([each.message for each in graph.history("K", "Ada", "Bo")], ["unlink", "create"])
         self.assertEqual(self.code(graph.history, "P", "Al"), "NOT_FOUND")
         self.assertEqual(self.sql("SELECT message FROM changes(':Author')"), [("date",), ("rename",)])
 
     def test_edges_of_composite_and_keyless_nodes(self):
-        nodes = {"C": {"key": ["a", "b"], "properties": {"a": "int64", "b": "string"}}, "N": {"properties": {"x": "int64"}}}
-        graph = self.create({"nodes": nodes, "edges": {"E": {"from": "C", "to": "N", "key": ["k"], "properties": {"k": "int64"}}}})
+        nodes = {
+            "C": {"key": ["a", "b"], "properties": {"a": "int64", "b": "string"}},
+            "N": {"properties": {"x": "int64"}},
+        }
+        graph = self.create(
+            {"nodes": nodes, "edges": {"E": {"from": "C", "to": "N", "key": ["k"], "properties": {"k": "int64"}}}}
+        )
         graph.query("CREATE (:C {a: 1, b: 'x'}), (:N {x: 0})", message="create")
         graph.query("MATCH (c:C), (n:N) CREATE (c)-[:E {k: 3}]->(n), (c)-[:E {k: 4}]->(n)")
         graph.query("MATCH ()-[e {k: 3}]->(n) DELETE e SET n.x = 1", message="change")
@@ -317,7 +387,9 @@ class Cases(ProgramTest):
         graph.optimize()
         found = [[each.message for each in graph.history("P", key)] for key in range(3)]
         self.assertEqual(found, [["sync", "load"], ["sync", "upsert", "load"], ["sync", "load"]])
-        found = self.sql("SELECT message, count(DISTINCT key), count(*) FROM changes('P', since := 'head~3') GROUP BY 1 ORDER BY 1")
+        found = self.sql(
+            "SELECT message, count(DISTINCT key), count(*) FROM changes('P', since := 'head~3') GROUP BY 1 ORDER BY 1"
+        )
         self.assertEqual(found, [("sync", 5000, 5000), ("upsert", 2500, 2500)])
         self.assertEqual(len(self.sql("FROM changes('P') LIMIT 3")), 3)
 
@@ -340,23 +412,37 @@ class Cases(ProgramTest):
         for key in (3, 4):
             graph.load({"P": [{"id": key}]}, branch="side")
         for arguments, place, total in (
-            ("at := 'side'", {}, 8), ("at := 'side~1'", {}, 4), ("branch := 'side', at := 3", {}, 4), ("at := 3", {}, 3),
-            ("at := 'head~1'", {"branch": "side", "at": 3}, 1), ("at := 3", {"branch": "side", "at": 1}, 4),
+            ("at := 'side'", {}, 8),
+            ("at := 'side~1'", {}, 4),
+            ("branch := 'side', at := 3", {}, 4),
+            ("at := 3", {}, 3),
+            ("at := 'head~1'", {"branch": "side", "at": 3}, 1),
+            ("at := 3", {"branch": "side", "at": 1}, 4),
             ("at := now()", {}, 3),
         ):
             self.assertEqual(self.sql(f"SELECT sum(id) FROM scan('P', {arguments})", **place), [(total,)], arguments)
-        self.assertEqual(self.sql("SELECT b.id FROM P a, scan('P', at := 'side') b WHERE a.id = 2 ORDER BY 1"), [(1,), (3,), (4,)])
+        self.assertEqual(
+            self.sql("SELECT b.id FROM P a, scan('P', at := 'side') b WHERE a.id = 2 ORDER BY 1"), [(1,), (3,), (4,)]
+        )
         self.assertEqual([each.generation for each in graph.history("P", 1, branch="side")], [2])
         self.assertEqual(self.sql("FROM changes('P', key := NULL)"), [])
         for call, code in (
-            ("scan('P', at := 'sied')", "USAGE"), ("scan('P', branch := 'sied')", "NOT_FOUND"), ("diff('P', NULL, 1)", "USAGE"),
-            ("changes('P', since := 'side')", "NOT_FOUND"), ("changes('P', since := 'head', at := 1)", "NOT_FOUND"),
-            ("changes('P', key := 'x')", "USAGE"), ("changes('P', to_key := 1)", "USAGE"), ("diff('X', 1, 2)", "USAGE"),
-            ("changes('P', key := 1, to_key := 1)", "USAGE"), ("commits(merged := 7)", "USAGE"),
+            ("scan('P', at := 'sied')", "USAGE"),
+            ("scan('P', branch := 'sied')", "NOT_FOUND"),
+            ("diff('P', NULL, 1)", "USAGE"),
+            ("changes('P', since := 'side')", "NOT_FOUND"),
+            ("changes('P', since := 'head', at := 1)", "NOT_FOUND"),
+            ("changes('P', key := 'x')", "USAGE"),
+            ("changes('P', to_key := 1)", "USAGE"),
+            ("diff('X', 1, 2)", "USAGE"),
+            ("changes('P', key := 1, to_key := 1)", "USAGE"),
+            ("commits(merged := 7)", "USAGE"),
         ):
             self.assertEqual(self.code(self.sql, "FROM " + call), code, call)
         graph.merge("side", delete_source=True)
-        found = self.sql("SELECT (SELECT list(len(parents)) FROM commits()), (SELECT count(*) FROM commits(merged := true))")
+        found = self.sql(
+            "SELECT (SELECT list(len(parents)) FROM commits()), (SELECT count(*) FROM commits(merged := true))"
+        )
         self.assertEqual(found, [([2, 1, 1, 0], 6)])
         graph.create_checkpoint("early", at=1)
         graph.gc(keep=1)
@@ -366,7 +452,9 @@ class Cases(ProgramTest):
         graph = self.create()
         graph.query("CREATE (:P {v: 10}), (:P {v: 9.99}), (:P {v: 'n/a'})")
         graph.query("MATCH (p:P) SET p.v = 1")
-        self.assertEqual(self.sql("SELECT v::TEXT FROM scan('P', at := 'head~1') WHERE v > 9 ORDER BY v"), [("9.99",), ("10",)])
+        self.assertEqual(
+            self.sql("SELECT v::TEXT FROM scan('P', at := 'head~1') WHERE v > 9 ORDER BY v"), [("9.99",), ("10",)]
+        )
         for place, value in (("?", "head~1"), ("? || '~1'", "head")):
             found = graph.sql(f"SELECT count(*) AS n FROM scan('P', at := {place}) WHERE v > 9", [value])
             self.assertEqual(found["n"].to_pylist(), [2])
