@@ -49,7 +49,8 @@ def row_name(line: Document) -> Document:
 
 
 def change_from_json(line: Document, **of_commit: Any) -> Change:
-    change = Change(line["change"], line.get("type"), row_name(line), line.get("before"), line.get("after"), **of_commit)
+    change = Change(line["change"], line.get("type"), row_name(line), line.get("before"), line.get("after"),
+                    **of_commit)
     if "caption" in line:
         change.caption = line["caption"]
     return change

@@ -674,10 +674,11 @@ class Graph:
                 branch: str | None = None, at: Place | None = None) -> list[RowChange] | list[Blame]:
         """The changes of the node with this key or unique value, or of the edges from it to `to_key`, newest first.
 
-        blame=True gives each present property instead, with the commit that last set it. NOT_FOUND if there is no such row.
+        blame=True gives each present property instead, with the commit that last set it.
+        NOT_FOUND if there is no such row.
         """
-        lines = self._run("history", type=type, key=_key_text(key), to_key=None if to_key is None else _key_text(to_key),
-                          blame=bool(blame) or None, branch=branch, at=place(at)).lines
+        lines = self._run("history", type=type, key=_key_text(key), blame=bool(blame) or None, branch=branch,
+                          to_key=None if to_key is None else _key_text(to_key), at=place(at)).lines
         return list(map(blame_from_json, lines)) if blame else list(map(row_change_from_json, lines))
 
     def revert(self, to: Place, *, branch: str | None = None, message: str | None = None, operation: str | None = None,

@@ -8,11 +8,12 @@ from .feed import row_name
 
 
 class RowChange(NamedTuple):
-    """What one commit did to a row. `name`, `before` and `after` are as in a Change, but omit properties without a value.
+    """What one commit did to a row. `name`, `before` and `after` are as in a Change, but an insert or a delete
+    omits nulls.
 
-    `change` is "insert", "update", "delete", or "schema" if the row's properties were only added, dropped, converted or
-    renamed. `renamed_from` maps new names to old ones. A last entry "expired" has no row: `gc` has expired the changes of its
-    commit and of all earlier ones.
+    `change` is "insert", "update", "delete", or "schema" if the row's properties were only added, dropped, converted
+    or renamed. `renamed_from` maps new names to old ones. A last entry "expired" has no row: `gc` has expired the
+    changes of its commit and of all earlier ones.
     """
 
     change: str
