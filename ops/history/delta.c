@@ -2,7 +2,6 @@
 #include "ops/history/delta.h"
 #include "platform/check.h"
 #include "store/read/reader.h"
-#include "store/schema/extra.h"
 
 void op_delta_reset(op_delta *delta, st_snapshot *before, st_snapshot *after)
 {
@@ -17,34 +16,6 @@ void op_delta_reset(op_delta *delta, st_snapshot *before, st_snapshot *after)
 }
 
 /* ---- reading ---- */
-
-static int compare_labels(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-/* They are sorted, because a load may store them in any order. */
-static sluice_status put_labels(st_element node, st_json *json, sluice_error *err)
-{
-    pf_buffer labels = {0};
-    PF_ARRAY(const char *) sorted = {0};
-    sluice_status status;
-    PF_GOTO(status, done, st_element_labels(node, &labels, err));
-    ST_EACH_LABEL(label, &labels)
-    {
-        PF_GOTO(status, done, PF_ARRAY_PUSH(&sorted, err, label));
-    }
-    PF_ARRAY_SORT(&sorted, compare_labels);
-    st_json_name(json, ST_PROPERTY_LABELS);
-    st_json_array(json);
-    for (size_t i = 0; i < sorted.count; i++)
-        st_json_text(json, sorted.items[i]);
-    st_json_array_end(json);
-done:
-    free((void *)sorted.items);
-    pf_buffer_free(&labels);
-    return status;
-}
 
 static bool may_vary_in_labels(const st_snapshot *snapshot, uint64_t table)
 {
@@ -74,7 +45,7 @@ static sluice_status read_row(op_delta *delta, unsigned side, sluice_error *err)
     st_json_object(&json);
     PF_TRY(st_source_row_json(*elements, type, row.place, &json, err));
     if (shows_labels(delta, type->table))
-        PF_TRY(put_labels(row, &json, err));
+        PF_TRY(st_node_put_labels(row, &json, err));
     st_json_object_end(&json);
     PF_TRY(st_json_end(&json, false, err));
     return st_tree_parse((const char *)text->data, text->length, UINT32_MAX, &delta->trees[side], &(const char *){0},

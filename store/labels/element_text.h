@@ -21,6 +21,8 @@ sluice_status st_element_cell(st_element element, int column, st_datum *ret_cell
  * st_label_column. */
 sluice_status st_row_labels(const st_type_def *type, st_datum cell, pf_buffer *labels, sluice_error *err);
 sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err);
+/* Adds the member `_labels` to the open object. They are sorted, because a load may store them in any order. */
+sluice_status st_node_put_labels(st_element node, st_json *json, sluice_error *err);
 /* Elements with the same hash have the same table and labels. */
 sluice_status st_element_hash_labels(st_element element, uint64_t *ret_hash, sluice_error *err);
 /* Appends a node's labels as a JSON array, or a relationship's type. `columns` are all of the type; NULL gives its own labels. */

@@ -28,7 +28,7 @@ def run(bench: Any) -> None:
 
     def once(subject: str, number: int) -> None:
         ran = bench.run(*commands[subject])
-        counts.add(ran.output.count('"change":'))
+        counts.add(ran.output.count(b'"change":'))
         if len(counts) > 1:
             raise measure.Failed(f"the history and the feed have different numbers of changes: {counts}")
         for what, value in (("wall", ran.wall), ("cpu", ran.cpu)):
