@@ -334,6 +334,33 @@ static sluice_status put_labels(row_writer *w, sluice_error *err)
     return SLUICE_OK;
 }
 
+static int compare_label_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+sluice_status st_node_put_labels(st_element node, st_json *json, sluice_error *err)
+{
+    pf_buffer labels = {0};
+    PF_ARRAY(const char *) sorted = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_element_labels(node, &labels, err));
+    ST_EACH_LABEL(label, &labels)
+    {
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&sorted, err, label));
+    }
+    PF_ARRAY_SORT(&sorted, compare_label_names);
+    st_json_name(json, ST_PROPERTY_LABELS);
+    st_json_array(json);
+    for (size_t i = 0; i < sorted.count; i++)
+        st_json_text(json, sorted.items[i]);
+    st_json_array_end(json);
+done:
+    free((void *)sorted.items);
+    pf_buffer_free(&labels);
+    return status;
+}
+
 static sluice_status put_row(row_writer *w, uint64_t place, sluice_error *err)
 {
     char room[ST_ALIAS_BYTES];
