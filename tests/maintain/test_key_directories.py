@@ -15,7 +15,7 @@ SCHEMA = {
     },
 }
 FORCED = {"SLUICE_TEST_PACK": "1"}
-DIRECTORY_BATCH = 4096
+DIRECTORY_BATCH = 2048
 
 
 def make_key(number: int) -> str:
