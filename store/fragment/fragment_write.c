@@ -410,7 +410,7 @@ static sluice_status finish(st_fragment_writer *writer, st_fragment_info *ret_in
     } else {
         PF_TRY(st_output_finish(&writer->output, &writer->info.bytes, err));
         written_rows += writer->info.rows;
-        written_bytes += writer->info.bytes;
+        written_bytes += writer->is_packed ? writer->info.plain_bytes : writer->info.bytes;
     }
     *ret_info = writer->info;
     return SLUICE_OK;

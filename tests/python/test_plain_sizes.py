@@ -39,6 +39,12 @@ class PlainSizes(ProgramTest):
         self.assertAlmostEqual(plain / unpacked[0], 1, delta=0.05)
         self.assertEqual(in_splits, plain)
 
+    def test_a_statement_builds_the_index_file_of_few_long_rows(self):
+        with sluice.Graph.create(self.path("G"), SCHEMA) as graph:
+            graph.query("CREATE INDEX FOR (x:P) ON (x.text)")
+            graph.query("UNWIND range(1, 3000) AS i CREATE (:P {id: i, text: $text})", {"text": "a" * 600})
+        self.assertIn("1 of 1 files", self.done("status", "G").out)
+
 
 if __name__ == "__main__":
     main()
