@@ -93,9 +93,10 @@ def run_reader(path: str, keys: list[Key], mix: str, barrier: Barrier, gained: A
 
 def measure_memory(path: str, keys: list[Key]) -> None:
     context = multiprocessing.get_context("spawn")
+    count = READERS if len(keys) > READERS else 1  # a tiny run only tries the plumbing
     for mix in MIXES:
-        barrier, gained = context.Barrier(READERS, timeout=600), context.Value("q", 0)
-        readers = [context.Process(target=run_reader, args=(path, keys, mix, barrier, gained)) for _ in range(READERS)]
+        barrier, gained = context.Barrier(count, timeout=600), context.Value("q", 0)
+        readers = [context.Process(target=run_reader, args=(path, keys, mix, barrier, gained)) for _ in range(count)]
         for reader in readers:
             reader.start()
         for reader in readers:
