@@ -65,7 +65,7 @@ static bool wants_other_type(const st_policy *policy, const st_schema *schema, c
     const uint32_t index = (uint32_t)offer->property;
     const st_property *property = &type->properties[index];
     const bool is_vector = st_vector_length(property->type) > 0, needs_rule = policy->retypes == ST_RETYPES_RULED;
-    if (offer->is_settled || policy->retypes == ST_RETYPES_NONE || !schema->open ||
+    if (offer->is_settled || policy->retypes == ST_RETYPES_NONE || !(schema->open || policy->evolves) ||
         (is_vector ? !policy->retypes_vectors : property->type != ST_STRING) || !st_property_is_inferred(property))
         return false;
     if (is_vector && needs_rule)

@@ -32,7 +32,7 @@ typedef struct st_policy {
     bool upserts_across;  /* an upsert of a table takes the node with its unique value in another table */
     bool relabels_closed; /* an upsert adds the labels that a node lacks in a closed schema too */
     bool twins_closed; /* a relationship that its endpoints identify gets the `_id` of MERGE in a closed schema too */
-    bool evolves; /* a new property gets a column in a closed schema too. A load with --evolve sets it in its copy */
+    bool evolves;      /* a closed schema gains and retypes columns too. A load with --evolve sets it in its copy */
 } st_policy;
 
 extern const st_policy st_policies[ST_WRITER_COUNT];

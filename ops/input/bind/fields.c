@@ -42,7 +42,7 @@ sluice_status bind_is_provisional(bind_state *binder, const bind_input *input, c
     const size_t known = pf_number_map_find(&binder->facts, question);
 
     *ret_is = known == 1;
-    if (!binder->base->open || known != PF_NO_POSITION)
+    if (!(binder->base->open || input->policy.evolves) || known != PF_NO_POSITION)
         return SLUICE_OK;
     PF_TRY(
         st_column_is_provisional(binder->snapshot, type->table, type->properties[at].name, also_vector, ret_is, err));
@@ -80,7 +80,7 @@ static sluice_status find_stored_type(bind_state *binder, bind_field *field, boo
         const bool own = at >= 0 && (source->type || !type->shared || !binder->base->open);
         st_first_value first = {0};
         bool provisional = false;
-        if (own && binder->base->open)
+        if (own)
             PF_TRY(bind_is_provisional(binder, binder->input, type, at, &provisional, err));
         if (!own)
             PF_TRY(find_first_value(binder, type, field->name, &first, err));
@@ -335,7 +335,9 @@ static sluice_status consult_graph(bind_state *binder, bind_field *field, bool *
     PF_TRY(find_stored_type(binder, field, ret_known, err));
     if (!input->only && binder->mode != CO_LOAD_INSERT)
         PF_TRY(bind_find_scanned(input, field, field->name, err));
-    if (input->from_scan && field->scanned && field->loose && field->type != field->scanned->type)
+    /* A scan shows a column without values as text, which says nothing about the values that were filled in since. */
+    const bool was_empty = field->type == WK_UNTYPED && field->scanned && field->scanned->type == ST_STRING;
+    if (input->from_scan && field->scanned && field->loose && field->type != field->scanned->type && !was_empty)
         field->type = is_scanned_as_json(input, field) || st_type_kind(field->scanned->type) == ST_DECIMAL
                           ? WK_UNTYPED
                           : field->scanned->type;

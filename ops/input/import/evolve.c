@@ -99,13 +99,21 @@ sluice_status imp_check_blocked_retype(imp_inference *in, const st_type_def *typ
                            err);
 }
 
+/* Only a load by type names the table of each input. */
+static bool may_fill(const imp_job *job, const imp_table *table, const st_type_def *type)
+{
+    const char *name = table->given.type;
+
+    return !job->as_loaded || imp_is_label_name(name) || strcmp(imp_without_type_prefix(name), type->name) == 0;
+}
+
 sluice_status imp_find_provisional(imp_job *job, sluice_error *err)
 {
     for (uint32_t t = 0; job->base && t < job->base->type_count; t++) {
         const st_type_def *type = &job->base->types[t];
         bool loaded = false;
         for (uint32_t i = 0; i < job->table_count && !loaded; i++)
-            loaded = !job->as_loaded || strcmp(job->tables[i].given.type, type->name) == 0;
+            loaded = may_fill(job, &job->tables[i], type);
         for (uint32_t i = 0; loaded && i < type->property_count && !job->retypes; i++)
             PF_TRY(imp_may_retype(job, type, type->properties[i].name, &job->retypes, err));
     }
