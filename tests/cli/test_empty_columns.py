@@ -28,6 +28,21 @@ class EmptyColumns(ProgramTest):
                 found = self.done("query", graph, f"MATCH {pattern} RETURN max(x.n) AS n", "--format", "jsonl")
                 self.assertEqual(found.lines, [{"n": 10}])
 
+    def test_a_scan_is_restored_exactly_or_refused(self):
+        self.done("init", "G", "--open")
+        self.done("import", "G", self.write("t.csv", "id,n\na,\nb,\n"))
+        self.done("query", "G", "MATCH (x) SET x.n = CASE x.id WHEN 'a' THEN '1.10' ELSE '10' END")
+        scans = {
+            kind: ":t=" + self.write(f"s.{kind}", self.done("scan", "G", ":t", "--format", kind).out)
+            for kind in ("csv", "jsonl")
+        }
+        for words in (scans["csv"], "--type", "t.n=string"), (scans["jsonl"],):
+            self.done("query", "G", "MATCH (x) REMOVE x.n")
+            self.assertIn("empty so far", self.refused(4, "load", "G", scans["csv"], "--mode", "upsert").err)
+            self.done("load", "G", *words, "--mode", "upsert")
+            found = self.done("query", "G", "MATCH (x) RETURN x.n AS n ORDER BY n", "--format", "jsonl")
+            self.assertEqual(found.lines, [{"n": "1.10"}, {"n": "10"}])
+
 
 if __name__ == "__main__":
     main()

@@ -510,6 +510,8 @@ uint32_t bind_rank_of(const bind_input *input, const st_rule *rule);
 sluice_status bind_open_fields(bind_state *binder, sluice_error *err); /* of the current input */
 sluice_status bind_is_provisional(bind_state *binder, const bind_input *input, const st_type_def *type, int at,
                                   bool *ret_is, sluice_error *err);
+/* Is the input the CSV of a scan, which shows this property as text? It does so too if the property has no values. */
+bool bind_is_scanned_text(const bind_input *input, const bind_field *field);
 uint32_t bind_find_field(const bind_input *input, const char *property); /* IMP_NONE */
 /* Among all stored rows of the current input's name. */
 sluice_status bind_find_any_value(bind_state *binder, const char *name, st_first_value *ret_first, sluice_error *err);

@@ -358,15 +358,32 @@ static void doubt_new_text(const bind_state *binder, const bind_field *field, ui
         warn(binder, imp_doubt_only_words(binder->job, input->table, input->name, field->name, &field->values));
 }
 
+/* Numbers for a property without values may be text that is restored, or may have been filled in after the scan. */
+static void doubt_filled_scan(const bind_state *binder)
+{
+    const bind_input *input = binder->input;
+
+    for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++) {
+        const bool is_first_text = field->loose && field->type == ST_STRING && !field->has_stored_values;
+        if (field->role == BIND_PROPERTY && is_first_text && !field->parts.typed && bind_is_scanned_text(input, field))
+            warn(binder,
+                 imp_doubt_later_numbers(binder->job, input->table, input->name, field->name, &field->values, 0));
+    }
+}
+
 void bind_doubt_values(const bind_state *binder)
 {
     const bind_input *input = binder->input;
     const bind_field *end = input->fields.items + input->fields.count;
     uint32_t words = 0;
 
-    if (input->from_scan || input->as_stored || input->table->given.is_exported || input->only ||
-        binder->mode == CO_LOAD_DELETE)
+    if (input->as_stored || input->table->given.is_exported || input->only || binder->mode == CO_LOAD_DELETE)
         return;
+    if (input->from_scan) {
+        if (!input->policy.evolves)
+            doubt_filled_scan(binder);
+        return;
+    }
     for (const bind_field *field = input->fields.items; field < end; field++)
         if (field->role == BIND_PROPERTY && field->type != ST_STRING)
             words |= field->values.words & ~(WK_WORD_BLANK | WK_WORDS_SURE);

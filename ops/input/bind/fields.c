@@ -324,6 +324,12 @@ static bool is_scanned_as_json(const bind_input *input, const bind_field *field)
     return input->from_scan && field->scanned && field->scanned->type == ST_JSON;
 }
 
+bool bind_is_scanned_text(const bind_input *input, const bind_field *field)
+{
+    return input->from_scan && input->table->format == WK_FORMAT_CSV && field->scanned &&
+           field->scanned->type == ST_STRING;
+}
+
 /* Sets field->type to WK_UNTYPED unless the stored values decide it. *ret_known: some element or rule has the property. */
 static sluice_status consult_graph(bind_state *binder, bind_field *field, bool *ret_known, sluice_error *err)
 {
@@ -335,9 +341,8 @@ static sluice_status consult_graph(bind_state *binder, bind_field *field, bool *
     PF_TRY(find_stored_type(binder, field, ret_known, err));
     if (!input->only && binder->mode != CO_LOAD_INSERT)
         PF_TRY(bind_find_scanned(input, field, field->name, err));
-    /* A scan shows a column without values as text, which says nothing about the values that were filled in since. */
-    const bool was_empty = field->type == WK_UNTYPED && field->scanned && field->scanned->type == ST_STRING;
-    if (input->from_scan && field->scanned && field->loose && field->type != field->scanned->type && !was_empty)
+    const bool is_filled_in = input->policy.evolves && field->type == WK_UNTYPED && bind_is_scanned_text(input, field);
+    if (input->from_scan && field->scanned && field->loose && field->type != field->scanned->type && !is_filled_in)
         field->type = is_scanned_as_json(input, field) || st_type_kind(field->scanned->type) == ST_DECIMAL
                           ? WK_UNTYPED
                           : field->scanned->type;
