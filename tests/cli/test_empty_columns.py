@@ -43,6 +43,18 @@ class EmptyColumns(ProgramTest):
             found = self.done("query", "G", "MATCH (x) RETURN x.n AS n ORDER BY n", "--format", "jsonl")
             self.assertEqual(found.lines, [{"n": "1.10"}, {"n": "10"}])
 
+    def test_the_first_values_of_a_scan_are_not_united(self):
+        self.done("import", "G", self.write("t.csv", "id,n\na,\nb,\n"))
+        for column in "n", "new":
+            rows = self.write("s.csv", f'id,_labels,{column}\na,"[""t""]",1.1\nb,"[""t""]",1.10\n')
+            self.assertIn("spelling-lost", self.refused(4, "load", "G", ":t=" + rows, "--mode=upsert", "--evolve").err)
+
+    def test_nor_are_those_of_rows_that_a_unique_value_identifies(self):
+        self.done("import", "G", self.write("t.csv", "id,u\na,p\nb,q\n"))
+        self.done("query", "G", "CREATE CONSTRAINT FOR (x:t) REQUIRE x.u IS UNIQUE")
+        rows = self.write("s.csv", "u,new\np,1.1\nq,1.10\n")
+        self.assertIn("spelling-lost", self.refused(4, "load", "G", ":t=" + rows, "--mode=upsert", "--evolve").err)
+
 
 if __name__ == "__main__":
     main()

@@ -358,17 +358,37 @@ static void doubt_new_text(const bind_state *binder, const bind_field *field, ui
         warn(binder, imp_doubt_only_words(binder->job, input->table, input->name, field->name, &field->values));
 }
 
-/* Numbers for a property without values may be text that is restored, or may have been filled in after the scan. */
-static void doubt_filled_scan(const bind_state *binder)
+/* May the input choose the type of this field's values? In a closed graph it does so for a column that --evolve adds. */
+static bool is_typed_by_input(const bind_input *input, const bind_field *field)
+{
+    return field->role == BIND_PROPERTY &&
+           (field->loose || (input->policy.evolves && field->stored_type == WK_UNTYPED));
+}
+
+/* The first values of a property in the CSV of a scan may be text that is restored, or may have been filled in after the scan. */
+static void doubt_first_scanned(const bind_state *binder, const bind_field *field)
 {
     const bind_input *input = binder->input;
 
-    for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++) {
-        const bool is_first_text = field->loose && field->type == ST_STRING && !field->has_stored_values;
-        if (field->role == BIND_PROPERTY && is_first_text && !field->parts.typed && bind_is_scanned_text(input, field))
-            warn(binder,
-                 imp_doubt_later_numbers(binder->job, input->table, input->name, field->name, &field->values, 0));
-    }
+    if (field->type == ST_STRING && !input->policy.evolves && bind_is_scanned_text(input, field))
+        warn(binder, imp_doubt_later_numbers(binder->job, input->table, input->name, field->name, &field->values, 0));
+    if (field->type != ST_FLOAT64)
+        return;
+    const imp_floats floats = {field->stored_type, .is_key = field->is_key};
+    const imp_finding_note doubt = imp_doubt_digits(binder->job, input->name, field->name, &field->values, floats);
+    if (doubt.code == OP_WARN_SPELLING_LOST) /* a scan writes no float as 1.10, but may write any number of digits */
+        warn(binder, doubt);
+}
+
+static void doubt_scanned_values(const bind_state *binder)
+{
+    const bind_input *input = binder->input;
+
+    if (input->table->format != WK_FORMAT_CSV)
+        return;
+    for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++)
+        if (is_typed_by_input(input, field) && !field->has_stored_values && !field->parts.typed)
+            doubt_first_scanned(binder, field);
 }
 
 void bind_doubt_values(const bind_state *binder)
@@ -380,15 +400,14 @@ void bind_doubt_values(const bind_state *binder)
     if (input->as_stored || input->table->given.is_exported || input->only || binder->mode == CO_LOAD_DELETE)
         return;
     if (input->from_scan) {
-        if (!input->policy.evolves)
-            doubt_filled_scan(binder);
+        doubt_scanned_values(binder);
         return;
     }
     for (const bind_field *field = input->fields.items; field < end; field++)
         if (field->role == BIND_PROPERTY && field->type != ST_STRING)
             words |= field->values.words & ~(WK_WORD_BLANK | WK_WORDS_SURE);
     for (const bind_field *field = input->fields.items; field < end; field++) {
-        if (field->role != BIND_PROPERTY || !field->loose || (field->parts.typed && !field->is_respelled))
+        if (!is_typed_by_input(input, field) || (field->parts.typed && !field->is_respelled))
             continue;
         if (!field->has_stored_values)
             warn(binder, imp_doubt_serials(binder->job, input->table, input->name, field->name, &field->values));
