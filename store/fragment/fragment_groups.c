@@ -3,9 +3,19 @@
 #include "platform/check.h"
 #include "store/format/binary.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/unpacked.h"
 
 /* A writer holds so much in memory. A larger batch is a group of its own, and is written at once. */
 #define GROUP_BYTES (UINT64_C(4) << 20)
+#define BUDGET_PART 4u /* of that for decoded columns, which a group may take in a process with little memory */
+
+/* A file of one column may be a key directory, whose bytes must depend only on its keys. */
+static uint64_t limit_group(const fg_groups *groups)
+{
+    const uint64_t share = st_unpacked_budget() / BUDGET_PART;
+
+    return groups->columns > 1 && share < GROUP_BYTES ? share : GROUP_BYTES;
+}
 
 static sluice_status note_batch(fg_groups *groups, const st_arrow_batch *batch, sluice_error *err)
 {
@@ -35,10 +45,12 @@ static sluice_status add_pieces(fg_groups *groups, const st_arrow_batch *batch, 
 sluice_status fg_groups_begin_batch(fg_groups *groups, const st_arrow_batch *batch, uint64_t body_length,
                                     sluice_error *err)
 {
-    if (groups->bytes + body_length > GROUP_BYTES)
+    const uint64_t limit = limit_group(groups);
+
+    if (groups->bytes + body_length > limit)
         PF_TRY(fg_groups_flush(groups, err));
     PF_TRY(note_batch(groups, batch, err));
-    groups->is_open = body_length <= GROUP_BYTES;
+    groups->is_open = body_length <= limit;
     return groups->is_open ? add_pieces(groups, batch, body_length, err) : SLUICE_OK;
 }
 
