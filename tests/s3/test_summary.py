@@ -98,7 +98,8 @@ class Summaries(GraphTest):
         self.done("load", self.graph, *(self.people(first, 100_000) for first in range(0, 600_000, 100_000)))
         self.assertEqual(len(self.shards()), 2)
         self.names = {n: f"name {n}" for n in range(0, 600_000, 499)}
-        self.check(bound=6)  # the root, the log, and the footer and one range of a shard and of a fragment
+        # The root, the log, the footer and one range of a shard, and the footer and two columns of a packed fragment.
+        self.check(bound=7)
 
     def test_branches_backups_and_earlier_commits(self):
         self.add(0, 12)
