@@ -149,7 +149,7 @@ static const struct {
     {"UpgradeResult", "upgrade ", "{from:int,to:int,upgraded:bool}", NULL},
     {"Verification", "verify ", "{problems:[{object:text,type:?text,problem:text}],ok:bool,checked:int}", NULL},
     {"TypeStatus", "",
-     "{type:text,kind:text,rows:int,bytes:int,fragments:int,indexed:int,"
+     "{type:text,kind:text,rows:int,bytes:int,plain_bytes:int,fragments:int,indexed:int,"
      "indexes?:[{index:text,kind:text,wanted:int,built:int,bytes:int}]}", NULL},
     {"Status", "status ",
      "{graph_id:id,disk_bytes?:int,quota_bytes?:int,retention_missing?:bool,format:int,"
