@@ -75,7 +75,7 @@ class Hosted(ServeTest):
             (0, "import", "GRAPH", "P=more.csv"), (0, "imports", "show", "GRAPH"), (0, "undo", "GRAPH", "head", "--message", "m"),
             (0, "search", "GRAPH", "P", "--on", "v", "--text", "mine"),
             (0, "neighbors", "GRAPH", "P", "1"), (0, "log", "GRAPH"), (0, "show", "GRAPH", "head"),
-            (0, "diff", "GRAPH", "main", "b"), (0, "changes", "GRAPH"), (0, "status", "GRAPH"), (0, "verify", "GRAPH"),
+            (0, "history", "GRAPH", "P", "1"), (0, "diff", "GRAPH", "main", "b"), (0, "changes", "GRAPH"), (0, "status", "GRAPH"), (0, "verify", "GRAPH"),
             (0, "checkpoint", "create", "GRAPH", "c"), (8, "checkpoint", "create", "GRAPH", "c"), (0, "checkpoint", "list", "GRAPH"),
             (0, "optimize", "GRAPH"), (0, "index", "GRAPH"), (0, "schema", "show", "GRAPH"), (0, "schema", "plan", "GRAPH", "s2.json"),
             (0, "schema", "apply", "GRAPH", "s2.json"), (4, "schema", "apply", "GRAPH", "p.csv"), (0, "revert", "GRAPH", "--to", "c"),
