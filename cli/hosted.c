@@ -362,7 +362,7 @@ static sluice_status dispatch_once(cli_run *run, sluice_error *err)
         return host_run_on_copy(NULL, &handover.job, destination_of(call), &(bool){true}, err);
     if (op_is_url(call->path) || call->op->traits & OP_NO_GRAPH || pf_is_s3_url(call->path))
         return op_run(call, err);
-    if (call->op != &op_init_def)
+    if (call->op != &op_init_def && call->op != &op_clone_def)
         PF_TRY(cli_check_name(call->path, call->op->traits & OP_WRITES && !op_is_preview(call), &hidden, err));
     if (call->op->traits & OP_LOCAL && !destination_of(call))
         return run_local(call, err);

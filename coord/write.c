@@ -16,6 +16,7 @@
 #include "platform/process/tally.h"
 #include "store/graph/guard.h"
 #include "store/graph/term.h"
+#include "store/graph/remote.h"
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
 
@@ -176,9 +177,13 @@ static void init_run(co_run *run, st_graph *graph, const co_request *request)
 
 /* This precedes the stages, because neither a leader of the commit queue nor the receipt of an earlier attempt may acknowledge
  * a write that the guard refuses. */
-static sluice_status check_guard(st_graph *graph, const co_request *request, sluice_error *err)
+static sluice_status check_guard(st_graph *graph, const co_request *request, const co_adapter *adapter, sluice_error *err)
 {
-    if (request->dry_run || st_guard_check(st_graph_volume(graph), err) == SLUICE_OK)
+    if (request->dry_run)
+        return SLUICE_OK;
+    if (!adapter->receives)
+        PF_TRY(st_replica_refuse_write(graph, err));
+    if (st_guard_check(st_graph_volume(graph), err) == SLUICE_OK)
         return SLUICE_OK;
     if (err) {
         err->phase = SLUICE_PHASE_PREPARE;
@@ -194,7 +199,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     co_run run;
     PF_ASSERT(!pf_id_is_nil(&request->operation));
     PF_TRY(co_adapter_check(graph, adapter, err));
-    PF_TRY(check_guard(graph, request, err));
+    PF_TRY(check_guard(graph, request, adapter, err));
     init_run(&run, graph, request);
     run.adapter = adapter;
     run.context = context;

@@ -22,6 +22,8 @@
 #include "store/bucket/bucket.h"
 #include "store/graph/guard.h"
 #include "store/schema/nearest.h"
+#include "store/graph/remote.h"
+#include "ops/table.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -47,6 +49,8 @@ static sluice_status check_guard(const op_call *call, sluice_error *err)
     const bool writes = call->op && call->op->traits & OP_WRITES && !(call->op->traits & OP_LOCAL);
     if (!writes || (call->op->traits & OP_SHORT && call->op->traits & OP_COMMITS)) /* it looks up no receipt itself */
         return SLUICE_OK;
+    if (!op_is_preview(call) && (call->op->traits & OP_COMMITS || call->op == &op_parts_begin_def))
+        PF_TRY(st_replica_refuse_write(call->graph, err)); /* before any input is read */
     if (op_is_preview(call) || st_guard_check(st_graph_volume(call->graph), err) == SLUICE_OK)
         return SLUICE_OK;
     if (err && is_set(call, "op-id") && !call->has_generated_id) { /* an earlier attempt may have committed */

@@ -16,6 +16,7 @@
     X(checkpoint_create)                                                                                               \
     X(checkpoint_delete)                                                                                               \
     X(checkpoint_list)                                                                                                 \
+    X(clone)                                                                                                           \
     X(count)                                                                                                           \
     X(describe)                                                                                                        \
     X(diff)                                                                                                            \
@@ -41,8 +42,10 @@
     X(parts_renew)                                                                                                     \
     X(parts_stage)                                                                                                     \
     X(path)                                                                                                            \
+    X(pull)                                                                                                            \
     X(query)                                                                                                           \
     X(recover)                                                                                                         \
+    X(remote)                                                                                                          \
     X(revert)                                                                                                          \
     X(salvage)                                                                                                         \
     X(scan)                                                                                                            \

@@ -122,6 +122,14 @@
     X(PURGE_AFTER_FRAME, "purge.after_frame")                                                                          \
     X(PURGE_AFTER_SEGMENT, "purge.after_segment")                                                                      \
     X(PURGE_AFTER_COMMIT, "purge.after_commit")                                                                        \
+    X(RECEIVE_AFTER_DOWNLOAD, "receive.after_download")                                                                \
+    X(RECEIVE_AFTER_PLACE, "receive.after_place")                                                                      \
+    X(RECEIVE_AFTER_SEGMENT, "receive.after_segment")                                                                  \
+    X(RECEIVE_AFTER_COMMIT, "receive.after_commit")                                                                    \
+    X(RECEIVE_AFTER_GC, "receive.after_gc")                                                                            \
+    X(REMOTE_BEFORE_REMOVE, "remote.before_remove")                                                                    \
+    X(REMOTE_AFTER_REMOVE, "remote.after_remove")                                                                      \
+    X(CLONE_BEFORE_PUBLISH, "clone.before_publish")                                                                    \
     X(INIT_AFTER_LAYOUT, "init.after_layout")                                                                          \
     X(INIT_BEFORE_PUBLISH, "init.before_publish")                                                                      \
     X(INIT_AFTER_PUBLISH, "init.after_publish")                                                                        \

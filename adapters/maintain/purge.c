@@ -429,21 +429,7 @@ done:
 static sluice_status rotate(void *context, sluice_error *err)
 {
     purge *job = context;
-    st_log *log = NULL;
-    lk_lockfile *locks = NULL;
-    char directory[64], path[96];
-    sluice_status status;
-    st_branch_folder(job->incarnation, directory);
-    (void)snprintf(path, sizeof path, "%s/locks", directory);
-    PF_TRY(st_graph_log(job->graph, job->incarnation, &log, err));
-    PF_TRY(lk_lockfile_open(st_graph_volume(job->graph), path, &locks, err));
-    PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
-    PF_GOTO(status, done, co_make_reliable(job->graph, log, err));
-    job->boundary = st_log_end(log).number;
-    status = co_rotate_log(job->graph, log, err);
-done:
-    lk_lockfile_close(locks);
-    return status;
+    return co_start_segment(job->graph, job->incarnation, &job->boundary, err);
 }
 
 /* A fold is dropped if another writer's lands first, and that one may leave some of the old edits. */

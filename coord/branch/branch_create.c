@@ -18,6 +18,7 @@
 #include "platform/reason.h"
 #include "store/graph/transaction.h"
 #include "store/read/place.h"
+#include "store/graph/remote.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -170,6 +171,7 @@ sluice_status co_branch_create(st_graph *graph, const co_branch_request *request
 {
     *ret_receipt = (co_branch_receipt){0};
     creation call = {graph, request, ret_receipt};
+    PF_TRY(st_replica_refuse_write(graph, err));
     PF_ASSERT(!pf_id_is_nil(&request->operation));
     sluice_status status = st_graph_transact(graph, create_once, &call,
                                              pf_deadline_in_ms(request->wait_ms ? request->wait_ms : CO_WAIT_MS), err);

@@ -25,6 +25,7 @@
 #include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
 #include "store/graph/transaction.h"
+#include "store/graph/remote.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -317,6 +318,7 @@ sluice_status co_branch_delete(st_graph *graph, const co_branch_request *request
     sluice_status status;
     PF_ASSERT(!pf_id_is_nil(&request->operation));
     *ret_receipt = (co_branch_receipt){0};
+    PF_TRY(st_replica_refuse_write(graph, err));
     PF_GOTO(status, done, digest_request(request, &del.digest, err));
     PF_GOTO(status, done, lk_lockfile_open(st_graph_volume(graph), "locks/graph", &del.graph_locks, err));
     status = st_graph_transact(graph, delete_once, &del, del.deadline, err);

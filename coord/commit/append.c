@@ -87,6 +87,25 @@ sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err)
     return st_log_rotate(log, &(st_opening_source){.context = &context, .encode = encode_healed}, err);
 }
 
+sluice_status co_start_segment(st_graph *graph, uint64_t incarnation, uint64_t *ret_last, sluice_error *err)
+{
+    st_log *log = NULL;
+    lk_lockfile *locks = NULL;
+    char directory[64], path[96];
+    sluice_status status;
+    st_branch_folder(incarnation, directory);
+    (void)snprintf(path, sizeof path, "%s/locks", directory);
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    PF_TRY(lk_lockfile_open(st_graph_volume(graph), path, &locks, err));
+    PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
+    PF_GOTO(status, done, co_make_reliable(graph, log, err));
+    *ret_last = st_log_end(log).number;
+    status = co_rotate_log(graph, log, err);
+done:
+    lk_lockfile_close(locks);
+    return status;
+}
+
 sluice_status co_drop_segments(st_graph *graph, st_log *log, uint64_t horizon, const uint64_t *spared, size_t count,
                                sluice_error *err)
 {

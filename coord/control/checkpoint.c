@@ -11,6 +11,7 @@
 #include "platform/clock.h"
 #include "platform/digest_texts.h"
 #include "store/graph/transaction.h"
+#include "store/graph/remote.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -210,6 +211,7 @@ static sluice_status call_once(void *context, sluice_error *err)
 
 static sluice_status transact(checkpoint_call call, sluice_error *err)
 {
+    PF_TRY(st_replica_refuse_write(call.graph, err));
     sluice_status status = st_graph_transact(call.graph, call_once, &call, deadline_of(call.request), err);
     if (status != SLUICE_OK && err)
         pf_id_text(&call.request->operation, err->operation_id);

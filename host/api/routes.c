@@ -5,6 +5,7 @@
 #include "host/request/copy.h"
 #include "ops/operation.h"
 #include "ops/table.h"
+#include "ops/remote/origin.h"
 #include <string.h>
 #include <strings.h>
 
@@ -13,6 +14,8 @@ static const op_def all_jobs = {.name = "list_jobs", .fields = op_no_fields};
 static const api_route of_host[] = {
     {&all_jobs, "list", "GET", HOST_OPERATOR, API_BODY_REQUEST, true, NULL},
     {&host_copy_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
+    {&op_send_commits_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
+    {&op_send_files_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
     {&op_jobs_def, "list", "GET", HOST_READER, API_BODY_REQUEST, true, NULL},
     {&op_cancel_def, "cancel", "POST", HOST_READER, API_BODY_REQUEST, true, NULL},
 };
@@ -88,7 +91,9 @@ bool api_is_parameter(const op_field *field)
 
 const char *api_default_type(const api_route *route)
 {
-    return route->op == &host_copy_def ? API_BYTES : route->one_document ? API_JSON : API_JSON_LINES;
+    if (route->op == &host_copy_def || route->op == &op_send_commits_def || route->op == &op_send_files_def)
+        return API_BYTES;
+    return route->one_document ? API_JSON : API_JSON_LINES;
 }
 
 bool api_returns_list(const api_route *route)

@@ -5,7 +5,7 @@
  * ordinary operation on it with its own rights, and deletes it. So the host writes no file for anybody, and both
  * commands keep their checks and crash rules.
  *
- * The stream is a sequence of entries: a line "- PATH" is a directory, a line "SIZE PATH" is followed by a file's bytes.
+ * The stream has a frame for each directory and file (store/transfer/frames.h).
  */
 #ifndef HOST_REQUEST_COPY_H
 #define HOST_REQUEST_COPY_H

@@ -6,6 +6,7 @@
 #include "host/request/copy.h"
 #include "ops/cypher/statement.h"
 #include "ops/table.h"
+#include "ops/remote/origin.h"
 #include <string.h>
 
 bool host_words_are_good(const st_node *words)
@@ -53,12 +54,14 @@ static const op_def *find_statement(const st_node *params)
 
 const op_def *host_find_operation(const char *command, const st_node *params)
 {
+    static const op_def *const transfers[] = {&host_copy_def, &op_send_commits_def, &op_send_files_def};
     const st_node *words = op_member(params, "words");
     const char *name = words ? command : op_member_text(params, "operation");
     if (!name || (words && !host_words_are_good(words)))
         return NULL;
-    if (!words && strcmp(name, host_copy_def.name) == 0)
-        return &host_copy_def;
+    for (size_t i = 0; !words && i < sizeof transfers / sizeof(const op_def *); i++)
+        if (strcmp(name, transfers[i]->name) == 0)
+            return transfers[i];
     const op_def *op = words ? find_command(name, words->first) : op_find(name);
     if (op == &op_query_def)
         return find_statement(params);

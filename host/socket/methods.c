@@ -20,6 +20,7 @@
 #include "ops/cypher/statement.h"
 #include "ops/table.h"
 #include "platform/reason.h"
+#include "ops/remote/origin.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -176,6 +177,8 @@ static bool needs_one_place(const op_def *op, const st_node *params)
         return !statement_asks_for_pool(params);
     if (op == &op_scan_def)
         return op_member_text(op_member(params, "request"), "split") != NULL;
+    if (op == &op_send_commits_def || op == &op_send_files_def) /* replicas must not wait for each other */
+        return true;
     return op == &op_splits_def || op == &op_parts_begin_def || op == &op_parts_stage_def || op == &op_parts_end_def;
 }
 

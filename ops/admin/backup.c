@@ -240,6 +240,13 @@ static bool is_within_grace(void *context, const co_backup_report *so_far)
     return watch->interrupted_ns == 0 || pf_monotonic_ns() - watch->interrupted_ns < GRACE_NS;
 }
 
+sluice_status op_read_lag(const op_call *call, uint64_t *lag_ms, sluice_error *err)
+{
+    if (op_given(call, "lag") && (!st_parse_seconds(op_text(call, "lag"), lag_ms) || *lag_ms == 0 || *lag_ms > 86400000))
+        return pf_fail(err, SLUICE_USAGE, "--lag must be a number of seconds from 0.001 to 86400");
+    return SLUICE_OK;
+}
+
 static sluice_status follow(op_call *call, sluice_error *err)
 {
     co_follower *follower = NULL;
@@ -248,8 +255,7 @@ static sluice_status follow(op_call *call, sluice_error *err)
     grace watch = {0};
     const co_backup_hooks hooks = {.progress = is_within_grace, .context = &watch};
     uint64_t lag_ms = 1000;
-    if (op_given(call, "lag") && (!st_parse_seconds(op_text(call, "lag"), &lag_ms) || lag_ms == 0 || lag_ms > 86400000))
-        return pf_fail(err, SLUICE_USAGE, "--lag must be a number of seconds from 0.001 to 86400");
+    PF_TRY(op_read_lag(call, &lag_ms, err));
     PF_TRY(co_follower_open(call->graph, call->path, op_text(call, "destination"), hooks, &follower, err));
     sluice_status status = op_outlet_open(call, &watch.outlet, err);
     if (status == SLUICE_OK && pf_is_s3_url(op_text(call, "destination")))

@@ -15,4 +15,7 @@ typedef struct op_backup_watch { /* the call's context */
 
 extern const op_def op_backup_watched_def;
 
+/* Replaces *lag_ms by the field "lag" of a follower, if that is given. */
+sluice_status op_read_lag(const op_call *call, uint64_t *lag_ms, sluice_error *err);
+
 #endif

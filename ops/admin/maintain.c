@@ -9,6 +9,7 @@
 #include "platform/process/watch.h"
 #include "platform/volume/allowance.h"
 #include "store/labels/source.h"
+#include "store/graph/remote.h"
 
 #define COMMON_FIELDS                                                                                                  \
     {"types", 0, OP_LIST, "TYPE", "the types, or labels for the types that hold them (default: all)", OP_OPERAND},     \
@@ -98,6 +99,13 @@ static sluice_status run_purge(op_call *call, const co_maintain_options *options
     return co_purge(call->graph, options, call->owns_process, &executor, ret_result, ret_clean, err);
 }
 
+static bool has_thresholds(const op_call *call)
+{
+    if (call->op->fields == index_fields || op_given(call, "purge"))
+        return false;
+    return op_given(call, "if-fragments") || op_given(call, "if-edits") || op_given(call, "if-dead");
+}
+
 static sluice_status maintain_types(op_call *call, sluice_error *err)
 {
     co_maintain_options options = {.kind = call->op->fields == index_fields ? CO_INDEX : CO_OPTIMIZE,
@@ -118,6 +126,13 @@ static sluice_status maintain_types(op_call *call, sluice_error *err)
     co_maintain_result result = {0};
     st_reach clean = {0};
     sluice_status status;
+    bool is_replica = false;
+    if (has_thresholds(call)) {
+        PF_TRY(op_open(call, PF_READ, err));
+        PF_TRY(st_graph_is_replica(call->graph, &is_replica, err));
+    }
+    if (is_replica) /* it receives what its origin optimizes, so nothing is ever due, and a host's schedule does not fail */
+        return report_tables(call, &result, &clean, err);
     if (options.kind == CO_OPTIMIZE) {
         PF_TRY(op_read_compression(call, &options.compression, err));
         options.keeps_compression = op_arg(call, "compress")->denied;

@@ -231,6 +231,22 @@ class Graph:
         return cls._create(lib.sluice_open_or_create, path, schema, mode)
 
     @classmethod
+    def clone(cls, source: Path, path: Path, *, replica: bool = False, branch: str | None = None,
+              depth: int | None = None, expiry: str | None = None, progress: Progress | None = None) -> Graph:
+        """Makes a read-only replica in the new directory `path`, and opens it. It requires replica=True.
+
+        `source` is a directory, an s3:// address, or a graph's URL, whose token is the variable SLUICE_TOKEN.
+        With expiry="local", only its own gc expires history. `progress` receives the commits and bytes so far.
+        """
+        request = {"source": os.fspath(source), "replica": bool(replica), "branch": branch, "depth": depth,
+                   "expiry": expiry}
+        cloning = Operation("clone", {name: value for name, value in request.items() if value is not None},
+                            progress=progress)
+        call_library(cloning, path=os.fspath(path))
+        cloning.log_warnings("sluice.replica")
+        return cls.open(path)
+
+    @classmethod
     def temporary(cls, schema: Schema | None = None, *, mode: WriteMode = "optimistic") -> Graph:
         """Creates a private graph in a temporary directory. `close` deletes it, so finish all reads first."""
         from . import _temporary  # a mere client of a host needs no fcntl
@@ -773,6 +789,19 @@ class Graph:
     def delete_checkpoint(self, name: str) -> None:
         """Deletes a checkpoint."""
         self._run("checkpoint_delete", name=name)
+
+    # ---- replicas ----
+
+    def pull(self, *, progress: Progress | None = None) -> Document:
+        """Brings a replica up to date with its origin. The result counts the "commits", "files" and "bytes"."""
+        done = self._run("pull", progress=progress)
+        done.log_warnings("sluice.replica")
+        return done.document
+
+    def remote(self, *, set_url: Path | None = None, expiry: str | None = None, detach: bool = False) -> Document:
+        """A replica's "origin", and how many commits it is "behind". The arguments change or end that link."""
+        return self._run("remote", set_url=None if set_url is None else os.fspath(set_url), expiry=expiry,
+                         detach=bool(detach)).document
 
     # ---- maintenance ----
 

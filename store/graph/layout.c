@@ -11,6 +11,7 @@
 #include "store/format/document.h"
 #include "store/format/fields.h"
 #include "store/graph/term.h"
+#include "store/graph/remote.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -20,7 +21,7 @@
 static const char *const folders[] = {"control", "refs",       "branches", "schema", "tables", "attempts",
                                       "locks",   "quarantine", "audit",    "cache",  "trash"};
 static const char *const files[] = {ST_FORMAT_FILE,  ST_FORMAT_NEW,  ST_INFO_FILE,     ST_INTENTS_FILE, ST_CLAIMS_FILE,
-                                    ST_RESERVE_FILE, ST_BACKUP_FILE, ST_BACKUP_BEFORE, ST_BACKUP_NEW,   PF_LINKS_FILE};
+                                    ST_RESERVE_FILE, ST_BACKUP_FILE, ST_BACKUP_BEFORE, ST_BACKUP_NEW,   PF_LINKS_FILE, ST_REMOTE_FILE, ST_REMOTE_NEW};
 static const char *const mode_names[] = {
     [ST_MODE_OPTIMISTIC] = "optimistic", [ST_MODE_SINGLE] = "single", [ST_MODE_QUEUED] = "queued"};
 
@@ -190,6 +191,7 @@ static const st_field info_fields[] = {
     ST_FIELD_ID(st_graph_info, id, "id"),
     ST_FIELD_U64(st_graph_info, created_us, "created"),
     ST_FIELD_WORD(st_graph_info, mode, mode_names, "mode"),
+    ST_FIELD_BOOL(st_graph_info, is_clone, "clone", .presence = ST_OPTIONAL),
     {0},
 };
 

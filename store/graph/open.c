@@ -173,6 +173,7 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
     if (access == PF_WRITE)
         PF_GOTO(status, failed, pf_sync_dir(volume, "", err));
     graph->mode = info.mode;
+    graph->is_clone = info.is_clone;
     if (pf_volume_is_sim(volume))
         graph->filesystem = (pf_filesystem){.class_name = "sim", .journal = true};
     if (st_is_bucket(volume))

@@ -553,7 +553,7 @@ done:
 
 /* ---- generation 1 ---- */
 
-static sluice_status first_commit(generation_build *build, const pf_id *id, sluice_error *err)
+static sluice_status first_commit(generation_build *build, const st_commit *root, sluice_error *err)
 {
     st_generation *generation = &build->generation;
     st_delta nothing = {0};
@@ -563,13 +563,13 @@ static sluice_status first_commit(generation_build *build, const pf_id *id, slui
         return pf_fail_memory(err);
     generation->commit_count = 1;
     st_commit *commit = &generation->commits[0];
-    commit->id = *id;
-    commit->minted_us = commit->time_us = pf_wall_us();
+    commit->id = root->id;
+    commit->minted_us = commit->time_us = root->time_us;
     memcpy(commit->kind, "init", 5);
     memcpy(commit->actor, "cli", 4);
     PF_TRY(st_changes_encode(&nothing.changes, &edits, &build->space->scratch, err));
     PF_TRY(attach_scratch(build, &commit->changes_attachment, err));
-    generation->head = *id;
+    generation->head = root->id;
     generation->head_time_us = commit->time_us;
     return SLUICE_OK;
 }
@@ -578,6 +578,14 @@ sluice_status st_generation_build_first(const st_schema *schema, const pf_sha256
                                         const pf_id *commit, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
                                         sluice_error *err)
 {
+    return st_generation_build_root(schema, schema_identity, row_block, &(st_commit){.id = *commit, .time_us = pf_wall_us()},
+                                    ret_manifest, ret_attachments, err);
+}
+
+sluice_status st_generation_build_root(const st_schema *schema, const pf_sha256 *schema_identity, uint64_t row_block,
+                                       const st_commit *root, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
+                                       sluice_error *err)
+{
     st_workspace space = {0};
     generation_build build = {.space = &space,
                               .bytes = ret_attachments,
@@ -585,9 +593,9 @@ sluice_status st_generation_build_first(const st_schema *schema, const pf_sha256
                                              .number = 1,
                                              .schema_identity = *schema_identity,
                                              .row_block = row_block,
-                                             .next_row = row_block}};
+                                             .next_row = row_block > 0 ? row_block : 1}};
     sluice_status status;
-    PF_GOTO(status, done, first_commit(&build, commit, err));
+    PF_GOTO(status, done, first_commit(&build, root, err));
     PF_GOTO(status, done, st_entries_adopt(&build.entries, schema, err));
     PF_GOTO(status, done, make_pages(&build, 0, build.entries.count, false, err));
     PF_GOTO(status, done, st_manifest_encode(&build.generation, NULL, &space.listed, ret_manifest, err));

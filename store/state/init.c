@@ -15,6 +15,8 @@
 #include "platform/failpoint.h"
 #include "store/schema/points.h"
 #include "store/state/state.h"
+#include "store/state/build.h"
+#include "store/schema/grow.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,8 +131,8 @@ static sluice_status encode_first(void *context, pf_buffer *manifest, pf_buffer 
     return st_opening_build_first(manifest, attachments, err);
 }
 
-/* Branch main at generation 1. */
-static sluice_status make_main(pf_volume *volume, const st_schema *schema, const pf_sha256 *identity, sluice_error *err)
+/* Branch main at generation 1. `root` is NULL unless the graph is a clone. */
+static sluice_status make_main(pf_volume *volume, const st_schema *schema, const pf_sha256 *identity, const st_commit *root, sluice_error *err)
 {
     static const pf_sha256 nothing;
     pf_buffer opening = {0}, opened = {0}, manifest = {0}, attachments = {0}, ref = {0};
@@ -144,7 +146,10 @@ static sluice_status make_main(pf_volume *volume, const st_schema *schema, const
 
     PF_GOTO(status, done, st_opening_build_first(&opening, &opened, err));
     PF_GOTO(status, done, st_branch_make_on(volume, ST_MAIN_INCARNATION, 0, &nothing, &opening, &opened, err));
-    PF_GOTO(status, done,
+    if (root) /* its origin numbers rows from the same first block */
+        PF_GOTO(status, done, st_generation_build_root(schema, identity, 0, root, &manifest, &attachments, err));
+    else
+        PF_GOTO(status, done,
             st_generation_build_first(schema, identity, ST_ROW_BLOCK, &commit, &manifest, &attachments, err));
     st_branch_folder(ST_MAIN_INCARNATION, folder);
     PF_GOTO(status, done, st_log_open(volume, folder, ST_MAIN_INCARNATION, PF_WRITE, &log, err));
@@ -167,7 +172,7 @@ done:
 }
 
 /* Everything but FORMAT, durable. */
-static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_graph_info *info, bool compact,
+static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_graph_info *info, bool compact, const st_commit *root,
                               sluice_error *err)
 {
     st_control control = {.next_table = ST_FIRST_TABLE,
@@ -179,13 +184,15 @@ static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_gra
     PF_TRY(st_layout_clear(volume, err));
     PF_TRY(st_layout_make(volume, compact, err));
     PF_TRY(PF_FAILPOINT(INIT_AFTER_LAYOUT, err));
-    st_schema_assign_ids(schema, &control.next_table, &control.next_property);
+    if (!root)
+        st_schema_assign_ids(schema, &control.next_table, &control.next_property);
     for (uint32_t i = 0; i < schema->type_count; i++)
-        PF_TRY(st_table_make_folders(volume, schema->types[i].table, err));
+        if (schema->types[i].table < ST_DERIVED_ID_FIRST) /* a clone may have thousands of others, made on demand */
+            PF_TRY(st_table_make_folders(volume, schema->types[i].table, err));
     PF_TRY(st_schema_store(volume, schema, &identity, err));
     PF_TRY(st_info_write(volume, info, err));
     PF_TRY(st_control_make(volume, &control, err));
-    PF_TRY(make_main(volume, schema, &identity, err));
+    PF_TRY(make_main(volume, schema, &identity, root, err));
     return pf_sync_dir(volume, "", err);
 }
 
@@ -215,9 +222,9 @@ static sluice_status commit(pf_volume *volume, sluice_error *err)
 }
 
 static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, bool compact, pf_id id,
-                             pf_id *ret_graph_id, sluice_error *err)
+ const st_commit *root, pf_id *ret_graph_id, sluice_error *err)
 {
-    st_graph_info info = {.id = id, .created_us = pf_wall_us(), .mode = mode};
+    st_graph_info info = {.id = id, .created_us = pf_wall_us(), .mode = mode, .is_clone = root != NULL};
     lk_lockfile *lock = NULL;
     bool there = false;
     sluice_status status;
@@ -233,7 +240,7 @@ static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode
     }
     /* Again under the lock: the other one may have used it up and died, or we created it beside its own. */
     PF_GOTO(status, done, begin(volume, err));
-    status = make_all(volume, schema, &info, compact, err);
+    status = make_all(volume, schema, &info, compact, root, err);
     if (status != SLUICE_OK) {
         if (err) /* what a log inside says of its own records is not said of the graph */
             err->committed = err->acknowledged = SLUICE_FALSE;
@@ -249,7 +256,12 @@ done:
 sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                                sluice_error *err)
 {
-    return init_on(volume, schema, mode, false, pf_id_new(), ret_graph_id, err);
+    return init_on(volume, schema, mode, false, pf_id_new(), NULL, ret_graph_id, err);
+}
+
+sluice_status st_graph_init_clone(pf_volume *volume, st_schema *schema, const st_commit *root, sluice_error *err)
+{
+    return init_on(volume, schema, ST_MODE_OPTIMISTIC, false, pf_id_new(), root, &(pf_id){0}, err);
 }
 
 /* ---- at a path ---- */
@@ -333,7 +345,7 @@ typedef struct bucket_init {
 static sluice_status init_once(void *context, sluice_error *err)
 {
     bucket_init *init = context;
-    return init_on(init->volume, init->schema, ST_MODE_OPTIMISTIC, true, init->id, &init->id, err);
+    return init_on(init->volume, init->schema, ST_MODE_OPTIMISTIC, true, init->id, NULL, &init->id, err);
 }
 
 sluice_status st_graph_init_in_bucket(pf_volume *volume, st_schema *schema, pf_id id, sluice_error *err)
@@ -371,7 +383,7 @@ static sluice_status init_at(const char *path, st_schema *schema, st_write_mode 
     }
     sluice_status status = prepare_folder(path, true, &volume, err);
     if (status == SLUICE_OK)
-        status = init_on(volume, schema, mode, compact, id, ret_graph_id, err);
+        status = init_on(volume, schema, mode, compact, id, NULL, ret_graph_id, err);
     pf_volume_close(volume);
     return status;
 }

@@ -250,6 +250,32 @@ sluice_status st_notes_merge(const st_view *base, const st_view *ours, const st_
     return status;
 }
 
+sluice_status st_notes_replace(const st_view *base, const st_schema *schema, const char *text, size_t length,
+                               st_delta *delta, sluice_error *err)
+{
+    st_table_entry entry = {.name = strndup(text, length)};
+    st_notes ours = {0}, theirs = {0};
+    sluice_status status;
+
+    if (!entry.name)
+        return pf_fail_memory(err);
+    PF_GOTO(status, done, st_notes_read(base, schema, &ours, err));
+    PF_GOTO(status, done, parse(&entry, schema, schema, NULL, &theirs, err));
+    for (size_t i = 0; i < theirs.count; i++)
+        if (strcmp(theirs.items[i].text, text_in(&ours, &theirs.items[i])) != 0)
+            PF_GOTO(status, done, st_notes_put(delta, &theirs.items[i], err));
+    for (size_t i = 0; i < ours.count; i++) {
+        const st_note removal = {ours.items[i].table, ours.items[i].property, ours.items[i].key, ""};
+        if (!st_notes_find(&theirs, &removal))
+            PF_GOTO(status, done, st_notes_put(delta, &removal, err));
+    }
+done:
+    st_notes_free(&ours);
+    st_notes_free(&theirs);
+    free(entry.name);
+    return status;
+}
+
 /* ---- the entry ---- */
 
 static sluice_status encode(const st_notes *notes, pf_buffer *text, sluice_error *err)

@@ -57,6 +57,9 @@ bool st_delta_changes_notes(const st_delta *delta);
  * `schema` is that of the result. With base == ours, the result has their notes. */
 sluice_status st_notes_merge(const st_view *base, const st_view *ours, const st_view *theirs, const st_schema *schema,
                              st_delta *delta, sluice_error *err);
+/* Patches the notes of `base` so that under `schema` they equal `text`, which has the stored form. */
+sluice_status st_notes_replace(const st_view *base, const st_schema *schema, const char *text, size_t length,
+                               st_delta *delta, sluice_error *err);
 
 /* For the builder of a generation: carries the notes among the entries from one schema to the other, and applies the patch. */
 sluice_status st_notes_apply(st_entries *entries, const st_schema *older, const st_schema *newer, const st_delta *delta,

@@ -15,10 +15,13 @@ from matrix.writers import WRITERS, Writer
 
 ROOT = Path(os.environ["SLUICE_SOURCE_DIR"])
 
-# Operations that write but are no row, because they make no commit in an existing graph; and their tests.
+# Operations that write but are no row, because they make no commit of their own in an existing graph; and their tests.
 NO_COMMIT = {
     "init": "tests/matrix/test_matrix.py",
     "backup": "tests/matrix/acts.c",
+    "clone": "tests/replica/test_kills.py",
+    "pull": "tests/replica/test_kills.py",
+    "remote": "tests/replica/test_kills.py",
     "parts expire": "tests/serve/test_hosted_parts.py",
     "salvage": "tests/cli/test_salvage.py",
     "upgrade": "tests/compat/test_conversion.py",

@@ -81,6 +81,8 @@ class TruthTables(Rules):
     def test_recovery_does_what_each_adapters_truth_table_says(self) -> None:
         tables = truth_tables()
         self.assertEqual(set(tables), set(re.findall(r"&ad_(\w+)", (ADAPTERS / "registry.c").read_text())))
+        # It needs two graphs, so tests/replica/test_kills.py leaves these states.
+        self.assertEqual(tables.pop("receive"), {"unarmed": "nothing", "retired": "nothing"})
         self.write("rival.csv", "id,name\n100,rival\n")
         self.write("rival-k.csv", "from,to\n100,100\n")
         for kind, table in sorted(tables.items()):

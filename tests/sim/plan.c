@@ -122,6 +122,8 @@ const char *sim_plan_why_not(pf_failpoint point)
         return "a rewrite has its own simulation (tests/coord/test_schema_rewrite.c)";
     if (point >= PF_FP_PURGE_AFTER_REWRITE && point <= PF_FP_PURGE_AFTER_COMMIT)
         return "a purge is interrupted at every call by the crash matrix (tests/matrix/acts.c)";
+    if (point >= PF_FP_RECEIVE_AFTER_DOWNLOAD && point <= PF_FP_CLONE_BEFORE_PUBLISH)
+        return "a replica has its own simulation (tests/replica/test_replica_crash.c)";
     if (point == PF_FP_INDEX_BEFORE_PUBLISH || point == PF_FP_INDEX_AFTER_PUBLISH)
         return "index files have their own simulation (tests/index/test_index_files.c)";
     if (point >= PF_FP_PARTS_AFTER_BEGIN && point <= PF_FP_CLUSTER_AFTER_ROUND)

@@ -1,0 +1,141 @@
+/*
+ * The adapter of received commits: it publishes a commit of the origin under the same id, kind, actor, message and time.
+ *
+ * The origin has checked the rows, so no constraint is checked again. The write is conditional on the head for which the commit
+ * was sent, and its change set names entire tables, since nothing else writes a replica.
+ *
+ * It writes no intent: the origin can send the commit again, and an intent's slot would keep what a purge has to erase.
+ * Truth table of what recovery finds:
+ *
+ * | intent | in the branch's history | head | what is done                                                             |
+ * |--------|-------------------------|------|--------------------------------------------------------------------------|
+ * | none   | its commit              | -    | nothing: the next pull continues after it                                |
+ * | none   | not                     | -    | nothing: the next pull verifies and uses its files, or gc removes them   |
+ */
+#include "adapters/common/commit.h"
+#include "adapters/receive/receive_job.h"
+#include "adapters/registry.h"
+#include "coord/commit/append.h"
+#include "coord/stages/validate.h"
+#include "platform/array.h"
+#include "platform/check.h"
+#include "platform/failpoint.h"
+#include "store/graph/transaction.h"
+#include "store/state/notes.h"
+#include "store/schema/grow.h"
+#include <string.h>
+
+static sluice_status copy_metadata(const received_commit *received, co_write *write, sluice_error *err)
+{
+    const st_commit *sent = &received->sent.commit;
+    const st_view *base = st_snapshot_view(write->base);
+    st_commit *commit = &write->delta.commit;
+    commit->id = sent->id;
+    memcpy(commit->kind, sent->kind, sizeof commit->kind);
+    commit->minted_us = sent->time_us;
+    commit->inserted = sent->inserted;
+    commit->updated = sent->updated;
+    commit->deleted = sent->deleted;
+    commit->rejected = sent->rejected;
+    commit->parents[1] = sent->parents[1];
+    if (pf_id_is_nil(&sent->parents[1]))
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(commit->merged, 2, err));
+    commit->merged[0] = (st_reach){received->merged_incarnation, base->generation + 1, 0}; /* invariant 4 */
+    commit->merged[1] = (st_reach){base->incarnation, base->generation, base->index};
+    commit->merged_count = 2;
+    return SLUICE_OK;
+}
+
+static sluice_status plan_schema(co_write *write, const st_schema *schema, sluice_error *err)
+{
+    const st_view *base = st_snapshot_view(write->base);
+    pf_sha256 identity;
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        if (type->table < ST_DERIVED_ID_FIRST && !st_view_table(base, type->table)) /* others get theirs on demand */
+            PF_TRY(st_table_make_folders(st_graph_volume(write->graph), type->table, err));
+    PF_TRY(st_graph_store_schema(write->graph, schema, &identity, err));
+    if (!pf_sha256_equal(&identity, &base->schema_identity))
+        write->delta.new_schema = identity;
+    return SLUICE_OK;
+}
+
+/* Empties the tables that a whole commit does not list, also those of dropped types. */
+static sluice_status empty_other_tables(co_write *write, sluice_error *err)
+{
+    const st_view *base = st_snapshot_view(write->base);
+    for (const st_table_entry *entry = base->tables; entry < base->tables + base->table_count; entry++) {
+        if (entry->bytes == 0 && entry->page_count == 0 && entry->edit_count == 0)
+            continue;
+        if (ad_changes_have_table(&write->delta.changes, entry->id))
+            continue;
+        PF_TRY(ad_commit_edit(write, &(st_edit){.table = entry->id, .replace = true}, NULL, err));
+        PF_TRY(ad_commit_change_table(write, entry->id, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status plan_state(const received_commit *received, co_write *write, const st_schema *schema,
+                                sluice_error *err)
+{
+    if (received->schema.bytes)
+        PF_TRY(plan_schema(write, schema, err));
+    if (received->notes.bytes)
+        PF_TRY(st_notes_replace(st_snapshot_view(write->base), schema, (const char *)received->notes.bytes,
+                                (size_t)received->notes.size, &write->delta, err));
+    PF_TRY(receive_plan_tables(received, write, schema, err));
+    return received->sent.is_whole ? empty_other_tables(write, err) : SLUICE_OK;
+}
+
+static sluice_status plan(void *context, co_write *write, sluice_error *err)
+{
+    const received_commit *received = context;
+    const st_view *base = st_snapshot_view(write->base);
+    st_schema *sent_schema = NULL;
+    PF_ASSERT(pf_id_equal(&base->head, &received->job->report->head)); /* invariant 1 */
+    PF_TRY(copy_metadata(received, write, err));
+    if (received->schema.bytes)
+        PF_TRY(st_schema_decode(received->schema.bytes, (size_t)received->schema.size, &sent_schema, err));
+    const sluice_status status = plan_state(received, write, sent_schema ? sent_schema : base->schema, err);
+    st_schema_free(sent_schema);
+    PF_TRY(status);
+    co_write_restores(write);
+    write->lineage = true;
+    return ad_gate_branch(write, err);
+}
+
+const co_adapter ad_receive = {.kind = "receive", .version = 1, .receives = true, .plan = plan};
+
+static sluice_status take_incarnation(void *context, st_control *control, sluice_error *err)
+{
+    (void)err;
+    ((received_commit *)context)->merged_incarnation = control->next_incarnation++;
+    return SLUICE_OK;
+}
+
+sluice_status receive_publish(received_commit *received, sluice_error *err)
+{
+    receive_job *job = received->job;
+    const st_commit *sent = &received->sent.commit;
+    const bool continues = pf_id_equal(&sent->parents[0], &job->report->head);
+    const co_request request = {.operation = pf_id_new_operation(),
+                                .request = st_received_request(received->sent.is_whole),
+                                .actor = sent->actor,
+                                .message = sent->message,
+                                .if_head = job->report->head};
+    co_receipt receipt;
+    if (!continues && !received->sent.is_whole)
+        return pf_fail(err, SLUICE_CORRUPT, "the origin has sent a commit that does not follow the replica's head");
+    if (!pf_id_is_nil(&sent->parents[1]))
+        PF_TRY(st_control_update(job->graph, take_incarnation, received, pf_deadline_in_ms(CO_WAIT_MS), err));
+    if (received->sent.is_whole) { /* it may be a purge, or follow one, and gc removes only entire segments */
+        PF_TRY(co_start_segment(job->graph, ST_MAIN_INCARNATION, &(uint64_t){0}, err));
+        PF_TRY(PF_FAILPOINT(RECEIVE_AFTER_SEGMENT, err));
+    }
+    PF_TRY(co_write_run(job->graph, &request, NULL, &job->executor, &ad_receive, received, &receipt, err));
+    job->report->head = sent->id;
+    job->report->head_us = sent->time_us;
+    job->report->commits++;
+    job->report->has_jumped |= !continues;
+    return PF_FAILPOINT(RECEIVE_AFTER_COMMIT, err);
+}

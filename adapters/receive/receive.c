@@ -1,0 +1,232 @@
+/*
+ * The rounds of a clone or pull, and the expiry that follows them (receive.h).
+ */
+#include "adapters/receive/receive_job.h"
+#include "adapters/registry.h"
+#include "coord/gc/gc.h"
+#include "platform/failpoint.h"
+#include "store/format/document.h"
+#include "store/fragment/table_files.h"
+#include "store/graph/internal.h"
+#include "store/state/init.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define RETRIES_MAX  3u /* of a round without a commit, when gc on either side has removed a file */
+#define EXPIRED_FILE "cache/expired"
+
+/* ---- rounds ---- */
+
+static sluice_status read_head(receive_job *job, sluice_error *err)
+{
+    st_snapshot *head = NULL;
+    PF_TRY(st_snapshot_open(job->graph, NULL, NULL, &head, err));
+    job->report->head = st_snapshot_view(head)->head;
+    job->report->head_us = st_snapshot_view(head)->head_time_us;
+    st_snapshot_close(head);
+    return SLUICE_OK;
+}
+
+static void raise_to(uint64_t *counter, uint64_t least)
+{
+    if (*counter < least)
+        *counter = least;
+}
+
+static sluice_status raise_counters(void *context, st_control *control, sluice_error *err)
+{
+    const st_sent_head *origin = context;
+    (void)err;
+    raise_to(&control->next_table, origin->next_table);
+    raise_to(&control->next_property, origin->next_property);
+    raise_to(&control->next_row_block, origin->next_row_block);
+    return SLUICE_OK;
+}
+
+/* Publishes the commits that are left in the response. */
+static sluice_status publish_commits(receive_job *job, sluice_error *err)
+{
+    PF_TRY(st_control_update(job->graph, raise_counters, &job->report->origin, pf_deadline_in_ms(CO_WAIT_MS), err));
+    PF_TRY(receive_download(job, err));
+    while (job->frames.length > 0) {
+        received_commit commit;
+        sluice_status status = receive_take_commit(job, &job->frames, &commit, err);
+        if (status == SLUICE_OK)
+            status = receive_publish(&commit, err);
+        free(commit.sent.commit.message);
+        PF_TRY(status);
+        PF_TRY(receive_show_progress(job, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Creates the replica with the schema of the response's first commit. If that is the origin's own first one, it becomes the
+ * replica's and leaves the response. Otherwise an empty commit of the same time precedes it. */
+static sluice_status create_graph(receive_job *job, pf_volume **volume, sluice_error *err)
+{
+    st_frames rest = job->frames;
+    st_remote remote = *job->remote;
+    st_schema *schema = NULL;
+    received_commit first;
+    sluice_status status;
+    PF_GOTO(status, done, receive_take_commit(job, &rest, &first, err));
+    PF_GOTO(status, done, first.sent.is_whole ? SLUICE_OK : receive_fail_order(err));
+    PF_GOTO(status, done, st_schema_decode(first.schema.bytes, (size_t)first.schema.size, &schema, err));
+    const bool is_root = pf_id_is_nil(&first.sent.commit.parents[0]) && first.tables.length == 0;
+    const st_commit root = {.id = is_root ? first.sent.commit.id : pf_id_new(), .time_us = first.sent.commit.time_us};
+    PF_GOTO(status, done, st_graph_init_clone(*volume, schema, &root, err));
+    status = co_graph_open_on(*volume, PF_WRITE, &ad_registry, &job->graph, err);
+    *volume = NULL;
+    PF_GOTO(status, done, status);
+    remote.graph = job->report->origin.graph;
+    PF_GOTO(status, done, st_remote_store(job->graph, &remote, err));
+    job->report->commits = is_root;
+    if (is_root)
+        job->frames = rest;
+    job->report->head = root.id;
+    job->report->head_us = root.time_us;
+done:
+    free(first.sent.commit.message);
+    st_schema_free(schema);
+    return status;
+}
+
+/* `volume` is that of a clone, until it has its graph. */
+static sluice_status run_round(receive_job *job, pf_volume **volume, uint64_t depth, sluice_error *err)
+{
+    co_pull_report *report = job->report;
+    const bool has_origins_head = report->commits > 0 || !volume; /* else its head is an empty commit of its own */
+    const pf_id own_head = report->head;
+    if (!has_origins_head)
+        report->head = (pf_id){0};
+    const sluice_status status = receive_request(job, (st_send_request){.depth = depth}, err);
+    report->head = own_head;
+    PF_TRY(status);
+    report->expected = report->commits + report->origin.behind;
+    if (job->graph && job->frames.length == 0)
+        return SLUICE_OK;
+    if (!job->graph)
+        PF_TRY(create_graph(job, volume, err));
+    return publish_commits(job, err);
+}
+
+/* Ends with the first response that has reached its own head, or that of the first one, so a busy origin cannot prolong it. */
+static sluice_status run_rounds(receive_job *job, pf_volume **volume, uint64_t depth, sluice_error *err)
+{
+    const co_pull_report *report = job->report;
+    int64_t goal_us = INT64_MAX;
+    for (unsigned retries = 0;;) {
+        const uint64_t before = report->commits;
+        const sluice_status status = run_round(job, volume, depth, err);
+        const bool may_have_raced = status == SLUICE_READ_SET_CHANGED || status == SLUICE_CORRUPT;
+        retries = report->commits > before ? 0 : retries + 1;
+        if (may_have_raced && retries <= RETRIES_MAX && (!volume || job->graph || *volume)) {
+            pf_error_clear(err);
+            continue;
+        }
+        PF_TRY(status);
+        if (goal_us == INT64_MAX)
+            goal_us = report->origin.time_us;
+        if (report->commits == before || pf_id_equal(&report->head, &report->origin.commit) || report->head_us > goal_us)
+            return SLUICE_OK;
+    }
+}
+
+static receive_job begin_job(st_graph *graph, const st_remote *remote, const co_origin *origin, co_pull_report *report)
+{
+    *report = (co_pull_report){0};
+    return (receive_job){.graph = graph, .remote = remote, .origin = origin, .report = report, .executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true}};
+}
+
+static void end_job(receive_job *job)
+{
+    pf_spill_buffer_free(&job->response);
+    if (job->downloads.lock)
+        (void)co_attempt_finish(job->graph, &job->downloads, NULL); /* what it cannot remove is gc's */
+}
+
+sluice_status co_clone(pf_volume *volume, const st_remote *remote, uint64_t depth, const co_origin *origin,
+                       co_pull_report *ret_report, sluice_error *err)
+{
+    receive_job job = begin_job(NULL, remote, origin, ret_report);
+    const sluice_status status = run_rounds(&job, &volume, depth, err);
+    end_job(&job);
+    st_graph_close(job.graph);
+    pf_volume_close(volume);
+    return status;
+}
+
+sluice_status co_pull(st_graph *graph, const st_remote *remote, const co_origin *origin, co_pull_report *ret_report,
+                      sluice_error *err)
+{
+    receive_job job = begin_job(graph, remote, origin, ret_report);
+    PF_TRY(read_head(&job, err));
+    const sluice_status status = run_rounds(&job, NULL, 0, err);
+    end_job(&job);
+    return status;
+}
+
+sluice_status co_pull_measure(st_graph *graph, const st_remote *remote, const co_origin *origin,
+                              co_pull_report *ret_report, sluice_error *err)
+{
+    receive_job job = begin_job(graph, remote, origin, ret_report);
+    PF_TRY(read_head(&job, err));
+    const sluice_status status = receive_request(&job, (st_send_request){.only_counts = true}, err);
+    end_job(&job);
+    return status;
+}
+
+/* ---- expiry ---- */
+
+/* The file has the origin's oldest commit as of the last gc that removed all it could. It is only a hint, so one that cannot be
+ * read causes another gc. */
+static bool has_expired_up_to(pf_volume *volume, const pf_id *oldest)
+{
+    pf_buffer noted = {0};
+    const bool has = st_document_read(volume, EXPIRED_FILE, sizeof *oldest, &noted, NULL) == SLUICE_OK &&
+                     noted.length == sizeof *oldest && memcmp(noted.data, oldest, sizeof *oldest) == 0;
+    pf_buffer_free(&noted);
+    return has;
+}
+
+static sluice_status note_expiry(pf_volume *volume, const pf_id *oldest, sluice_error *err)
+{
+    PF_TRY(PF_FAILPOINT(RECEIVE_AFTER_GC, err));
+    PF_TRY(st_directory_make(volume, "cache", err));
+    PF_TRY(pf_remove_if_there(volume, EXPIRED_FILE, err));
+    return st_make_file(volume, EXPIRED_FILE, oldest, sizeof *oldest, err);
+}
+
+/* The replica's generation with the origin's oldest commit; 0 if the replica began later. */
+static sluice_status find_oldest(st_graph *graph, st_log *log, const st_sent_head *origin, uint64_t *ret_generation,
+                                 sluice_error *err)
+{
+    const sluice_status status = st_commit_find(graph, log, &origin->oldest, ret_generation, &(uint32_t){0}, err);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    *ret_generation = 0;
+    return SLUICE_OK;
+}
+
+sluice_status co_pull_expiry(st_graph *graph, co_pull_report *report, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(graph);
+    st_log *log = NULL;
+    co_gc_report collected = {0};
+    uint64_t oldest = 0;
+    bool has_expired = true;
+    if (report->origin.oldest_us > report->head_us || has_expired_up_to(volume, &report->origin.oldest))
+        return SLUICE_OK;
+    PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    PF_TRY(find_oldest(graph, log, &report->origin, &oldest, err));
+    if (oldest > 2) { /* generation 1 has no rows */
+        PF_TRY(co_gc_with(graph, &(co_gc_options){.keep = st_log_end(log).number - oldest + 1}, &collected, err));
+        PF_TRY(st_graph_is_collected(graph, ST_MAIN_INCARNATION, oldest - 1, &has_expired, err));
+    }
+    report->expired = collected.generations;
+    if (!has_expired || collected.in_use > 0) /* a reader holds some of it, so the next pull tries again */
+        return SLUICE_OK;
+    return note_expiry(volume, &report->origin.oldest, err);
+}

@@ -1,0 +1,78 @@
+/*
+ * The documents in a transfer's frames (transfer.h).
+ */
+#include "store/state/codec.h"
+#include "store/transfer/sender.h"
+#include "store/schema/grow.h"
+#include <string.h>
+
+const st_field st_sent_head_fields[] = {
+    ST_FIELD_FORMAT("sluice-transfer/1"),
+    ST_FIELD_ID(st_sent_head, graph, "graph"),
+    ST_FIELD_ID(st_sent_head, commit, "commit", .min = 1),
+    ST_FIELD_TIME(st_sent_head, time_us, "time"),
+    ST_FIELD_U64(st_sent_head, behind, "behind"),
+    ST_FIELD_ID(st_sent_head, oldest, "oldest", .min = 1),
+    ST_FIELD_TIME(st_sent_head, oldest_us, "oldest_time"),
+    ST_FIELD_U64(st_sent_head, next_table, "next_table", .max = ST_DERIVED_ID_FIRST),
+    ST_FIELD_U64(st_sent_head, next_property, "next_property", .max = ST_DERIVED_ID_FIRST),
+    ST_FIELD_U64(st_sent_head, next_row_block, "next_row_block", .max = UINT64_MAX / ST_ROW_BLOCK),
+    {0},
+};
+
+const st_field st_sent_commit_fields[] = {
+    ST_FIELD_ID(st_sent_commit, commit.id, "id", .min = 1),
+    ST_FIELD_TEXT(st_sent_commit, commit.kind, "kind", .min = 1),
+    ST_FIELD_TEXT(st_sent_commit, commit.actor, "actor"),
+    ST_FIELD_STRING(st_sent_commit, commit.message, "message", .presence = ST_OPTIONAL, .max = ST_MESSAGE_MAX),
+    ST_FIELD_TIME(st_sent_commit, commit.time_us, "time"),
+    ST_FIELD_ID(st_sent_commit, commit.parents[0], "parent", .presence = ST_OPTIONAL),
+    ST_FIELD_ID(st_sent_commit, commit.parents[1], "merged", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_sent_commit, commit.inserted, "inserted", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_sent_commit, commit.updated, "updated", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_sent_commit, commit.deleted, "deleted", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_sent_commit, commit.rejected, "rejected", .presence = ST_OPTIONAL),
+    ST_FIELD_BOOL(st_sent_commit, is_whole, "whole", .presence = ST_OPTIONAL),
+    {0},
+};
+
+const st_field st_sent_table_fields[] = {
+    ST_FIELD_U64(st_sent_table, table, "table", .min = ST_FIRST_TABLE),
+    ST_FIELD_BOOL(st_sent_table, replace, "replace", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_sent_table, carried, "carried", .presence = ST_OPTIONAL),
+    {0},
+};
+
+static sluice_status check_row_ids(void *value, sluice_error *err)
+{
+    const st_edit_add *add = value;
+    if (add->fragment.explicit_ids == (add->first_row == 0) && add->first_row <= UINT64_MAX - add->fragment.rows)
+        return SLUICE_OK;
+    return pf_fail(err, SLUICE_CORRUPT, "the origin has sent a fragment with invalid row ids");
+}
+
+/* Unlike a stored add, it always has its row ids, has no deletion file, and may be attached whatever its size. */
+const st_field st_sent_add_fields[] = {
+    ST_FIELD_INLINE(st_edit_add, fragment, st_fragment_info_fields),
+    ST_FIELD_BOOL(st_edit_add, fragment.attached, "attached", .presence = ST_OPTIONAL),
+    ST_FIELD_BOOL(st_edit_add, fragment.explicit_ids, "has_ids", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_edit_add, first_row, "first", .presence = ST_OPTIONAL),
+    ST_FIELD_ID(st_edit_add, commit, "commit", .presence = ST_OPTIONAL),
+    ST_FIELD_INCLUDE(st_add_files_fields),
+    ST_FIELD_CHECK(check_row_ids),
+    {0},
+};
+
+pf_sha256 st_received_request(bool is_whole)
+{
+    const char *text = is_whole ? "sluice-received/1 whole" : "sluice-received/1";
+    return pf_sha256_of(text, strlen(text));
+}
+
+sluice_status st_sender_put_document(st_sender *sender, const char *name, const st_field *fields, const void *value,
+                                     sluice_error *err)
+{
+    sender->scratch.length = 0;
+    PF_TRY(st_fields_encode(fields, value, &sender->scratch, err));
+    return st_frame_put(sender->out, name, sender->scratch.data, sender->scratch.length, err);
+}
