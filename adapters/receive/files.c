@@ -205,7 +205,7 @@ static sluice_status refuse_file(void *context, const char *path, const char *ty
     const bool has_arrived = st_path_set_has(&files->placed, path);
     (void)type;
     if (has_arrived)
-        PF_TRY(pf_remove(st_graph_volume(files->job->graph), path, err));
+        PF_TRY(pf_remove_if_there(st_graph_volume(files->job->graph), path, err));
     pf_fail(err, SLUICE_CORRUPT, "a file of a received commit is damaged: %s: %s", path, problem);
     pf_hint(err, has_arrived ? "run `sluice verify` on the origin" : "run `sluice gc GRAPH`, and pull again");
     return SLUICE_CORRUPT;
@@ -231,6 +231,8 @@ sluice_status receive_place_files(receive_job *job, co_write *write, uint64_t ta
     files.verify.context = &files;
     PF_GOTO(status, done, st_edit_objects(&named, place_file, &files, err));
     PF_GOTO(status, done, sync_directories(st_graph_volume(job->graph), table, err));
+    if (files.placed.count > 0) /* a rename is durable only with both of its directories */
+        PF_GOTO(status, done, pf_sync_dir(st_graph_volume(job->graph), job->downloads.folder, err));
     PF_GOTO(status, done, PF_FAILPOINT(RECEIVE_AFTER_PLACE, err));
     if (files.reuses)
         PF_GOTO(status, done, trust_listed_files(&files, write, table, err));

@@ -49,7 +49,7 @@ class Whole(unittest.TestCase):
         self.assertEqual(parts, {"limits", "load", "inputs", "shapes", "commits", "history", "reads", "queries", "optimize", "gates", "command",
                                  "tenants", "api", "social", "s3", "swaps", "sync", "cypher", "bolt", "sorted", "search", "cluster", "jobs", "day", "upkeep", "cores",
                                  "patterns", "written", "bounded", "ranges", "labels", "elements", "algorithms", "compression", "updates", "triples",
-                                 "answers", "cold", "repeated", "imports", "keys", "touched", "skewed"})
+                                 "answers", "cold", "repeated", "replicas", "imports", "keys", "touched", "skewed"})
         self.assertEqual(set(said["seconds of each part"]), parts | {"lightrag"})  # which needs its peer
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
         self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.25 | not measured |", table)

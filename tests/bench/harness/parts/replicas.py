@@ -1,0 +1,96 @@
+"""Replicas: the bytes and processor time of a clone and of pulls, and the lag of a follower."""
+
+import json
+import os
+import pathlib
+import signal
+import statistics
+import subprocess
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from harness import bars
+
+PART = "replicas"
+ORIGIN, REPLICA, COPY = (f"{PART}/{name}" for name in ("origin", "replica", "copy"))
+TEN_ROWS = "UNWIND range(1, 10) AS id MATCH (n:N {id: id}) SET n.age = n.age + 1"
+RATE = 100  # commits a second
+
+
+def graphs_of(sizes: Any) -> list[tuple[str, int, int]]:
+    """A fifth of each graph's rows are nodes."""
+    rows = sizes.graphs[0][1]
+    return [(f"{count:,} rows", count // 5, count - count // 5) for count in (rows, 10 * rows)]
+
+
+def bars_of(sizes: Any) -> Iterator[Any]:
+    small, large = ((PART, graph[0]) for graph in graphs_of(sizes))
+    yield bars.Bar("an idle pull: requests", "", (*small, "idle", "requests"), None, 1)
+    yield bars.Bar("an idle pull: bytes", "", (*small, "idle", "bytes"), None, 2000)
+    yield bars.Bar("pulling ten rows: bytes", "", (*large, "ten rows", "bytes"), None, 32000)
+    yield bars.Bar("pulling ten rows at ten times the size", small[1], (*large, "ten rows", "cpu"), (*small, "ten rows", "cpu"), 1.5)
+    yield bars.Bar("pulling a load: bytes", "its files", (*small, "load", "bytes"), (*small, "load", "files"), 1.1)
+    yield bars.Bar("clone --depth 1", "backup", (*small, "clone", "cpu"), (*small, "backup", "cpu"), 1.5)
+    yield bars.Bar(f"a follower beside {RATE} commits a second", "", (*small, "follower", "longest lag"), None, 1, unit=" s")
+
+
+def keep_pull(bench: Any, case: str, subject: str, number: int) -> None:
+    ran = bench.run(bench.program, "pull", REPLICA, "--json")
+    report = json.loads(ran.output)
+    for name, unit, value in ("cpu", "s", ran.cpu), ("bytes", "B", report["bytes"]), ("requests", "", report["requests"]):
+        bench.results.add(PART, case, subject, name, unit, number, value)
+
+
+def keep_copies(bench: Any, case: str, number: int) -> None:
+    for subject, words in ("backup", ()), ("clone", ("--replica", "--depth", "1")):
+        bench.remove(COPY)
+        bench.results.add(PART, case, subject, "cpu", "s", number, bench.run(bench.program, subject, ORIGIN, COPY, *words).cpu)
+
+
+def keep_lag(bench: Any, case: str) -> None:
+    """The lag is the age of the oldest commit that a pull brings, when that pull ends."""
+    with (subprocess.Popen([bench.program, "pull", bench.path(REPLICA), "--follow", "--json"], stdout=subprocess.PIPE) as follower,
+          subprocess.Popen([bench.program, "shell", bench.path(ORIGIN)], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                           stderr=subprocess.DEVNULL, bufsize=0) as writer):
+        assert follower.stdout and writer.stdin
+        follower.stdout.readline()
+        os.set_blocking(follower.stdout.fileno(), False)
+        began, total = time.monotonic(), max(int(5 * bench.sizes.seconds * RATE), 2)
+        sent: list[float] = []
+        lags, received, unread = [], 0, b""
+        while received < total and follower.poll() is None and writer.poll() is None:
+            if len(sent) < total and time.monotonic() >= began + len(sent) / RATE:
+                sent.append(time.monotonic())
+                writer.stdin.write(f"MATCH (n:N {{id: {len(sent) % 20}}}) SET n.age = n.age + 1;\n".encode())
+            *lines, unread = (unread + (follower.stdout.read() or b"")).split(b"\n")
+            for commits in (json.loads(line)["commits"] for line in lines):
+                lags.append(time.monotonic() - sent[received])
+                received += commits
+            time.sleep(0.001)
+        follower.send_signal(signal.SIGINT)
+    for name, value in ("longest lag", max(lags)), ("median lag", statistics.median(lags)):
+        bench.results.add(PART, case, "follower", name, "s", 0, value)
+
+
+def run(bench: Any) -> None:
+    for graph in graphs_of(bench.sizes):
+        case, is_small = graph[0], graph == graphs_of(bench.sizes)[0]
+        nodes, edges = bench.files(*graph)
+        bench.remove(PART)
+        os.mkdir(bench.path(PART))
+        bench.new_graph(ORIGIN)
+        bench.run(bench.program, "clone", ORIGIN, REPLICA, "--replica")
+        bench.run(bench.program, "load", ORIGIN, "N=" + nodes, "E=" + edges)
+        keep_pull(bench, case, "load", 0)
+        files = [path for path in pathlib.Path(bench.path(ORIGIN), "tables").rglob("*") if path.is_file()]
+        bench.results.add(PART, case, "load", "files", "B", 0, sum(path.stat().st_size for path in files))
+        for number in range(bench.runs):
+            keep_pull(bench, case, "idle", number)
+            bench.run(bench.program, "query", ORIGIN, TEN_ROWS)
+            keep_pull(bench, case, "ten rows", number)
+            if is_small:
+                keep_copies(bench, case, number)
+        if is_small:
+            keep_lag(bench, case)
+    bench.remove(PART)
