@@ -28,7 +28,8 @@ static sluice_status order_operands(cli_run *run, sluice_error *err)
 
 const cli_command cli_clone = {.name = "clone",
                                .operands = "SOURCE [DIR] --replica",
-                               .summary = "Make a read-only replica of a graph in a directory, on S3 or at a host's URL.",
+                               .summary =
+                                   "Make a read-only replica of a graph in a directory, on S3 or at a host's URL.",
                                .least = 1,
                                .most = 2,
                                .forms = {{&op_clone_def, .text = "cloned the branch {branch}: " TRANSFER "\n"}},

@@ -66,7 +66,8 @@ static const struct {
     {" fsck check repair ",
      "`verify` checks for damage; `recover` resolves interrupted writes; `salvage` rebuilds a damaged table"},
     {" watch tail follow cdc ", "`changes --follow` streams row changes"},
-    {" sync fetch push fork ", "`clone` and `pull` keep a replica; `backup` copies a graph; `branch create` creates a branch"},
+    {" sync fetch push fork ",
+     "`clone` and `pull` keep a replica; `backup` copies a graph; `branch create` creates a branch"},
 };
 
 static const char *said_elsewhere(const char *word)

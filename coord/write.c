@@ -15,8 +15,8 @@
 #include "platform/clock.h"
 #include "platform/process/tally.h"
 #include "store/graph/guard.h"
-#include "store/graph/term.h"
 #include "store/graph/remote.h"
+#include "store/graph/term.h"
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
 
@@ -177,7 +177,8 @@ static void init_run(co_run *run, st_graph *graph, const co_request *request)
 
 /* This precedes the stages, because neither a leader of the commit queue nor the receipt of an earlier attempt may acknowledge
  * a write that the guard refuses. */
-static sluice_status check_guard(st_graph *graph, const co_request *request, const co_adapter *adapter, sluice_error *err)
+static sluice_status check_guard(st_graph *graph, const co_request *request, const co_adapter *adapter,
+                                 sluice_error *err)
 {
     if (request->dry_run)
         return SLUICE_OK;

@@ -9,6 +9,7 @@
 #include "ops/preview.h"
 #include "ops/remote/remote.h"
 #include "ops/spell.h"
+#include "ops/table.h"
 #include "ops/waiting.h"
 #include "ops/warning.h"
 #include "platform/check.h"
@@ -21,9 +22,8 @@
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/guard.h"
-#include "store/schema/nearest.h"
 #include "store/graph/remote.h"
-#include "ops/table.h"
+#include "store/schema/nearest.h"
 #include <stdio.h>
 #include <string.h>
 

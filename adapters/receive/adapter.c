@@ -21,8 +21,8 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/graph/transaction.h"
-#include "store/state/notes.h"
 #include "store/schema/grow.h"
+#include "store/state/notes.h"
 #include <string.h>
 
 static sluice_status copy_metadata(const received_commit *received, co_write *write, sluice_error *err)

@@ -12,6 +12,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/join.h"
 #include "store/state/codec.h"
 #include "store/verify/verify.h"
 #include <stdio.h>
@@ -170,7 +171,8 @@ static sluice_status place_file(void *context, const char *path, sluice_error *e
     }
     PF_TRY(is_downloaded(files->job, path, &exists, err));
     if (!exists)
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the replica's gc has removed a file that a received commit needs");
+        return pf_fail(err, SLUICE_READ_SET_CHANGED,
+                       "the replica's gc has removed a file that a received commit needs");
     name_download(files->job, path, download);
     PF_TRY(st_path_set_add(&files->placed, path, &(bool){false}, err));
     return pf_publish(volume, download, path, err);
@@ -211,6 +213,19 @@ static sluice_status refuse_file(void *context, const char *path, const char *ty
     return SLUICE_CORRUPT;
 }
 
+static sluice_status sync_attempt(void *volume, const char *name, pf_kind kind, sluice_error *err)
+{
+    char path[PATH_BYTES];
+    if (kind != PF_KIND_FOLDER || !PF_JOIN(path, sizeof path, "attempts/", name))
+        return SLUICE_OK;
+    const sluice_status status = pf_sync_dir(volume, path, err);
+    if (status != SLUICE_NOT_FOUND) /* else gc has removed it meanwhile */
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+/* A rename is durable only with both of its directories, and a file may have come from the attempt of a pull that died. */
 static sluice_status sync_directories(pf_volume *volume, uint64_t table, sluice_error *err)
 {
     static const char *const names[] = {"fragments", "keys", "indexes"};
@@ -219,7 +234,7 @@ static sluice_status sync_directories(pf_volume *volume, uint64_t table, sluice_
         (void)snprintf(path, sizeof path, "tables/%llu/%s", (unsigned long long)table, names[i]);
         PF_TRY(pf_sync_dir(volume, path, err));
     }
-    return SLUICE_OK;
+    return pf_list(volume, "attempts", sync_attempt, volume, err);
 }
 
 sluice_status receive_place_files(receive_job *job, co_write *write, uint64_t table, const st_table_list *list,
@@ -231,8 +246,6 @@ sluice_status receive_place_files(receive_job *job, co_write *write, uint64_t ta
     files.verify.context = &files;
     PF_GOTO(status, done, st_edit_objects(&named, place_file, &files, err));
     PF_GOTO(status, done, sync_directories(st_graph_volume(job->graph), table, err));
-    if (files.placed.count > 0) /* a rename is durable only with both of its directories */
-        PF_GOTO(status, done, pf_sync_dir(st_graph_volume(job->graph), job->downloads.folder, err));
     PF_GOTO(status, done, PF_FAILPOINT(RECEIVE_AFTER_PLACE, err));
     if (files.reuses)
         PF_GOTO(status, done, trust_listed_files(&files, write, table, err));

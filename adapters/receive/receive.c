@@ -3,6 +3,7 @@
  */
 #include "adapters/receive/receive_job.h"
 #include "adapters/registry.h"
+#include "coord/commit/durable.h"
 #include "coord/gc/gc.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"
@@ -25,6 +26,21 @@ static sluice_status read_head(receive_job *job, sluice_error *err)
     job->report->head_us = st_snapshot_view(head)->head_time_us;
     st_snapshot_close(head);
     return SLUICE_OK;
+}
+
+/* A pull that died may have left its last commit unacknowledged. Even an idle pull reports that commit, and gc counts from it. */
+static sluice_status settle_head(st_graph *graph, sluice_error *err)
+{
+    st_log *log = NULL;
+    lk_lockfile *locks = NULL;
+    PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    if (st_log_end(log).acknowledged >= st_log_end(log).number)
+        return SLUICE_OK;
+    PF_TRY(co_branch_locks(graph, ST_MAIN_INCARNATION, &locks, err));
+    const sluice_status status = co_log_settle(graph, log, locks, pf_deadline_in_ms(CO_WAIT_MS), err);
+    lk_lockfile_close(locks);
+    return status;
 }
 
 static void raise_to(uint64_t *counter, uint64_t least)
@@ -70,7 +86,8 @@ static sluice_status create_graph(receive_job *job, pf_volume **volume, sluice_e
     received_commit first;
     sluice_status status;
     PF_GOTO(status, done, receive_take_commit(job, &rest, &first, err));
-    PF_GOTO(status, done, first.sent.is_whole ? SLUICE_OK : receive_fail_order(err));
+    if (!first.sent.is_whole)
+        PF_GOTO(status, done, receive_fail_order(err));
     PF_GOTO(status, done, st_schema_decode(first.schema.bytes, (size_t)first.schema.size, &schema, err));
     const bool is_root = pf_id_is_nil(&first.sent.commit.parents[0]) && first.tables.length == 0;
     const st_commit root = {.id = is_root ? first.sent.commit.id : pf_id_new(), .time_us = first.sent.commit.time_us};
@@ -110,7 +127,7 @@ static sluice_status run_round(receive_job *job, pf_volume **volume, uint64_t de
     return publish_commits(job, err);
 }
 
-/* Ends with the first response that has reached its own head, or that of the first one, so a busy origin cannot prolong it. */
+/* Ends once the replica has passed the head of the first response, so a busy origin cannot prolong it. */
 static sluice_status run_rounds(receive_job *job, pf_volume **volume, uint64_t depth, sluice_error *err)
 {
     const co_pull_report *report = job->report;
@@ -120,14 +137,16 @@ static sluice_status run_rounds(receive_job *job, pf_volume **volume, uint64_t d
         const sluice_status status = run_round(job, volume, depth, err);
         const bool may_have_raced = status == SLUICE_READ_SET_CHANGED || status == SLUICE_CORRUPT;
         retries = report->commits > before ? 0 : retries + 1;
-        if (may_have_raced && retries <= RETRIES_MAX && (!volume || job->graph || *volume)) {
+        const bool can_continue = job->graph || (volume && *volume);
+        if (may_have_raced && retries <= RETRIES_MAX && can_continue) {
             pf_error_clear(err);
             continue;
         }
         PF_TRY(status);
         if (goal_us == INT64_MAX)
             goal_us = report->origin.time_us;
-        if (report->commits == before || pf_id_equal(&report->head, &report->origin.commit) || report->head_us > goal_us)
+        if (report->commits == before || pf_id_equal(&report->head, &report->origin.commit) ||
+            report->head_us > goal_us)
             return SLUICE_OK;
     }
 }
@@ -135,7 +154,11 @@ static sluice_status run_rounds(receive_job *job, pf_volume **volume, uint64_t d
 static receive_job begin_job(st_graph *graph, const st_remote *remote, const co_origin *origin, co_pull_report *report)
 {
     *report = (co_pull_report){0};
-    return (receive_job){.graph = graph, .remote = remote, .origin = origin, .report = report, .executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true}};
+    return (receive_job){.graph = graph,
+                         .remote = remote,
+                         .origin = origin,
+                         .report = report,
+                         .executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true}};
 }
 
 static void end_job(receive_job *job)
@@ -160,6 +183,7 @@ sluice_status co_pull(st_graph *graph, const st_remote *remote, const co_origin 
                       sluice_error *err)
 {
     receive_job job = begin_job(graph, remote, origin, ret_report);
+    PF_TRY(settle_head(graph, err));
     PF_TRY(read_head(&job, err));
     const sluice_status status = run_rounds(&job, NULL, 0, err);
     end_job(&job);

@@ -53,7 +53,7 @@ typedef struct co_adapter {
     unsigned retry_budget;
     /* With `replays`: the plan evaluates the entire request, so no conflict is terminal. */
     bool reruns;
-    bool receives; /* it repeats the commits of an origin, so it alone may write a replica */
+    bool receives;                /* it repeats the commits of an origin, so it alone may write a replica */
     co_step_fn *payload;          /* stages files; runs again only after a schema change; may be NULL */
     co_step_fn *plan;             /* read set, delta, gates and effects; runs again, on a new base, after a conflict */
     const co_effect_ops *effects; /* NULL if the adapter only stages files */

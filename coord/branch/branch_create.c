@@ -16,9 +16,9 @@
 #include "platform/digest_texts.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
+#include "store/graph/remote.h"
 #include "store/graph/transaction.h"
 #include "store/read/place.h"
-#include "store/graph/remote.h"
 #include <stdio.h>
 #include <string.h>
 

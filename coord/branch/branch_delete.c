@@ -24,8 +24,8 @@
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
-#include "store/graph/transaction.h"
 #include "store/graph/remote.h"
+#include "store/graph/transaction.h"
 #include <stdio.h>
 #include <string.h>
 

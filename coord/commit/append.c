@@ -16,6 +16,7 @@
 #include "coord/commit/append.h"
 #include "coord/base/epoch.h"
 #include "coord/base/request.h"
+#include "coord/commit/durable.h"
 #include "locks/held.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
@@ -91,12 +92,9 @@ sluice_status co_start_segment(st_graph *graph, uint64_t incarnation, uint64_t *
 {
     st_log *log = NULL;
     lk_lockfile *locks = NULL;
-    char directory[64], path[96];
     sluice_status status;
-    st_branch_folder(incarnation, directory);
-    (void)snprintf(path, sizeof path, "%s/locks", directory);
     PF_TRY(st_graph_log(graph, incarnation, &log, err));
-    PF_TRY(lk_lockfile_open(st_graph_volume(graph), path, &locks, err));
+    PF_TRY(co_branch_locks(graph, incarnation, &locks, err));
     PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
     PF_GOTO(status, done, co_make_reliable(graph, log, err));
     *ret_last = st_log_end(log).number;

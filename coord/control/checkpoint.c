@@ -10,8 +10,8 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/digest_texts.h"
-#include "store/graph/transaction.h"
 #include "store/graph/remote.h"
+#include "store/graph/transaction.h"
 #include <stdio.h>
 #include <string.h>
 

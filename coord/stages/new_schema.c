@@ -8,7 +8,8 @@
 /* Only `schema apply` and `schema open` may turn stored maps into points, here or at an origin. */
 static bool gains_points_implicitly(const co_run *run, const st_schema *before, const st_schema *after)
 {
-    return st_schema_has_points(after) && !st_schema_has_points(before) && !run->adapter->receives && strcmp(run->adapter->kind, "schema") != 0;
+    return st_schema_has_points(after) && !st_schema_has_points(before) && !run->adapter->receives &&
+           strcmp(run->adapter->kind, "schema") != 0;
 }
 
 sluice_status co_stage_new_schema(co_run *run, sluice_error *err)

@@ -4,8 +4,8 @@
 #include "host/api/api.h"
 #include "host/request/copy.h"
 #include "ops/operation.h"
-#include "ops/table.h"
 #include "ops/remote/origin.h"
+#include "ops/table.h"
 #include <string.h>
 #include <strings.h>
 

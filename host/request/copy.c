@@ -36,7 +36,8 @@ static sluice_status send_entry(void *context, const char *name, pf_kind kind, s
     if (kind == PF_KIND_OTHER || strchr(name, '\n') ||
         (size_t)snprintf(path, sizeof path, "%s/%s", to->directory, name) >= sizeof path)
         return SLUICE_OK; /* not a graph's */
-    sluice_status status = kind == PF_KIND_FOLDER ? send_directory(to, path, err) : st_frame_put_file(to->out, to->volume, path, err);
+    sluice_status status =
+        kind == PF_KIND_FOLDER ? send_directory(to, path, err) : st_frame_put_file(to->out, to->volume, path, err);
     if (status != SLUICE_NOT_FOUND)
         return status;
     pf_error_clear(err);

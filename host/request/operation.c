@@ -5,8 +5,8 @@
 #include "host/access/access.h"
 #include "host/request/copy.h"
 #include "ops/cypher/statement.h"
-#include "ops/table.h"
 #include "ops/remote/origin.h"
+#include "ops/table.h"
 #include <string.h>
 
 bool host_words_are_good(const st_node *words)

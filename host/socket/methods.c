@@ -18,9 +18,9 @@
 #include "host/scheduler/scheduler.h"
 #include "host/socket/rpc.h"
 #include "ops/cypher/statement.h"
+#include "ops/remote/origin.h"
 #include "ops/table.h"
 #include "platform/reason.h"
-#include "ops/remote/origin.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -242,7 +242,8 @@ static bool is_within_grace(void *context, const co_backup_report *so_far)
 
 sluice_status op_read_lag(const op_call *call, uint64_t *lag_ms, sluice_error *err)
 {
-    if (op_given(call, "lag") && (!st_parse_seconds(op_text(call, "lag"), lag_ms) || *lag_ms == 0 || *lag_ms > 86400000))
+    if (op_given(call, "lag") &&
+        (!st_parse_seconds(op_text(call, "lag"), lag_ms) || *lag_ms == 0 || *lag_ms > 86400000))
         return pf_fail(err, SLUICE_USAGE, "--lag must be a number of seconds from 0.001 to 86400");
     return SLUICE_OK;
 }

@@ -8,8 +8,8 @@
 #include "platform/array.h"
 #include "platform/process/watch.h"
 #include "platform/volume/allowance.h"
-#include "store/labels/source.h"
 #include "store/graph/remote.h"
+#include "store/labels/source.h"
 
 #define COMMON_FIELDS                                                                                                  \
     {"types", 0, OP_LIST, "TYPE", "the types, or labels for the types that hold them (default: all)", OP_OPERAND},     \

@@ -3,10 +3,10 @@
 #include "ops/hosting.h"
 #include "ops/operation.h"
 #include "ops/remote/remote.h"
+#include "platform/files/real_path.h"
 #include "platform/process/interruption.h"
 #include "platform/s3/s3.h"
 #include "store/format/utf8.h"
-#include "platform/files/real_path.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -10,8 +10,8 @@
 #include "platform/volume/donor.h"
 #include "store/format/document.h"
 #include "store/format/fields.h"
-#include "store/graph/term.h"
 #include "store/graph/remote.h"
+#include "store/graph/term.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -20,8 +20,9 @@
 
 static const char *const folders[] = {"control", "refs",       "branches", "schema", "tables", "attempts",
                                       "locks",   "quarantine", "audit",    "cache",  "trash"};
-static const char *const files[] = {ST_FORMAT_FILE,  ST_FORMAT_NEW,  ST_INFO_FILE,     ST_INTENTS_FILE, ST_CLAIMS_FILE,
-                                    ST_RESERVE_FILE, ST_BACKUP_FILE, ST_BACKUP_BEFORE, ST_BACKUP_NEW,   PF_LINKS_FILE, ST_REMOTE_FILE, ST_REMOTE_NEW};
+static const char *const files[] = {ST_FORMAT_FILE, ST_FORMAT_NEW,   ST_INFO_FILE,   ST_INTENTS_FILE,
+                                    ST_CLAIMS_FILE, ST_RESERVE_FILE, ST_BACKUP_FILE, ST_BACKUP_BEFORE,
+                                    ST_BACKUP_NEW,  PF_LINKS_FILE,   ST_REMOTE_FILE, ST_REMOTE_NEW};
 static const char *const mode_names[] = {
     [ST_MODE_OPTIMISTIC] = "optimistic", [ST_MODE_SINGLE] = "single", [ST_MODE_QUEUED] = "queued"};
 

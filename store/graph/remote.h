@@ -20,9 +20,9 @@
 #define ST_REMOTE_NEW  "origin.new"
 
 typedef struct st_remote {
-    char source[1024]; /* an absolute path or a URL; never a token */
-    pf_id graph;       /* the origin's */
-    char branch[256];  /* there */
+    char source[1024];  /* an absolute path or a URL; never a token */
+    pf_id graph;        /* the origin's */
+    char branch[256];   /* there */
     bool keeps_history; /* the replica does not follow the origin's expiry */
 } st_remote;
 

@@ -578,8 +578,9 @@ sluice_status st_generation_build_first(const st_schema *schema, const pf_sha256
                                         const pf_id *commit, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
                                         sluice_error *err)
 {
-    return st_generation_build_root(schema, schema_identity, row_block, &(st_commit){.id = *commit, .time_us = pf_wall_us()},
-                                    ret_manifest, ret_attachments, err);
+    return st_generation_build_root(schema, schema_identity, row_block,
+                                    &(st_commit){.id = *commit, .time_us = pf_wall_us()}, ret_manifest, ret_attachments,
+                                    err);
 }
 
 sluice_status st_generation_build_root(const st_schema *schema, const pf_sha256 *schema_identity, uint64_t row_block,

@@ -259,7 +259,8 @@ sluice_status st_generation_needs_block(const st_view *head, st_delta *const *de
 {
     uint64_t rows = 0, last, end;
     PF_TRY(st_delta_rows(deltas, count, &rows, err));
-    if (head->row_block == 0 || !pf_add_u64(head->row_block, ST_ROW_BLOCK, &end) || !pf_add_u64(head->next_row, rows, &last))
+    if (head->row_block == 0 || !pf_add_u64(head->row_block, ST_ROW_BLOCK, &end) ||
+        !pf_add_u64(head->next_row, rows, &last))
         *ret_needs = rows > 0;
     else
         *ret_needs = rows > 0 && last > end;

@@ -13,10 +13,10 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "store/schema/points.h"
-#include "store/state/state.h"
-#include "store/state/build.h"
 #include "store/schema/grow.h"
+#include "store/schema/points.h"
+#include "store/state/build.h"
+#include "store/state/state.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,7 +132,8 @@ static sluice_status encode_first(void *context, pf_buffer *manifest, pf_buffer 
 }
 
 /* Branch main at generation 1. `root` is NULL unless the graph is a clone. */
-static sluice_status make_main(pf_volume *volume, const st_schema *schema, const pf_sha256 *identity, const st_commit *root, sluice_error *err)
+static sluice_status make_main(pf_volume *volume, const st_schema *schema, const pf_sha256 *identity,
+                               const st_commit *root, sluice_error *err)
 {
     static const pf_sha256 nothing;
     pf_buffer opening = {0}, opened = {0}, manifest = {0}, attachments = {0}, ref = {0};
@@ -150,7 +151,7 @@ static sluice_status make_main(pf_volume *volume, const st_schema *schema, const
         PF_GOTO(status, done, st_generation_build_root(schema, identity, 0, root, &manifest, &attachments, err));
     else
         PF_GOTO(status, done,
-            st_generation_build_first(schema, identity, ST_ROW_BLOCK, &commit, &manifest, &attachments, err));
+                st_generation_build_first(schema, identity, ST_ROW_BLOCK, &commit, &manifest, &attachments, err));
     st_branch_folder(ST_MAIN_INCARNATION, folder);
     PF_GOTO(status, done, st_log_open(volume, folder, ST_MAIN_INCARNATION, PF_WRITE, &log, err));
     PF_GOTO(status, done, st_log_append(log, &manifest, &attachments, &source, &outcome, &digest, err));
@@ -172,8 +173,8 @@ done:
 }
 
 /* Everything but FORMAT, durable. */
-static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_graph_info *info, bool compact, const st_commit *root,
-                              sluice_error *err)
+static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_graph_info *info, bool compact,
+                              const st_commit *root, sluice_error *err)
 {
     st_control control = {.next_table = ST_FIRST_TABLE,
                           .next_property = 1,
@@ -222,7 +223,7 @@ static sluice_status commit(pf_volume *volume, sluice_error *err)
 }
 
 static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, bool compact, pf_id id,
- const st_commit *root, pf_id *ret_graph_id, sluice_error *err)
+                             const st_commit *root, pf_id *ret_graph_id, sluice_error *err)
 {
     st_graph_info info = {.id = id, .created_us = pf_wall_us(), .mode = mode, .is_clone = root != NULL};
     lk_lockfile *lock = NULL;

@@ -1,9 +1,9 @@
 /*
  * The documents in a transfer's frames (transfer.h).
  */
+#include "store/schema/grow.h"
 #include "store/state/codec.h"
 #include "store/transfer/sender.h"
-#include "store/schema/grow.h"
 #include <string.h>
 
 const st_field st_sent_head_fields[] = {

@@ -2,8 +2,11 @@
 """A host as the origin, with what each token receives; and a host that serves a replica."""
 
 import json
+import os
 import pathlib
+import re
 import signal
+import subprocess
 
 import neo4j
 
@@ -67,16 +70,21 @@ class Origins(ReplicaTest):
 
     def test_a_follower_outlasts_a_restart_of_its_origin(self) -> None:
         self.make_origin()
-        self.done("clone", self.serve_graph(), "R", "--replica", env=READER)
-        follower = self.start("pull", "R", "--follow", "--lag", "0.05", "--json", env=READER)
+        page = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"], "docs/guides/replicas.md").read_text()
+        (example,) = re.findall(r"```sh\n(.*?)```", page, re.S)
+        path = os.path.dirname(self.program) + os.pathsep + os.environ["PATH"]
+        follower = subprocess.Popen(["sh", "-ec", example], cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                    env={**self.environment, **READER, "ORIGIN": self.serve_graph(), "PATH": path})
         self.addCleanup(follower.kill)
-        follower.stdout.readline()
+        assert follower.stdout and follower.stderr
+        self.assertIn(b"cloned", follower.stdout.readline())
+        self.assertEqual(follower.stdout.readline(), b"up to date\n")
         self.server.terminate()
         self.server.wait()
-        self.assertIn(b"falling behind", follower.stderr.readline())
+        self.assertTrue(any(b"falling behind" in line for line in follower.stderr))
         self.insert(1000)
         self.serve()
-        self.assertEqual(json.loads(follower.stdout.readline())["commits"], 1)
+        self.assertIn(b"pulled 1 commit", follower.stdout.readline())
         follower.send_signal(signal.SIGTERM)
         self.assertEqual(self.finish(follower).code, 0)
 

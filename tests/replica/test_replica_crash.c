@@ -178,7 +178,6 @@ static bool interrupt_pull(world *all, uint64_t call, event kind)
     st_graph *replica = open_graph(disk);
     pf_volume *volume = st_graph_volume(replica);
     const uint64_t start = pf_sim_calls(volume);
-    print_message("call %llu, event %d\n", (unsigned long long)call, kind);
     schedule_fault(volume, call, kind);
     const sluice_status status = pull(all, replica, &report, &err);
     const bool reached = pf_sim_calls(volume) - start >= call;
@@ -193,7 +192,7 @@ static bool interrupt_pull(world *all, uint64_t call, event kind)
     st_graph_close(replica);
     pf_sim_power_loss(disk, PF_SIM_RANDOM);
     const pf_id head = expect_true_state(all, disk);
-    assert_true(pf_id_equal(&head, &report.origin.commit) || report.commits == 0); /* else it has acknowledged none */
+    assert_true(pf_id_equal(&head, &report.origin.commit));
     pf_sim_disk_free(disk);
     return reached;
 }
